@@ -99,7 +99,10 @@ test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreS
   ]);
   await run(`${psql} -f schema.sql -f dump.sql -f code.sql $DATABASE_URL`, original);
   await run(`pg_dump ${original} | ${psql} $DATABASE_URL`, middle);
-  await run(`pg_dump --no-owner ${middle} | ${psql} $DATABASE_URL`, copy);
+  await run(
+    `d=$(mktemp -d) && pg_dump -Fd -j 3 -f $d ${middle} && pg_restore --no-owner -f - $d | ${psql} $DATABASE_URL && rm -r $d`,
+    copy,
+  );
   // The order of the rows can differ, and each dump has a random key.
   const [expected, found] = await Promise.all(
     [original, copy].map(async (url) =>

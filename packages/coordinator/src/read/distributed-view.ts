@@ -146,6 +146,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #snapshot: ClusterSnapshot | undefined;
   #upgrading: Promise<ShardStates> | undefined;
   #isReleased = false;
+  /** The view that has pinned the states, if this one comes from `share`. */
+  #origin: DistributedView | undefined;
+  /** The number of open views that read the states which this one has pinned. */
+  #readers = 1;
   /**
    * The first conflict that any read encountered. It is kept so that the commit fails even if a batch
    * operation reported it only as the error of one item.
@@ -193,6 +197,21 @@ export class DistributedView implements TransactionView, KvSnapshot {
    */
   borrow(states: ShardStates): void {
     this.#states = states;
+  }
+
+  /** Returns another view of the same states, which must be fixed and validated. Either can be released first. */
+  share(options: TransactionOptions): DistributedView {
+    const { fixed } = this;
+    assert(fixed !== undefined && !this.#isReleased, 'only an open, pinned view is shared');
+    const view = new DistributedView(this.#deps, options, this.committedCatalog);
+    if (this.#snapshot !== undefined) view.adopt(this.#snapshot.hold());
+    else {
+      view.#origin = this.#origin ?? this;
+      view.#origin.#readers++;
+      view.#raise(this.#timestamp);
+      view.borrow(new BoundStates(fixed, (_, state) => state.withSchema(view.schema)));
+    }
+    return view;
   }
 
   get timestamp(): Timestamp {
@@ -399,6 +418,11 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#snapshot?.release();
+    (this.#origin ?? this).#releaseStates();
+  }
+
+  #releaseStates(): void {
+    if (--this.#readers > 0) return;
     this.#sole?.release();
     if (this.#joined.size > 0) for (const { state } of this.#joined.values()) state?.release();
   }

@@ -1,8 +1,9 @@
 import { hasCode } from '@themisdb/base';
 import { ringRangeOfPrefix } from '@themisdb/sharding';
-import type { Timestamp, TransactionOptions } from '@themisdb/storage';
-import type { CatalogView, ShardStore } from '@themisdb/storage/internal';
-import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
+import type { Timestamp, TransactionOptions, Transaction } from '@themisdb/storage';
+import type { CatalogView, ShardStore, StoreTransaction } from '@themisdb/storage/internal';
+import { themisError } from '@themisdb/protocol';
+import { DistributedView, type DistributedViewDeps, viewOf } from './distributed-view.ts';
 import type { ShardStates } from './shard-states.ts';
 import { highest } from './snapshot-provider.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
@@ -24,9 +25,20 @@ export class SnapshotViews {
 
   /** Returns a view of the fewest shards that can serve the transaction. */
   open(options: TransactionOptions): Promise<DistributedView> {
+    if (options.snapshotOf !== undefined) return this.#sharedWith(options.snapshotOf, options);
     const isOnFirst =
       this.#deps.shards.size === 1 && (options.asOf ?? options.sameAs) === undefined;
     return isOnFirst ? this.#ofOnlyShard(options) : this.#ofNamespace(options);
+  }
+
+  async #sharedWith(other: Transaction, options: TransactionOptions): Promise<DistributedView> {
+    await other.pin();
+    await other.validate();
+    if (other.state !== 'open')
+      throw themisError('TRANSACTION_ENDED', {
+        message: 'the transaction that has the snapshot has ended',
+      });
+    return viewOf((other as StoreTransaction).transactionState.snapshot()).share(options);
   }
 
   /** Returns a view of the only shard, which a follower may serve. */

@@ -115,7 +115,7 @@ export class WalSender {
       );
     this.#sql.arrive(false);
     const lsn = await currentLsn(session.database);
-    if (uses) await block.beginAsOf(versionBefore(lsn));
+    if (uses) await block.importSnapshot({ asOf: versionBefore(lsn) });
     if (!words.includes('temporary')) await createSlot(session, name, lsn);
     else {
       this.#sql.memory.charge(500, 'replication slots');

@@ -17,7 +17,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { tryTimestamp } from '@themisdb/storage';
+import { tryTimestamp, type Transaction } from '@themisdb/storage';
 import { copy, type CopyTarget } from '../copy/copy.ts';
 import { mustReplicate } from '../replication/slots.ts';
 import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
@@ -123,13 +123,26 @@ function awaitRole({ roles }: CommandTarget, { name, args }: pg.VariableSetStmt)
   return isKnown ? undefined : roles.catchUp();
 }
 
-async function importSnapshot({ block, session }: CommandTarget, name: string): Promise<string> {
-  const version = tryTimestamp(name);
-  if (version === undefined) throw sqlError('22023', `invalid snapshot identifier: "${name}"`);
+async function importSnapshot(target: CommandTarget, name: string): Promise<string> {
+  const asOf = tryTimestamp(name);
   // Any timestamp can be given, and policies would judge old rows by old data.
-  mustReplicate(session);
-  await block.beginAsOf(version);
+  if (asOf !== undefined) mustReplicate(target.session);
+  await target.block.importSnapshot(
+    asOf === undefined ? { snapshotOf: mustExported(target, name) } : { asOf },
+  );
   return 'SET';
+}
+
+function mustExported({ engine, session }: CommandTarget, name: string): Transaction {
+  for (const exporter of engine.sessions) {
+    const holder = exporter.block.holderOfSnapshot(name);
+    if (holder === undefined) continue;
+    if (exporter.session.namespace === session.namespace) return holder;
+    throw sqlError('0A000', 'cannot import a snapshot from a different database');
+  }
+  throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
+    hint: 'The exporting transaction must still be open, and both connections must go to the same node.',
+  });
 }
 
 function show({ parameters }: CommandTarget, name: string): PreparedStatement {

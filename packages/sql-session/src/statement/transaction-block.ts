@@ -6,17 +6,17 @@ import {
   type Awaitable,
   type Lease,
   isThemisError,
+  toHex,
 } from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/catalog';
 import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
-import { sqlError, type pg } from '@themisdb/sql';
+import { sqlError, type pg, unsupported } from '@themisdb/sql';
 import {
   type ConstraintModes,
   formatTimestamp,
   type Savepoint,
   type TableConstraint,
-  type Timestamp,
   type Transaction,
   type TransactionOptions,
   validatedError,
@@ -55,6 +55,13 @@ interface Begun {
   lockBytes: number;
 }
 
+/** A read-only transaction that keeps an exported snapshot until the exporting block ends. */
+interface Exported {
+  readonly holder: Transaction;
+  readonly slot: Lease;
+  readonly deadlineMs: number;
+}
+
 type Work<Result, Input, Outside = never> = (
   transaction: Transaction | Outside,
   input: Input,
@@ -88,6 +95,8 @@ export class TransactionBlock implements ConstraintModes {
   /** Valid in the aborted states. */
   #abortReason: Error | undefined;
   #rowIds: RowIds | undefined;
+  /** By the identifiers of the snapshots. */
+  #exported: Map<string, Exported> | undefined;
   /** See `borrow`. */
   #commitBorrowed: (() => Promise<unknown>) | undefined;
 
@@ -226,7 +235,9 @@ export class TransactionBlock implements ConstraintModes {
     const { env, limits } = this.#owner.session.database;
     const idleMs = Math.min(
       this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
-      (this.#begun?.slot ?? this.locks) !== undefined ? limits.transactionIdleMs : Infinity,
+      (this.#begun?.slot ?? this.locks ?? this.#exported) !== undefined
+        ? limits.transactionIdleMs
+        : Infinity,
     );
     if (idleMs < Infinity)
       this.#idle.set(Math.min(env.clock.monotonicMs() + idleMs, this.#endOfLifeMs));
@@ -234,7 +245,8 @@ export class TransactionBlock implements ConstraintModes {
 
   get #endOfLifeMs(): number {
     const begun = this.#begun;
-    if (begun === undefined) return Infinity;
+    if (begun === undefined || begun.isReadCommitted)
+      return this.#exported?.values().next().value?.deadlineMs ?? Infinity;
     return begun.isReadOnly && this.#owner.session.database.store.isDiskThreatened !== true
       ? Infinity
       : begun.deadlineMs;
@@ -284,8 +296,42 @@ export class TransactionBlock implements ConstraintModes {
     return privileges.keepsAll(caller.principal, before, after);
   };
 
-  /** Begins a read-only transaction on an exported snapshot, which is a read timestamp. @throws SNAPSHOT_TOO_OLD */
-  async beginAsOf(asOf: Timestamp): Promise<void> {
+  /** Carries out `pg_export_snapshot()`. */
+  async exportSnapshot(): Promise<string> {
+    const { caller, database } = this.#owner.session;
+    const { env, store, limits, transactions } = database;
+    mustBeAllowed(caller, 'transaction:use', database.isAllowed);
+    if (this.#savepoints.length > 0)
+      throw sqlError('25001', 'cannot export a snapshot from a subtransaction');
+    if (this.transaction?.indexesReadable === false)
+      throw unsupported(
+        'exporting the snapshot of a replication slot',
+        'Import it by the name that the slot has given it.',
+      );
+    const exported = (this.#exported ??= new Map<string, Exported>());
+    const snapshotOf = this.isReadCommitted ? undefined : this.transaction;
+    const holder = await store.beginSnapshot({ readOnly: true, snapshotOf });
+    try {
+      if (exported !== this.#exported) throw sqlError('25P01', 'the transaction has ended');
+      const name = `${this.#owner.backendPid}-${toHex(env.random.bytes(16))}`;
+      const deadlineMs = env.clock.monotonicMs() + limits.transactionLifeMs;
+      exported.set(name, { holder, slot: transactions.takeSlot(caller.principal), deadlineMs });
+      return name;
+    } catch (error) {
+      holder.rollback();
+      throw error;
+    }
+  }
+
+  holderOfSnapshot(name: string): Transaction | undefined {
+    return this.#exported?.get(name)?.holder;
+  }
+
+  /**
+   * Begins a read-only transaction on the snapshot of another one, or at the read timestamp of a replication slot.
+   * @throws SNAPSHOT_TOO_OLD
+   */
+  async importSnapshot(snapshot: Pick<TransactionOptions, 'asOf' | 'snapshotOf'>): Promise<void> {
     const { caller, database } = this.#owner.session;
     if (!this.isExplicit || this.hasBegun)
       throw sqlError(
@@ -298,9 +344,10 @@ export class TransactionBlock implements ConstraintModes {
         'a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ',
       );
     mustBeAllowed(caller, 'transaction:use', database.isAllowed);
-    await mustNotBeAheadOfLog(database.store, formatTimestamp(asOf));
+    if (snapshot.asOf !== undefined)
+      await mustNotBeAheadOfLog(database.store, formatTimestamp(snapshot.asOf));
     this.#owner.parameters.set('transaction_read_only', 'on', true);
-    this.#adopt(await database.store.beginSnapshot({ asOf, readOnly: true }), false);
+    this.#adopt(await database.store.beginSnapshot({ ...snapshot, readOnly: true }), false);
   }
 
   #adopt(transaction: Transaction, isReadCommitted: boolean): void {
@@ -496,6 +543,11 @@ export class TransactionBlock implements ConstraintModes {
       sequences.endTransaction();
       this.#owner.roles.endTransaction();
     }
+    this.#exported?.forEach(({ holder, slot }) => {
+      holder.rollback();
+      slot.close();
+    });
+    this.#exported = undefined;
     this.#overrides = noOverrides;
     this.#rowIds?.release();
     this.#rowIds = undefined;

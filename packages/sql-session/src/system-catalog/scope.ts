@@ -74,6 +74,8 @@ export interface SqlScope extends SequenceUser {
     readonly locks: Transaction['locks'];
     readonly isExplicit: boolean;
     readonly rowIds: RowIds;
+    exportSnapshot(): Promise<string>;
+    holderOfSnapshot(name: string): Transaction | undefined;
   };
   /** Runs `commit` after the audit log has recorded the objects that it is going to drop or empty, and its changes of access. */
   audited(events: readonly AuditedChange[], commit: () => Promise<unknown>): Promise<unknown>;

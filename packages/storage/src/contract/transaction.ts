@@ -66,6 +66,11 @@ export interface TransactionOptions {
    * then equal to it, including its indexes, or fails with SNAPSHOT_TOO_OLD.
    */
   readonly sameAs?: Timestamp | undefined;
+  /**
+   * For a read-only `beginSnapshot`: an open transaction of this store, whose snapshot is shared however old it is. The
+   * writes of that transaction stay invisible, and it may end first.
+   */
+  readonly snapshotOf?: Transaction | undefined;
   /** The advisory locks of that session. The commit fails if they are lost. */
   readonly advisoryLocks?: Pick<AdvisoryLocks, 'grant'> | undefined;
   /** At READ COMMITTED: whether the writes to a table may still commit after a REVOKE on it. Default: no. */

@@ -109,6 +109,12 @@ for (const [name, type] of [
     (_, catalog) => fromInteger(scopeOf(catalog).transactionId),
     { needs: 'session' },
   );
+defineAwaited(
+  'pg_export_snapshot',
+  '() → text',
+  (_, catalog) => scopeOf(catalog).block.exportSnapshot(),
+  { needs: 'session' },
+);
 define('inet_client_addr', '() → inet', (_, catalog) =>
   unlessInvalid(() =>
     types.inet.input((scopeOf(catalog).clientAddress ?? '').replace(/^::ffff:/, ''), utcContext),

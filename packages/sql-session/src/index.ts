@@ -30,3 +30,5 @@ export { subscriptionJobs } from './subscriber/subscriptions.ts';
 export { listFollowers, type Follower } from './system-catalog/followers.ts';
 export { runShipped } from './session/run-shipped.ts';
 export type { ShippedResult, ShippedStatement } from './statement/shipping.ts';
+
+export type { DatabaseCounters } from './system-catalog/database-counters.ts';

@@ -37,6 +37,14 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.stop());
 
+test('pg_stat_database has the counters of all nodes', async () => {
+  const clients = await Promise.all(cluster.nodes.map((node) => connect(node)));
+  for (const client of clients) await client.query('BEGIN; ROLLBACK');
+  expect(await rowsOf(clients[0]!, 'SELECT sum(xact_rollback)::int FROM pg_stat_database')).toEqual(
+    [[3]],
+  );
+});
+
 const update = 'UPDATE orders SET total = total + 1 WHERE id = 1';
 
 test.each([

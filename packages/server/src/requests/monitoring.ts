@@ -26,9 +26,15 @@ export function monitorOf(request: ClientRequest): Monitor {
         const { found, unreachable } = await fromAllNodes(services, 'locks', () => ({ namespace }));
         return { locks: found.flat(), unreachable };
       }
+      const observes = (each: string): boolean =>
+        services.isAllowed(principal, { permission: 'server:observe', namespace: each });
+      if (kind === 'counters') {
+        if (!observes(namespace)) return { unreachable: [] };
+        const { found, unreachable } = await fromAllNodes(services, 'counters');
+        return { counters: found.flat().filter((each) => observes(each.namespace)), unreachable };
+      }
       if (kind === 'sizes') {
-        if (!services.isAllowed(principal, { permission: 'server:observe', namespace }))
-          return { unreachable: [] };
+        if (!observes(namespace)) return { unreachable: [] };
         const { collections, unreachable } = await sizesOf(request);
         return { sizes: collections, unreachable };
       }

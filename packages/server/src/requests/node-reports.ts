@@ -12,7 +12,7 @@ import {
   type SlowQueryBody,
 } from '@themisdb/protocol';
 import { z } from 'zod';
-import { lockRows, type SessionSignal } from '@themisdb/sql-session';
+import { lockRows, type SessionSignal, type DatabaseCounters } from '@themisdb/sql-session';
 import { auditEvents } from '@themisdb/auth';
 import { redactedSettings } from '../config/redact.ts';
 import {
@@ -43,6 +43,7 @@ const request = z.object({
     'temporarySchemas',
     'sessions',
     'locks',
+    'counters',
     'liveQueries',
     'signalSession',
     'history',
@@ -102,6 +103,7 @@ interface Reports {
   readonly cancelStatement: true;
   readonly sessions: readonly ReportedSession[];
   readonly locks: ReturnType<typeof lockRows>;
+  readonly counters: readonly DatabaseCounters[];
   readonly liveQueries: readonly LiveQueryBody[];
   readonly signalSession: boolean;
   readonly temporarySchemas: readonly string[];
@@ -161,6 +163,7 @@ const reports: {
     live
       .costliest(namespace, 100)
       .map((query) => ({ node: cluster.nodes.nodeId, ...query.describe() })),
+  counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
     const session = [...sql.sessions].find(({ lockSession }) => lockSession === asked?.id);

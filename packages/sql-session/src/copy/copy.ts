@@ -160,7 +160,9 @@ export async function copy(
     contextIn: (transaction) =>
       contextOf({ scope: target, parser: target.engine.cache.parser, transaction, signal }),
   });
-  return `COPY ${await copying.run()}`;
+  const count = await copying.run();
+  target.counters.tup_inserted += count;
+  return `COPY ${count}`;
 }
 
 /** The definition of a table that is going to be written stays as it is until the transaction ends. */

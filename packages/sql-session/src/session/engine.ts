@@ -8,6 +8,7 @@ import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
 import type { Monitor } from '../system-catalog/monitor.ts';
 import { compileBody } from '../plpgsql/compile-body.ts';
+import { CountersByDatabase } from '../system-catalog/database-counters.ts';
 
 /** The services that a server or an embedded database adds. */
 export interface SqlHost {
@@ -27,6 +28,7 @@ export class SqlEngine implements SharedState {
   readonly database: OpenDatabase;
   readonly cache: StatementCache;
   readonly sessions: Set<SqlSession> = new Set();
+  readonly counters: CountersByDatabase = new CountersByDatabase();
   readonly notifications: Notifications;
   readonly host: SqlHost;
   readonly startedMs: number;

@@ -83,6 +83,7 @@ import {
 import { databaseOf, optionPair } from '../system-catalog/databases.ts';
 import { messageLevels } from '../settings/setting-definitions.ts';
 import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
+import type { DatabaseCounters } from '../system-catalog/database-counters.ts';
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
   readonly session: Session;
@@ -101,6 +102,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly portals: PortalRegistry;
   readonly activity: Activity;
   readonly monitor: Monitor;
+  readonly counters: DatabaseCounters;
   readonly executor: Executor;
   copyChannel: CopyChannel | undefined;
   beforeCall: StatementScope['beforeCall'];
@@ -164,7 +166,11 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       this,
       () => (this.#startMs ??= Math.floor(database.env.clock.nowMs())),
     );
-    if (connection !== undefined) engine.sessions.add(this);
+    this.counters = engine.counters.of(namespace);
+    if (connection === undefined) return;
+    engine.sessions.add(this);
+    this.counters.sessions++;
+    this.counters.numbackends++;
   }
 
   get calls(): CallStack {
@@ -642,6 +648,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   }
 
   #endTransaction(isCommitted: boolean): void {
+    if (this.#startMs !== undefined && this.isConnection)
+      this.counters[isCommitted ? 'xact_commit' : 'xact_rollback']++;
     this.portals.endTransaction(isCommitted);
     this.parameters.endTransaction(isCommitted);
     this.listener.endTransaction(isCommitted);
@@ -710,7 +718,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.listener.close();
     this.advisoryLocks.close();
     this.memory.close();
-    this.engine.sessions.delete(this);
+    if (this.engine.sessions.delete(this)) this.counters.numbackends--;
     this.engine.database.env.heap?.forget(this);
   }
 }

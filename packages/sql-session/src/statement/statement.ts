@@ -56,6 +56,7 @@ import type { Description, StatementCache } from './statement-cache.ts';
 import { forgetPartition } from '../ddl/tables/partitions.ts';
 import { isPortableFunction, readsCatalog } from '../system-catalog/functions/define-function.ts';
 import { dropDependents } from '../ddl/drop-objects.ts';
+import { type DatabaseCounters, countStatement } from '../system-catalog/database-counters.ts';
 
 /** The declared types of a statement's parameters. */
 export type Declared = readonly (SqlType | undefined)[];
@@ -515,19 +516,23 @@ class Query implements PreparedStatement {
   ): Awaitable<StatementResult> {
     return andThen(
       this.#scope.session.database.queries.start(this.request(params, options, figures)),
-      resultOf,
-      this.#verb,
+      this.#resultOf,
     );
   }
-}
 
-const resultOf = (run: QueryRun, verb: string): StatementResult => new QueryResult(run, verb);
+  readonly #resultOf = (run: QueryRun): StatementResult =>
+    new QueryResult(run, this.#verb, this.#scope.counters);
+}
 
 class QueryResult implements StatementResult {
   readonly #run: QueryRun;
   readonly #verb: string;
 
-  constructor(run: QueryRun, verb: string) {
+  /** Undefined once the statement is counted. */
+  #counters: DatabaseCounters | undefined;
+
+  constructor(run: QueryRun, verb: string, counters: DatabaseCounters) {
+    this.#counters = counters;
     this.#run = run;
     this.#verb = verb;
   }
@@ -537,6 +542,8 @@ class QueryResult implements StatementResult {
   }
 
   close(): void {
+    if (this.#counters !== undefined) countStatement(this.#counters, this.#verb, this.#run.stats);
+    this.#counters = undefined;
     if (this.#run.state !== 'running') return;
     // The client has abandoned the query, so its errors are ignored.
     this.#run.close().catch(() => undefined);

@@ -7,11 +7,12 @@ import {
   type Lease,
   isThemisError,
   toHex,
+  isThemisError,
 } from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/catalog';
 import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
-import { sqlError, type pg, unsupported } from '@themisdb/sql';
+import { sqlError, type pg, unsupported, sqlstateOf } from '@themisdb/sql';
 import {
   type ConstraintModes,
   formatTimestamp,
@@ -430,6 +431,7 @@ export class TransactionBlock implements ConstraintModes {
   async #failUse(transaction: Transaction, thrown: unknown): Promise<never> {
     this.mustNotBeAborted();
     const error = await validatedError(transaction, thrown);
+    if (isThemisError(error) && sqlstateOf(error) === '40P01') this.#owner.counters.deadlocks++;
     if (hasCode(error, 'WRITE_CONFLICT')) transaction.rollback();
     throw error;
   }

@@ -1,6 +1,7 @@
 import type { CollectionSize, SessionBody, StatementBody } from '@themisdb/protocol';
 import { lockRows, type LockOwner } from './tables/pg-locks.ts';
 import type { SystemRow } from './tables/system-row.ts';
+import type { DatabaseCounters, CountersByDatabase } from './database-counters.ts';
 
 /** The figures of the cluster that a statement reads. They are collected once, before it starts. */
 export interface Figures {
@@ -8,6 +9,8 @@ export interface Figures {
   locks?: readonly SystemRow[];
   statements?: readonly StatementBody[];
   sizes?: readonly CollectionSize[];
+  /** Those of each node. Missing without the permission to observe the server. */
+  counters?: readonly DatabaseCounters[];
   /** The last values of the sequences that have been used, by oid. */
   sequences?: Map<number, bigint>;
   /** The rows of the tables about logical replication, by table. */
@@ -28,7 +31,10 @@ export interface Monitor {
 /** Outside a server, a session knows only itself, and the locks in its process. */
 export function unmonitored(
   own: LockOwner & {
-    readonly engine: { readonly sessions: Iterable<LockOwner> };
+    readonly engine: {
+      readonly sessions: Iterable<LockOwner>;
+      readonly counters: CountersByDatabase;
+    };
     describe(): SessionBody;
   },
 ): Monitor {
@@ -37,6 +43,7 @@ export function unmonitored(
       Promise.resolve({
         sessions: [own.describe()],
         locks: lockRows(own.engine.sessions, own.session.namespace),
+        counters: own.engine.counters.report(),
         unreachable: [],
       }),
     signal: () => Promise.resolve(false),
@@ -45,6 +52,7 @@ export function unmonitored(
 
 const readers: Readonly<Record<ClusterFigure, readonly string[]>> = {
   sessions: ['pg_catalog.pg_stat_activity', 'pg_blocking_pids'],
+  counters: ['pg_catalog.pg_stat_database'],
   locks: ['pg_catalog.pg_locks'],
   statements: ['pg_catalog.pg_stat_statements'],
   sizes: [

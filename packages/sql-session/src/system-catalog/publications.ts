@@ -251,6 +251,7 @@ export function defineReplicationFunctions(): void {
       formatLsn(await currentLsn(session.database)),
     );
   define('pg_last_wal_receive_lsn pg_last_wal_replay_lsn', '() → text', () => null);
+  define<[string]>('pg_lsn', '(text) → text', ([text]) => formatLsn(parseLsn(text)));
   define<[string, string]>('pg_wal_lsn_diff', '(text, text) → numeric', ([a, b]) =>
     types.numeric.input(String(parseLsn(a) - parseLsn(b)), utcContext),
   );

@@ -11,6 +11,7 @@ import type { SequenceUser, SessionSequences } from './functions/sequences.ts';
 import type { SessionRoles } from './session-roles.ts';
 import type { Statement } from '@themisdb/expression';
 import type { RoutineCall, CodeBinder } from '@themisdb/planner';
+import type { DatabaseCounters } from './database-counters.ts';
 
 export interface AuditedChange {
   readonly namespace: string;
@@ -61,6 +62,7 @@ export interface SqlScope extends SequenceUser {
   readonly roles: SessionRoles;
   readonly listener: Listener;
   readonly monitor: Monitor;
+  readonly counters: DatabaseCounters;
   /** Unique within the cluster, and increasing with time. */
   readonly transactionId: bigint;
   readonly statements: Described;

@@ -44,6 +44,7 @@ import {
 import { listedType, systemRowTypes } from './listed-types.ts';
 import { ownerOid, fixedSchemaOid } from '../names/oids.ts';
 import { tableMethodOf, tableOptions } from '../models.ts';
+import { zeros } from './pg-stat.ts';
 
 // The rows of the tables in `pg_catalog` that describe relations and their parts.
 
@@ -370,10 +371,14 @@ const sequenceRows = perRelation('S', ({ oid, schema, name, collection }, { role
 });
 
 // Tools find tables and indexes in the views of statistics. Their counters are null.
+const withoutVacuumOrBlocks =
+  zeros(`n_dead_tup n_tup_hot_upd vacuum_count autovacuum_count heap_blks_read heap_blks_hit
+  idx_blks_read idx_blks_hit`);
 const tableStatistics = perRelation('rm', ({ oid, schema, name, collection }, catalog) => ({
   relid: oid,
   schemaname: schema,
   relname: name,
+  ...withoutVacuumOrBlocks,
   n_live_tup: estimatedRows(collection, catalog),
 }));
 const indexStatistics = perRelation('rm', ({ oid, schema, name, indexes }) =>
@@ -383,6 +388,7 @@ const indexStatistics = perRelation('rm', ({ oid, schema, name, indexes }) =>
     schemaname: schema,
     relname: name,
     indexrelname: index.name,
+    ...withoutVacuumOrBlocks,
   })),
 );
 

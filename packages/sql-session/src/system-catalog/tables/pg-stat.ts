@@ -1,10 +1,12 @@
 import { databaseNameOf } from '@themisdb/catalog';
 import { fromInteger, type Value } from '@themisdb/base';
-import type { CollectionSize } from '@themisdb/protocol';
-import { types } from '@themisdb/sql';
+import { type CollectionSize, tryFormatIso } from '@themisdb/protocol';
+import { types, utcContext } from '@themisdb/sql';
 import { databaseOid, ownerOid } from '../names/oids.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
-import type { SystemRow } from './system-row.ts';
+import type { SystemRow, RowSource } from './system-row.ts';
+import { counterNames } from '../database-counters.ts';
+import { visibleDatabases } from './server-rows.ts';
 
 const waitEvents = {
   'row lock': 'transactionid',
@@ -12,7 +14,7 @@ const waitEvents = {
   'advisory lock': 'advisory',
 } as const;
 
-export function activityRows({ statement, userName }: SessionCatalog): SystemRow[] {
+function activityRows({ statement, userName }: SessionCatalog): SystemRow[] {
   const time = (text: string | undefined): Value =>
     text === undefined ? null : types.timestamptz.input(text, statement!.scope.context);
   return (statement!.figures?.sessions ?? []).map((each) => {
@@ -46,7 +48,7 @@ export function activityRows({ statement, userName }: SessionCatalog): SystemRow
   });
 }
 
-export function statementRows({ statement }: SessionCatalog): SystemRow[] {
+function statementRows({ statement }: SessionCatalog): SystemRow[] {
   return (statement!.figures?.statements ?? []).map((each) => ({
     userid: ownerOid,
     dbid: databaseOid(each.namespace),
@@ -61,6 +63,64 @@ export function statementRows({ statement }: SessionCatalog): SystemRow[] {
     lock_wait_time: each.lock_wait_ms,
   }));
 }
+
+/** For the counters of mechanisms that only PostgreSQL has. `names` are separated by white space. */
+export function zeros(names: string): SystemRow {
+  return Object.fromEntries(names.split(/\s+/).map((name) => [name, 0]));
+}
+
+function startTime({ statement }: SessionCatalog): Value {
+  return types.timestamptz.input(tryFormatIso(statement!.scope.engine.startedMs)!, utcContext);
+}
+
+function databaseRows(catalog: SessionCatalog): SystemRow[] {
+  const { figures, scope } = catalog.statement!;
+  const totals = new Map<string, Record<string, number>>();
+  for (const counters of figures?.counters ?? []) {
+    // The default database has two names, and counts under the one that this session uses.
+    const name =
+      counters.namespace === scope.session.namespace
+        ? scope.databaseName
+        : databaseNameOf(counters.namespace);
+    const sums = totals.get(name) ?? {};
+    for (const column of counterNames) sums[column] = (sums[column] ?? 0) + counters[column];
+    totals.set(name, sums);
+  }
+  const unused = {
+    ...zeros('blks_read blks_hit blk_read_time blk_write_time conflicts'),
+    ...(figures?.counters && zeros(counterNames.join(' '))),
+    stats_reset: startTime(catalog),
+  };
+  return visibleDatabases(catalog).map(({ oid, name }) => ({
+    datid: oid,
+    datname: name,
+    ...unused,
+    ...totals.get(name),
+  }));
+}
+
+function oneRow(counters: string): RowSource {
+  return (catalog) => [{ ...zeros(counters), stats_reset: startTime(catalog) }];
+}
+
+export const statisticsRows: Readonly<Record<string, RowSource>> = {
+  pg_stat_activity: activityRows,
+  pg_stat_statements: statementRows,
+  pg_stat_database: databaseRows,
+  pg_stat_database_conflicts: (catalog) =>
+    visibleDatabases(catalog).map(({ oid, name }) => ({
+      datid: oid,
+      datname: name,
+      ...zeros('confl_tablespace confl_lock confl_snapshot confl_bufferpin confl_deadlock'),
+    })),
+  pg_stat_archiver: oneRow('archived_count failed_count'),
+  pg_stat_bgwriter:
+    oneRow(`checkpoints_timed checkpoints_req checkpoint_write_time checkpoint_sync_time buffers_checkpoint
+    buffers_clean maxwritten_clean buffers_backend buffers_backend_fsync buffers_alloc`),
+  pg_stat_wal: oneRow(
+    'wal_records wal_fpi wal_bytes wal_buffers_full wal_write wal_sync wal_write_time wal_sync_time',
+  ),
+};
 
 export interface RelationSize {
   readonly table: number;

@@ -13,7 +13,6 @@ import {
   tablespaceOid,
   fixedSchemaOid,
 } from '../names/oids.ts';
-import { activityRows, statementRows } from './pg-stat.ts';
 import { aclOf, ownerOidOf } from './access-rows.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import type { RowSource, SystemRow } from './system-row.ts';
@@ -220,6 +219,4 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       ({ relation }) =>
         relation === undefined || relations.relation(relation as number) !== undefined,
     ),
-  pg_stat_activity: activityRows,
-  pg_stat_statements: statementRows,
 };

@@ -13,6 +13,7 @@ import { routineRows } from './pg-proc.ts';
 import { serverRows } from './server-rows.ts';
 import { systemTables } from './system-tables.ts';
 import { typeRows } from './pg-type.ts';
+import { statisticsRows } from './pg-stat.ts';
 
 const sources: Readonly<Record<string, RowSource>> = {
   ...relationRows,
@@ -20,6 +21,7 @@ const sources: Readonly<Record<string, RowSource>> = {
   ...routineRows,
   ...dependencyRows,
   ...serverRows,
+  ...statisticsRows,
   ...accessRows,
   ...replicationRows,
   ...partitionRows,

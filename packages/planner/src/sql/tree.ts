@@ -113,9 +113,11 @@ export function resolveTypeName(
   { names, typmods = [], arrayBounds, location }: pg.TypeName,
   userTypes?: {
     userType(name: string, schema: string | undefined): ModifiedType | undefined;
-    readonly resolutions?: {
-      note(location: number | undefined, found: { type: ModifiedType }): void;
-    };
+    readonly resolutions?:
+      | {
+          note(location: number | undefined, found: { type: ModifiedType }): void;
+        }
+      | undefined;
   },
 ): ModifiedType {
   const [name, schema] = namesOf(names).reverse() as [string, string?];

@@ -7,7 +7,6 @@ import {
   type Lease,
   isThemisError,
   toHex,
-  isThemisError,
 } from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/catalog';

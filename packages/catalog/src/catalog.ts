@@ -227,6 +227,8 @@ export interface CollectionUse {
   readonly parent?: CollectionInfo | undefined;
   /** Within a view: its owner, whose privileges apply. */
   readonly role?: string | undefined;
+  /** Whether a definition names the table, which then needs no USAGE on its schema. */
+  readonly isResolved?: boolean | undefined;
   /** Whether the statement writes only rows that it has read for the same purpose. */
   readonly isPrefiltered?: boolean | undefined;
   /** The columns to which the statement assigns, by the letter of the privilege. */

@@ -152,9 +152,12 @@ export {
   ownColumnsIn,
   rangesOf,
   writtenText,
+  withOwnTable,
   type Binding,
   type BoundSql,
   type ColumnId,
   type StoredRange,
   type StoredSql,
 } from './stored-sql.ts';
+
+export { isDeepEqual } from './deep-equal.ts';

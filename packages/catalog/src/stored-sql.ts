@@ -21,12 +21,12 @@ export type ColumnId = number | string;
 /** `oid` is that of an entry of the catalog, `range` is a position in `ranges`, and `name` is the name as it was written. */
 export type Binding =
   | { readonly kind: 'relation' | 'type' | 'routine'; readonly oid: number; readonly name: string }
-  /** A literal of a type such as `regclass`. */
+  /** A value within a literal of a type such as `regclass`. For a part of an entry, it lies `offset` after the entry's oid. */
   | {
       readonly kind: 'object literal';
       readonly oid: number;
       readonly name: string;
-      readonly suffix: string;
+      readonly offset: number;
     }
   /** A literal of an enum type. Like the values in tables, it holds the labels. */
   | {
@@ -47,6 +47,8 @@ export type Binding =
   | { readonly kind: 'row end'; readonly range: number }
   /** A column of the table whose definition this is. LIKE and partitions copy such expressions, and match columns by name. */
   | { readonly kind: 'own column'; readonly name: string }
+  /** The name of that table, in a reference to its whole row. */
+  | { readonly kind: 'own table'; readonly name: string }
   /** The end of a result column without AS, which keeps its name if the object behind that name is renamed. */
   | { readonly kind: 'label'; readonly name: string };
 
@@ -121,8 +123,12 @@ export function writtenText(stored: StoredSql): string {
     .map((part) => {
       if (typeof part === 'string') return part;
       if (part.kind === 'enum literal') return `'${part.text}'`;
-      if (part.kind === 'object literal') return `'${part.name}'`;
       return 'name' in part && part.kind !== 'label' ? part.name : '';
     })
     .join('');
+}
+
+export function withOwnTable(stored: StoredSql, name: string): StoredSql {
+  if (bindingsOf(stored).every(({ kind }) => kind !== 'own table')) return stored;
+  return mapBindings(stored, (each) => (each.kind === 'own table' ? { ...each, name } : each));
 }

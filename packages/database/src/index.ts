@@ -151,3 +151,5 @@ export {
   type TransactionSql,
 } from './session/client-transaction.ts';
 export { runAtMostOnce } from './queries/run-query.ts';
+
+export { withResolved } from './access/principal.ts';

@@ -10,6 +10,7 @@ import {
   type StoredRange,
   bySchema,
   sqlSchemaOf,
+  oidOffsets,
 } from '@themisdb/catalog';
 import type { BackedUpCollection } from '../format/format.ts';
 
@@ -67,6 +68,13 @@ export function relinked(
     }));
     return mapBindings({ ...text, ranges }, (each) => {
       if (each.kind === 'column') return { ...each, id: newId(text.ranges![each.range]!, each.id) };
+      // Indexes and other parts get oids of their own.
+      if (
+        each.kind === 'object literal' &&
+        each.offset >= oidOffsets.end &&
+        newOid(each.oid) !== each.oid
+      )
+        return { ...each, oid: missing };
       return 'oid' in each ? { ...each, oid: newOid(each.oid) } : each;
     });
   });

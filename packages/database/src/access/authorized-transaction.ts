@@ -51,7 +51,7 @@ import type {
 } from '@themisdb/storage';
 import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
 import { denial, isOfOtherSession } from './permission.ts';
-import { actingAs, loginOf, type Owner, type Principal } from './principal.ts';
+import { actingAs, loginOf, type Owner, type Principal, withResolved } from './principal.ts';
 import { type Privileges } from './privileges.ts';
 import { cannotFilter, RowFilter, type PolicyBatch, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
@@ -184,6 +184,11 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
       const permission = privilege === 'r' ? 'entity:read' : 'entity:write';
       const request = { permission, namespace, collection: name, privilege } as const;
       if (privileges.isAllowed(principal, request)) continue;
+      if (
+        use?.isResolved === true &&
+        privileges.isAllowed(withResolved(principal, [named.oid]), request)
+      )
+        continue;
       const columns =
         named.access && given && (use?.assigned?.[privilege] ?? attributesIn(given, privilege));
       if (columns === undefined || !privileges.hasOnColumns(principal, named, privilege, columns))

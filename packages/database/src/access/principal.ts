@@ -135,3 +135,8 @@ export function actingAs(
 ): Principal {
   return { type: 'user', name: role, login: loginOf(principal), definerIn, temporarySchema };
 }
+
+/** As in PostgreSQL, only the lookup of a name needs USAGE on its schema, and not an object that is known by its oid. */
+export function withResolved(principal: Principal, oids: readonly number[]): Principal {
+  return principal.type === 'user' ? { ...principal, resolved: oids } : principal;
+}

@@ -299,7 +299,9 @@ function changedColumns(
     if (generated === undefined) continue;
     const isSame =
       before.generated !== undefined &&
-      generated === renameAttributes(before.generated, (name) => kept.get(name) ?? name) &&
+      // SQL cannot change the expression, and keeps the values when one of its functions is replaced.
+      (before.sql?.expression !== undefined ||
+        generated === renameAttributes(before.generated, (name) => kept.get(name) ?? name)) &&
       !checkRowExpression(before.generated, 'generated column').some((name) => changed.has(name));
     if (!isSame) changed.add(before.name);
   }

@@ -49,7 +49,7 @@ function sequencesOf(
   const shape = sql.expression.parts
     .map((part) => (typeof part === 'string' ? part : '?'))
     .join('');
-  return /^(pg_catalog\.)?nextval\(\?(::regclass)?\)$/i.test(shape)
+  return /^(pg_catalog\.)?nextval\('\?'::regclass\)$/i.test(shape)
     ? oidsIn(sql.expression).map((oid) => entryWithOid(catalog, table.namespace, oid))
     : [];
 }

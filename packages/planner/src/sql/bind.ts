@@ -348,6 +348,7 @@ export function compileRowExpression(
     tables: [{ name: table.name, columns }],
     columns,
   });
+  scope.resolutions = schema.resolutions;
   const site = {
     context,
     scope,

@@ -29,7 +29,7 @@ import { loadPointTime, storePointTime, immutableCall, type Call } from '@themis
 import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
 import type { Column, Table } from './scope.ts';
-import type { ModifiedType } from './tree.ts';
+import type { ModifiedType, StoredName } from './tree.ts';
 import {
   constant,
   dependence,
@@ -341,12 +341,19 @@ export function deniedUse(
 }
 
 /** @throws 42P01 */
-export function mustRelation(name: RelationName, schema: Names): CollectionInfo {
+export function mustRelation(name: RelationName & StoredName, schema: Names): CollectionInfo {
   const found = findRelation(name, schema);
   if (found !== undefined) return found;
   const { schemaname, relname, location } = name;
   const disclosed = schema.catalog.reader?.disclosed;
   const denied = disclosed && findRelation(name, { ...schema, catalog: disclosed });
+  // The transaction checks the privileges on the table itself.
+  if (
+    name.isStored === true &&
+    denied !== undefined &&
+    /table|materialized/.test(sqlKindOf(denied))
+  )
+    return denied;
   if (denied !== undefined)
     throw deniedUse(denied, `${sqlKindOf(denied)} ${relname}`, 'a privilege', schema);
   const other = schema.catalog

@@ -38,7 +38,7 @@ export interface SqlSchema {
   /** The schema that `pg_temp` stands for. */
   readonly temporarySchema: string | undefined;
   /** Finds a type that is not built in. @throws 3F000 if the schema does not exist. */
-  userType(name: string, schema: string | undefined): ModifiedType | undefined;
+  userType(name: string, schema: string | undefined, isStored?: boolean): ModifiedType | undefined;
   /** Finds the functions of users that have a name, in the order of the search path. */
   routines(name: string, schema: string | undefined): readonly CollectionInfo[];
   /** Parses the body of a function, whose names follow the search path. */
@@ -310,9 +310,13 @@ export class BindContext {
   /** The form in which a plan names a collection. See `CollectionUse`. */
   using(collection: CollectionInfo, privileges: string, isPrefiltered?: boolean): CollectionInfo {
     const { reader } = this.schema.catalog;
-    if (reader === undefined || (privileges === 'r' && reader.role === undefined))
-      return collection;
-    return { ...collection, use: { collection, privileges, role: reader.role, isPrefiltered } };
+    if (reader === undefined) return collection;
+    const isResolved = this.schema.catalog.byId(collection.id) === undefined;
+    if (privileges === 'r' && reader.role === undefined && !isResolved) return collection;
+    return {
+      ...collection,
+      use: { collection, privileges, role: reader.role, isPrefiltered, isResolved },
+    };
   }
 
   /** Notes the use of a parameter, and returns its type if that is known. @throws 42P02 */

@@ -49,7 +49,7 @@ export interface Resolution {
   /** A function of a user, with the types to which its arguments are converted. */
   readonly call?: {
     readonly entry: CollectionInfo;
-    readonly casts: readonly (SqlType | undefined)[];
+    readonly casts: readonly (ModifiedType | undefined)[];
   };
   readonly literal?: { readonly type: SqlType; readonly value: Value };
   /** The type of the row from which a field is selected. */
@@ -62,6 +62,8 @@ export class Resolutions {
   readonly ranges: ResolvedRange[] = [];
   /** The composite types whose attributes become columns in ROWS FROM, which has only one list of aliases for all. */
   readonly frozenTypes: Set<CollectionInfo> = new Set();
+  /** By their items of FROM. */
+  readonly functionTables: Map<object, SourcedTable> = new Map();
   /** The columns that each join compares by USING or NATURAL. */
   readonly joins: Map<object, readonly string[]> = new Map();
   readonly #byLocation = new Map<number, Resolution>();

@@ -110,9 +110,13 @@ export function builtInType(name: string, schema: string | undefined): SqlType |
 
 /** @throws 42704 for an unknown type, and 0A000 for one that only PostgreSQL has. */
 export function resolveTypeName(
-  { names, typmods = [], arrayBounds, location }: pg.TypeName,
+  { names, typmods = [], arrayBounds, location, isStored }: pg.TypeName & StoredName,
   userTypes?: {
-    userType(name: string, schema: string | undefined): ModifiedType | undefined;
+    userType(
+      name: string,
+      schema: string | undefined,
+      isStored?: boolean,
+    ): ModifiedType | undefined;
     readonly resolutions?:
       | {
           note(location: number | undefined, found: { type: ModifiedType }): void;
@@ -122,7 +126,7 @@ export function resolveTypeName(
 ): ModifiedType {
   const [name, schema] = namesOf(names).reverse() as [string, string?];
   const builtIn = builtInType(name, schema);
-  const own = builtIn ? undefined : userTypes?.userType(name, schema);
+  const own = builtIn ? undefined : userTypes?.userType(name, schema, isStored);
   if (own !== undefined) userTypes!.resolutions?.note(location, { type: own });
   if (own?.domain !== undefined) {
     if (typmods.length > 0)
@@ -206,10 +210,13 @@ function nameOf(
   return named(constructs[typeOfNode(node)]);
 }
 
-/** A call with the marks that the parser does not make. */
-export interface MarkedCall extends pg.FuncCall {
-  /** In a stored text, a name without a schema is that of a built-in function, and no schema needs USAGE. */
+export interface StoredName {
+  /** Such a name needs no USAGE on its schema. Without a schema, a function is a built-in one. */
   isStored?: true;
+}
+
+/** A call with the marks that the parser does not make. */
+export interface MarkedCall extends pg.FuncCall, StoredName {
   readonly isProcedure?: boolean;
 }
 
@@ -221,10 +228,15 @@ export function markedOverload(qualifier: string | undefined): number | undefine
   return /^#\d+$/.test(qualifier ?? '') ? Number(qualifier!.slice(1)) : undefined;
 }
 
-/** Marks the calls in the tree of a text that `printStored` has made. */
+/** Marks the calls, relations and types in the tree of a text that `printStored` has made. */
 export function markStored(tree: pg.Node): pg.Node {
   walk(tree, (node) => {
-    if ('FuncCall' in node) (node.FuncCall as MarkedCall).isStored = true;
+    // The relation of TABLESAMPLE is a node of its own.
+    if ('RangeTableSample' in node) return;
+    const body = Object.values(node)[0] as Partial<Record<'relation' | 'typeName', StoredName>> &
+      StoredName;
+    const name = 'FuncCall' in node || 'RangeVar' in node ? body : (body.relation ?? body.typeName);
+    if (name !== undefined) name.isStored = true;
   });
   return tree;
 }

@@ -7,6 +7,8 @@ import {
   partitionTree,
   sqlNameOf,
   type CollectionInfo,
+  withStoredSql,
+  withOwnTable,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
@@ -42,7 +44,14 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
   await renameInCopies(old, to, ddl);
   if (old.sql === undefined) return void (await ddl.collections.alter(old.name, { name: stored }));
   await renameInPartitions(old, stored, ddl);
-  ddl.scope.sequences.follow(old, await ddl.redefine(old, {}, to));
+  ddl.scope.sequences.follow(
+    old,
+    await ddl.redefine(
+      old,
+      withStoredSql(old, (text) => withOwnTable(text, to.name)),
+      to,
+    ),
+  );
   for (const name of sequences)
     await move(
       ddl.collections.get(collectionNameOf(name, from.schema)),

@@ -22,11 +22,12 @@ export interface PrintContext {
   /** Whether to leave out the parentheses that are not needed. */
   readonly isPretty: boolean;
   readonly resultTypes: readonly SqlType[];
-  typeOf(node: pg.Node): sqlTree.ModifiedType | undefined;
+  typeOf(node: pg.Node): (sqlTree.ModifiedType & { readonly declared?: unknown }) | undefined;
   /** The alias by which the column at a location is qualified. */
   tableOf(location: number | undefined): string | undefined;
   typeName(type: SqlType, typmod: number): string;
-  functionName(name: string): string;
+  /** @param overload For a function of a user, its qualifier in a stored text. */
+  functionName(name: string, overload?: string): string;
   relationName(range: pg.RangeVar): string;
 }
 
@@ -419,10 +420,19 @@ export abstract class ExpressionPrinter {
     if (call.func_variadic === true || call.agg_within_group === true) throw new Unprintable();
     const name = namesOf(funcname).at(-1)!;
     const given = args.map((each) => this.typeOf(each));
+    const qualifier = namesOf(funcname).at(-2);
+    const overload = sqlTree.markedOverload(qualifier) === undefined ? undefined : qualifier;
+    // The arguments of a user's function have their casts, but one from a domain would not be printed.
+    if (
+      overload !== undefined &&
+      args.some((each) => 'TypeCast' in each && this.context.typeOf(each.TypeCast.arg!)?.declared)
+    )
+      throw new Unprintable();
     const isWindow = over !== undefined && routineKindOf(name) === undefined;
-    const routine = isWindow
-      ? undefined
-      : resolveFunction(name, given, this.context.schema.functions);
+    const routine =
+      isWindow || overload !== undefined
+        ? undefined
+        : resolveFunction(name, given, this.context.schema.functions);
     const hasSyntax = funcformat === 'COERCE_SQL_SYNTAX';
     // The signature has the declared parameters, of which `any` leaves a literal without a type.
     const declared = /\((.*?)\)/.exec(routine?.signature.text ?? '(any)')![1]!.split(', ');
@@ -435,7 +445,7 @@ export abstract class ExpressionPrinter {
     if (hasSyntax) return this.#specialCall(name, args, operands);
     const list = agg_star === true ? '*' : operands.map(({ text }) => text).join(', ');
     return [
-      `${this.context.functionName(name)}(${agg_distinct === true ? 'DISTINCT ' : ''}${list}${agg_order ? ` ORDER BY ${this.order(agg_order)}` : ''})`,
+      `${this.context.functionName(name, overload)}(${agg_distinct === true ? 'DISTINCT ' : ''}${list}${agg_order ? ` ORDER BY ${this.order(agg_order)}` : ''})`,
       ...(agg_filter ? [`FILTER (WHERE ${this.print(agg_filter)})`] : []),
       ...(over ? [`OVER (${this.#window(over)})`] : []),
     ].join(' ');

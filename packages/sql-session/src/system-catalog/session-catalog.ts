@@ -29,6 +29,8 @@ import {
   typeDefinedBy,
   type SqlSchema,
   printStored,
+  typeEntryNamed,
+  SourceTokens,
 } from '@themisdb/planner';
 import {
   formatType,
@@ -49,6 +51,7 @@ import {
   type SqlParser,
   type SqlType,
   routineKindOf,
+  quoteLiteral,
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
@@ -215,7 +218,20 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   /** Finds a type that is not built in, or by a name such as `_mood` its array type. @throws 3F000 */
-  userType(name: string, schema: string | undefined): sqlTree.ModifiedType | undefined {
+  userType(
+    name: string,
+    schema: string | undefined,
+    isStored: boolean = false,
+  ): sqlTree.ModifiedType | undefined {
+    const entry =
+      isStored && schema !== undefined
+        ? typeEntryNamed({ schema, name }, this.whole, this.session.namespace)
+        : undefined;
+    if (
+      entry !== undefined &&
+      this.session.visibleCatalog(this.whole).reader?.disclosed !== undefined
+    )
+      return typeDefinedBy(entry);
     const { relations, path } = this;
     if (schema !== undefined) this.#mustSchema(schema);
     const extension = extensionOf(name);
@@ -334,7 +350,7 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   /** Qualifies a call unless the search path finds only the functions of its schema under that name. */
-  #callSpelling({ name, schema: qualifier }: WrittenName): WrittenName {
+  callSpelling({ name, schema: qualifier }: WrittenName): WrittenName {
     const visible = this.routines(name, undefined).map(sqlSchemaOf);
     if (qualifier === undefined) {
       const isPlain = visible.length === 0 && this.extensionPrefix(`${name}(`) === '';
@@ -356,16 +372,48 @@ export class SessionCatalog implements SqlCatalog {
     return { name, schema: isPlain ? undefined : schema };
   }
 
+  /** Replaces the oids in literals of types such as `regclass` by names. */
+  #withObjectNames(text: string): string {
+    if (!/reg(class|proc|type|namespace)/i.test(text)) return text;
+    const source = new SourceTokens(text);
+    const edits: ReturnType<typeof source.replace<never>>[] = [];
+    const { context } = this.bindingSchema;
+    sqlTree.walk(this.parse(text), (node) => {
+      const { arg, typeName } = sqlTree.nodeAs(node, 'TypeCast') ?? {};
+      const { sval, location } = sqlTree.nodeAs(arg, 'A_Const') ?? {};
+      if (
+        !/^\{?\d/.test(sval?.sval ?? '') ||
+        !/^reg(class|proc|procedure|type|namespace)$/.test(sqlTree.namesOf(typeName!.names).at(-1)!)
+      )
+        return;
+      const { type } = sqlTree.resolveTypeName(typeName!);
+      const at = source.at(location!);
+      edits.push(
+        source.replace<never>(
+          at,
+          at,
+          quoteLiteral(type.output(type.input(sval!.sval!, context), context)),
+        ),
+      );
+    });
+    return source.apply(edits).join('');
+  }
+
   /** Spells a stored text for the search path of this session. */
   shownStatement(stored: StoredSql): string {
     const text = this.print(stored);
     try {
-      return respelled(text, this.parse, ({ kind, name, schema }) =>
-        kind === 'function'
-          ? this.#callSpelling({ name, schema })
-          : schema === undefined
+      return respelled(
+        this.#withObjectNames(text),
+        this.parse,
+        ({ kind, name, schema, isLiteral }) =>
+          isLiteral
             ? undefined
-            : this.#spelling(kind, { schema, name }),
+            : kind === 'function'
+              ? this.callSpelling({ name, schema })
+              : schema === undefined
+                ? undefined
+                : this.#spelling(kind, { schema, name }),
       );
     } catch (error) {
       // The expressions of a collection that was declared over HTTP are in AQL.

@@ -251,12 +251,6 @@ export class SessionRoles implements SettingsGuard {
       throw sqlError('42501', `cannot ${action} within security-restricted operation`);
   }
 
-  /** As in PostgreSQL, only the lookup of a name needs USAGE on its schema. */
-  withResolved<Result>(oids: readonly number[], work: () => Awaitable<Result>): Awaitable<Result> {
-    const { current } = this;
-    return current.type === 'user' ? this.as({ ...current, resolved: oids }, work) : work();
-  }
-
   /** Lets work reach all rows of the current role's own tables. */
   unforced<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
     const { current } = this;

@@ -526,3 +526,50 @@ DROP TABLE authored, inner_item CASCADE;
 --> DROP TABLE
 DROP ROLE author;
 --> DROP ROLE
+-- The objects of a definition need their own privileges, but no USAGE on their schema.
+CREATE ROLE outsider;
+--> CREATE ROLE
+CREATE TYPE closed.level AS ENUM ('low');
+--> CREATE TYPE
+CREATE SEQUENCE closed.numbers;
+--> CREATE SEQUENCE
+CREATE TABLE closed.allowed AS SELECT 1 AS n;
+--> SELECT 1
+CREATE TABLE opened (a int DEFAULT nextval('closed.numbers'));
+--> CREATE TABLE
+GRANT ALL ON opened TO outsider;
+--> GRANT
+GRANT USAGE ON closed.numbers TO outsider;
+--> GRANT
+ALTER TABLE opened ENABLE ROW LEVEL SECURITY;
+--> ALTER TABLE
+CREATE POLICY p ON opened USING (a IN (TABLE closed.allowed) AND 'low'::closed.level IS NOT NULL);
+--> CREATE POLICY
+CREATE FUNCTION allowed_count() RETURNS bigint RETURN (SELECT count(*) FROM closed.allowed);
+--> CREATE FUNCTION
+SET ROLE outsider;
+--> SET
+SELECT allowed_count();
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+GRANT SELECT ON closed.allowed TO outsider;
+--> GRANT
+SET ROLE outsider;
+--> SET
+SELECT allowed_count();
+--> SELECT 1 (allowed_count 20)
+--> ["1"]
+INSERT INTO opened DEFAULT VALUES RETURNING a;
+--> INSERT 0 1 (a 23)
+--> ["1"]
+INSERT INTO opened DEFAULT VALUES;
+--> ERROR 42501
+TABLE closed.allowed;
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+DROP OWNED BY outsider;
+--> DROP OWNED
+DROP ROLE outsider;
+--> DROP ROLE

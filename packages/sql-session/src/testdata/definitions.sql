@@ -286,3 +286,89 @@ SELECT tableoid::regclass, s FROM tasks WHERE s IN ('open', 'new');
 SELECT count(*) FROM tasks WHERE s = 'open';
 --> SELECT 1 (count 20)
 --> ["2"]
+-- Compiled expressions follow their functions and types, but stored values stay.
+CREATE DOMAIN amount AS int;
+--> CREATE DOMAIN
+CREATE TABLE compiled (a int CHECK (a::amount IS NOT NULL), g bigint GENERATED ALWAYS AS (h(a)) STORED);
+--> CREATE TABLE
+INSERT INTO compiled VALUES (1);
+--> INSERT 0 1
+CREATE OR REPLACE FUNCTION h(bigint) RETURNS bigint IMMUTABLE RETURN $1 + 100;
+--> CREATE FUNCTION
+ALTER DOMAIN amount ADD CHECK (VALUE > 0);
+--> ALTER DOMAIN
+INSERT INTO compiled VALUES (-1);
+--> ERROR 23514: value for domain amount violates check constraint "amount_check"
+INSERT INTO compiled VALUES (2);
+--> INSERT 0 1
+TABLE compiled;
+--> SELECT 2 (a 23, g 20)
+--> ["1","1"]
+--> ["2","102"]
+-- A literal keeps its type when that of its column changes.
+CREATE TABLE retyped (n int CHECK (n > '9'), d date CHECK (d <= '2020-01-01 10:00' AND h(1) > 0), CHECK (retyped IS NOT NULL));
+--> CREATE TABLE
+ALTER TABLE retyped ALTER n TYPE text;
+--> ERROR 42883
+ALTER TABLE retyped ALTER d TYPE timestamp;
+--> ALTER TABLE
+INSERT INTO retyped VALUES (10, '2020-01-01 05:00');
+--> ERROR 23514: new row for relation "retyped" violates check constraint "retyped_d_check"
+SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 'retyped_d_check';
+--> SELECT 1 (pg_get_constraintdef 25)
+--> ["CHECK (((d <= '2020-01-01'::date) AND (h((1)::bigint) > 0)))"]
+ALTER TABLE retyped RENAME TO whole;
+--> ALTER TABLE
+ALTER TABLE whole ADD retyped int DEFAULT 1;
+--> ALTER TABLE
+INSERT INTO whole VALUES (10, NULL);
+--> ERROR 23514: new row for relation "whole" violates check constraint "retyped_check"
+-- Further forms of names.
+CREATE SCHEMA named;
+--> CREATE SCHEMA
+CREATE TABLE u (a int CONSTRAINT first UNIQUE, b int CONSTRAINT second UNIQUE, c int);
+--> CREATE TABLE
+INSERT INTO u VALUES (1, 20), (2, 10);
+--> INSERT 0 2
+CREATE FUNCTION of_domain(amount) RETURNS int RETURN 1;
+--> CREATE FUNCTION
+CREATE PROCEDURE put() BEGIN ATOMIC INSERT INTO u VALUES (3, 10) ON CONFLICT ON CONSTRAINT first DO NOTHING; END;
+--> CREATE PROCEDURE
+CREATE VIEW oids AS SELECT '{u,first}'::regclass[]::text AS a, 'named'::regnamespace::text AS b, 'of_domain(amount)'::regprocedure::text AS c, of_domain(2);
+--> CREATE VIEW
+CREATE VIEW row_fields AS SELECT (y).b, x<>y AS differ FROM u x JOIN u y USING (a);
+--> CREATE VIEW
+CREATE VIEW rows_from AS SELECT * FROM ROWS FROM (h(1), generate_series(1, 2));
+--> CREATE VIEW
+CREATE VIEW unused_window AS SELECT a FROM u WINDOW w AS (ORDER BY c);
+--> CREATE VIEW
+CREATE FUNCTION of_domain(int) RETURNS int RETURN 2;
+--> CREATE FUNCTION
+ALTER SCHEMA named RENAME TO renamed;
+--> ALTER SCHEMA
+ALTER DOMAIN amount RENAME TO quantity;
+--> ALTER DOMAIN
+ALTER FUNCTION h RENAME TO k;
+--> ALTER FUNCTION
+ALTER TABLE u RENAME CONSTRAINT first TO third;
+--> ALTER TABLE
+ALTER TABLE u RENAME CONSTRAINT second TO first;
+--> ALTER TABLE
+ALTER TABLE u RENAME a TO z;
+--> ALTER TABLE
+ALTER TABLE u RENAME b TO a;
+--> ALTER TABLE
+ALTER TABLE u RENAME TO v;
+--> ALTER TABLE
+ALTER TABLE v DROP c;
+--> ERROR 2BP01
+CALL put();
+--> ERROR 23505: duplicate key value violates unique constraint "first"
+SELECT * FROM views();
+--> SELECT 6 (name 25, result 25, dumped 16)
+--> ["built_in","(a,numeric1)","t"]
+--> ["oids","(\"{v,third}\",renamed,\"of_domain(quantity)\",1)","t"]
+--> ["row_fields","(10,f) (20,f)","t"]
+--> ["rows_from","(,2) (101,1)","t"]
+--> ["scalar_function","(numeric1)","t"]
+--> ["unused_window","(1) (2)","t"]

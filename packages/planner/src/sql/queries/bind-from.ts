@@ -101,6 +101,7 @@ function bindItem(item: pg.Node, site: FromSite): Relation {
       context,
     );
     const relation = relationOf(nodes, table, item.RangeFunction.alias);
+    context.schema.resolutions?.functionTables.set(item.RangeFunction, relation.tables[0]!);
     noteRowTypes(item.RangeFunction, rowTypes, relation.tables[0]!, context.schema);
     return relation;
   }

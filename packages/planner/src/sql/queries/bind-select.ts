@@ -106,6 +106,8 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
   const input: Site = { context, scope, nodes, clause: 'WHERE' };
   bindCondition(select.whereClause, input);
   const targets = targetsOf(select.targetList, input);
+  // This resolves the columns of the windows that no call uses.
+  if (scope.resolutions !== undefined) fingerprint(select.windowClause, scope);
   const site: Site = {
     ...input,
     clause: 'SELECT',

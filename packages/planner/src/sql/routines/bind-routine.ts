@@ -12,6 +12,7 @@ import {
   unsupported,
   untyped,
   conversion,
+  type DeclaredType,
 } from '@themisdb/sql';
 import { runsCode } from '@themisdb/storage';
 import type { CollectionInfo, SqlRoutine, SqlTypeName } from '@themisdb/catalog';
@@ -138,17 +139,7 @@ export function resolveRoutine(
       entry,
       casts: routine.aggregate
         ? []
-        : given.map(({ type }, i) => {
-            const declared = match.declared[i]!;
-            const isKept =
-              typeof declared === 'string' ||
-              declared === type ||
-              type === untyped ||
-              declared.category === 'P' ||
-              (declared.element ?? declared).extension !== undefined ||
-              parameters[positions[i]!]!.domain !== undefined;
-            return isKept ? undefined : declared;
-          }),
+        : given.map((value, i) => shownCast(value, match.declared[i]!, parameters[positions[i]!]!)),
     },
   });
   const operands = routine.parameters.map((parameter, i) => {
@@ -182,6 +173,28 @@ export function resolveRoutine(
     result: outputType(routine, parameters) ?? typeOf(routine.result),
     ...(aggregate && { aggregate }),
   };
+}
+
+/** The cast that a definition spells out for an argument, if there is one with the same effect. */
+function shownCast(
+  value: Typed,
+  type: DeclaredType,
+  parameter: ModifiedType,
+): ModifiedType | undefined {
+  if (
+    typeof type === 'string' ||
+    value.type === untyped ||
+    type.category === 'P' ||
+    (type.element ?? type).extension !== undefined
+  )
+    return undefined;
+  if (parameter.domain === undefined) return type === value.type ? undefined : { type, typmod: -1 };
+  // An explicit cast would cut a long string off.
+  const isKept =
+    value.declared?.name === parameter.domain.name ||
+    parameter.typmod >= 0 ||
+    parameter.type !== type;
+  return isKept ? undefined : parameter;
 }
 
 function mustBeCallable({ kind, name, result }: SqlRoutine, call: MarkedCall): void {

@@ -80,6 +80,7 @@ export function signatureType(
   return resolveTypeName(
     {
       names: [schema, name].map((sval) => ({ String: { sval } })),
+      isStored: true,
       ...(isArray === true && { arrayBounds: [] }),
     },
     names,

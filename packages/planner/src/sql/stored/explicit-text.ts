@@ -8,7 +8,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import type { ResolvedColumn } from '../resolutions.ts';
-import { locationOf, namesOf, nodeAs } from '../tree.ts';
+import { locationOf, namesOf, nodeAs, itemsOf } from '../tree.ts';
 import {
   entryOfType,
   soleCallOf,
@@ -53,8 +53,9 @@ class Expander {
   }
 
   visit(key: string, body: object, parent: string | undefined): void {
-    if (key === 'ColumnRef' && this.#text.own === undefined) this.#columnRef(body, parent);
-    else if (key === 'A_Indirection') this.#rowStar(body);
+    if (key === 'ColumnRef' && this.#text.own !== 'transition rows') this.#columnRef(body, parent);
+    else if (key === 'A_Indirection') this.#indirection(body);
+    else if (key === 'InsertStmt') this.#namedArbiter(body);
     else if (key === 'FuncCall') this.#call(body);
     else if (key === 'RangeFunction') this.#functionAlias(body);
     else if (key === 'JoinExpr') this.#naturalJoin(body);
@@ -88,7 +89,7 @@ class Expander {
     const names = namesOf(fields);
     const first = source.at(location);
     // A new column would take precedence over a parameter or a whole row of its name.
-    const canBeHidden = resolutions.ranges.length > 0;
+    const canBeHidden = resolutions.ranges.length > 0 || this.#text.own !== undefined;
     if (isVariable === true) {
       if (names.length === 1 && !canBeHidden) return;
       const at = Number(
@@ -110,6 +111,37 @@ class Expander {
       this.#replace(first, first, isInList ? `COALESCE(${row})` : row);
       if (isInList) this.#removed.push({ at: first, name: table.name });
     }
+  }
+
+  #indirection(row: pg.A_Indirection): void {
+    const { source, resolutions } = this.#text;
+    const { table } = resolutions.at(nodeAs(row.arg, 'ColumnRef')?.location);
+    const step = row.indirection![0]!;
+    if (table?.range === undefined || !('String' in step)) return this.#rowStar(row);
+    // A field of a table's row is its column.
+    const first = source.at(locationOf(row.arg!)!);
+    const last = source.at(locationOf(step)!);
+    this.#replace(
+      first,
+      last,
+      qualifiedName(step.String.sval!, table.name) +
+        source.slice(source.nameEnd(first) + 1, last - 2),
+    );
+  }
+
+  /** The columns of a constraint outlast its name. */
+  #namedArbiter({ relation, onConflictClause }: pg.InsertStmt): void {
+    const { source, resolutions } = this.#text;
+    const { conname, location } = onConflictClause?.infer ?? {};
+    const index = resolutions
+      .at(relation!.location)
+      .range?.entry.sql?.indexes?.find(({ name, constraint }) => constraint && name === conname);
+    if (index !== undefined)
+      this.#replace(
+        source.at(location!),
+        source.at(location!) + 2,
+        `(${index.keys.map(({ column }) => quoteIdentifier(column!)).join(', ')})`,
+      );
   }
 
   #rowStar(row: pg.A_Indirection): void {
@@ -159,7 +191,10 @@ class Expander {
           (source.tokens[start]!.kind === 'string' || source.word(start) === 'null');
         const at = source.tokens[start]!.start;
         if (!isAtom) this.edits.push({ start: at, end: at, parts: ['('] });
-        this.#insert(last, `${isAtom ? '' : ')'}::${castName(cast)}`);
+        this.#insert(
+          last,
+          `${isAtom ? '' : ')'}::${cast.domain ? qualifiedName(cast.domain.name, cast.domain.schema) + (cast.domain.isArray ? '[]' : '') : castName(cast.type)}`,
+        );
       }
       start = last + 2;
     }
@@ -168,12 +203,33 @@ class Expander {
   /** Without an alias, the item and its only column are named after the function. */
   #functionAlias(item: pg.RangeFunction): void {
     const { source, resolutions } = this.#text;
+    if (item.is_rowsfrom === true) return this.#rowsFromAlias(item);
     const { call, last } = soleCallOf(item, source) ?? {};
     if (item.alias === undefined && resolutions.at(call?.location).call !== undefined)
       this.#insert(
         last! + Number(item.coldeflist !== undefined),
         ` ${quoteIdentifier(namesOf(call!.funcname).at(-1)!)}`,
       );
+  }
+
+  #rowsFromAlias(item: pg.RangeFunction): void {
+    const { source, resolutions } = this.#text;
+    const { name, columns = [] } = resolutions.functionTables.get(item) ?? {};
+    const calls = item.functions!.map((each) => locationOf(itemsOf(each)[0]!));
+    if (
+      item.coldeflist !== undefined ||
+      (item.alias?.colnames?.length ?? 0) === columns.length ||
+      calls.every((each) => resolutions.at(each).call === undefined)
+    )
+      return;
+    const after = source.closing(source.at(calls[0]!) - 1) + (item.ordinality === true ? 2 : 0);
+    this.edits.push(
+      source.append<never>(
+        after,
+        source.fromItemEnd(source.at(calls[0]!) - 1),
+        ` ${quoteIdentifier(name!)}(${columns.map((each) => quoteIdentifier(each.name)).join(', ')})`,
+      ),
+    );
   }
 
   #naturalJoin(join: pg.JoinExpr): void {

@@ -24,10 +24,9 @@ export interface StoredNames {
 
 /**
  * - `exact` is for the binder. It qualifies each function of a user by its oid; see `markStored`.
- * - `qualified` has schemas instead, so that overloads are chosen again.
- * - `plain` also leaves out `public`, and is only for display.
+ * - `plain` has names instead, without `public`, and is only for display.
  */
-type Style = 'exact' | 'qualified' | 'plain';
+type Style = 'exact' | 'plain';
 
 /** No schema can have this name. It qualifies the objects that a restore of a single table has not found. */
 const missingSchema = 'pg_missing';
@@ -121,7 +120,9 @@ class Printer {
       case 'routine':
         return this.#object(binding);
       case 'object literal':
-        return quoteLiteral(this.#object(binding) + binding.suffix);
+        return this.#style === 'plain' || this.#entry(binding.oid) === undefined
+          ? this.#object(binding).replaceAll("'", "''")
+          : String(binding.oid + binding.offset);
       case 'enum literal':
         return quoteLiteral(binding.text);
       case 'alias':
@@ -144,6 +145,7 @@ class Printer {
         return ', NULL'.repeat(added.length);
       }
       case 'own column':
+      case 'own table':
         return quoteIdentifier(binding.name);
       case 'label':
         return this.#replaced.has(binding.name) ? ` AS ${quoteIdentifier(binding.name)}` : '';

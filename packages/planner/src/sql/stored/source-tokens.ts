@@ -136,10 +136,15 @@ export class SourceTokens {
     ...parts: readonly (string | Part)[]
   ): Edit<Part> {
     const end = this.#endOf(last);
+    const next = this.text[end] ?? '';
+    const tail = parts.at(-1);
+    const glues =
+      gluing.test(next) ||
+      (typeof tail === 'string' && tail.endsWith('*') && /[^\s,):]/.test(next));
     return {
       start: after < 0 ? 0 : this.#endOf(after),
       end,
-      parts: gluing.test(this.text[end] ?? '') ? [...parts, ' '] : parts,
+      parts: glues ? [...parts, ' '] : parts,
     };
   }
 

@@ -1,7 +1,6 @@
 // Binds the SQL of a definition once, and replaces its names by what they mean. See docs/internals/definitions.md.
-import { type Value, isThemisError } from '@themisdb/base';
+import { type Value, isThemisError, isArray } from '@themisdb/base';
 import {
-  entryWithOid,
   oidOfCollection,
   sqlNameOf,
   type Binding,
@@ -9,10 +8,11 @@ import {
   type ColumnId,
   type StoredRange,
   type StoredSql,
+  oidRanges,
+  byOwnedOid,
 } from '@themisdb/catalog';
 import {
   enumOf,
-  parseQualifiedName,
   qualifiedName,
   quoteIdentifier,
   quoteLiteral,
@@ -26,7 +26,6 @@ import {
 import type { SqlSchema } from '../context.ts';
 import type { ResolvedRange, SourcedTable } from '../resolutions.ts';
 import {
-  builtInType,
   columnNameOf,
   itemsOf,
   locationOf,
@@ -35,7 +34,7 @@ import {
   nodeAs,
   nodesAs,
 } from '../tree.ts';
-import { explicitEdits } from './explicit-text.ts';
+import { explicitEdits, castName } from './explicit-text.ts';
 import { identifiedColumns, type IdentifiedColumn } from './print-stored.ts';
 import {
   entryOfType,
@@ -172,7 +171,7 @@ class Linker {
       case 'typeName':
         return this.#type(body);
       case 'A_Const':
-        return this.#literal(body);
+        return this.#literal(body, ancestors.at(-1) === 'TypeCast');
       case 'InsertStmt':
       case 'UpdateStmt':
       case 'MergeStmt':
@@ -334,6 +333,9 @@ class Linker {
     for (const { column } of star ?? [])
       if (column.source !== undefined) this.#useAll(this.#range(column.source.range), 'names');
     if (whole !== undefined) {
+      // The row of a join has the columns of its tables.
+      for (const { source } of whole.range === undefined ? whole.columns : [])
+        if (source !== undefined) this.#useAll(this.#range(source.range), 'names');
       if (fields!.length === 1) return;
       this.#noteRenamable(whole.name, this.#source.at(location!));
       return this.#replace(location!, this.#qualifier(whole), '.*');
@@ -375,11 +377,11 @@ class Linker {
 
   #ownColumn({ fields, location }: pg.ColumnRef): void {
     const names = namesOf(fields);
-    if ('A_Star' in fields!.at(-1)!) return;
+    const isStar = 'A_Star' in fields!.at(-1)!;
     if (this.#text.own === 'columns') {
-      if (this.#text.resolutions.at(location).table === undefined)
-        this.#replace(location!, { kind: 'own column', name: names.at(-1)! });
-    } else if (names.length > 1) {
+      if (isStar) this.#replace(location!, { kind: 'own table', name: names.at(-2)! }, '.*');
+      else this.#replace(location!, { kind: 'own column', name: names.at(-1)! });
+    } else if (names.length > 1 && !isStar) {
       const first = this.#source.at(location!);
       this.#replaceTokens(first, first + 2, `${names[0]}.`, {
         kind: 'own column',
@@ -488,13 +490,13 @@ class Linker {
     );
   }
 
-  #literal(node: pg.A_Const): void {
+  #literal(node: pg.A_Const, isCast: boolean): void {
     const { literal } = this.#text.resolutions.at(node.location);
     if (literal !== undefined && node.sval !== undefined)
-      this.#typedLiteral(node, literal.type, literal.value);
+      this.#typedLiteral(node, literal.type, literal.value, isCast);
   }
 
-  #typedLiteral({ sval, location }: pg.A_Const, type: SqlType, value: Value): void {
+  #typedLiteral({ sval, location }: pg.A_Const, type: SqlType, value: Value, isCast = false): void {
     const text = sval!.sval ?? '';
     const entry = enumOf(type) && entryOfType({ type }, this.#text.schema);
     if (entry !== undefined)
@@ -507,29 +509,34 @@ class Linker {
     this.#freezeType(type, 'positions');
     if (dependsOnSession(type, text))
       this.#replace(location!, quoteLiteral(type.output(value, utcContext)));
-    else if (/^reg(class|proc|type)/.test(type.name))
-      this.#replace(location!, this.#objectLiteral(type, text, value as number));
+    else if (/^_?reg(class|proc|type|namespace)/.test(type.name))
+      this.#objectLiteral(location!, type, value, isCast);
   }
 
-  #objectLiteral(type: SqlType, text: string, oid: number): string | Binding {
-    const { schema } = this.#text;
-    if (/^\s*[-\d]/.test(text)) return quoteLiteral(text);
-    const [name, qualifier] = parseQualifiedName(text, false).reverse() as [string, string?];
-    const userType =
-      type === types.regtype && !builtInType(name, qualifier)
-        ? schema.userType(name, qualifier)
-        : undefined;
-    const entry = userType
-      ? entryOfType(userType, schema)
-      : entryWithOid(schema.catalog, schema.namespace, oid);
-    const suffix = /(\(.*\)|\[\])$/s.exec(text.trim())?.[0] ?? '';
-    if (entry !== undefined)
-      return { kind: 'object literal', oid: oidOfCollection(entry), name, suffix };
-    // An index has no entry of its own.
-    const candidates =
-      type === types.regclass ? schema.searchPath.map((each) => qualifiedName(name, each)) : [];
-    return quoteLiteral(
-      candidates.find((each) => schema.context.catalog.oidOf('regclass', each) === oid) ?? text,
-    );
+  /** The value is stored, with a cast by which a dump recognizes it. */
+  #objectLiteral(location: number, type: SqlType, value: Value, isCast: boolean): void {
+    const { catalog, namespace } = this.#text.schema;
+    const partsOf = (oid: Value): (string | Binding)[] => {
+      if (isArray(oid))
+        return ['{', ...oid.flatMap((each, i) => [i === 0 ? '' : ',', ...partsOf(each)]), '}'];
+      if (typeof oid !== 'number') return ['NULL'];
+      const [entry] =
+        oid < oidRanges.permanent.first
+          ? []
+          : (catalog.reader?.whole ?? catalog).lookup(namespace, byOwnedOid, oid);
+      return [
+        entry
+          ? {
+              kind: 'object literal',
+              oid: entry.oid,
+              name: sqlNameOf(entry),
+              offset: oid - entry.oid,
+            }
+          : String(oid),
+      ];
+    };
+    const parts = partsOf(value);
+    if (parts.some((part) => typeof part !== 'string'))
+      this.#replace(location, "'", ...parts, isCast ? "'" : `'::${castName(type)}`);
   }
 }

@@ -1,7 +1,6 @@
 // CREATE, ALTER and DROP of functions, procedures and aggregates. Each overload is an entry of the catalog.
 import { isThemisError } from '@themisdb/base';
 import {
-  sqlKindOf,
   type CollectionInfo,
   type SqlParameter,
   type SqlRoutine,
@@ -46,7 +45,7 @@ import { unlessInvalid } from '../../system-catalog/names/bound-text.ts';
 import { optionPair } from '../../system-catalog/databases.ts';
 import { declaredTypeOf } from '../../system-catalog/session-catalog.ts';
 import { expressionPrefix, type QualifiedName } from '../../system-catalog/names/stored-text.ts';
-import { isOn, optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
+import { isOn, optionsOf, relationNameOf, type Ddl } from '../ddl-context.ts';
 import { dropObjects } from '../drop-objects.ts';
 import {
   inputTypes,
@@ -58,9 +57,9 @@ import {
   targetRoutine,
   typeNameOf,
 } from './routine-signature.ts';
-import { recompile } from '../types/type-statements.ts';
 import { takeAuthorship } from '../access/owners.ts';
 import { renameInCopies } from '../dependencies.ts';
+import { recompileUsers } from '../types/type-statements.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -262,7 +261,7 @@ function storedBody(routine: SqlRoutine, statements: readonly string[], ddl: Ddl
         bindInBody(
           routine,
           bodyNames(routine).link({ tree, text, offset: 0 }),
-          i === statements.length - 1,
+          i === statements.length - 1 && ddl.scope.setting('check_function_bodies') === 'on',
           schema,
         ),
     });
@@ -338,27 +337,10 @@ async function store(
   await replaceRoutine(entry, routine, ddl);
 }
 
-/** The expressions of tables may have inlined the function, also through other functions and through domains. */
 async function replaceRoutine(entry: CollectionInfo, routine: SqlRoutine, ddl: Ddl): Promise<void> {
   await takeAuthorship(entry, ddl);
   await ddl.session.schema.alterCollection(entry, { sql: { ...entry.sql, routine } });
-  if (returnsPseudoType(routine, 'trigger')) return;
-  const changed = new Map([[entry.id, entry]]);
-  for (const used of changed.values()) {
-    const direct = new Set(
-      ddl
-        .dependentsOf(used)
-        .flatMap(({ entry: user, part }) => (part.kind === 'policy' ? [] : user.id)),
-    );
-    for (const user of ddl.everyCollection) {
-      if (changed.has(user.id) || sqlKindOf(user) === 'view') continue;
-      const body = user.sql?.routine?.body.toLowerCase();
-      if (!body?.includes(qualifiedNameOf(used).name.toLowerCase()) && !direct.has(user.id))
-        continue;
-      if (body !== undefined || user.sql!.type !== undefined) changed.set(user.id, user);
-      else if (user.columns !== undefined) await recompile(user, ddl);
-    }
-  }
+  if (!returnsPseudoType(routine, 'trigger')) await recompileUsers([entry], ddl);
 }
 
 export function alterFunction(

@@ -21,6 +21,7 @@ import {
   type pg,
 } from '@themisdb/sql';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
+import { withResolved } from '@themisdb/database';
 import { referencesIn } from '../../system-catalog/names/stored-text.ts';
 import type { Ddl } from '../ddl-context.ts';
 import { addLike } from './like-clause.ts';
@@ -341,7 +342,7 @@ async function populate(
     skipData === true
       ? undefined
       : await roles.restrictedTo(table, () =>
-          roles.withResolved(resolved, () => ddl.run(ddl.parseStored(insert))),
+          roles.as(withResolved(roles.current, resolved), () => ddl.run(ddl.parseStored(insert))),
         );
   await ddl.redefine(ddl.collections.get(table.name), {
     sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },

@@ -8,7 +8,6 @@ import {
   type CompiledExpression,
   type ExpressionUse,
   storedExpression,
-  printStored,
   castName,
 } from '@themisdb/planner';
 import {
@@ -37,6 +36,8 @@ import {
   type Definition,
   ownColumnsIn,
   mapBindings,
+  dependentPartsOf,
+  withOwnTable,
 } from '@themisdb/catalog';
 import { encryptionAfter } from '@themisdb/database';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
@@ -49,6 +50,7 @@ import { addKey } from './draft-indexes.ts';
 import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
 import { columnTuningAfter } from './tuning.ts';
+import { expressionDefinition } from '../../system-catalog/functions/definitions.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -252,11 +254,15 @@ export class TableDraft {
     this.indexes = [...(sql.indexes ?? [])];
   }
 
-  /** As in PostgreSQL, the expressions that read a column are bound again when its type changes. */
+  /** As in PostgreSQL, the expressions that read a column are printed with their casts and bound again when its type changes. */
   rebind(columns: ReadonlySet<string>): void {
+    const old = new Set(dependentPartsOf(this.old!).flatMap(({ texts }) => texts));
     const again = (text: StoredSql, use: ExpressionUse): StoredSql =>
-      ownColumnsIn(text).some((name) => columns.has(attributeOfColumn(name)))
-        ? this.store(printStored(text, this.ddl.schema, 'qualified'), use, true)
+      old.has(text) && ownColumnsIn(text).some((name) => columns.has(attributeOfColumn(name)))
+        ? this.store(
+            expressionDefinition(text, qualifiedNameOf(this.old!), false, this.ddl.names),
+            use,
+          )
         : text;
     this.checks = this.checks.map((check) => ({
       ...check,
@@ -539,6 +545,8 @@ export class TableDraft {
         { expression: this.store(this.column(name).sql!.expression as string, this.#useOf(name)) },
       );
     this.#unbound.clear();
+    // LIKE, a parent and a restore bring the expressions of another table.
+    this.mapTexts((text) => withOwnTable(text, this.name));
     this.columns = this.columns.map((column) => compileColumn(this, column));
     const { primaryKey, shardKey, comment, name } = this;
     const ends = (columns: readonly ColumnSpec[] = []): string =>

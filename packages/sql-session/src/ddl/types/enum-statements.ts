@@ -209,8 +209,8 @@ async function changeType(
     }
     const change = new TableChange(ddl.collections.get(user.name), ddl);
     change.draft.adopt({ columns, sql });
-    for (const { name, generated } of relabel === undefined ? [] : columns.filter(hasType))
-      if (generated === undefined) change.convert(name, (row) => relabel!(row[name] ?? null));
+    for (const { name } of relabel === undefined ? [] : columns.filter(hasType))
+      change.convert(name, (row) => relabel!(row[name] ?? null));
     await change.commit(false);
   }
   for (const { name, foreignKeys } of referring) {

@@ -10,8 +10,10 @@ import {
   type SqlDefinition,
   type Catalog,
   byOid,
-  type Definition,
   copiersOf,
+  CatalogIndex,
+  entryWithOid,
+  isDeepEqual,
 } from '@themisdb/catalog';
 import { sqlTree, typeDefinedBy, typeEntryNamed, type RelationName } from '@themisdb/planner';
 import {
@@ -23,7 +25,7 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { relationNameOf, type Ddl } from '../ddl-context.ts';
+import { relationNameOf, type Ddl, qualifiedNameOf } from '../ddl-context.ts';
 import { mustBeNewType, targetType } from './enum-statements.ts';
 import { queryLockedTable, TableChange } from '../tables/table-change.ts';
 import { columnOfType, draftOf, TableDraft } from '../tables/table-draft.ts';
@@ -240,21 +242,47 @@ async function refreshTypes(since: Catalog, ddl: Ddl): Promise<void> {
   }
 }
 
-/** Compiles the expressions of a table again, without checking its rows. */
-export async function recompile(entry: CollectionInfo, ddl: Ddl): Promise<void> {
+/** Compiles the expressions of a table again, without checking or changing its rows. */
+async function recompile(entry: CollectionInfo, ddl: Ddl): Promise<void> {
   const { columns, sql } = draftOf(entry, ddl).finish();
-  const stored = (definition: Definition): string =>
-    JSON.stringify([
-      definition.sql!.indexes?.map(({ fields }) => fields) ?? [],
-      definition.columns!.map(({ generated }) => generated),
-    ]);
   const old = ddl.session.schema.catalog().byId(entry.id)!;
-  if (stored({ columns, sql }) === stored(old))
-    return void (await ddl.session.schema.alterCollection(old, { columns, sql }));
-  // Its indexes and generated columns have to be computed again.
+  const keepsIndexes = sql.indexes!.every(
+    ({ fields }, i) => fields.join() === old.sql!.indexes![i]!.fields.join(),
+  );
+  if (keepsIndexes) return void (await ddl.session.schema.alterCollection(old, { columns, sql }));
   const change = new TableChange(old, ddl);
   change.draft.columns = columns;
   await change.commit(false);
+}
+
+const wordsOf = (text: string): string[] => text.toLowerCase().match(/[\w\x80-\uffff]+/g) ?? [];
+
+/** A body in a string has no dependencies, so any of its words may be the name of an object. */
+const byWordOfBody = new CatalogIndex(
+  ({ sql }) => sql?.routine && [...new Set(wordsOf(sql.routine.body))],
+);
+
+/** The compiled expressions of tables contain the functions and types that they use, also through other functions and types. */
+export async function recompileUsers(objects: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
+  const changed = new Map(objects.map((each) => [each.oid, each]));
+  const tables = new Set<number>();
+  for (const used of changed.values()) {
+    const users = ddl
+      .dependentsOf(used)
+      .flatMap(({ entry, part }) =>
+        part.kind === 'policy' ||
+        part.kind === 'trigger' ||
+        (part.kind === 'object' && entry.sql?.view)
+          ? []
+          : entry,
+      );
+    if (/function|type/.test(sqlKindOf(used)))
+      users.push(...ddl.lookup(byWordOfBody, wordsOf(qualifiedNameOf(used).name)[0] ?? ''));
+    for (const user of users)
+      if (hasRows(user)) tables.add(user.oid);
+      else changed.set(user.oid, user);
+  }
+  for (const oid of tables) await recompile(ddl.lookup(byOid, oid)[0]!, ddl);
 }
 
 export async function withTypesRefreshed<Result>(
@@ -263,6 +291,29 @@ export async function withTypesRefreshed<Result>(
 ): Promise<Result> {
   const before = ddl.session.schema.catalog();
   const result = await change();
-  if (ddl.session.schemaTransaction !== undefined) await refreshTypes(before, ddl);
+  if (ddl.session.schemaTransaction === undefined) return result;
+  await refreshTypes(before, ddl);
+  const { schema, namespace } = ddl.session;
+  const redefined = schema
+    .catalog()
+    .changesSince(before)
+    .flatMap(({ after }) => {
+      if (
+        after?.namespace !== namespace ||
+        after.sql?.enum !== undefined ||
+        !ddl.session.schemaTransaction!.schema!.hasChanged(after.id)
+      )
+        return [];
+      const old = entryWithOid(before, namespace, after.oid);
+      // After a rename, a body in a string may no longer compile.
+      if (old?.name !== after.name) return [];
+      return isDeepEqual(
+        [old.columns, old.sql?.type && old.sql.checks],
+        [after.columns, after.sql?.type && after.sql.checks],
+      )
+        ? []
+        : after;
+    });
+  await recompileUsers(redefined, ddl);
   return result;
 }

@@ -1,8 +1,15 @@
 // The functions that need the session: its catalog, its settings or its sequences.
 
-import { namespaceOfDatabase, parentOf, type CollectionInfo } from '@themisdb/catalog';
+import {
+  namespaceOfDatabase,
+  parentOf,
+  type CollectionInfo,
+  entryWithOid,
+  isTemporary,
+  ownersOfSequence,
+} from '@themisdb/catalog';
 import { fromInteger, type Numeric, type Value } from '@themisdb/base';
-import { denial } from '@themisdb/database';
+import { denial, withResolved } from '@themisdb/database';
 import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
@@ -414,16 +421,28 @@ function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
 
 /** The permission to write a table includes its sequences, but a GRANT on the table does not allow `setval`. */
 function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = false): CollectionInfo {
-  const { relations, session, statement } = catalog;
-  const relation = mustSequence(oid, catalog);
+  const { whole, session, statement } = catalog;
+  const { namespace } = session;
+  const found = entryWithOid(whole, namespace, oid);
+  const isGranted =
+    found?.sql?.sequence !== undefined &&
+    !isTemporary(found.name) &&
+    session.caller.principal.type !== 'unrestricted' &&
+    session.isAllowed(withResolved(session.caller.principal, [oid]), {
+      permission: 'entity:write',
+      namespace,
+      collection: found.name,
+      privilege: isSet ? 'w' : 'wU',
+    });
+  const sequence = isGranted ? found : mustSequence(oid, catalog).collection;
   if (
     statement!.transaction?.readOnly === true ||
     statement!.scope.setting('transaction_read_only') === 'on'
   )
     throw sqlError('25006', 'cannot change a sequence in a read-only transaction');
-  if (session.caller.principal.type !== 'unrestricted') {
-    const { principal, namespace } = session.caller;
-    const table = (relations.ownerOf(relation)?.table ?? relation).collection;
+  if (!isGranted && session.caller.principal.type !== 'unrestricted') {
+    const { principal } = session.caller;
+    const table = ownersOfSequence(whole, sequence)[0] ?? sequence;
     const request = { permission: 'entity:write', namespace, collection: table.name } as const;
     const isAllowed =
       (isSet
@@ -432,12 +451,12 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = fals
           session.privileges.hasOnColumns(principal, table, 'aw')) ||
       session.isAllowed(principal, {
         ...request,
-        collection: relation.collection.name,
+        collection: sequence.name,
         privilege: isSet ? 'w' : 'wU',
       });
     if (!isAllowed) throw denial(principal, request);
   }
-  return relation.collection;
+  return sequence;
 }
 
 defineAwaited<[number]>(

@@ -1,6 +1,6 @@
 import { type SqlSchema } from '@themisdb/planner';
 import type { SqlContext } from '@themisdb/sql';
-import { type Catalog, oidOfCollection } from '@themisdb/catalog';
+import { type Catalog, oidOfCollection, entryWithOid } from '@themisdb/catalog';
 import { sessionFunctions } from '../functions/functions.ts';
 import { SessionCatalog, type RunningStatement } from '../session-catalog.ts';
 import { systemTables } from '../tables/system-tables.ts';
@@ -37,7 +37,7 @@ export function bindingSchema(
     catalog,
     searchPath,
     temporarySchema,
-    userType: (name, schema) => names.userType(name, schema),
+    userType: (name, schema, isStored) => names.userType(name, schema, isStored),
     routines: (name, schema) => names.routines(name, schema),
     parseBody: (text) => statement.parser.parse(text),
     compileBody: (call, binder) =>
@@ -53,7 +53,7 @@ export function bindingSchema(
         ? undefined
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
-    collectionOf: (oid) => names.relations.relation(oid)?.collection,
+    collectionOf: (oid) => entryWithOid(catalog, statement.scope.session.namespace, oid),
     parse: names.parse,
   };
 }

@@ -98,9 +98,8 @@ export class BoundText {
   ): string | undefined {
     // Explicit casts would change the meaning of an attribute.
     if ([...this.#types.values()].some(({ type }) => type === untyped)) return undefined;
-    // The printer knows only the base type of a domain, and no functions of users.
-    if (this.statement.plan.definitions!.some(({ sql }) => sql?.type ?? sql?.routine))
-      return undefined;
+    // The printer knows only the base type of a domain.
+    if (this.statement.plan.definitions!.some(({ sql }) => sql?.type)) return undefined;
     const catalog = this.#catalog;
     // Within a subquery, an unqualified name could come to mean another column.
     const inSubqueries: number[] = [];
@@ -121,7 +120,11 @@ export class BoundText {
           ? this.#resolutions.at(location).column?.table?.name
           : undefined,
       typeName: (type, typmod) => catalog.shownType(type, typmod),
-      functionName: (name) => catalog.extensionPrefix(`${name}(`) + quoteIdentifier(name),
+      functionName(name, qualifier) {
+        if (qualifier === undefined)
+          return catalog.extensionPrefix(`${name}(`) + quoteIdentifier(name);
+        return qualifiedName(name, catalog.callSpelling({ name, schema: qualifier }).schema);
+      },
       relationName: ({ schemaname, relname }) =>
         catalog.nameOf(
           'regclass',

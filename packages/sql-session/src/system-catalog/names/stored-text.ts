@@ -2,7 +2,7 @@
 
 import { isThemisError } from '@themisdb/base';
 import { sqlTree, SourceTokens } from '@themisdb/planner';
-import { parseQualifiedName, qualifiedName, quoteLiteral, type pg } from '@themisdb/sql';
+import { parseQualifiedName, qualifiedName, type pg } from '@themisdb/sql';
 import { systemTables } from '../tables/system-tables.ts';
 
 const { builtInType, namesOf, nodeAs } = sqlTree;
@@ -139,7 +139,7 @@ export function respelled(
     if (name === old.name && qualifier === old.schema) return [];
     const text = qualifiedName(name, qualifier);
     const first = source.at(old.location);
-    return source.replace(first, source.nameEnd(first), old.isLiteral ? quoteLiteral(text) : text);
+    return source.replace(first, source.nameEnd(first), text);
   });
   return source.apply(edits).join('');
 }

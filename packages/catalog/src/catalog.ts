@@ -2,6 +2,7 @@ import type { columnTypeNames, EncryptionBody, Model } from '@themisdb/protocol'
 import type { Value, ValueObject } from '@themisdb/base';
 import type { ObjectAccess } from './access.ts';
 import type { Deferrable, SqlColumn, SqlDefinition } from './sql-definition.ts';
+import type { CatalogReads } from './catalog-reads.ts';
 
 /** The declaration of a collection. */
 export interface CollectionSpec {
@@ -439,6 +440,8 @@ export interface Catalog {
    */
   readonly isPartial?: boolean;
   readonly reader?: CatalogReader | undefined;
+  /** Set on the catalog of a watched transaction, which records all its reads. */
+  readonly reads?: CatalogReads | undefined;
   namespaces(): readonly string[];
   /** Whether the namespace is co-located, which means that all its data is stored on one shard. */
   isColocated(namespace: string): boolean;

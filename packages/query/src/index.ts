@@ -8,7 +8,7 @@ export {
   rowExpressionCompiler,
   rulesWithExpressions,
 } from './storage-extensions.ts';
-export { catalogKey } from './results/catalog-key.ts';
+export { catalogKey, readerKey } from './results/catalog-key.ts';
 
 export { asSqlViolation } from './exec/writes/statement-writes.ts';
 export { notReadOnly, withoutClock } from './live-plan.ts';

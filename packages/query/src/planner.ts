@@ -1,7 +1,13 @@
 import { LRUCache } from 'lru-cache';
 import { equalValues, isArray, thresholds, typeRank, type Clock, type Value } from '@themisdb/base';
 import { parse, type Query } from '@themisdb/aql';
-import { isReadByQuery, type Catalog, type CollectionInfo, CatalogIndex } from '@themisdb/catalog';
+import {
+  isReadByQuery,
+  type Catalog,
+  type CollectionInfo,
+  CatalogIndex,
+  CatalogReads,
+} from '@themisdb/catalog';
 import type { PlannedIndexKind } from '@themisdb/models';
 import { stringifyJson, type QueryAdvice } from '@themisdb/protocol';
 import type { Store } from '@themisdb/storage';
@@ -38,8 +44,8 @@ import {
 } from '@themisdb/planner';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
-import { catalogKey } from './results/catalog-key.ts';
 import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
+import { readerKey } from './results/catalog-key.ts';
 
 const needingParser = CatalogIndex.where(
   (each) => isReadByQuery(each) || each.sql?.routine !== undefined,
@@ -71,7 +77,7 @@ interface CachedPlan {
   readonly plan: Plan;
   readonly applied: readonly string[];
   readonly program: Program;
-  readonly catalogVersion: number;
+  readonly reads: CatalogReads;
   readonly unsampled: readonly (readonly [CollectionInfo, SampleScope])[];
   /** The number of shards at planning time. */
   readonly shards: number;
@@ -99,8 +105,8 @@ interface KeptPlan {
   readonly plan: CachedPlan;
   readonly variant: string;
   readonly flags: number;
-  /** The `catalogKey`, if the caller sees only a part of the catalog. */
-  readonly visible: string | undefined;
+  /** See `readerKey`. */
+  readonly visible: string;
   readonly generation: number;
 }
 
@@ -172,7 +178,8 @@ export class Planner {
         ? this.#lookUp(request, catalog, params)
         : this.#keptPlan(request, catalog, params);
     if (hit === undefined) return undefined;
-    const { ast, plan, applied, program, catalogVersion, unsampled } = hit;
+    const { ast, plan, applied, program, unsampled } = hit;
+    const catalogVersion = catalog.version;
     const all = allParams(params, hit, request);
     return { ast, plan, applied, program, catalogVersion, unsampled, params: all, cached: true };
   }
@@ -192,7 +199,7 @@ export class Planner {
     const { kept, variant } = request.sql!;
     const last = kept.plan as KeptPlan | undefined;
     const flags = flagsOf(request);
-    const visible = catalog.isPartial === true ? catalogKey(catalog) : undefined;
+    const visible = readerKey(catalog);
     const generation = this.#generation;
     const isSame =
       last?.variant === variant &&
@@ -216,9 +223,19 @@ export class Planner {
     const tree =
       request.sql === undefined ? yield* this.#trees.read(request.text) : { ...noClauses };
     yield;
-    const made = yield* this.#plan(tree, catalog, request, params, loaded);
-    if (made.unsampled.length === 0) this.#remember(forCatalog(planKey(request), catalog), made);
-    return { ...made, params: allParams(params, made, request), cached: false };
+    const reads = new CatalogReads(catalog);
+    const planning = this.#plan(tree, catalog, request, params, loaded);
+    let step;
+    while (!(step = reads.during(() => planning.next())).done) yield;
+    const made = { ...step.value, reads };
+    if (made.unsampled.length === 0)
+      this.#remember(forCatalog(planKey(request), catalog), made, catalog);
+    return {
+      ...made,
+      catalogVersion: catalog.version,
+      params: allParams(params, made, request),
+      cached: false,
+    };
   }
 
   /** Lists the changes that would make a query cheaper, after an execution that has read this many rows. */
@@ -286,7 +303,7 @@ export class Planner {
     request: StepRequest,
     params: Params,
     loaded: readonly Sample[],
-  ): Generator<void, CachedPlan, void> {
+  ): Generator<void, Omit<CachedPlan, 'reads'>, void> {
     const { options } = request;
     const bound =
       request.sql?.bind(catalog, request.joinsSubqueries === true) ??
@@ -353,7 +370,6 @@ export class Planner {
       plan,
       applied,
       program,
-      catalogVersion: catalog.version,
       shards: statistics.shards,
       unsampled: [...unsampled],
       counts,
@@ -365,7 +381,7 @@ export class Planner {
   }
 
   #fits(entry: CachedPlan, catalog: Catalog, params: Params, isSql: boolean): boolean {
-    if (entry.catalogVersion !== catalog.version) return false;
+    if (!entry.reads.holdFor(catalog)) return false;
     if (entry.shards !== this.statistics.shards) return false;
     // The text of an SQL statement determines the names of its parameters.
     if (!isSql) for (const name of Object.keys(params)) if (!entry.names.has(name)) return false;
@@ -388,11 +404,11 @@ export class Planner {
   readonly #hasSimilarCount = ({ collection, count }: CachedPlan['counts'][number]): boolean =>
     isSimilar(this.statistics.approximateCount(collection), count);
 
-  #remember(key: string, entry: CachedPlan): void {
+  #remember(key: string, entry: CachedPlan, catalog: Catalog): void {
     if (this.#limits.cachedPlansMax <= 0) return;
     const others = (this.#cache.get(key) ?? []).filter(
       (other) =>
-        other.catalogVersion === entry.catalogVersion &&
+        other.reads.holdFor(catalog) &&
         other.sampled.every((stamp) => this.samples.isCurrent(stamp)),
     );
     this.#cache.set(key, [entry, ...others].slice(0, thresholds.planVariantsMax));
@@ -456,7 +472,7 @@ function allParams(params: Params, { literals }: CachedPlan, { step }: StepReque
 
 /** A plan for a partial catalog is shared only by callers who see the same collections. */
 function forCatalog(key: string, catalog: Catalog): string {
-  return catalog.isPartial === true ? `\u0001${catalogKey(catalog)}\u0001${key}` : key;
+  return catalog.isPartial === true ? `\u0001${readerKey(catalog)}\u0001${key}` : key;
 }
 
 function flagsOf(request: StepRequest): number {

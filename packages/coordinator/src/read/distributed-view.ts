@@ -42,6 +42,7 @@ import {
   type KeyText,
   type TransactionView,
 } from '@themisdb/storage/internal';
+import { CatalogReads } from '@themisdb/catalog';
 import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
 import { highest, type ClusterSnapshot, type SnapshotProvider } from './snapshot-provider.ts';
 import {
@@ -117,7 +118,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   readonly index = 0;
   /** The catalog without the transaction's own schema changes. */
   committedCatalog: CatalogView;
-  /** Adds those changes. See `SchemaTransaction`. */
+  /** Adds those changes (see `SchemaTransaction`), or records the reads of a watched transaction. */
   overlay: ((committed: CatalogView) => CatalogView) | undefined;
   /** The version of each definition that the transaction has used. */
   readonly schema: Map<number, number> = new Map<number, number>();
@@ -160,6 +161,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#deps = deps;
     this.#options = options;
     this.committedCatalog = catalog;
+    if (options.isWatched === true) this.overlay = recordingOverlay(catalog);
   }
 
   get catalog(): CatalogView {
@@ -720,4 +722,13 @@ export class DistributedView implements TransactionView, KvSnapshot {
 export function viewOf(snapshot: KvSnapshot | undefined): DistributedView {
   assert(snapshot instanceof DistributedView, 'the coordinator reads through a distributed view');
   return snapshot;
+}
+
+function recordingOverlay(first: CatalogView): (committed: CatalogView) => CatalogView {
+  const reads = new CatalogReads(first);
+  let copy = first.recordingInto(reads);
+  return (committed) => {
+    if (committed.version !== copy.version) copy = committed.recordingInto(reads);
+    return copy;
+  };
 }

@@ -10,6 +10,7 @@ import {
   mustBePrimary,
   publicVersionOf,
   afterInternalStep,
+  isDeepEqual,
 } from '@themisdb/catalog';
 import type {
   Erasure,
@@ -592,14 +593,6 @@ export function isAnnotation(before: CollectionInfo, after: CollectionInfo): boo
         ...rest
       }) => [rest, { ...sql, comment: undefined }],
     )
-  );
-}
-
-function isDeepEqual(a: unknown, b: unknown): boolean {
-  if (a === b || typeof a !== 'object' || typeof b !== 'object' || a === null || b === null)
-    return a === b;
-  return Object.keys({ ...a, ...b }).every((name) =>
-    isDeepEqual(Reflect.get(a, name), Reflect.get(b, name)),
   );
 }
 

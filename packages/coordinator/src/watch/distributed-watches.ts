@@ -7,13 +7,20 @@ import {
   type Watch,
   type Watches,
 } from '@themisdb/storage';
-import type { Catalog } from '@themisdb/catalog';
+import {
+  type Catalog,
+  type CatalogReads,
+  isTemporary,
+  byOid,
+  isDeepEqual,
+} from '@themisdb/catalog';
 import type { ShardStore, StoreTransaction } from '@themisdb/storage/internal';
 import { ShardWatcher } from './shard-watcher.ts';
 import { registrationsOf } from './watched-reads.ts';
 
 interface Entry {
   readonly namespace: string;
+  readonly reads: CatalogReads;
   readonly watchers: readonly ShardWatcher[];
   readonly onChange: () => void;
 }
@@ -48,9 +55,14 @@ export class DistributedWatches implements Watches {
     const state = (transaction as StoreTransaction).transactionState;
     const parts = [...registrationsOf(state, id, this.#shards.keys())];
     const watchers = parts.map(([shard]) => this.#watcherOf(shard));
-    this.#entries.set(id, { namespace, watchers, onChange });
+    const reads = transaction.catalog.reads!;
+    this.#entries.set(id, { namespace, reads, watchers, onChange });
     const registered = Promise.all(parts.map(([, part], i) => watchers[i]!.add(part)));
-    if (differ(transaction.catalog, this.#catalog!, namespace)) this.#invalidate(id);
+    if (
+      changesAccess(transaction.catalog, this.#catalog!).has(namespace) ||
+      !reads.holdFor(this.#catalog!)
+    )
+      this.#invalidate(id);
     this.#keepAlive ??= this.#timers.after(watchKeepAliveMs, this.#pollAll);
     const watch: Watch = { cancel: this.#remove.bind(this, id) };
     return { watch, registered };
@@ -88,11 +100,10 @@ export class DistributedWatches implements Watches {
     const before = this.#catalog;
     const after = (this.#catalog = this.#catalogReplica.catalog());
     if (before === after || before === undefined) return;
-    const changed = new Map<string, boolean>();
-    for (const [id, { namespace }] of this.#entries) {
-      if (!changed.has(namespace)) changed.set(namespace, differ(before, after, namespace));
-      if (changed.get(namespace)!) this.#invalidate(id);
-    }
+    if (this.#entries.size === 0) return;
+    const changed = changesAccess(before, after);
+    for (const [id, { namespace, reads }] of this.#entries)
+      if (changed.has(namespace) || !reads.holdFor(after)) this.#invalidate(id);
   };
 
   readonly #invalidate = (id: number): void => {
@@ -107,15 +118,14 @@ export class DistributedWatches implements Watches {
   }
 }
 
-/** Whether a namespace has different definitions in two catalogs. */
-function differ(a: Catalog, b: Catalog, namespace: string): boolean {
-  const definitions = (catalog: Catalog): string =>
-    JSON.stringify([
-      catalog
-        .collections(namespace)
-        .map(({ id, name, schemaVersion }) => [id, name, schemaVersion]),
-      catalog.graphs(namespace),
-      catalog.analyzers(namespace).map(({ name }) => name),
-    ]);
-  return a !== b && definitions(a) !== definitions(b);
+/** The namespaces in which a role may have lost a privilege. Privileges follow the newest catalog, which records no reads. */
+function changesAccess(earlier: Catalog, later: Catalog): Set<string> {
+  const namespaces = new Set<string>();
+  for (const { before, after } of later.changesSince(earlier)) {
+    const { namespace, name, oid, sql } = (before ?? after)!;
+    if (isTemporary(name) || (before === undefined && sql?.isSchema !== true)) continue;
+    const successor = after ?? later.lookup(namespace, byOid, oid)[0];
+    if (!isDeepEqual(before?.access, successor?.access)) namespaces.add(namespace);
+  }
+  return namespaces;
 }

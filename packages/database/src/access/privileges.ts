@@ -139,6 +139,13 @@ const restrictedRoutines = CatalogIndex.where(
     each.sql?.routine !== undefined && grantsOf(each).every(({ role }) => role !== everyRole),
 );
 
+export interface Remembered {
+  readonly catalog: Catalog;
+  readonly value: string;
+  /** A privilege on one object admits a role to the grants of PUBLIC on all others. */
+  readonly holdsAny: boolean;
+}
+
 const memosMax = 1000;
 const decisiveFields =
   'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced resolved'.split(
@@ -154,8 +161,8 @@ export class Privileges {
   readonly #rights: Authorizer;
   readonly #catalog: () => Catalog;
   readonly #inherited = new Map<string, readonly string[]>();
-  readonly #memos = new Map<string, string>();
-  #memosFrom: readonly [SqlRoles, Catalog] | undefined;
+  /** Shared with the privileges of transactions. */
+  #memos = new WeakMap<SqlRoles, Map<string, Remembered>>();
   #inheritedFrom: SqlRoles | undefined;
   #frozen: Privileges | undefined;
 
@@ -172,7 +179,9 @@ export class Privileges {
 
   /** The privileges as a transaction sees them that has changed the catalog or the roles. */
   within(catalog: () => Catalog, directory: RoleDirectory = this.directory): Privileges {
-    return new Privileges(this.#rights, directory, catalog);
+    const privileges = new Privileges(this.#rights, directory, catalog);
+    privileges.#memos = this.#memos;
+    return privileges;
   }
 
   /** The roles whose privileges a principal has. */
@@ -187,21 +196,24 @@ export class Privileges {
     return this.#inherited.get(name)!;
   }
 
-  /** Keeps a result that depends on a principal's permissions, until the users or the catalog change. */
-  remembered({ principal, namespace }: Owner, catalog: Catalog, compute: () => string): string {
+  /** Keeps a result that depends on a principal's permissions until the users change. After a schema change, `compute` can update the last one. */
+  remembered(
+    { principal, namespace }: Owner,
+    given: Catalog,
+    compute: (catalog: Catalog, last?: Remembered) => string,
+  ): string {
     const roles = this.directory.roles();
-    if (catalog !== this.#catalog() || roles.size === 0) return compute();
-    if (
-      this.#memosFrom?.[0] !== roles ||
-      this.#memosFrom[1] !== catalog ||
-      this.#memos.size >= memosMax
-    ) {
-      this.#memos.clear();
-      this.#memosFrom = [roles, catalog];
-    }
+    const catalog = this.#catalog();
+    if (given.version !== catalog.version || roles.size === 0) return compute(given);
+    if ((this.#memos.get(roles)?.size ?? memosMax) >= memosMax) this.#memos.set(roles, new Map());
+    const memos = this.#memos.get(roles)!;
     const key = namespace + JSON.stringify(principal, decisiveFields);
-    if (!this.#memos.has(key)) this.#memos.set(key, compute());
-    return this.#memos.get(key)!;
+    const last = memos.get(key);
+    if (last?.catalog === catalog) return last.value;
+    const holdsAny = this.#holdsAny(principal, namespace);
+    const value = compute(catalog, last?.holdsAny === holdsAny ? last : undefined);
+    memos.set(key, { catalog, value, holdsAny });
+    return value;
   }
 
   /** Whether SET ROLE is allowed. */

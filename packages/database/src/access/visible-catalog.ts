@@ -1,16 +1,18 @@
-import type {
-  AnalyzerInfo,
-  Catalog,
-  CatalogReader,
-  CollectionInfo,
-  GraphInfo,
-  CatalogIndex,
-  CatalogKey,
-  CatalogChange,
+import {
+  type AnalyzerInfo,
+  type Catalog,
+  type CatalogReader,
+  type CollectionInfo,
+  type GraphInfo,
+  type CatalogIndex,
+  type CatalogKey,
+  type CatalogChange,
+  isTemporary,
+  byOid,
 } from '@themisdb/catalog';
 import { everyCollection, mustBeAllowed } from './permission.ts';
 import { actingAs, type Owner, type Principal } from './principal.ts';
-import { type Privileges } from './privileges.ts';
+import type { Privileges, Remembered } from './privileges.ts';
 
 /** Returns a view of the catalog that omits the objects on which the owner has no privilege. */
 export function visibleCatalog(catalog: Catalog, owner: Owner, privileges: Privileges): Catalog {
@@ -55,29 +57,51 @@ class VisibleCatalog implements Catalog, CatalogReader {
   }
 
   get key(): string {
-    return this.#privileges.remembered(this.#owner, this.#all, () => this.#computeKey());
+    return this.#privileges.remembered(this.#owner, this.#all, (catalog, last) =>
+      this.#computeKey(catalog, last),
+    );
   }
 
-  #computeKey(): string {
-    const { principal, namespace } = this.#owner;
-    const ids = (objects: readonly CollectionInfo[]): string => objects.map(({ id }) => id).join();
-    const filtered = this.#privileges
-      .protectedTables(namespace)
-      .filter((each) => this.isFiltered(each));
-    const visible = this.collections(namespace);
-    const readable = visible.filter((each) => this.#sees(each));
-    // A plan has expanded its views, with the privileges of the reader or those of their owners.
-    const views = visible
-      .filter(({ sql, access }) => sql?.view && access)
-      .map(
-        (view) =>
-          `${this.#privileges.granted(principal, view)} ${this.#privileges.definerOf(view)}`,
-      );
-    const routines = this.#all
-      .collections(namespace)
-      .filter(({ sql }) => sql?.routine)
-      .map((each) => Number(this.mayExecute(each, false)) + Number(this.mayExecute(each, true)));
-    return `${routines.join('')}/${ids(visible)}/${ids(readable)}/${ids(filtered)}/${views.join()}`;
+  /** The key has a word for each object on which the reader has other than its usual access. */
+  #computeKey(catalog: Catalog, last: Remembered | undefined): string {
+    const { namespace } = this.#owner;
+    const seesAll = readsAll(this.#owner, this.#privileges);
+    const wordsOf = (objects: readonly CollectionInfo[]): string[] =>
+      objects.flatMap((each) => {
+        const access = this.#accessTo(each);
+        return access === (seesAll && !isTemporary(each.name) ? 'read' : '')
+          ? []
+          : `${each.oid}=${access}`;
+      });
+    const changed =
+      last &&
+      catalog
+        .changesSince(last.catalog)
+        .flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
+        .filter((each) => each.namespace === namespace);
+    // Schemas and partitioned tables decide the access to other objects.
+    if (changed === undefined || changed.some(({ sql }) => sql?.isSchema ?? sql?.partitioning))
+      return [seesAll ? 'all' : 'some', ...wordsOf(catalog.collections(namespace))]
+        .sort()
+        .join('\0');
+    if (changed.length === 0) return last!.value;
+    const oids = new Set(changed.map(({ oid }) => oid));
+    const kept = last!.value.split('\0').filter((word) => !oids.has(parseInt(word, 10)));
+    return [...kept, ...wordsOf([...oids].flatMap((oid) => catalog.lookup(namespace, byOid, oid)))]
+      .sort()
+      .join('\0');
+  }
+
+  #accessTo(object: CollectionInfo): string {
+    const { principal } = this.#owner;
+    const { sql, access } = object;
+    let text = this.#sees(object) ? 'read' : this.#seen(object) ? 'seen' : '';
+    if (text !== '' && sql?.view && access)
+      // A plan has expanded its views, with the privileges of the reader or those of their owners.
+      text += ` ${this.#privileges.granted(principal, object)} ${this.#privileges.definerOf(object)}`;
+    if (access?.hasRowSecurity === true && this.isFiltered(object)) text += ' filtered';
+    if (sql?.routine) text += ` ${this.mayExecute(object, false)} ${this.mayExecute(object, true)}`;
+    return text;
   }
 
   get whole(): Catalog {

@@ -332,7 +332,6 @@ class Lowering implements LoweringTools {
           collection: this.maybe(node.collection),
           ids: this.compile(node.ids),
           register: layout.declare(node.variable),
-          catalog: this.catalog,
         });
       case 'materialize': {
         const record = layout.declare(recordOf(node.variable));

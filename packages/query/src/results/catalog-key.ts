@@ -1,9 +1,11 @@
 import type { Catalog } from '@themisdb/catalog';
 
-/** Identifies the visible catalog, so that only callers who see the same collections share cached results. */
+/** Equal for the callers who see the same collections, and can therefore share plans. */
+export function readerKey({ reader }: Catalog): string {
+  return reader === undefined ? '' : `:${reader.key}`;
+}
+
+/** Identifies one version of the visible catalog. */
 export function catalogKey(catalog: Catalog): string {
-  if (catalog.isPartial !== true) return String(catalog.version);
-  if (catalog.reader !== undefined) return `${catalog.version}:${catalog.reader.key}`;
-  const visible = catalog.namespaces().flatMap((namespace) => catalog.collections(namespace));
-  return `${catalog.version}:${visible.map(({ id }) => id).join()}`;
+  return catalog.version + readerKey(catalog);
 }

@@ -9,7 +9,7 @@ import {
   type Value,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { catalogKey, type ValueList } from '@themisdb/query';
+import { type ValueList, readerKey } from '@themisdb/query';
 import {
   CodeContext,
   compileCodeExpression,
@@ -32,7 +32,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { Catalog } from '@themisdb/catalog';
+import { type Catalog, CatalogReads } from '@themisdb/catalog';
 import type { CodeCaller, Transaction } from '@themisdb/storage';
 import { isImmediate, schemaChangeOf } from '../ddl/run-ddl.ts';
 import type { Sql, Target } from '../plpgsql/syntax.ts';
@@ -86,14 +86,15 @@ export interface ExecutionOptions extends Omit<CodeCaller, 'session'> {
 }
 
 interface Compiled {
+  readonly reads: CatalogReads;
   readonly variant: string;
   readonly types: readonly ModifiedType[];
   readonly target: AssignmentTarget | undefined;
   readonly expression: CodeExpression | undefined;
 }
 
-/** All sessions share the compiled expressions. One has several forms if, for example, a trigger function serves several tables. */
-const compiled = new WeakMap<Catalog, WeakMap<Sql, Compiled[]>>();
+/** All sessions of an engine share the compiled expressions. One has several forms if, for example, a trigger function serves several tables. */
+const compiled = new WeakMap<object, WeakMap<Sql, Compiled[]>>();
 const formsMax = 256;
 
 const sameType = (a: ModifiedType | undefined, b: ModifiedType | undefined): boolean =>
@@ -178,11 +179,8 @@ export class Execution {
       signal: scope.lockWait().signal,
     };
     const context = contextOf(running);
-    const visible = transaction.catalog;
-    const variant =
-      scope.session.namespace +
-      settingsKey(context) +
-      (visible === whole ? '' : catalogKey(visible));
+
+    const variant = scope.session.namespace + settingsKey(context) + readerKey(transaction.catalog);
     return (this.#current = {
       whole,
       settings,
@@ -240,16 +238,21 @@ export class Execution {
     const isLive = this.session.session.caller.consistency?.isWatched === true;
     if (isLive && target?.part === undefined && sql !== firstParameter) return undefined;
     const { whole, variant, running, context } = this.#state;
-    if (!compiled.has(whole)) compiled.set(whole, new WeakMap());
-    let forms = compiled.get(whole)!.get(sql);
-    if (forms === undefined) compiled.get(whole)!.set(sql, (forms = []));
+    const { engine } = this.session;
+    if (!compiled.has(engine)) compiled.set(engine, new WeakMap());
+    let forms = compiled.get(engine)!.get(sql);
+    if (forms === undefined) compiled.get(engine)!.set(sql, (forms = []));
     for (const form of forms)
       if (
         form.variant === variant &&
         sameType(form.target, target) &&
         form.types.every((type, i) => sameType(type, slots.types[sql.slots[i]!]))
-      )
-        return form.expression;
+      ) {
+        if (form.reads.holdFor(whole)) return form.expression;
+        forms.splice(forms.indexOf(form), 1);
+        break;
+      }
+    const reads = new CatalogReads(whole);
     const given = sql.slots.map((slot) => slots.types[slot]!);
     const node = soleExpression(sql.parsed.tree);
     const schema = {
@@ -258,11 +261,13 @@ export class Execution {
     };
     let expression =
       node &&
-      compileCodeExpression(
-        node,
-        schema,
-        given.map(({ type }) => type),
-        target,
+      reads.during(() =>
+        compileCodeExpression(
+          node,
+          schema,
+          given.map(({ type }) => type),
+          target,
+        ),
       );
     // Only a query fetches the newest catalog, writes, or hides its writes from its stable functions.
     if (
@@ -274,7 +279,7 @@ export class Execution {
         (expression.readsSnapshot && expression.isVolatile))
     )
       expression = undefined;
-    if (forms.push({ variant, types: given, target, expression }) > formsMax) forms.shift();
+    if (forms.push({ reads, variant, types: given, target, expression }) > formsMax) forms.shift();
     return expression;
   }
 

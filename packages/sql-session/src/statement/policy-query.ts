@@ -25,19 +25,20 @@ export async function* runPolicy(
     text,
     params: statementParams(values, context),
     sql: {
-      variant: `${settingsKey(context)} policy ${table.id} ${values.length} ${JSON.stringify(paths)}`,
+      variant: `${settingsKey(context)} policy ${table.id} ${table.schemaVersion} ${values.length} ${JSON.stringify(paths)}`,
       kept: {},
-      bind: (catalog, joinsSubqueries) =>
-        bindPolicy(
-          table,
-          sqlTree.markStored(context.catalog.parse(text)),
-          bindingSchema(running, catalog, context),
-          {
-            values,
-            paths,
-            joinsSubqueries,
-          },
-        ),
+
+      bind: (catalog, joinsSubqueries) => {
+        // The binder is given the table, so only this read makes the plan depend on it.
+        catalog.byId(table.id);
+        const tree = sqlTree.markStored(context.catalog.parse(text));
+        return bindPolicy(table, tree, bindingSchema(running, catalog, context), {
+          values,
+          paths,
+          joinsSubqueries,
+        });
+      },
+
       context,
       isPolicy: true,
     },

@@ -2,14 +2,15 @@ import { LRUCache } from 'lru-cache';
 import { andThen, thresholds, type Awaitable } from '@themisdb/base';
 import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
-import type { CollectionInfo } from '@themisdb/catalog';
+import type { CollectionInfo, CatalogReads } from '@themisdb/catalog';
 import type { ClusterFigure } from '../system-catalog/monitor.ts';
 
-/** The facts about a query that hold for one catalog, search path and list of declared types. */
+/** The facts about a query that hold for one search path and list of declared types. */
 export interface Description extends Pick<
   BoundStatement,
   'parameterTypes' | 'columns' | 'locksRows' | 'procedure'
 > {
+  readonly reads: CatalogReads;
   readonly modifies: boolean;
   readonly takesAdvisoryLocks: boolean;
   /** Whether all the functions that it names can run on another node. */
@@ -78,7 +79,7 @@ export class StatementCache {
     );
   }
 
-  /** @param variant Identifies everything besides the text on which the description depends. */
+  /** @param variant Identifies everything besides the text and the catalog on which the description depends. */
   description(text: string, variant: string): Description | undefined {
     return this.#entries.get(text)?.descriptions.get(variant);
   }

@@ -20,7 +20,7 @@ import {
   type CodeVariables,
   type ResultColumn,
 } from '@themisdb/planner';
-import { catalogKey, type QueryRequest, type QueryRun } from '@themisdb/query';
+import { type QueryRequest, type QueryRun, readerKey } from '@themisdb/query';
 import {
   enumOf,
   sqlError,
@@ -31,7 +31,14 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { hasServerKeys, type Catalog } from '@themisdb/catalog';
+import {
+  hasServerKeys,
+  type Catalog,
+  CatalogIndex,
+  sqlKindOf,
+  byOwnedOid,
+  CatalogReads,
+} from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
 import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
@@ -255,6 +262,20 @@ function currentTypes<Type extends SqlType | undefined>(
   return given.map((type) => (type && enumOf(type) && catalog.typeByOid(type.oid)) ?? type);
 }
 
+const userTypes = CatalogIndex.where((entry) => sqlKindOf(entry) === 'type');
+
+/** The binder does not look up the types of parameters. They are read here, so that the result depends on them. */
+const bindWithTypes: typeof bindStatement = (tree, schema, declared, options) => {
+  const { catalog, namespace } = schema;
+  for (const type of declared) {
+    if (type === undefined || (enumOf(type) ?? (type.element ?? type).fields) === undefined)
+      continue;
+    catalog.lookup(namespace, userTypes);
+    catalog.lookup(namespace, byOwnedOid, type.oid);
+  }
+  return bindStatement(tree, schema, declared, options);
+};
+
 function prepareQuery(
   running: RunningStatement & { readonly scope: StatementScope },
   statement: CodeStatement,
@@ -268,15 +289,14 @@ function prepareQuery(
   const catalog = transaction?.catalog ?? session.catalog;
   const { variables } = statement;
   const names = variables === undefined ? '' : JSON.stringify(variables);
-  const variant = `${session.namespace}${names} ${catalogKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
+  const variant = `${session.namespace}${names} ${readerKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
   const known = cache.description(statement.text, variant);
-  if (known !== undefined) return new Query(scope, statement, known);
+  if (known?.reads.holdFor(catalog) === true) return new Query(scope, statement, known);
+  const reads = new CatalogReads(catalog);
   let bound: BoundStatement;
   try {
-    bound = bindStatement(
-      statement.tree,
-      { ...bindingSchema(running, catalog), variables },
-      declared,
+    bound = reads.during(() =>
+      bindWithTypes(statement.tree, { ...bindingSchema(running, catalog), variables }, declared),
     );
   } catch (error) {
     if (!isThemisError(error)) throw error;
@@ -286,7 +306,10 @@ function prepareQuery(
       return prepareQuery(running, statement, declared);
     });
   }
-  const description = describe(bound, names, new SessionCatalog(scope, running).whole);
+  const description = {
+    ...reads.during(() => describe(bound, names, new SessionCatalog(scope, running).whole)),
+    reads,
+  };
   cache.addDescription(statement.text, variant, description);
   const unused =
     bound.parameterTypes.length === 0 &&
@@ -300,7 +323,7 @@ function describe(
   { parameterTypes, columns, plan, locksRows, sessionCalls, routines, procedure }: BoundStatement,
   variables: string,
   whole: Catalog,
-): Description {
+): Omit<Description, 'reads'> {
   const calls = [...sessionCalls];
   const isVolatile = routines.some(({ sql }) => sql!.routine!.volatility === 'volatile');
   const computesSequence =
@@ -445,10 +468,11 @@ class Query implements PreparedStatement {
     if (
       unused?.catalog === catalog &&
       unused.settings === settingsKey(context) &&
-      options.joinsSubqueries !== true
+      options.joinsSubqueries !== true &&
+      this.#description.reads.holdFor(catalog)
     )
       return unused.bound;
-    const bound = bindStatement(
+    const bound = bindWithTypes(
       this.#statement.tree,
       { ...bindingSchema(running, catalog, context), variables: this.#statement.variables },
       currentTypes(this.#description.parameterTypes, context.catalog),

@@ -10,6 +10,8 @@ import {
   CatalogIndex,
   type CatalogKey,
   type CatalogChange,
+  CatalogReads,
+  type CatalogQuestion,
 } from '@themisdb/catalog';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -55,6 +57,11 @@ export interface NamedEntries {
 
 const nothingNamed: NamedEntries = { graphs: [], analyzers: [], colocated: new Set() };
 
+/** Versions with the same graphs return the same objects. */
+const mergedGraphs = new WeakMap<
+  readonly GraphInfo[],
+  { readonly tables: readonly CollectionInfo[]; readonly graphs: readonly GraphInfo[] }
+>();
 const byNamespace = new CatalogIndex(({ namespace }) => [namespace]);
 const byIndexId = new CatalogIndex(({ indexes }) => indexes.map(({ id }) => id));
 const inMigration = CatalogIndex.where(({ state }) => state !== undefined);
@@ -66,13 +73,12 @@ export class CatalogView implements Catalog {
   readonly #entries: EntrySet<CatalogEntry>;
   readonly #named: NamedEntries;
 
-  #graphs: readonly GraphInfo[] | undefined;
-
   /**
    * The ranges of the hash ring that this shard owns. This is the only part of the catalog that differs
    * between shards.
    */
   readonly owned: OwnedRanges | undefined;
+  reads: CatalogReads | undefined = undefined;
 
   constructor(
     version: number,
@@ -95,22 +101,19 @@ export class CatalogView implements Catalog {
   namespaces(): readonly string[] {
     const { graphs, analyzers, colocated } = this.#named;
     const names = [...graphs, ...analyzers].map(({ namespace }) => namespace);
-    return [
-      ...new Set([
-        ...(this.#entries.stored.groups(byNamespace).keys() as string[]),
-        ...names,
-        ...colocated,
-        defaultNamespace,
-      ]),
-    ].sort();
+    const stored = this.#entries.stored.groups(byNamespace).keys() as string[];
+    return this.#noted(
+      [...new Set([...stored, ...names, ...colocated, defaultNamespace])].sort(),
+      'namespaces',
+    );
   }
 
   isColocated(namespace: string): boolean {
-    return this.#named.colocated.has(namespace);
+    return this.#noted(this.#named.colocated.has(namespace), 'isColocated', namespace);
   }
 
   collections(namespace: string): readonly CollectionInfo[] {
-    return this.#entries.listings.get(namespace)?.all ?? [];
+    return this.#noted(this.#entries.listings.get(namespace)?.all ?? [], 'collections', namespace);
   }
 
   lookup(
@@ -118,11 +121,13 @@ export class CatalogView implements Catalog {
     index: CatalogIndex,
     key: CatalogKey = true,
   ): readonly CollectionInfo[] {
-    return this.#entries.listings.get(namespace)?.lookup(index, key) ?? [];
+    const found = this.#entries.listings.get(namespace)?.lookup(index, key) ?? [];
+    return this.#noted(found, 'lookup', namespace, index, key);
   }
 
   lookupEverywhere(index: CatalogIndex, key?: CatalogKey): readonly CollectionInfo[] {
-    return this.lookupStored(index, key).filter(({ state }) => state !== 'hidden');
+    const found = this.lookupStored(index, key).filter(({ state }) => state !== 'hidden');
+    return this.#noted(found, 'lookupEverywhere', index, key);
   }
 
   /** Like `lookupEverywhere`, but includes hidden collections. */
@@ -137,11 +142,13 @@ export class CatalogView implements Catalog {
     test?: (entry: CollectionInfo) => boolean,
   ): boolean {
     const group = this.#entries.listings.get(namespace)?.groups(index).get(key);
-    return group !== undefined && (test === undefined || group.some(test));
+    const isFound = group !== undefined && (test === undefined || group.some(test));
+    return this.#noted(isFound, 'has', namespace, index, key, test);
   }
 
   keys(namespace: string, index: CatalogIndex): readonly CatalogKey[] {
-    return this.#entries.listings.get(namespace)?.groups(index).keys() ?? [];
+    const found = this.#entries.listings.get(namespace)?.groups(index).keys() ?? [];
+    return this.#noted(found, 'keys', namespace, index);
   }
 
   changesSince(earlier: Catalog): readonly CatalogChange[] {
@@ -150,17 +157,20 @@ export class CatalogView implements Catalog {
   }
 
   find(namespace: string, name: string): CollectionInfo | undefined {
-    return this.#entries.listings.get(namespace)?.find(name);
+    return this.#noted(this.#entries.listings.get(namespace)?.find(name), 'find', namespace, name);
   }
 
   byId(id: number): CollectionInfo | undefined {
-    const entry = this.#entries.get(id);
-    return entry === undefined || entry.isDropped ? undefined : entry.info;
+    return this.#noted(this.#entries.stored.collections.get(id), 'byId', id);
   }
 
   graphs(namespace: string): readonly GraphInfo[] {
-    this.#graphs ??= withDeclaredGraphs(this.#named.graphs, this.lookupStored(declaringGraphs));
-    return this.#graphs.filter((graph) => graph.namespace === namespace);
+    const { graphs: stored } = this.#named;
+    const tables = this.lookupStored(declaringGraphs);
+    if (mergedGraphs.get(stored)?.tables !== tables)
+      mergedGraphs.set(stored, { tables, graphs: withDeclaredGraphs(stored, tables) });
+    const found = mergedGraphs.get(stored)!.graphs.filter((graph) => graph.namespace === namespace);
+    return this.#noted(found, 'graphs', namespace);
   }
 
   findGraph(namespace: string, name: string): GraphInfo | undefined {
@@ -168,11 +178,33 @@ export class CatalogView implements Catalog {
   }
 
   analyzers(namespace: string): readonly AnalyzerInfo[] {
-    return this.#named.analyzers.filter((analyzer) => analyzer.namespace === namespace);
+    const found = this.#named.analyzers.filter((analyzer) => analyzer.namespace === namespace);
+    return this.#noted(found, 'analyzers', namespace);
   }
 
   findAnalyzer(namespace: string, name: string): AnalyzerInfo | undefined {
     return this.analyzers(namespace).find((analyzer) => analyzer.name === name);
+  }
+
+  /** The arguments are listed, so that an unrecorded read allocates nothing. */
+  #noted<Answer>(
+    answer: Answer,
+    question: CatalogQuestion,
+    a?: unknown,
+    b?: unknown,
+    c?: unknown,
+    d?: unknown,
+  ): Answer {
+    CatalogReads.active?.add(question, [a, b, c, d], answer);
+    this.reads?.add(question, [a, b, c, d], answer);
+    return answer;
+  }
+
+  /** Returns a copy that records its reads. */
+  recordingInto(reads: CatalogReads): CatalogView {
+    const copy = this.asVersion(this.version);
+    copy.reads = reads;
+    return copy;
   }
 
   /** Graphs and analyzers of every namespace. */

@@ -13,7 +13,6 @@ export interface LookupDeps {
   /** Gives the name of the collection in DOCUMENT(collection, ids). */
   readonly collection: Evaluate | undefined;
   readonly ids: Evaluate;
-  readonly catalog: Catalog;
 }
 
 /**
@@ -58,17 +57,20 @@ async function* lookUpRows(input: Batches, deps: LookupDeps, run: Run): Batches 
 const documentUnits = 100;
 
 function ask(row: Row, deps: LookupDeps, run: Run, context: EvaluationContext): LookupBatch {
-  const inside = deps.collection && collectionAt(deps.collection(row, context), deps, run);
+  const inside = deps.collection && collectionAt(deps.collection(row, context), run);
   const ids = deps.ids(row, context);
   const many = isArray(ids);
   if (inside === null) return { many, places: [] };
-  return { many, places: settle(placesOf(many ? ids : [ids], inside, deps, context), context) };
+  return {
+    many,
+    places: settle(placesOf(many ? ids : [ids], inside, run.transaction.catalog, context), context),
+  };
 }
 
 function* placesOf(
   ids: readonly Value[],
   inside: CollectionInfo | undefined,
-  { catalog }: LookupDeps,
+  catalog: Catalog,
   context: EvaluationContext,
 ): Steps<readonly (EntityLocation | undefined)[]> {
   const places: (EntityLocation | undefined)[] = [];
@@ -87,7 +89,7 @@ function* placesOf(
 // The cost of hashing one key to find its entity, in units of `EvaluationContext.work`.
 const placeUnits = 50;
 
-function collectionAt(name: Value, deps: LookupDeps, run: Run): CollectionInfo | null {
+function collectionAt(name: Value, run: Run): CollectionInfo | null {
   const { context } = run;
   if (typeof name !== 'string') {
     context.warn(
@@ -96,7 +98,7 @@ function collectionAt(name: Value, deps: LookupDeps, run: Run): CollectionInfo |
     );
     return null;
   }
-  const found = deps.catalog.find(context.namespace, name);
+  const found = run.transaction.catalog.find(context.namespace, name);
   if (found !== undefined) return found;
   context.warn('COLLECTION_NOT_FOUND', `DOCUMENT(): there is no collection ${name}.`);
   return null;

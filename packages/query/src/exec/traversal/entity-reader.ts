@@ -11,8 +11,8 @@ export class EntityReader {
   readonly #catalog: Catalog;
   readonly #run: Run;
 
-  constructor(catalog: Catalog, run: Run) {
-    this.#catalog = catalog;
+  constructor(run: Run) {
+    this.#catalog = run.transaction.catalog;
     this.#run = run;
   }
 

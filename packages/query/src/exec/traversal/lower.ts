@@ -17,7 +17,7 @@ import type { StepTestCode } from './step-tests.ts';
 import { makeWalk } from './walk.ts';
 
 export function lowerTraversal(node: TraversalNode, lowering: LoweringTools): Operator {
-  const { layout, catalog } = lowering;
+  const { layout } = lowering;
   // Compile the start before the traversal's variables are declared, because it is computed from the
   // outer row.
   const start = lowering.compile(node.start);
@@ -42,7 +42,6 @@ export function lowerTraversal(node: TraversalNode, lowering: LoweringTools): Op
     isWeighted: node.order === 'weighted',
     uniqueVertices: node.uniqueVertices,
     uniqueEdges: node.uniqueEdges,
-    catalog,
   });
 }
 
@@ -58,7 +57,6 @@ export function lowerPathSearch(node: PathSearchNode, lowering: LoweringTools): 
     tests: lowerTests(node.tests, lowering),
     output: fieldsOf(node, node.output, lowering),
     graph: node.graph,
-    catalog: lowering.catalog,
   });
 }
 

@@ -1,4 +1,3 @@
-import type { Catalog } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
 import type { EdgePlan, GraphPlan, PathSearchNode } from '@themisdb/planner';
@@ -25,7 +24,6 @@ export interface PathSearchDeps extends EdgeDeps {
   readonly graph: GraphPlan;
   readonly tests: readonly StepTestCode[];
   readonly output: StepFields;
-  readonly catalog: Catalog;
 }
 
 /** FOR over the vertices of a shortest path, or over several paths between two vertices. */
@@ -37,7 +35,7 @@ export function makePathSearch(deps: PathSearchDeps): Operator {
 }
 
 async function* searchRows(input: Batches, deps: PathSearchDeps, run: Run, first: Row): Batches {
-  const reader = new EntityReader(deps.catalog, run);
+  const reader = new EntityReader(run);
   const tests = new StepTests(deps.tests, reader, run);
   const { edges } = deps.graph;
   const toolsOf = async (plans: readonly EdgePlan[]): Promise<ExpanderTools> => {

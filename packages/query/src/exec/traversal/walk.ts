@@ -1,4 +1,3 @@
-import type { Catalog } from '@themisdb/catalog';
 import type { Evaluate } from '@themisdb/expression';
 import type { TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
@@ -25,7 +24,6 @@ export interface WalkDeps extends ExpanderDeps, EdgeDeps {
   readonly output: StepFields;
   /** Register for the value of the PRUNE condition. */
   readonly pruneValue: number | undefined;
-  readonly catalog: Catalog;
 }
 
 /** The operator for a graph traversal, which emits one row for each path from the start vertex. */
@@ -38,7 +36,7 @@ export function makeWalk(deps: WalkDeps): Operator {
 
 async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): Batches {
   const neighbours = await neighboursOf(deps.graph.edges, deps, first, run);
-  const reader = new EntityReader(deps.catalog, run);
+  const reader = new EntityReader(run);
   const tests = new StepTests(deps.tests, reader, run);
   const tools = { neighbours, reader, tests, run };
   try {

@@ -31,6 +31,7 @@ import {
   isCompiled,
   type StoredSql,
   type SqlIndexKey,
+  CatalogReads,
 } from '@themisdb/catalog';
 import {
   ginKeysOfField,
@@ -305,6 +306,8 @@ export class Relations {
 
   /** Computes a value once for this version of the catalog. */
   memo<Result>(key: unknown, compute: () => Result): Result {
+    // See `CatalogReads`: the value can depend on any entry.
+    if (CatalogReads.active !== undefined) this.#whole.collections(this.#namespace);
     if (!this.#memos.has(key)) this.#memos.set(key, compute());
     return this.#memos.get(key) as Result;
   }

@@ -543,7 +543,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   #isStaleCollision(error: unknown): boolean {
     if (!hasCode(error, 'UNIQUE_VIOLATION', 'KEY_EXISTS')) return false;
     const catalog = this.#deps.catalog();
-    return [...this.#view.schema.keys()].some((id) => catalog.entry(id)?.isDropped === true);
+    return [...this.#view.schema.keys()].some((id) => catalog.isDropped(id));
   }
 
   /** Marks the writes and schema changes so far. The caller must call `forgetMark` on the state later. */
@@ -589,6 +589,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     if (isChecked && !this.schema.hasChanges) return;
     for (const [id, version] of this.#expectedVersions()) {
       const { info } = next.committedCatalog.entry(id) ?? {};
+      if (next.committedCatalog.forgotten.has(id)) throw schemaChanged(info?.name);
       if (info === undefined || info.schemaVersion <= version) continue;
       if (!this.schema.hasChanged(id)) {
         const before = last.byId(id);

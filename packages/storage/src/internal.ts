@@ -139,3 +139,5 @@ export {
 } from './changes/row-events.ts';
 export { bufferedEvents } from './commit/write-buffer.ts';
 export { recordEvent } from './transaction/write/record-event.ts';
+
+export { Forgotten, pageNumberOf } from './catalog/forgotten.ts';

@@ -1,12 +1,14 @@
 import { execFile } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { makeConfig, startServer } from '@themisdb/server';
+import { Prng } from '@themisdb/base';
+import { randomDdl } from '@themisdb/sql-session/testing';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import { afterAll, expect, test } from 'vitest';
-import { effort } from '@themisdb/testing/effort';
+import { byEffort, effort, seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 
 const cwd = fileURLToPath(new URL('../tasks', import.meta.url));
@@ -115,6 +117,91 @@ test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreS
   expect(expected).toContain('CREATE VIEW shop.totals AS');
   expect(found).toEqual(expected);
 });
+
+/** Prints one line with the oid and the name of every object. */
+const listObjects = `SELECT json_agg(json_build_array(oid, name)) FROM (
+  SELECT oid, 'relation ' || oid::regclass FROM pg_class UNION ALL SELECT oid, 'schema ' || nspname FROM pg_namespace
+  UNION ALL SELECT oid, 'type ' || typname FROM pg_type UNION ALL SELECT oid, 'label ' || enumlabel FROM pg_enum
+  UNION ALL SELECT oid, format('constraint %s %s', conrelid, conname) FROM pg_constraint
+  UNION ALL SELECT oid, format('default %s %s', adrelid, adnum) FROM pg_attrdef
+  UNION ALL SELECT oid, 'policy ' || polname FROM pg_policy UNION ALL SELECT oid, 'role ' || rolname FROM pg_roles
+) o (oid, name) WHERE oid >= 16384;`;
+
+/** A command of psql that changes an object which exists at that time, or adds rows. */
+function randomChange(prng: Prng, name: string): string {
+  const on = (command: string, values: string, rows: string): string =>
+    `SELECT format('${command}', ${values}) FROM ${rows} AND oid >= 16384 ORDER BY md5(oid || '${name}') LIMIT 1 \\gexec`;
+  const onRelation = (command: string, kind: string): string =>
+    on(command, 'oid::regclass', `pg_class WHERE relkind = '${kind}'`);
+  const onConstraint = (command: string): string =>
+    on(command, 'conrelid::regclass, conname', "pg_constraint WHERE contype <> 'p'");
+  return prng.pick([
+    onRelation('DROP INDEX %s', 'i'),
+    onRelation(`ALTER INDEX %s RENAME TO ${name}`, 'i'),
+    onRelation(`ALTER VIEW %s RENAME TO ${name}`, 'v'),
+    onRelation(`ALTER SEQUENCE %s RENAME TO ${name}`, 'S'),
+    onRelation(`CREATE POLICY ${name} ON %s USING (id > 0)`, 'r'),
+    onRelation(`ALTER TABLE %s ADD ${name} float8 DEFAULT random()`, 'r'),
+    onRelation(`INSERT INTO %s (id) OVERRIDING SYSTEM VALUE VALUES (${prng.between(1, 9)})`, 'r'),
+    onConstraint('ALTER TABLE %s DROP CONSTRAINT %I'),
+    onConstraint(`ALTER TABLE %s RENAME CONSTRAINT %I TO ${name}`),
+    `ALTER TYPE mood ADD VALUE '${name}' BEFORE 'ok';`,
+    `CREATE SCHEMA ${name}; CREATE TABLE ${name}.${name} AS SELECT 1 id;`,
+    `CREATE ROLE ${name};`,
+  ]);
+}
+
+test.for(seedsByEffort(1, 1, 6))(
+  'under random DDL, oids stay unique and stable, and the dump has all rows, seed %i',
+  async (seed, { skip }) => {
+    skip(postgres === undefined, 'PostgreSQL is not installed');
+    const prng = new Prng(seed);
+    const url = await createDatabase(server, `random_${seed}`);
+    const steps = randomDdl(prng, byEffort(25, 25, 50)).flatMap((text, n) => [
+      `${text};`,
+      randomChange(prng, `n${seed}_${n}`),
+    ]);
+    steps.push('ALTER TABLE parent RENAME TO renamed;', 'ALTER SCHEMA app RENAME TO moved;');
+    const script = join(folder, `random-${seed}.sql`);
+    writeFileSync(script, steps.map((step) => `${step}\n${listObjects}\n`).join(''));
+    const lines = (await run(`psql -XqAt -f ${script} $DATABASE_URL 2>/dev/null`, url))
+      .trim()
+      .split('\n');
+    expect(lines).toHaveLength(steps.length);
+    const used = new Set<string>();
+    let before = new Map<string, string>();
+    for (const [n, step] of steps.entries()) {
+      const objects = JSON.parse(lines[n]!) as [oid: string, name: string][];
+      const after = new Map(objects);
+      expect(after.size, step).toBe(objects.length);
+      const names = new Set(before.values());
+      if (step.includes('RENAME'))
+        expect(new Set(after.keys()), step).toEqual(new Set(before.keys()));
+      else
+        expect(
+          objects.filter(
+            ([oid, name]) => before.get(oid) !== name && (used.has(oid) || names.has(name)),
+          ),
+          step,
+        ).toEqual([]);
+      for (const oid of after.keys()) used.add(oid);
+      before = after;
+    }
+
+    const rowsIn = (database: string): Promise<string> =>
+      run(
+        `${psql} -At -c "SELECT format('SELECT %L, t::text FROM %1\\$s t;', oid::regclass) FROM pg_class WHERE relkind = 'r' AND oid >= 16384" $DATABASE_URL | ${psql} -At $DATABASE_URL | sort`,
+        database,
+      );
+    const rows = await rowsIn(url);
+    expect(rows).not.toBe('');
+    for (const target of [postgres!, server]) {
+      const copy = await createDatabase(target, `random_copy_${seed}`);
+      await run(`pg_dump --no-owner ${url} | ${psql} $DATABASE_URL`, copy);
+      expect(await rowsIn(copy)).toBe(rows);
+    }
+  },
+);
 
 test('roles, privileges, policies and partitions are described and dumped as by PostgreSQL', async ({
   skip,

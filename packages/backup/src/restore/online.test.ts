@@ -264,3 +264,37 @@ test('a restore names the placement policies that have to be set again', () =>
       ),
     ]);
   }));
+
+test('a restore of a namespace keeps all oids, and one of a table takes new ones', () =>
+  withDatabase({}, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows(
+      'CREATE SCHEMA s',
+      "CREATE TYPE mood AS ENUM ('ok')",
+      'CREATE TABLE s.t (id serial PRIMARY KEY, up int REFERENCES s.t, m mood)',
+      'TRUNCATE s.t',
+    );
+    const lists = ['pg_class', 'pg_namespace', 'pg_type', 'pg_constraint', 'pg_enum', 'pg_attrdef'];
+    const query = lists
+      .map((name) => `SELECT oid FROM ${name} WHERE oid BETWEEN 16384 AND 99999`)
+      .join(' UNION ALL ');
+    const oids = await sql.rows(query);
+    const parts = await takeBackup(live);
+    await sql.rows('CREATE DATABASE clone TEMPLATE "default"');
+    expect(await new TestSql(live.open, undefined, 'clone').rows(query)).toEqual(oids);
+
+    const copy = await restoreBackup(live.env, parts);
+    const restored = new TestSql(copy.open);
+    expect(await restored.rows(query)).toEqual(oids);
+    await restored.rows(
+      'ALTER SCHEMA s RENAME TO old',
+      'CREATE TABLE later (id serial PRIMARY KEY)',
+    );
+    await restoreIntoRunning(copy, parts, { namespace: 'default', collection: 's-t' });
+    const all = await restored.rows(query);
+    expect(new Set(all).size).toBe(all.length);
+    expect(all).toEqual(
+      expect.arrayContaining([...oids, ...(await restored.rows("SELECT 's'::regnamespace::oid"))]),
+    );
+    await copy.open.close();
+  }));

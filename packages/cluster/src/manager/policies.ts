@@ -1,7 +1,7 @@
 import { isThemisError } from '@themisdb/base';
 import { shardName } from '@themisdb/sharding';
 import { CatalogIndex } from '@themisdb/catalog';
-import { covers, scatteredIndexOf, whyUnconfined } from '../placement/confinement.ts';
+import { scatteredIndexOf, whyUnconfined } from '../placement/confinement.ts';
 import type { PlacedNode } from '../placement/next-move.ts';
 import {
   dedicationOf,
@@ -256,9 +256,9 @@ export class Policies {
       // A purge rewrites all files, which a tenant without collections, even dropped ones, is spared.
       const hasData =
         subject.type === 'default' ||
-        [...this.#context.ranges.catalog().content.entries].some(({ info }) =>
-          covers(subject, info),
-        );
+        this.#context.ranges
+          .catalog()
+          .mayHaveStored(subject.type === 'shard_key' ? 'sharded' : `colocated ${subject.name}`);
       return {
         ...policy,
         purge: hasData ? state.version : 'done',

@@ -24,6 +24,8 @@ import {
   type FoundChange,
   type TransactionContext,
   eventsCollectionId,
+  pageNumberOf,
+  Forgotten,
 } from '@themisdb/storage/internal';
 import { ringRangeOfPrefix } from '@themisdb/sharding';
 import { viewOf } from '@themisdb/base';
@@ -104,6 +106,11 @@ export async function readDistributedChanges(
     current = { ...current, n: current.n + 1 };
     if (current.version === after.version && current.n <= after.n) return true;
     if (found.length >= limit || looked++ >= changesExaminedMax) return false;
+    // The log of one shard can reach back further than the entries of shard 1.
+    if (only !== undefined && view.catalog.forgotten.has(record.collectionId)) {
+      const { trimmedVersion } = context.home.retained.current;
+      if (current.version <= trimmedVersion) startOf(request, end, trimmedVersion);
+    }
     next = current;
     const change = describe(record);
     if (change !== undefined) found.push({ ...change, mayBeUndone });
@@ -257,10 +264,15 @@ async function hasAllVersions(
   version: Timestamp,
 ): Promise<boolean> {
   const answers = [...states].map(async ([shard, state]) => {
-    const [deleted] = await state.get([
-      new KeySpace(shard).meta(metaName.rowsDeleted, collectionId),
+    const keys = new KeySpace(shard);
+    const number = pageNumberOf(collectionId);
+    const [deleted, bits] = await state.get([
+      keys.meta(metaName.rowsDeleted, collectionId),
+      keys.meta(metaName.forgotten, number),
     ]);
-    return deleted === undefined && state.historyStart <= version;
+    const isForgotten =
+      bits !== undefined && new Forgotten().with([{ number, bits }]).has(collectionId);
+    return deleted === undefined && !isForgotten && state.historyStart <= version;
   });
   return (await Promise.all(answers)).every(Boolean);
 }

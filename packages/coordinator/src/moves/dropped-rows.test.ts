@@ -41,3 +41,45 @@ test.each([
       { map: equalArcs(1), retention },
     ),
 );
+
+test('a shard that has missed a drop learns of it with its next range, although the entry is gone', () =>
+  withShards(
+    1,
+    2,
+    async ({ env, store, stores }) => {
+      const move = async (from: number, to: number): Promise<void> => {
+        for await (const _ of store.moveRange({ from, to, range: { start: 0n, end: tokensEnd } }));
+      };
+      const create = async (): Promise<number> => {
+        const c = await store.createCollection('default', { name: 'c', shardKey: 'n' });
+        await runTransaction(store, {}, (t) =>
+          t.insertMany(
+            c,
+            Array.from({ length: 20 }, (_, n) => doc({ n: `t${n}` })),
+          ),
+        );
+        return c.id;
+      };
+      const catalogOf = (shard: number) => stores.get(shard)!.context.views.current.catalog;
+      const old = await create();
+      await move(2, 1);
+      await store.dropCollection(store.catalog().byId(old)!);
+      await env.timers.sleep(101_000);
+      await store.checkpoint();
+      expect([1, 2].map((shard) => catalogOf(shard).entry(old)?.isDropped)).toEqual([
+        undefined,
+        false,
+      ]);
+      expect(catalogOf(1).mayHaveStored('sharded default')).toBe(true);
+      expect(catalogOf(1).mayHaveStored('colocated default')).toBe(false);
+      const id = await create();
+      await move(1, 2);
+      expect(
+        catalogOf(2)
+          .all()
+          .map((each) => each.id),
+      ).toEqual([id]);
+      expect(catalogOf(2).isDropped(old)).toBe(true);
+    },
+    { retention: { changesMs: 100_000 } },
+  ));

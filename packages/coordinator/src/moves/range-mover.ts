@@ -326,6 +326,9 @@ export async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promis
   const entries: CatalogEntry[] = [];
   for await (const batch of source.scan(rangeOf(keys.meta(metaName.collection)), {}))
     for (const { key, value } of batch) entries.push(decodeEntry(idAtEnd(key), value));
+  const pages = [];
+  for await (const batch of source.scan(rangeOf(keys.meta(metaName.forgotten)), {}))
+    for (const { key, value } of batch) pages.push({ number: idAtEnd(key), bits: value });
   const [graphs, analyzers] = await source.get([
     keys.meta(metaName.graphs),
     keys.meta(metaName.analyzers),
@@ -334,7 +337,7 @@ export async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promis
     graphs: graphs === undefined ? [] : decodeGraphs(graphs),
     analyzers: analyzers === undefined ? [] : decodeAnalyzers(analyzers),
     colocated: new Set(),
-  });
+  }).without([], pages);
 }
 
 /**
@@ -343,12 +346,13 @@ export async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promis
  * changes to them, so its copies may be out of date.
  */
 export function definitionsOf(
-  { content: { entries, named } }: CatalogView,
+  { content: { entries, named }, forgotten }: CatalogView,
   withNamed: boolean,
 ): Uint8Array[] {
   // Dropped collections come first, because a later collection may have taken the name.
   const sorted = [...entries].sort((a, b) => Number(b.isDropped) - Number(a.isDropped));
   const steps = sorted.map((entry): SchemaStep => ({ type: 'collection', entry }));
+  steps.unshift({ type: 'forgotten', pages: forgotten.pagesSince() });
   if (withNamed)
     steps.push(
       { type: 'graphs', graphs: named.graphs },

@@ -12,15 +12,16 @@ import {
   afterInternalStep,
   isDeepEqual,
 } from '@themisdb/catalog';
-import type {
-  Erasure,
-  LockMode,
-  Shard,
-  StagedCollection,
-  Transaction,
-  TransactionSchema,
-  WaitPolicy,
-  IdCounter,
+import {
+  type Erasure,
+  type LockMode,
+  type Shard,
+  type StagedCollection,
+  type Transaction,
+  type TransactionSchema,
+  type WaitPolicy,
+  type IdCounter,
+  isPersistent,
 } from '@themisdb/storage';
 import {
   beingChanged,
@@ -88,6 +89,8 @@ interface Change {
   readonly end?: Clearing['change'];
   /** Whether the writers of the collection continue. See `#sparesWriters`. */
   readonly isShared?: boolean;
+  /** Set if the table was changed without staging, because it had no rows: the indexes that it had then. */
+  readonly whileEmpty?: readonly IndexInfo[] | undefined;
 }
 
 const noChanges: ReadonlyMap<number, Change> = new Map();
@@ -113,7 +116,8 @@ export function stagingKey(collectionId: number): KeyText {
  * - Ids come from the leader of shard 1. They are valid for as long as the transaction's locks there.
  * - Work that is too large for the write buffer is **staged**. A copy of a table is committed as a `hidden`
  *   collection, and a new index of an existing table as `building`. The table itself is then `locked`, which excludes
- *   writers even after a change of leader. Staged data is written in separate transactions.
+ *   writers even after a change of leader. Staged data is written in separate transactions. A change of an empty table is
+ *   not staged. Instead, each shard checks at the commit that it still has no rows of the table.
  *
  * After a rollback, a crash or a change of leader, the locks on shard 1 are gone, and `Migrations.recover` removes
  * whatever was staged.
@@ -338,6 +342,9 @@ export class SchemaTransaction implements TransactionSchema {
       type: 'transaction',
       related,
       published,
+      empty: changes.flatMap(({ entry, whileEmpty, original }) =>
+        whileEmpty && original ? entry.info.id : [],
+      ),
       clearings: clearings.map((each) =>
         published.includes(each.entry.info.id) && !reported.has(each.entry.info.name)
           ? { ...each, change: 'rewrite' }
@@ -396,6 +403,7 @@ export class SchemaTransaction implements TransactionSchema {
         entry,
         original,
         isShared,
+        whileEmpty: changes.get(entry.info.id)?.whileEmpty,
         end: entry.isDropped ? step.change : undefined,
       });
     }
@@ -411,10 +419,41 @@ export class SchemaTransaction implements TransactionSchema {
       const known = isDropped ? undefined : committed.byId(info.id);
       if (known === undefined) return false;
       return (
-        (info.state === 'locked' && known.state === undefined) || newIndexes(info, known).length > 0
+        (info.state === 'locked' && known.state === undefined) ||
+        newIndexes(info, known).some(
+          ({ id }) => !changes.get(info.id)!.whileEmpty?.some((each) => each.id === id),
+        )
       );
     });
-    if (stored.length > 0) await this.#stage(stored.map(({ info }) => info));
+    if (stored.length === 0) return;
+    const { info } = step.entry;
+    if (!(await this.#needsNoStaging(info)))
+      return await this.#stage(stored.map((each) => each.info));
+    changes.set(info.id, { ...changes.get(info.id)!, whileEmpty: info.indexes });
+  }
+
+  /** Whether a locked table has no rows to check or to index. A search index needs its shards to know it all the same. */
+  async #needsNoStaging(info: CollectionInfo): Promise<boolean> {
+    const known = this.#deps.catalog().byId(info.id);
+    if (this.#staged.has(info.id) || this.#hasWritten(info.id)) return false;
+    if (known === undefined) return true;
+    if (
+      !newIndexes(info, known).every(isPersistent) ||
+      known.indexes.some(({ state }) => state === 'building')
+    )
+      return false;
+    await this.#host.settle();
+    await this.#host.refresh();
+    return (await this.#host.transaction.count(known)) === 0;
+  }
+
+  #hasWritten(id: number): boolean {
+    const { state } = this.#host;
+    const { gte, lt } = textRangeOf(state.context.keys.owned(space.record, id));
+    return (
+      state.writeBuffer.records.slice(gte, lt).length > 0 ||
+      state.layers?.some(({ collectionId }) => collectionId === id) === true
+    );
   }
 
   /**
@@ -541,11 +580,7 @@ export class SchemaTransaction implements TransactionSchema {
   async #fill(index: IndexInfo): Promise<void> {
     const { state } = this.#host;
     const id = index.collectionId;
-    const { gte, lt } = textRangeOf(state.context.keys.owned(space.record, id));
-    const hasWritten =
-      state.writeBuffer.records.slice(gte, lt).length > 0 ||
-      state.layers?.some(({ collectionId }) => collectionId === id) === true;
-    if (hasWritten) return await indexOwnRows(state, index);
+    if (this.#hasWritten(id)) return await indexOwnRows(state, index);
     if (!this.#staged.has(id)) return;
     await this.#deps.indexBuilder.fill(
       index,

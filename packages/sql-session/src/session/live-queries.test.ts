@@ -316,3 +316,20 @@ test('the rules for a live query apply within its functions', () =>
         }
       }
   }));
+
+test('a schema change runs only the live queries that have read the definition', () =>
+  withLive(1, async ({ subscribe, runsAfter }) => {
+    subscribe('sql', 'SELECT count(*) FROM t');
+    subscribe('aql', 'FOR r IN t RETURN r.n');
+    for (const change of [
+      'CREATE TABLE u (id int PRIMARY KEY)',
+      'ALTER TABLE u ADD n int',
+      'TRUNCATE u',
+      'DROP TABLE u',
+    ])
+      expect(await runsAfter(change), change).toBe(0);
+    expect(await runsAfter('ALTER TABLE t ADD m int')).toBe(2);
+    subscribe('names', "SELECT to_regclass(name) FROM unnest('{u}'::text[]) name");
+    subscribe('tables', 'SELECT count(*) FROM pg_tables');
+    expect(await runsAfter('CREATE TABLE u (id int PRIMARY KEY)')).toBe(2);
+  }));

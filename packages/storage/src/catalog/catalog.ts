@@ -17,8 +17,9 @@ import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { EntrySet } from './entry-set.ts';
 import { withDeclaredGraphs } from './graphs.ts';
+import { placedDataOf, type Forgotten, type PlacedData, type ForgottenPage } from './forgotten.ts';
 
-/** The stored record of a collection. It outlives a drop, because the change log may still refer to it. */
+/** The stored record of a collection. It outlives a drop for as long as the change log may refer to it. */
 export interface CatalogEntry {
   readonly info: CollectionInfo;
   /** When the collection replaced another, or was dropped. It cannot be read as of an earlier time. */
@@ -63,6 +64,7 @@ const mergedGraphs = new WeakMap<
   { readonly tables: readonly CollectionInfo[]; readonly graphs: readonly GraphInfo[] }
 >();
 const byNamespace = new CatalogIndex(({ namespace }) => [namespace]);
+const byPlacedData = new CatalogIndex(placedDataOf);
 const byIndexId = new CatalogIndex(({ indexes }) => indexes.map(({ id }) => id));
 const inMigration = CatalogIndex.where(({ state }) => state !== undefined);
 const declaringGraphs = CatalogIndex.where(({ sql }) => sql?.graphs !== undefined);
@@ -219,6 +221,40 @@ export class CatalogView implements Catalog {
   /** Like `byId`, but includes dropped collections. */
   entry(id: number): CatalogEntry | undefined {
     return this.#entries.get(id);
+  }
+
+  /** Whether a collection was dropped, even if its entry is gone. */
+  isDropped(id: number): boolean {
+    return this.#entries.get(id)?.isDropped ?? this.forgotten.has(id);
+  }
+
+  /** The entries of the dropped collections that are not yet forgotten. */
+  get dropped(): CatalogEntry[] {
+    return this.#entries.dropped.values();
+  }
+
+  get forgotten(): Forgotten {
+    return this.#entries.forgotten;
+  }
+
+  /** Whether any collection, even a forgotten one, may have had such data. */
+  mayHaveStored(data: PlacedData): boolean {
+    return (
+      this.forgotten.has(data) ||
+      this.#entries.stored.groups(byPlacedData).get(data) !== undefined ||
+      this.dropped.some(({ info }) => placedDataOf(info).includes(data))
+    );
+  }
+
+  /** Returns a copy without some entries, and with more bits in `forgotten`. */
+  without(ids: readonly number[], pages: readonly ForgottenPage[]): CatalogView {
+    const version = this.version + ids.filter((id) => !this.isDropped(id)).length;
+    return new CatalogView(
+      version,
+      new EntrySet([], this.#entries, ids, pages),
+      this.#named,
+      this.owned,
+    );
   }
 
   /** All contents, including dropped collections. */

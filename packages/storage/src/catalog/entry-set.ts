@@ -1,6 +1,7 @@
 import { assert } from '@themisdb/base';
 import { CatalogIndex, type CatalogKey, type CollectionInfo } from '@themisdb/catalog';
 import { PersistentMap } from './persistent-map.ts';
+import { Forgotten, type ForgottenPage } from './forgotten.ts';
 
 interface Entry {
   readonly info: CollectionInfo;
@@ -94,10 +95,17 @@ export class EntrySet<Item extends Entry> implements Iterable<Item> {
   /** The collections of all namespaces, including the hidden ones. */
   readonly stored: Listing;
   readonly dropped: PersistentMap<Item>;
+  readonly forgotten: Forgotten;
   readonly #byId: PersistentMap<Item>;
 
-  /** Adds entries to those of `base`. The last entry with an id counts. */
-  constructor(entries: Iterable<Item>, base?: EntrySet<Item>) {
+  /** Adds entries to those of `base`. The last entry with an id counts. Then removes those of `removed`. */
+  constructor(
+    entries: Iterable<Item>,
+    base?: EntrySet<Item>,
+    removed: readonly number[] = [],
+    pages: readonly ForgottenPage[] = [],
+  ) {
+    this.forgotten = (base?.forgotten ?? new Forgotten()).with(pages);
     const listings = new Map(base?.listings);
     const changed = new Map<string, Collections>();
     const infos: CollectionInfo[] = [];
@@ -118,6 +126,13 @@ export class EntrySet<Item extends Entry> implements Iterable<Item> {
       this.dropped = this.dropped.with(info.id, isDropped ? entry : undefined);
       this.#byId = this.#byId.with(info.id, entry);
       infos.push(info);
+    }
+    for (const id of removed) {
+      const before = stored.get(id);
+      if (before !== undefined) list(before, undefined);
+      stored = stored.with(id, undefined);
+      this.dropped = this.dropped.with(id, undefined);
+      this.#byId = this.#byId.with(id, undefined);
     }
     for (const [namespace, collections] of changed)
       if (collections.isEmpty) listings.delete(namespace);

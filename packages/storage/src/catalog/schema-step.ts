@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
-import type { AnalyzerInfo, GraphInfo } from '@themisdb/catalog';
+import type { AnalyzerInfo, GraphInfo, CollectionInfo } from '@themisdb/catalog';
 import type { DefinitionChange } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { ChangeOperation, ChangeRecord } from '../format/change-codec.ts';
@@ -7,6 +7,7 @@ import { decodeAnalyzers, encodeAnalyzers } from './analyzers.ts';
 import { decodeColocated, decodeEntry, encodeColocated, encodeEntry } from './catalog-codec.ts';
 import type { CatalogEntry, CatalogView, NamedEntries } from './catalog.ts';
 import { decodeGraphs, encodeGraphs } from './graphs.ts';
+import type { ForgottenPage } from './forgotten.ts';
 
 /** One change to the catalog, applied identically on every shard. */
 export type SchemaStep =
@@ -38,12 +39,20 @@ export type SchemaStep =
       readonly colocated: ReadonlySet<string>;
       readonly related?: undefined;
     }
+  /** Tells the target of a range move which collections its source has forgotten. */
+  | {
+      readonly type: 'forgotten';
+      readonly pages: readonly ForgottenPage[];
+      readonly related?: undefined;
+    }
   /** The net schema changes of a transaction. `published` lists the hidden collections that become visible. */
   | {
       readonly type: 'transaction';
       readonly related: readonly CatalogEntry[];
       readonly clearings: readonly Clearing[];
       readonly published: readonly number[];
+      /** The tables that were changed without staging, and so must still have no committed rows. */
+      readonly empty: readonly number[];
     }
   /**
    * Drops a namespace. `related` lists its collections, and the `NamedEntries` fields hold what remains
@@ -65,6 +74,7 @@ const kind = {
   namespace: 4,
   colocated: 5,
   transaction: 6,
+  forgotten: 7,
 } as const;
 const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite', 'alter'];
 /**
@@ -85,9 +95,17 @@ export function encodeStep(step: SchemaStep): Uint8Array {
   if ('graphs' in step) out.sized(encodeGraphs(step.graphs));
   if ('analyzers' in step) out.sized(encodeAnalyzers(step.analyzers));
   if ('colocated' in step) out.sized(encodeColocated(step.colocated));
-  if (step.type === 'transaction') {
-    out.varint(step.published.length);
-    for (const id of step.published) out.u32(id);
+  if (step.type === 'forgotten') {
+    out.varint(step.pages.length);
+    for (const { number, bits } of step.pages) {
+      out.u32(number);
+      out.sized(bits);
+    }
+  } else if (step.type === 'transaction') {
+    for (const ids of [step.published, step.empty]) {
+      out.varint(ids.length);
+      for (const id of ids) out.u32(id);
+    }
     out.varint(step.clearings.length);
     for (const clearing of step.clearings) {
       out.varint(related.findIndex(({ info }) => info.id === clearing.entry.info.id));
@@ -125,6 +143,13 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
     return { type: 'analyzers', analyzers: decodeAnalyzers(from.sized()), related };
   if (type === kind.colocated)
     return { type: 'colocated', colocated: decodeColocated(from.sized()) };
+  if (type === kind.forgotten) {
+    const pages = Array.from({ length: from.varint() }, () => ({
+      number: from.u32(),
+      bits: from.sized(),
+    }));
+    return { type: 'forgotten', pages };
+  }
   if (type === kind.namespace) {
     const graphs = decodeGraphs(from.sized());
     const analyzers = decodeAnalyzers(from.sized());
@@ -138,10 +163,11 @@ export function decodeStep(bytes: Uint8Array): SchemaStep {
   }
   if (type === kind.transaction) {
     const published = Array.from({ length: from.varint() }, () => from.u32());
+    const empty = Array.from({ length: from.varint() }, () => from.u32());
     const clearings = Array.from({ length: from.varint() }, () =>
       readClearing(from, related[from.varint()]!),
     );
-    return { type: 'transaction', related, published, clearings };
+    return { type: 'transaction', related, published, empty, clearings };
   }
   return {
     type: 'collection',
@@ -206,8 +232,22 @@ export function definitionsOf(detail: Uint8Array, timestamp: Timestamp): Definit
   };
 }
 
+/** The collections that were dropped and forgotten while a shard owned no data, and so heard of no schema change. */
+export function missedDrops(
+  catalog: CatalogView,
+  pages: readonly ForgottenPage[],
+): CollectionInfo[] {
+  const forgotten = catalog.forgotten.with(pages);
+  return catalog.all().filter(({ id }) => forgotten.has(id));
+}
+
 /** Returns the catalog after a step. */
 export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogView {
+  if (step.type === 'forgotten')
+    return catalog.without(
+      missedDrops(catalog, step.pages).map(({ id }) => id),
+      step.pages,
+    );
   const next = catalog.with(entriesOfStep(step));
   if (step.type === 'collection' || step.type === 'transaction') return next;
   return next.withNamed({

@@ -11,7 +11,8 @@ export class Counters {
 
   set(collectionId: number, count: number): void {
     assert(count >= 0, 'a collection has lost more entities than it had');
-    this.#counts.set(collectionId, count);
+    if (count === 0) this.#counts.delete(collectionId);
+    else this.#counts.set(collectionId, count);
   }
 
   replace(by: Counters): void {

@@ -68,7 +68,7 @@ export const metaName = {
   format: 'f',
   /** Log index, term and timestamp applied last. */
   applied: 'a',
-  /** Next collection and index id. */
+  /** The counters of ids and oids. */
   ids: 'i',
   /** `k` + collection u32: catalog entry. */
   collection: 'k',
@@ -82,6 +82,8 @@ export const metaName = {
   count: 'c',
   /** `d` + collection u32: present once the rows of a dropped collection are deleted (`mvcc/dropped-rows.ts`). */
   rowsDeleted: 'd',
+  /** `F` + page u32: a part of the bitmap of deleted catalog entries (`catalog/forgotten.ts`). */
+  forgotten: 'F',
   /** `s` + index u32: index statistics, local to this node. */
   statistics: 's',
   /** `S` + index u32: the statistics of entries that a command links. The same command deletes the key. */

@@ -25,7 +25,7 @@ export class Checkpointer {
   readonly #context: StoreContext;
   readonly #options: CheckpointOptions;
   readonly #garbage: GarbageCollector;
-  readonly #dropped: DroppedRows;
+
   readonly #idempotency: ExpiredIdempotencyRecords;
   readonly #collectors: readonly { run(): Promise<void> }[];
   #inFlight: Promise<void> | undefined;
@@ -45,10 +45,10 @@ export class Checkpointer {
     );
     const isMoving = (): boolean => prepared.all.some(({ changesMetadata }) => changesMetadata);
     this.#idempotency = new ExpiredIdempotencyRecords(context, isMoving);
-    this.#dropped = new DroppedRows(context, isMoving);
+
     this.#collectors = [
       this.#garbage,
-      this.#dropped,
+      new DroppedRows(context, isMoving),
       this.#idempotency,
       new ExpiredPoints(context),
       { run: () => context.staging.sweep() },
@@ -121,7 +121,7 @@ export class Checkpointer {
     if (
       pipeline.isLeading &&
       (this.#idempotency.hasTimedRecords ||
-        this.#dropped.retained.length > 0 ||
+        this.#context.views.current.catalog.dropped.length > 0 ||
         (await this.#garbage.hasHistory().catch(unlessUnreadable)) !== false) &&
       !this.#isClosed
     )

@@ -16,6 +16,7 @@ import type { PreparedTransactions } from '../participant/prepared-transactions.
 import { decodeDecision, decodePrepared } from '../participant/proposals.ts';
 import { decodeReadLimit } from '../participant/read-timestamp-limit.ts';
 import { decodeApplied, nothingApplied, type Applied } from './applied.ts';
+import type { ForgottenPage } from '../catalog/forgotten.ts';
 
 /** Everything that a store reads from the engine when it opens. */
 export interface Recovered {
@@ -87,6 +88,10 @@ async function readCatalog(
   for await (const batch of engine.scan(rangeOf(keys.meta(metaName.collection)))) {
     for (const { key, value } of batch) entries.push(decodeEntry(idAtEnd(key), value));
   }
+  const pages: ForgottenPage[] = [];
+  for await (const batch of engine.scan(rangeOf(keys.meta(metaName.forgotten)))) {
+    for (const { key, value } of batch) pages.push({ number: idAtEnd(key), bits: value });
+  }
   const counters = new Counters();
   for await (const batch of engine.scan(rangeOf(keys.meta(metaName.count)))) {
     for (const { key, value } of batch) counters.set(idAtEnd(key), decodeCount(value));
@@ -106,7 +111,7 @@ async function readCatalog(
         colocated: colocated === undefined ? new Set() : decodeColocated(colocated),
       },
       owned && decodeOwnership(owned).owned,
-    ),
+    ).without([], pages),
     counters,
     ids:
       stored === undefined

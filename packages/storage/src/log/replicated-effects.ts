@@ -93,6 +93,7 @@ export class ReplicatedEffects {
     if (where === space.txn) this.#noteTransaction(operation);
     if (where === space.meta && operation.type === 'put')
       return this.#noteMeta(key, operation.value, into, catalog);
+    if (isMeta(key, metaName.collection)) return catalog.without([idAtEnd(key)], []);
     if (where === space.history && operation.type === 'put') statistics.noteReplaced(ownerOf(key));
     if (where === space.record) {
       columns.invalidate(ownerOf(key), key);
@@ -137,6 +138,8 @@ export class ReplicatedEffects {
       case metaName.collection:
         written.push(new WrittenKey(key));
         return catalog.with(decodeEntry(id, value));
+      case metaName.forgotten:
+        return catalog.without([], [{ number: id, bits: value }]);
       case metaName.graphs:
         return catalog.withNamed({ graphs: decodeGraphs(value) });
       case metaName.analyzers:

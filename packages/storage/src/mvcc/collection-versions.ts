@@ -1,5 +1,7 @@
 import { firstKeyOf, type KvBatch } from '@themisdb/kv';
-import { ownerOf, space, spaceOf } from '../format/keys.ts';
+import { ownerOf, space, spaceOf, isMeta, metaName } from '../format/keys.ts';
+
+const forgottenMax = 10_000;
 
 /**
  * Tracks the log index at which each collection last changed. That index serves as the collection's version:
@@ -9,6 +11,7 @@ import { ownerOf, space, spaceOf } from '../format/keys.ts';
 export class CollectionVersions {
   /** The log index at which tracking started. */
   #since: number | undefined;
+  #forgotten = 0;
   readonly #changed = new Map<number, number>();
 
   /** Records the writes of a batch that ends at `index`. Call this before they become visible. */
@@ -18,7 +21,16 @@ export class CollectionVersions {
       const key = firstKeyOf(operation);
       const where = spaceOf(key);
       if (where === space.record || where === space.series) this.#changed.set(ownerOf(key), index);
+      else if (operation.type === 'delete' && isMeta(key, metaName.collection)) this.#forget(index);
     }
+  }
+
+  /** The version of a forgotten collection must not go back, so their entries are removed by starting anew. */
+  #forget(index: number): void {
+    if (++this.#forgotten < forgottenMax) return;
+    this.#forgotten = 0;
+    this.#since = index;
+    this.#changed.clear();
   }
 
   /** Starts tracking at the current index, unless it has started before. */

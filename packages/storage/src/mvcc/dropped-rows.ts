@@ -1,17 +1,21 @@
 // A drop, a truncation or a rewrite deletes a collection's indexes and points at once. Its records stay, like any old
 // version, because the change feed and incremental backups read the documents of earlier changes there. They keep their
-// count, and move with their ring range.
+// count, and move with their ring range. The catalog entry is deleted once the change log no longer reaches back to the
+// drop, and that of a temporary table at once.
 
 import { emptyBytes, retentionNowMs } from '@themisdb/base';
-import type { CatalogEntry } from '../catalog/catalog.ts';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
-import { keyText, metaName, rangeOf, space } from '../format/keys.ts';
+import { metaName, rangeOf, space, textRangeOf } from '../format/keys.ts';
 import { msOfTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, ShardState } from './shard-state.ts';
+import { type ForgottenPage, pagesOf } from '../catalog/forgotten.ts';
 
 /** Younger rows are kept regardless of their size, so that the next scheduled backup can read them. */
 const keptMsMin = 60_000;
+const forgottenPerCommandMax = 500;
 
 /** Returns for how long the rows of a dropped collection are retained. */
 export function droppedRowsKeptMs(
@@ -39,7 +43,28 @@ export function deleteRows(
   return () => counters.set(id, count);
 }
 
-/** Deletes the rows of dropped collections when they exceed the age or the size limit of the history. */
+/** Deletes the entries of collections whose rows are gone. Returns the catalog without them. */
+export function forgetEntries(
+  { keys }: ShardState,
+  command: CommandWriter,
+  catalog: CatalogView,
+  collections: readonly CollectionInfo[],
+  pages: readonly ForgottenPage[] = collections.flatMap(pagesOf),
+): CatalogView {
+  if (pages.length === 0) return catalog;
+  const after = catalog.without(
+    collections.map(({ id }) => id),
+    pages,
+  );
+  for (const { number, bits } of after.forgotten.pagesSince(catalog.forgotten))
+    command.put(keys.meta(metaName.forgotten, number), bits);
+  for (const { id } of collections)
+    for (const name of [metaName.collection, metaName.count, metaName.rowsDeleted])
+      command.delete(keys.meta(name, id));
+  return after;
+}
+
+/** Deletes the rows of dropped collections when they exceed the age or the size limit of the history, and later their entries. */
 export class DroppedRows {
   readonly #context: ShardState;
   readonly #isMoving: () => boolean;
@@ -51,17 +76,42 @@ export class DroppedRows {
   }
 
   /** The dropped collections that still have rows, newest first. */
-  get retained(): CatalogEntry[] {
+  get #retained(): CatalogEntry[] {
     const { views, counters } = this.#context;
-    return [...views.current.catalog.content.entries]
-      .filter(({ info, isDropped }) => isDropped && counters.get(info.id) > 0)
+    return views.current.catalog.dropped
+      .filter(({ info }) => counters.get(info.id) > 0)
       .sort((a, b) => Number(b.historyStart - a.historyStart));
   }
 
   async run(): Promise<void> {
+    await this.#deleteRows();
+    const { views, pipeline } = this.#context;
+    const expired = views.current.catalog.dropped.filter((entry) => this.#hasExpired(entry));
+    while (expired.length > 0) {
+      const collections = expired.splice(0, forgottenPerCommandMax).map(({ info }) => info);
+      const sizeHint = 256 * collections.length;
+      await pipeline.submit({
+        sizeHint,
+        build: (timestamp) =>
+          this.#build(new CommandWriter(timestamp, sizeHint), collections, true),
+      });
+    }
+  }
+
+  /** The change feed reads the entries of shard 1. Another shard can lack the drop in its own change log. */
+  #hasExpired({ historyStart }: CatalogEntry): boolean {
+    const { env, keys, retained, retention } = this.#context;
+    return (
+      historyStart <= retained.current.trimmedVersion ||
+      (keys.shard !== 1 &&
+        retentionNowMs(env.clock) - msOfTimestamp(historyStart) > retention.changesMs)
+    );
+  }
+
+  async #deleteRows(): Promise<void> {
     const { env, engine, keys, retention, pipeline } = this.#context;
     let bytesLeft = retention.historyBytesMax?.() ?? Infinity;
-    for (const entry of this.retained) {
+    for (const entry of this.#retained) {
       const { id } = entry.info;
       const ageMs = Math.max(0, retentionNowMs(env.clock) - msOfTimestamp(entry.historyStart));
       const bytes = await engine.approximateSize(rangeOf(keys.owned(space.record, id)));
@@ -73,21 +123,29 @@ export class DroppedRows {
       else
         await pipeline.submit({
           sizeHint: 128,
-          build: (timestamp) => this.#build(new CommandWriter(timestamp, 128), id),
+          build: (timestamp) => this.#build(new CommandWriter(timestamp, 128), [entry.info], false),
         });
     }
   }
 
-  #build(command: CommandWriter, id: number): BuiltCommand {
+  #build(
+    command: CommandWriter,
+    collections: readonly CollectionInfo[],
+    forgets: boolean,
+  ): BuiltCommand {
     if (this.#isMoving()) return { command: command.finish(), written: [] };
-    const undo = deleteRows(this.#context, command, id);
-    // A range move that has read the rows must conflict.
-    const { gte, lt } = rangeOf(this.#context.keys.owned(space.record, id));
+    const context = this.#context;
+    const undos = collections.map(({ id }) => deleteRows(context, command, id));
+    const catalog = forgets
+      ? forgetEntries(context, command, context.pipeline.catalog, collections)
+      : undefined;
     return {
       command: command.finish(),
       written: [],
-      ranges: [{ gte: keyText(gte), lt: keyText(lt) }],
-      undo,
+      catalog,
+      // A range move that has read the rows must conflict.
+      ranges: collections.map(({ id }) => textRangeOf(context.keys.owned(space.record, id))),
+      undo: () => undos.forEach((undo) => undo()),
     };
   }
 }

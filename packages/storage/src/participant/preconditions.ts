@@ -1,6 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
-import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
+import type { CatalogView } from '../catalog/catalog.ts';
 import { entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
 import { idempotencyToken } from '../changes/idempotency-records.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
@@ -54,24 +54,26 @@ export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): vo
 /**
  * Checks that the caller used the same versions of the collection definitions as this shard has. A shard that
  * owns data has either the current definition of a collection or none at all. If it has none, the collection
- * is at version 1 and is empty on this shard.
+ * is at version 1 and is empty on this shard, or has been dropped and forgotten.
  *
  * @throws WRITE_CONFLICT if a definition differs from the version in `schema`.
  */
 export function mustMatchSchema(catalog: CatalogView, schema: SchemaVersions): void {
-  for (const id of schema.keys()) {
-    const entry = catalog.entry(id);
-    if (!hasVersion(entry, schema.get(id)!)) throw schemaChanged(entry?.info.name);
-  }
+  for (const id of schema.keys())
+    if (!hasVersion(catalog, id, schema.get(id)!))
+      throw schemaChanged(catalog.entry(id)?.info.name);
 }
 
 export function matchesSchema(catalog: CatalogView, schema: SchemaVersions): boolean {
-  for (const id of schema.keys()) if (!hasVersion(catalog.entry(id), schema.get(id)!)) return false;
+  for (const id of schema.keys()) if (!hasVersion(catalog, id, schema.get(id)!)) return false;
   return true;
 }
 
-function hasVersion(entry: CatalogEntry | undefined, version: number): boolean {
-  return (entry?.info.schemaVersion ?? 1) === version && entry?.isDropped !== true;
+function hasVersion(catalog: CatalogView, id: number, version: number): boolean {
+  const entry = catalog.entry(id);
+  return entry === undefined
+    ? version === 1 && !catalog.forgotten.has(id)
+    : entry.info.schemaVersion === version && !entry.isDropped;
 }
 
 /**
@@ -87,7 +89,8 @@ export function followsCatalog(catalog: CatalogView, step: SchemaStep, shard = 1
     const isTaken = rival !== undefined && !entries.some((each) => each.info.id === rival.id);
     const isOvertaken =
       known === undefined
-        ? catalog.isColocated(namespace) !== (colocatedIn !== undefined)
+        ? catalog.forgotten.has(id) ||
+          catalog.isColocated(namespace) !== (colocatedIn !== undefined)
         : known.schemaVersion >= schemaVersion;
     return !isTaken && (shard !== 1 || !isOvertaken);
   });

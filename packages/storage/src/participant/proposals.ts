@@ -87,8 +87,13 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   if (owned.length > 0 || keys.shard === 1 || writeSet.transfer !== undefined)
     mustMatchSchema(catalog, writeSet.schema);
   const { rows, schemaStep } = writeSet;
-  if (schemaStep !== undefined && !followsCatalog(catalog, decodeStep(schemaStep), keys.shard))
-    throw schemaChanged();
+  const step = schemaStep && decodeStep(schemaStep);
+  if (step !== undefined && !followsCatalog(catalog, step, keys.shard)) throw schemaChanged();
+  if (step?.type === 'transaction' && step.empty.some((id) => context.counters.get(id) > 0))
+    throw themisError('WRITE_CONFLICT', {
+      message:
+        'a table that was empty has received rows during its change; run the transaction again',
+    });
   const plain = effectsOf(withStep(catalog, writeSet), writeSet);
   const effects = rows === undefined ? plain : withRows(context, catalog, plain, rows);
   const locks =
@@ -130,8 +135,11 @@ function withStep(
  */
 function missingDefinitions(catalog: CatalogView, writeSet: ShardWriteSet): readonly SchemaStep[] {
   return writeSet.definitions.map(decodeStep).filter((step) => {
+    if (step.type === 'forgotten') return catalog.forgotten.with(step.pages) !== catalog.forgotten;
     if (step.type !== 'collection') return true;
     const { id, schemaVersion } = step.entry.info;
+    // A dropped collection can return with its retained rows, and is then forgotten again.
+    if (!step.entry.isDropped && catalog.forgotten.has(id)) return false;
     const known = catalog.entry(id)?.info.schemaVersion ?? 0;
     return writeSet.transfer === undefined ? known === 0 : known < schemaVersion;
   });

@@ -1,5 +1,5 @@
 import { assert } from '@themisdb/base/shared-state';
-import type { IndexInfo } from '@themisdb/catalog';
+import { type IndexInfo, isTemporary, sqlSchemaOf } from '@themisdb/catalog';
 import { encodeAnalyzers } from '../catalog/analyzers.ts';
 import { encodeColocated, encodeEntry } from '../catalog/catalog-codec.ts';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
@@ -15,6 +15,7 @@ import {
   withoutKeys,
   type Clearing,
   type SchemaStep,
+  missedDrops,
 } from '../catalog/schema-step.ts';
 import type { CommandWriter } from '../format/command.ts';
 import {
@@ -33,7 +34,7 @@ import type { Locks } from '../commit/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
 import { withLayoutHistory } from '../catalog/layout-history.ts';
-import { deleteRows, droppedRowsKeptMs } from '../mvcc/dropped-rows.ts';
+import { deleteRows, droppedRowsKeptMs, forgetEntries } from '../mvcc/dropped-rows.ts';
 
 /** Turns a change of the catalog into a log command of one shard, and names the keys that it locks. */
 export class SchemaWriter {
@@ -55,8 +56,12 @@ export class SchemaWriter {
       withLayoutHistory(entry, base.entry(entry.info.id), versions),
     );
     const written = this.#putDefinitions(command, step);
-    const catalog = catalogAfter(base, step);
-    return { written, catalog, ...this.#clearData(command, clearingsOf(step)) };
+    const cleared = this.#clearData(command, clearingsOf(step));
+    const temporary = entriesOfStep(step).flatMap(({ info, isDropped }) =>
+      isDropped && isTemporary(sqlSchemaOf(info)) ? info : [],
+    );
+    const catalog = forgetEntries(this.#context, command, catalogAfter(base, step), temporary);
+    return { written, catalog, ...cleared };
   }
 
   /**
@@ -70,10 +75,23 @@ export class SchemaWriter {
   ): Pick<BuiltCommand, 'written' | 'catalog'> {
     if (steps.length === 0) return { written: [], catalog: undefined };
     const { keys, pipeline } = this.#context;
-    for (const step of steps) this.#putDefinitions(command, step);
+    let { catalog } = pipeline;
+    for (const step of steps) {
+      this.#putDefinitions(command, step);
+      catalog =
+        step.type === 'forgotten'
+          ? forgetEntries(
+              this.#context,
+              command,
+              catalog,
+              missedDrops(catalog, step.pages),
+              step.pages,
+            )
+          : catalogAfter(catalog, step);
+    }
     return {
       written: [{ text: definitionsKey(keys) }],
-      catalog: steps.reduce(catalogAfter, pipeline.catalog),
+      catalog,
     };
   }
 
@@ -121,6 +139,8 @@ export class SchemaWriter {
       this.#clearedIndexes(entry.info.id, clear),
     );
     for (const index of cleared) {
+      command.delete(keys.meta(metaName.statistics, index.id));
+      this.#context.keyFilters.drop(space.placed, index.id);
       ranges.push(this.#clear(command, keys.owned(space.index, index.id)));
       if (hasPlacedEntries(index))
         ranges.push(this.#clear(command, keys.owned(space.placed, index.id)));
@@ -152,6 +172,7 @@ export class SchemaWriter {
 
   /** Starts Bloom filters for new collections and unique indexes, which are known to be empty. */
   #startKeyFilters(entry: CatalogEntry): void {
+    if (entry.isDropped) return;
     const { keyFilters } = this.#context;
     const known = this.#context.pipeline.catalog.entry(entry.info.id);
     if (known === undefined) keyFilters.start(space.record, entry.info.id);
@@ -170,6 +191,7 @@ export class SchemaWriter {
     const { id, model } = entry.info;
     assert(entry.isDropped, 'only a dropped collection loses its rows');
     columns.drop(id);
+    this.#context.keyFilters.drop(space.record, id);
     ranges.push(textRangeOf(keys.owned(space.record, id)));
     if (model === 'timeseries') this.#clear(command, keys.owned(space.series, id));
     return droppedRowsKeptMs(this.#context, entry) > 0
@@ -187,11 +209,8 @@ export class SchemaWriter {
 function withKeysDestroyed(step: SchemaStep, base: CatalogView): SchemaStep {
   if (step.type !== 'collection' || step.entry.info.encryption?.keyring?.state !== 'destroyed')
     return step;
-  const dropped = [...base.content.entries].filter(
-    ({ isDropped, info }) =>
-      isDropped &&
-      info.namespace === step.entry.info.namespace &&
-      info.encryption?.keyring?.wrapped,
+  const dropped = base.dropped.filter(
+    ({ info }) => info.namespace === step.entry.info.namespace && info.encryption?.keyring?.wrapped,
   );
   return { ...step, related: [...(step.related ?? []), ...dropped.map(withoutKeys)] };
 }

@@ -59,15 +59,17 @@ export class FilePurge {
           false,
     );
     if (excluded.length === 0) return undefined;
-    const namespaces = new Set(
-      [...coordinator.catalog().content.entries].flatMap(({ info }) =>
-        info.shardKey === undefined ? [] : info.namespace,
-      ),
-    );
+    const catalog = coordinator.catalog();
+    const known = new Map<string, boolean>();
+    const hasShardKeys = (namespace: string): boolean => {
+      if (!known.has(namespace))
+        known.set(namespace, catalog.mayHaveStored(`sharded ${namespace}`));
+      return known.get(namespace)!;
+    };
     return {
       untilMs: Math.max(...excluded.map(({ purgeMs = 0 }) => purgeMs)),
       redact: (name, body) =>
-        namespaces.has(name.split('/', 1)[0]!) ? redactResponse(name, body) : undefined,
+        hasShardKeys(name.split('/', 1)[0]!) ? redactResponse(name, body) : undefined,
     };
   }
 

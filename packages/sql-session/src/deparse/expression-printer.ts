@@ -28,6 +28,8 @@ export interface PrintContext {
   typeName(type: SqlType, typmod: number): string;
   /** @param overload For a function of a user, its qualifier in a stored text. */
   functionName(name: string, overload?: string): string;
+  /** An operator of an extension is qualified if the search path does not find it. */
+  operatorName(name: string, operands: readonly SqlType[]): string;
   relationName(range: pg.RangeVar): string;
 }
 
@@ -200,9 +202,13 @@ export abstract class ExpressionPrinter {
     return [this.#as(left, first), this.#as(right, second)];
   }
 
-  #binary(name: string, left: pg.Node, right: pg.Node, words: string = name): Printed {
+  #binary(name: string, left: pg.Node, right: pg.Node, words?: string): Printed {
     const [first, second] = this.#operands(name, left, right);
-    return this.#operation(name, first, words, second);
+    const operator = this.context.operatorName(
+      name,
+      operandTypes(name, this.typeOf(left), this.typeOf(right)),
+    );
+    return this.#operation(operator, first, words ?? operator, second);
   }
 
   #list(nodes: readonly pg.Node[] = [], type?: SqlType, typmod?: number): string {
@@ -345,7 +351,7 @@ export abstract class ExpressionPrinter {
     return this.#operation(
       'ANY',
       this.#as(left, own),
-      name,
+      this.context.operatorName(name, [own!, element!]),
       `${kind.slice(-3)} (${this.print(right, element!.array)})`,
     );
   }
@@ -367,7 +373,7 @@ export abstract class ExpressionPrinter {
     return this.#operation(
       'ANY',
       this.#as(left, own),
-      name,
+      this.context.operatorName(name, [own!, element!]),
       `${name === '=' ? 'ANY' : 'ALL'} (${(element === common ? array : this.#cast(array, element!.array!)).text})`,
     );
   }

@@ -1,11 +1,12 @@
 import { tableColumns } from '@themisdb/planner';
-import { enumOf } from '@themisdb/sql';
+import { enumOf, type SqlType } from '@themisdb/sql';
 import {
   type CollectionInfo,
   type SqlDatabase,
   type SqlExtension,
   writtenText,
 } from '@themisdb/catalog';
+
 import type { Relations } from './names/relations.ts';
 import { oidOfName } from './names/oids.ts';
 
@@ -114,6 +115,14 @@ export const initialExtensions: readonly SqlExtension[] = [extensionIn('pg_catal
 export function extensionOf(text: string): string | undefined {
   for (const [name, { uses }] of availableExtensions) if (uses?.test(text) === true) return name;
   return undefined;
+}
+
+/** For `extensionOf`: the type or operator class that comes with an operator. Empty for a built-in operator. */
+export function companionOfOperator(name: string, operands: readonly SqlType[]): string {
+  if (/%|<->/.test(name) && operands.every((type) => type.name === 'text')) return 'gin_trgm_ops';
+  // The operators of arrays, and the concatenation with a text, accept any type.
+  if (name === '||' && operands[0] !== operands[1]) return '';
+  return operands.find((type) => type.extension && type.category !== 'A')?.name ?? '';
 }
 
 export function extensionsUsedBy(collection: CollectionInfo): string[] {

@@ -148,3 +148,21 @@ SELECT count(*) - count(DISTINCT oid) FROM objects;
 SELECT pubname, schemaname, tablename FROM pg_publication_tables;
 --> SELECT 1 (pubname 19, schemaname 19, tablename 19)
 --> ["feed","moved","renamed"]
+
+-- A dump has an empty search path, in which it must still find the operators of extensions.
+CREATE EXTENSION hstore;
+--> CREATE EXTENSION
+CREATE EXTENSION citext;
+--> CREATE EXTENSION
+CREATE EXTENSION pg_trgm;
+--> CREATE EXTENSION
+CREATE TABLE x (h hstore CHECK (h -> 'a' = '1' AND h || h ?| '{a}'), c citext CHECK (c <> 'a' OR c IN ('b', 'c')), l citext[] CHECK (l || c @> l), t text CHECK (t % 'a'));
+--> CREATE TABLE
+SET search_path = '';
+--> SET
+SELECT pg_get_constraintdef(oid), pg_get_constraintdef(oid, true) FROM pg_constraint WHERE conrelid = 'public.x'::regclass;
+--> SELECT 4 (pg_get_constraintdef 25, pg_get_constraintdef 25)
+--> ["CHECK ((((h OPERATOR(public.->) 'a'::text) = '1'::text) AND ((h OPERATOR(public.||) h) OPERATOR(public.?|) '{a}'::text[])))","CHECK ((h OPERATOR(public.->) 'a'::text) = '1'::text AND (h OPERATOR(public.||) h) OPERATOR(public.?|) '{a}'::text[])"]
+--> ["CHECK (((c OPERATOR(public.<>) 'a'::public.citext) OR (c OPERATOR(public.=) ANY (ARRAY['b'::public.citext, 'c'::public.citext]))))","CHECK (c OPERATOR(public.<>) 'a'::public.citext OR (c OPERATOR(public.=) ANY (ARRAY['b'::public.citext, 'c'::public.citext])))"]
+--> ["CHECK (((l || c) @> l))","CHECK ((l || c) @> l)"]
+--> ["CHECK ((t OPERATOR(public.%) 'a'::text))","CHECK (t OPERATOR(public.%) 'a'::text)"]

@@ -15,6 +15,7 @@ import { expressionPrefix, shapeOf, type QualifiedName } from './stored-text.ts'
 import { QueryPrinter } from '../../deparse/query-printer.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { Unprintable } from '../../deparse/expression-printer.ts';
+import { companionOfOperator } from '../extensions.ts';
 
 /** A stored query, bound for the session that shows it. */
 export class BoundText {
@@ -124,6 +125,10 @@ export class BoundText {
         if (qualifier === undefined)
           return catalog.extensionPrefix(`${name}(`) + quoteIdentifier(name);
         return qualifiedName(name, catalog.callSpelling({ name, schema: qualifier }).schema);
+      },
+      operatorName(name, operands) {
+        const prefix = catalog.extensionPrefix(companionOfOperator(name, operands));
+        return prefix === '' ? name : `OPERATOR(${prefix}${name})`;
       },
       relationName: ({ schemaname, relname }) =>
         catalog.nameOf(

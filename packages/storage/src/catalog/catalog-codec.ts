@@ -152,6 +152,10 @@ function indexFromValue(
 function plain(value: unknown): Value {
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== 'object' || value === null) return value as Value;
-  const entries = Object.entries(value).filter(([, each]) => each !== undefined);
-  return objectFrom(Object.fromEntries(entries.map(([name, each]) => [name, plain(each)])));
+  const copy = makeObject();
+  for (const name of Object.keys(value)) {
+    const each: unknown = Reflect.get(value, name);
+    if (each !== undefined) copy[name] = plain(each);
+  }
+  return copy;
 }

@@ -132,8 +132,15 @@ function readClearing(from: ByteReader, entry: CatalogEntry): Clearing {
   return { entry, clear, change: changes[from.u8() - 1] };
 }
 
+/** A shard needs the step of a write set to validate it, to lock it and to apply it. */
+const decoded = new WeakMap<Uint8Array, SchemaStep>();
+
 export function decodeStep(bytes: Uint8Array): SchemaStep {
-  const from = new ByteReader(bytes);
+  if (!decoded.has(bytes)) decoded.set(bytes, readStep(new ByteReader(bytes)));
+  return decoded.get(bytes)!;
+}
+
+function readStep(from: ByteReader): SchemaStep {
   const type = from.u8();
   const related = Array.from({ length: from.varint() }, () =>
     decodeEntry(from.u32(), from.sized()),

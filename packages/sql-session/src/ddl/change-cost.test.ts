@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { CatalogReads } from '@themisdb/catalog';
+import { CatalogReads, CatalogIndex } from '@themisdb/catalog';
 import { openTestDatabase, withDatabase, type TestDatabase } from '@themisdb/database/testing';
-import { encodeStep, type CatalogView } from '@themisdb/storage/internal';
+import { encodeStep, CatalogView } from '@themisdb/storage/internal';
 import { byEffort } from '@themisdb/testing/effort';
 import { emptyWriteSet } from '@themisdb/storage';
 import { TestSql } from '../testing/sql.ts';
@@ -27,6 +27,43 @@ const changes = [
 
 const catalogsOf = ({ stores }: TestDatabase): CatalogView[] =>
   [...stores.values()].map(({ context }) => context.views.current.catalog);
+
+/** Counts the entries that catalogs list, compare or index while `work` runs. */
+async function visitsOf(work: () => Promise<unknown>): Promise<number> {
+  const lists = (
+    ['collections', 'all', 'lookup', 'lookupStored', 'keys', 'changesSince'] as const
+  ).map((name) => vi.spyOn(CatalogView.prototype, name));
+  const indexing = vi.spyOn(CatalogIndex.prototype, 'keysOf');
+  await work();
+  const count = lists
+    .flatMap(({ mock }) => mock.results.map(({ value }) => (value as unknown[]).length))
+    .reduce((a, b) => a + b, indexing.mock.calls.length);
+  vi.restoreAllMocks();
+  return count;
+}
+
+test.each(['NONE', 'app'])(
+  'a schema change visits as many entries among many tables as among few, with the role %s',
+  (role) =>
+    withDatabase({}, async ({ open, env }) => {
+      const sql = new TestSql(open);
+      await sql.rows('CREATE ROLE app', 'GRANT CREATE ON SCHEMA public TO app', `SET ROLE ${role}`);
+      let tables = 0;
+      const visitsAmong = async (count: number): Promise<Map<string, number>> => {
+        for (; tables < count; tables++)
+          await sql.rows(table(`t${tables}`, `t${Math.max(0, tables - 1)}`));
+        const visits = new Map<string, number>();
+        // The first rounds bring the indexes of the catalog up to date.
+        for (const change of [...changes, ...changes, ...changes])
+          visits.set(change, await visitsOf(() => sql.rows(...change.split('; '))));
+        return visits;
+      };
+      const few = await visitsAmong(byEffort(5, 20, 20));
+      expect(await visitsAmong(byEffort(25, 100, 2000))).toEqual(few);
+      await env.timers.sleep(600_000);
+      expect(await visitsOf(() => env.timers.sleep(600_000))).toBe(0);
+    }),
+);
 
 test('a change of an empty table writes one log record', () =>
   withDatabase({}, async ({ open, stores }) => {

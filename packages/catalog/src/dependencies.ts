@@ -8,9 +8,10 @@ import {
 } from './catalog.ts';
 import { byOid } from './indexes.ts';
 import { oidOfCollection } from './oids.ts';
-import type { SqlName } from './sql-definition.ts';
+import type { SqlName, CollationRef } from './sql-definition.ts';
 import { sqlNameOf, sqlSchemaOf } from './sql-names.ts';
 import { oidsIn, rangesOf, type ColumnId, type StoredRange, type StoredSql } from './stored-sql.ts';
+import { collationDefinedBy, isSameCollation } from './collations.ts';
 
 export type Definition = Pick<CollectionInfo, 'columns' | 'sql' | 'access'>;
 
@@ -20,7 +21,7 @@ export interface DefinitionPart {
   /** For a column or a default, the name of the attribute. */
   readonly name: string;
   readonly texts: readonly StoredSql[];
-  /** The copies that it has of the names of types and trigger functions, as `nameKey` spells them. */
+  /** The copies that it has of the names of types and trigger functions, as `nameKey` spells them, and of collations. */
   readonly copies: readonly string[];
 }
 
@@ -33,8 +34,14 @@ function nameKey(kind: 'type' | 'function', { schema, name }: SqlName): string {
   return `${kind}\0${schema}\0${name}`;
 }
 
+function collationKeys(collation: CollationRef | undefined): string[] {
+  return typeof collation === 'object' ? [`collation\0${collation.oid}\0${collation.builtIn}`] : [];
+}
+
 /** A trigger function has no parameters, so its name identifies it. */
 function nameKeyOf(entry: CollectionInfo): string {
+  const [collation] = collationKeys(collationDefinedBy(entry));
+  if (collation !== undefined) return collation;
   const routine = entry.sql?.routine;
   const schema = sqlSchemaOf(entry);
   return routine?.parameters.length === 0
@@ -54,6 +61,7 @@ export function dependentPartsOf({
     name: string,
     given: readonly (StoredSql | undefined)[],
     names: readonly (SqlName | undefined)[] = [],
+    collations: readonly (CollationRef | undefined)[] = [],
   ): void => {
     const texts = given.filter((each) => typeof each === 'object');
     const copies = names.flatMap((each) =>
@@ -61,6 +69,7 @@ export function dependentPartsOf({
         ? []
         : nameKey(kind === 'trigger' ? 'function' : 'type', each),
     );
+    copies.push(...collations.flatMap(collationKeys));
     if (texts.length + copies.length > 0) parts.push({ kind, name, texts, copies });
   };
   const { view, routine, partitioning } = sql;
@@ -73,6 +82,7 @@ export function dependentPartsOf({
       name,
       [],
       [column?.domain, column?.composite, column?.enum],
+      [column?.collation],
     );
     add(generated === undefined ? 'default' : 'column', name, [column?.expression]);
   }
@@ -89,7 +99,13 @@ export function dependentPartsOf({
   for (const { name, text, isBound } of sql.checks ?? [])
     add(isBound ? 'object' : 'constraint', name, [text]);
   for (const index of sql.indexes ?? [])
-    add('index', index.name, [...index.keys.map(({ text }) => text), index.predicate]);
+    add(
+      'index',
+      index.name,
+      [...index.keys.map(({ text }) => text), index.predicate],
+      [],
+      index.keys.map(({ collation }) => collation),
+    );
   for (const each of sql.triggers ?? [])
     add('trigger', each.name, [each.condition], [each.function]);
   for (const { name, using, check } of access.policies ?? []) add('policy', name, [using, check]);
@@ -262,7 +278,7 @@ export function isSameColumnType(a: ColumnSpec, b: ColumnSpec): boolean {
   return (
     a.sql.type === b.sql.type &&
     a.sql.typmod === b.sql.typmod &&
-    a.sql.collation === b.sql.collation &&
+    isSameCollation(a.sql.collation, b.sql.collation) &&
     first?.schema === second?.schema &&
     first?.name === second?.name
   );

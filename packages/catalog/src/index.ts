@@ -162,3 +162,12 @@ export {
 export { CatalogReads, type CatalogQuestion } from './catalog-reads.ts';
 
 export { isDeepEqual } from './deep-equal.ts';
+
+export {
+  builtInCollation,
+  byCollationName,
+  collationDefinedBy,
+  entryOfCollation,
+  isSameCollation,
+} from './collations.ts';
+export type { CollationRef, SqlCollation } from './sql-definition.ts';

@@ -27,6 +27,8 @@ export interface SqlDefinition {
   readonly type?: 'composite' | 'domain' | undefined;
   /** Set if the collection stands for one overload of a function. It has no entities. */
   readonly routine?: SqlRoutine | undefined;
+  /** Set if the collection stands for a collation. It has no entities. */
+  readonly collation?: SqlCollation | undefined;
   /** In the order of their names, in which they fire. */
   readonly triggers?: readonly SqlTrigger[] | undefined;
   /** Set if the collection stands for the schema itself. Its name in SQL is then empty, and it has no entities. */
@@ -147,11 +149,24 @@ export interface SqlEnum {
   readonly labelOids?: readonly number[] | undefined;
 }
 
+/** The result of CREATE COLLATION, which is another name for a built-in collation. Only that name can change. */
+export interface SqlCollation {
+  /** The name of the collection has a suffix, because a table can have the same name. */
+  readonly name: string;
+  readonly provider: 'icu' | 'libc';
+  /** As it was written. */
+  readonly locale: string;
+  readonly builtIn: string;
+}
+
+/** The name of a built-in collation, or a user's collation together with the built-in one that it stands for. */
+export type CollationRef = string | { readonly oid: number; readonly builtIn: string };
+
 export interface SqlColumn {
   /** `pg_type.typname`. */
   readonly type: string;
   readonly typmod?: number | undefined;
-  readonly collation?: string | undefined;
+  readonly collation?: CollationRef | undefined;
   /** For an enum or an array of one: a copy of the type's definition, so that every writer can check values. */
   readonly enum?: SqlEnum | undefined;
   /** Copies of the definitions of a composite type and of a domain, which the package `sql` interprets. */
@@ -221,7 +236,7 @@ export interface SqlIndexKey {
   readonly operatorClass?: string | undefined;
   /** The `siglen` of a GiST class, which only tunes PostgreSQL's storage. */
   readonly signatureBytes?: number | undefined;
-  readonly collation?: string | undefined;
+  readonly collation?: CollationRef | undefined;
   readonly isDescending?: boolean | undefined;
   readonly nullsFirst?: boolean | undefined;
 }

@@ -59,7 +59,15 @@ export function sqlSchemaOf(collection: Named): string {
 export function sqlKindOf({
   sql,
 }: Pick<CollectionInfo, 'sql'>):
-  'table' | 'view' | 'materialized view' | 'sequence' | 'type' | 'schema' | 'function' {
+  | 'table'
+  | 'view'
+  | 'materialized view'
+  | 'sequence'
+  | 'type'
+  | 'schema'
+  | 'function'
+  | 'collation' {
+  if (sql?.collation !== undefined) return 'collation';
   if (sql?.routine !== undefined) return 'function';
   if (sql?.type !== undefined) return 'type';
   if (sql?.view?.materialized !== undefined) return 'materialized view';

@@ -20,7 +20,11 @@ export type ColumnId = number | string;
 
 /** `oid` is that of an entry of the catalog, `range` is a position in `ranges`, and `name` is the name as it was written. */
 export type Binding =
-  | { readonly kind: 'relation' | 'type' | 'routine'; readonly oid: number; readonly name: string }
+  | {
+      readonly kind: 'relation' | 'type' | 'routine' | 'collation';
+      readonly oid: number;
+      readonly name: string;
+    }
   /** A value within a literal of a type such as `regclass`. For a part of an entry, it lies `offset` after the entry's oid. */
   | {
       readonly kind: 'object literal';

@@ -134,7 +134,14 @@ export {
   type AssignmentTarget,
   type CodeBinder,
 } from './sql/context.ts';
-export { collationFor } from './sql/expressions/collations.ts';
+export {
+  type CollationNames,
+  findCollation,
+  mustCollation,
+  nameOfCollation,
+  shownCollation,
+  collationFor,
+} from './sql/expressions/collations.ts';
 export { textSearchConfigOf } from './sql/expressions/text-search.ts';
 export { bindSqlComparison } from './sql/queries/comparisons-in-aql.ts';
 export { routineBinder, viewBinder } from './sql/queries/view-in-aql.ts';

@@ -137,7 +137,8 @@ export interface DomainDefinition {
   readonly isNotNull?: boolean | undefined;
   /** The default and the conditions are a `StoredSql` of the package `catalog`. */
   readonly default?: string | object | undefined;
-  readonly collation?: string | undefined;
+  /** A `CollationRef` of the catalog. */
+  readonly collation?: string | { readonly oid: number; readonly builtIn: string } | undefined;
   /** Conditions on the column `value`. */
   readonly checks: readonly { readonly name: string; readonly text: string | object }[];
   /** The domain on which this one is defined. */

@@ -76,7 +76,9 @@ export {
   collationLocale,
   collationNames,
   hasOnlyAsciiLetters,
+  isBuiltInCollation,
   isCollatable,
+  tryIcuCollation,
 } from './types/collations.ts';
 export { toName } from './types/strings.ts';
 export { anyCharacters, characterLength, matchLike, parseLike, type LikePart } from './like.ts';

@@ -84,3 +84,10 @@ CREATE INDEX ON articles (title COLLATE "C", (facts ->> 'price'));
 INSERT INTO articles VALUES ('Äpfel and pears', 'Ada', 'a=>1, "b c"=>NULL', '{"price": 19.90}', DEFAULT, DEFAULT,
   '{{1,2},{3,NULL}}', '::1', '10/8', '08002b010203', DEFAULT, '1', '10:00+02', 'a <-> b:*', '$.a ? (@ > 1.0)');
 
+
+CREATE COLLATION shop.natural_sort (provider = icu, locale = 'und-u-kn-true');
+CREATE COLLATION bytewise (locale = 'C');
+COMMENT ON COLLATION bytewise IS 'By code points';
+CREATE TABLE devices (name text COLLATE shop.natural_sort CHECK (name COLLATE bytewise > ''), address inet);
+CREATE INDEX ON devices (name COLLATE bytewise);
+CREATE INDEX ON devices USING gist (address inet_ops);

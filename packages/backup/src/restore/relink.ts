@@ -11,6 +11,7 @@ import {
   bySchema,
   sqlSchemaOf,
   oidOffsets,
+  type CollationRef,
 } from '@themisdb/catalog';
 import type { BackedUpCollection } from '../format/format.ts';
 
@@ -78,5 +79,22 @@ export function relinked(
       return 'oid' in each ? { ...each, oid: newOid(each.oid) } : each;
     });
   });
-  return { ...spec, ...changed };
+  const inUser = <User extends { readonly collation?: CollationRef | undefined }>(
+    user: User,
+  ): User =>
+    typeof user.collation === 'object'
+      ? { ...user, collation: { ...user.collation, oid: newOid(user.collation.oid) } }
+      : user;
+  const { columns, sql } = changed;
+  return {
+    ...spec,
+    ...changed,
+    columns: columns?.map((column) =>
+      column.sql ? { ...column, sql: inUser(column.sql) } : column,
+    ),
+    sql: sql && {
+      ...sql,
+      indexes: sql.indexes?.map((index) => ({ ...index, keys: index.keys.map(inUser) })),
+    },
+  };
 }

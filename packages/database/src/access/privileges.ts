@@ -51,6 +51,7 @@ export const privilegesOfKind: Readonly<Record<string, readonly [all: string, co
   f: ['X', 'X'],
   T: ['U', 'U'],
   n: ['UC', ''],
+  c: ['', ''],
   d: ['CTc', 'Tc'],
 };
 
@@ -59,6 +60,7 @@ const kindLetters: Readonly<Record<string, string>> = {
   function: 'f',
   type: 'T',
   schema: 'n',
+  collation: 'c',
 };
 
 export function privilegeKindOf(object: Pick<Securable, 'name' | 'sql'>): string {

@@ -12,6 +12,7 @@ import {
   sqlSchemaOf,
   type StoredSql,
   withStoredSql,
+  builtInCollation,
 } from '@themisdb/catalog';
 import { indexOfSql, vectorSpecOf, type Store } from '@themisdb/storage';
 import { domainOf, encodingOf, externalValue, sqlColumnType } from '@themisdb/models';
@@ -107,6 +108,7 @@ function describeColumn(column: ColumnSpec, print: (text: StoredSql) => string):
     sql: {
       ...declared,
       ...(sql.expression && { expression: print(sql.expression) }),
+      ...(sql.collation && { collation: builtInCollation(sql.collation) }),
       declaredType: domain
         ? domain.name + (domain.isArray === true ? '[]' : '')
         : formatType(type, typmod),

@@ -1,5 +1,11 @@
 import { makeObject, thresholds, type Value } from '@themisdb/base';
-import { sqlNameOf, type CollectionInfo, type ColumnSpec, type SqlIndex } from '@themisdb/catalog';
+import {
+  sqlNameOf,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlIndex,
+  type CollationRef,
+} from '@themisdb/catalog';
 import {
   sqlError,
   types,
@@ -60,7 +66,7 @@ export interface ResultColumn {
   readonly name: string;
   readonly type: SqlType;
   readonly typmod: number;
-  readonly collation?: string | undefined;
+  readonly collation?: CollationRef | undefined;
   readonly domain?: DomainDefinition | undefined;
   /** 0 unless the value is a column of a table. */
   readonly tableOid: number;

@@ -316,7 +316,7 @@ export function findRelation(
   for (const schema of schemasFor(schemaname, names))
     for (const stored of collectionNamesOf(relname!, schema)) {
       const found = catalog.find(namespace, stored);
-      if (found === undefined || /type|schema|function/.test(sqlKindOf(found))) continue;
+      if (found === undefined || /type|schema|function|collation/.test(sqlKindOf(found))) continue;
       if (sqlNameOf(found) === relname && sqlSchemaOf(found) === schema) return found;
     }
   return undefined;

@@ -10,7 +10,7 @@ import {
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
-import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import type { Catalog, CollectionInfo, CollationRef } from '@themisdb/catalog';
 import type { Statement } from '@themisdb/expression';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, SubqueryNode } from '../plan/node.ts';
@@ -82,7 +82,7 @@ export interface CodeVariables {
     readonly path: readonly string[];
     readonly parameter: number;
     readonly domain?: DomainDefinition | undefined;
-    readonly collation?: string | undefined;
+    readonly collation?: CollationRef | undefined;
   }[];
   /** The transition tables of a trigger, which are arrays of rows. */
   readonly tables?: readonly { readonly name: string; readonly parameter: number }[];

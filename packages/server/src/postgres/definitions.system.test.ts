@@ -277,6 +277,13 @@ describe('a definition keeps its meaning', needs('PostgreSQL', postgres !== unde
       CREATE TABLE moved.people AS SELECT 1 AS n, 2 AS other; GRANT SELECT ON moved.people TO reader`);
     await backupJob('/restore', { namespace: 'changed', collection: 'of_policy' });
     expect(expected).toContain(await probe(client, kinds.at(-1)!));
+
+    const collation = "CREATE COLLATION numbers (provider = icu, locale = 'en-u-kn')";
+    await client.query(`${collation}; CREATE TABLE sorted (s text COLLATE numbers)`);
+    await backupJob('', { full: true });
+    await client.query(`DROP TABLE sorted; DROP COLLATION numbers; ${collation}`);
+    await backupJob('/restore', { namespace: 'changed', collection: 'sorted' });
+    await expect(client.query('DROP COLLATION numbers')).rejects.toMatchObject({ code: '2BP01' });
     await client.end();
   });
 });

@@ -12,6 +12,7 @@ import { draftOf, type TableDraft } from './tables/table-draft.ts';
 import { changeDatabase } from './databases/database-statements.ts';
 import { changeExtension } from './databases/extension-statements.ts';
 import { changeTrigger } from './routines/trigger-statements.ts';
+import { targetCollation } from './types/collation-statements.ts';
 
 function changeTable(
   table: CollectionInfo,
@@ -58,6 +59,8 @@ export async function comment(
         { comment: text },
         ddl,
       );
+    case 'OBJECT_COLLATION':
+      return onWhole(targetCollation(object!, ddl));
     case 'OBJECT_DOMAIN':
     case 'OBJECT_TYPE':
       return onWhole(targetType(objectNameOf(object!), ddl)!);

@@ -61,7 +61,7 @@ export const anyRelation: readonly RelationKind[] = [
 export function qualifiedNameOf(collection: CollectionInfo): QualifiedName {
   return {
     schema: sqlSchemaOf(collection),
-    name: collection.sql?.routine?.name ?? sqlNameOf(collection),
+    name: (collection.sql?.routine ?? collection.sql?.collation)?.name ?? sqlNameOf(collection),
   };
 }
 

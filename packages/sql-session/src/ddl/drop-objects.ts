@@ -75,9 +75,10 @@ export async function dropObjects(
     ddl,
   );
   await dropAll(ofKind('view', 'materialized view', 'table').flatMap(current), cascades, ddl);
-  for (const object of [...ofKind('sequence', 'type', 'function'), ...ofKind('schema')].flatMap(
-    current,
-  )) {
+  for (const object of [
+    ...ofKind('sequence', 'type', 'function', 'collation'),
+    ...ofKind('schema'),
+  ].flatMap(current)) {
     for (const owner of ownersOf(object, ddl))
       await ddl.redefine(owner, withSequenceRenamed(owner, sqlNameOf(object), undefined));
     await ddl.collections.drop(object.name);

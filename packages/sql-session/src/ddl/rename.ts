@@ -22,10 +22,12 @@ import { moveRoutine } from './routines/routine-statements.ts';
 import { TableChange } from './tables/table-change.ts';
 import { columnOfType } from './tables/table-draft.ts';
 import { targetOfKind } from './types/type-statements.ts';
+import { moveCollation, targetCollation } from './types/collation-statements.ts';
 
 /** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */
 export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
   const from = qualifiedNameOf(old);
+  if (old.sql?.collation !== undefined) return moveCollation(old, to, ddl);
   const stored = ddl.storageNames(to).name;
   ddl.mustManage(stored);
   if (old.sql?.enum !== undefined) return moveType(old, to, ddl);
@@ -60,18 +62,24 @@ export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Pr
     );
 }
 
+function targetObject(type: pg.ObjectType, object: pg.Node, ddl: Ddl): CollectionInfo | undefined {
+  return type === 'OBJECT_COLLATION'
+    ? targetCollation(object, ddl)
+    : targetType(objectNameOf(object), ddl);
+}
+
 export async function setSchema(
   { objectType, relation, object, newschema, missing_ok }: pg.AlterObjectSchemaStmt,
   ddl: Ddl,
 ): Promise<void> {
-  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN)$/.test(objectType!))
+  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN|COLLATION)$/.test(objectType!))
     throw unsupported(
       'SET SCHEMA for this kind of object',
-      'Only tables, views, sequences and types belong to a schema.',
+      'Only tables, views, sequences, types, functions and collations belong to a schema.',
     );
   const old = relation
     ? ddl.target(relation, anyRelation, missing_ok)
-    : targetType(objectNameOf(object!), ddl);
+    : targetObject(objectType!, object!, ddl);
   if (old === undefined) return;
   const [from, schema] = [qualifiedNameOf(old), ddl.mustSchema(newschema!)];
   if (isTemporary(from.schema) || isTemporary(schema))
@@ -101,7 +109,11 @@ export async function rename(
     ddl.isNew({ schema: index.schema, name: to });
     return renameConstraint(index.table.collection, index.name, to, ddl);
   }
-  if (!/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN|COLUMN|TABCONSTRAINT)$/.test(renameType!))
+  if (
+    !/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN|COLLATION|COLUMN|TABCONSTRAINT)$/.test(
+      renameType!,
+    )
+  )
     throw unsupported(`ALTER ${objectWord(renameType)} … RENAME`, 'Create it under the new name.');
   const isPart = renameType === 'OBJECT_COLUMN' || renameType === 'OBJECT_TABCONSTRAINT';
   const old = relation
@@ -110,7 +122,7 @@ export async function rename(
         isPart ? ['table', 'materialized view', 'view'] : anyRelation,
         missing_ok,
       )
-    : targetType(objectNameOf(object!), ddl);
+    : targetObject(renameType!, object!, ddl);
   if (old === undefined) return;
   if (!isPart) return move(old, { ...qualifiedNameOf(old), name: to }, ddl);
   if (renameType !== 'OBJECT_COLUMN') return renameConstraint(old, subname!, to, ddl);

@@ -45,6 +45,7 @@ import {
   createDomain,
 } from './types/type-statements.ts';
 import { subscriptionChangeOf } from './replication/subscription-statements.ts';
+import { createCollation, dropCollations } from './types/collation-statements.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
 export interface SchemaChange {
@@ -130,6 +131,8 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: 'CREATE SCHEMA', run: (ddl) => createSchema(tree.CreateSchemaStmt, ddl) };
   if ('CreateEnumStmt' in tree)
     return { tag: 'CREATE TYPE', run: (ddl) => createEnum(tree.CreateEnumStmt, ddl) };
+  if ('DefineStmt' in tree && tree.DefineStmt.kind === 'OBJECT_COLLATION')
+    return { tag: 'CREATE COLLATION', run: (ddl) => createCollation(tree.DefineStmt, ddl) };
   if ('AlterEnumStmt' in tree)
     return { tag: 'ALTER TYPE', run: (ddl) => alterEnum(tree.AlterEnumStmt, ddl) };
   if ('AlterObjectSchemaStmt' in tree)
@@ -177,6 +180,8 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
   const drop = sqlTree.nodeAs(tree, 'DropStmt');
   if (drop?.removeType === 'OBJECT_EXTENSION')
     return { tag: 'DROP EXTENSION', run: (ddl) => dropExtensions(drop, ddl) };
+  if (drop?.removeType === 'OBJECT_COLLATION')
+    return { tag: 'DROP COLLATION', run: (ddl) => dropCollations(drop, ddl) };
   if (drop?.removeType === 'OBJECT_INDEX')
     return { tag: 'DROP INDEX', run: (ddl) => dropIndexes(drop, ddl) };
   if (drop?.removeType === 'OBJECT_SCHEMA')

@@ -1,7 +1,6 @@
 import {
   commonType,
   qualifiedName,
-  quoteIdentifier,
   resolveFunction,
   resolveOperator,
   routineKindOf,
@@ -9,7 +8,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { sqlTree, type SqlSchema } from '@themisdb/planner';
+import { sqlTree, type SqlSchema, shownCollation, mustCollation } from '@themisdb/planner';
 
 // Prints expressions in PostgreSQL's normal form, which schema tools compare as text: with explicit casts, typed
 // literals, and parentheses around every operator.
@@ -268,7 +267,10 @@ export abstract class ExpressionPrinter {
         'COLLATE',
         this.#as(node.CollateClause.arg!, undefined),
         'COLLATE',
-        quoteIdentifier(namesOf(node.CollateClause.collname).at(-1)!),
+        shownCollation(
+          mustCollation(namesOf(node.CollateClause.collname), this.context.schema),
+          this.context.schema,
+        ),
       );
     if ('CoalesceExpr' in node)
       return atom(`COALESCE(${this.#list(node.CoalesceExpr.args, this.typeOf(node))})`);

@@ -11,6 +11,7 @@ import {
   variablesAt,
   soleExpression,
   isOutput,
+  collationFor,
 } from '@themisdb/planner';
 import { types, unsupported, type SqlType } from '@themisdb/sql';
 import type { Block, Iteration, Program, Raise, Sql, Statement, Target } from './syntax.ts';
@@ -196,7 +197,8 @@ class BodyCompiler {
 
   #read(slot: number): Typed {
     const { type, domain } = this.#typeOf(slot);
-    const { collation: name } = this.#program.variables[slot]!;
+    const { collation: clause } = this.#program.variables[slot]!;
+    const name = clause && collationFor(clause, type, this.#names.collationNames);
     const collation = name === undefined ? undefined : { name, isExplicit: false };
     return typed(variable(slotName(slot)), type, [], { declared: domain, collation });
   }

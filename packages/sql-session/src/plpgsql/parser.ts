@@ -154,7 +154,9 @@ class Parser extends Reader {
     else {
       const isConstant = this.accept('constant');
       const type = this.type(';', ':=', '=', 'default', 'not', 'collate');
-      const collation = this.accept('collate') ? this.path().at(-1) : undefined;
+      const collation = this.accept('collate')
+        ? { collname: this.path().map((sval) => ({ String: { sval } })) }
+        : undefined;
       const isNotNull = this.accept('not') && this.expect('null') !== '';
       const initial = this.accept(':=', '=', 'default') ? this.expression(';') : undefined;
       if (isNotNull && initial === undefined)

@@ -20,7 +20,7 @@ export interface Variable {
     | { readonly name: pg.TypeName }
     | { readonly slot: number; readonly field: string | undefined }
     | undefined;
-  readonly collation?: string | undefined;
+  readonly collation?: pg.CollateClause | undefined;
   readonly isConstant?: boolean;
   readonly isNotNull?: boolean;
   readonly initial?: Sql | undefined;

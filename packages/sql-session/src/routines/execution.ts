@@ -32,7 +32,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { type Catalog, CatalogReads } from '@themisdb/catalog';
+import { type Catalog, CatalogReads, type CollationRef } from '@themisdb/catalog';
 import type { CodeCaller, Transaction } from '@themisdb/storage';
 import { isImmediate, schemaChangeOf } from '../ddl/run-ddl.ts';
 import type { Sql, Target } from '../plpgsql/syntax.ts';
@@ -62,7 +62,7 @@ export interface Datum {
 
 /** The variables of a running function, by their slots. */
 export interface Slots {
-  readonly variables?: readonly { readonly collation?: string | undefined }[];
+  readonly collations?: readonly (CollationRef | undefined)[];
   readonly values: readonly Value[];
   readonly types: readonly ModifiedType[];
 }
@@ -523,14 +523,14 @@ export class Execution {
 
 function variablesOf(
   { names, slots, conflict }: Sql,
-  { types: all, variables }: Slots,
+  { types: all, collations }: Slots,
 ): CodeVariables {
   return {
     conflict,
     names: names.map((name) => ({
       ...name,
       domain: all[slots[name.parameter - 1]!]!.domain,
-      collation: variables?.[slots[name.parameter - 1]!]?.collation,
+      collation: collations?.[slots[name.parameter - 1]!],
     })),
   };
 }

@@ -1,6 +1,7 @@
 import type { Task, Value } from '@themisdb/base';
 import { collationFor, type sqlTree } from '@themisdb/planner';
 import { recordType, sqlError, types, type RecordField, type SqlType } from '@themisdb/sql';
+import type { CollationRef } from '@themisdb/catalog';
 import type { Sql, Target, Variable } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';
 import { declaredTypeOf } from '../system-catalog/session-catalog.ts';
@@ -16,6 +17,7 @@ export class Frame implements Slots {
   /** A variable of the type `record` has the type of its current value. */
   readonly types: ModifiedType[];
   readonly variables: readonly Variable[];
+  readonly collations: (CollationRef | undefined)[] = [];
   readonly execution: Execution;
   readonly #isRecord: boolean[] = [];
   readonly #bytes: number[] = [];
@@ -42,7 +44,11 @@ export class Frame implements Slots {
           ? this.types[written!.slot]!
           : this.#field(written!.slot, written!.field);
     if (collation !== undefined)
-      collationFor({ collname: [{ String: { sval: collation } }] }, type.type);
+      this.collations[slot] = collationFor(
+        collation,
+        type.type,
+        this.execution.context.catalog.collationNames,
+      );
     this.types[slot] = type;
     this.#isRecord[slot] = false;
     this.values[slot] = cursor === undefined ? null : name;

@@ -26,7 +26,7 @@ const waysOut: readonly (readonly [RegExp, string])[] = [
   ],
   [/TYPE/, 'Use an enum, a composite type, a domain, or jsonb.'],
   [/FOREIGN|SERVER|MAPPING/, 'Load the data with COPY or themisdb import.'],
-  [/COLLATION/, 'Use one of those in pg_collation.'],
+  [/COLLATION/, 'Leave it out: no index depends on the version of a collation.'],
   [/SYSTEM/, 'Use ALTER DATABASE … SET, or the configuration of the server.'],
   [
     /STATISTICS|TABLESPACE/,

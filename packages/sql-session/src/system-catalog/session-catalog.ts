@@ -9,6 +9,10 @@ import {
   CatalogIndex,
   type StoredSql,
   entryWithOid,
+  type CollationRef,
+  entryOfCollation,
+  builtInCollation,
+  collationDefinedBy,
 } from '@themisdb/catalog';
 import { isThemisError, type Abortable } from '@themisdb/base';
 import {
@@ -31,6 +35,9 @@ import {
   printStored,
   typeEntryNamed,
   SourceTokens,
+  type CollationNames,
+  findCollation,
+  shownCollation,
 } from '@themisdb/planner';
 import {
   formatType,
@@ -52,10 +59,11 @@ import {
   type SqlType,
   routineKindOf,
   quoteLiteral,
+  collationNames,
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import type { Figures } from './monitor.ts';
-import { collationOids, ownerOid } from './names/oids.ts';
+import { ownerOid, builtInCollationOid } from './names/oids.ts';
 import { Relations, type Index, type Relation } from './names/relations.ts';
 import type { SqlScope } from './scope.ts';
 import { defaultSearchPath, searchPathOf, type SearchPath } from './names/search-path.ts';
@@ -264,6 +272,30 @@ export class SessionCatalog implements SqlCatalog {
     return routinesIn(this.whole, this.session.namespace, name, schemas);
   }
 
+  get collationNames(): CollationNames {
+    return { ...this.path, catalog: this.whole, namespace: this.session.namespace };
+  }
+
+  collationOid(collation: CollationRef): number {
+    const entry = entryOfCollation(collation, this.whole, this.session.namespace);
+    return entry ? oidOfCollection(entry) : builtInCollationOid(builtInCollation(collation));
+  }
+
+  /** By oid: the collations of users, the built-in ones that tables use, and those that are always listed. */
+  get collations(): ReadonlyMap<number, CollationRef> {
+    const { relations } = this;
+    return relations.memo('collations', () => {
+      const used = relations.all.flatMap(({ collection: { columns = [], sql } }) => [
+        ...columns.map((column) => column.sql?.collation),
+        ...(sql?.indexes ?? []).flatMap(({ keys }) => keys.map(({ collation }) => collation)),
+      ]);
+      const all = [...collationNames(), ...relations.others.map(collationDefinedBy), ...used];
+      return new Map(
+        all.filter((each) => each !== undefined).map((each) => [this.collationOid(each), each]),
+      );
+    });
+  }
+
   /** The oid of a type in a signature. */
   oidOfType(name: SqlTypeName): number {
     const listed = name.schema === 'pg_catalog' ? builtInTypeNamed(name.name) : undefined;
@@ -434,8 +466,12 @@ export class SessionCatalog implements SqlCatalog {
       return this.relations.hasSchema(name) ? this.relations.schemaOid(name) : undefined;
     if (kind === 'regrole')
       return this.roleNames.includes(name) ? this.roles.oidOf(name) : undefined;
+    if (kind === 'regcollation') {
+      const found = findCollation(parseQualifiedName(text), this.collationNames);
+      return found === undefined ? undefined : this.collationOid(found);
+    }
     if (kind !== 'regclass')
-      return (schema ?? 'pg_catalog') === 'pg_catalog' ? namedObjects(kind).get(name) : undefined;
+      return (schema ?? 'pg_catalog') === 'pg_catalog' ? dictionaryOids.get(name) : undefined;
     return (
       systemTables().get(`${schema ?? 'pg_catalog'}.${name}`)?.oid ??
       this.findRelation({ schema, name })?.oid
@@ -507,6 +543,10 @@ export class SessionCatalog implements SqlCatalog {
   }
 
   nameOf(kind: ObjectKind, oid: number): string | undefined {
+    if (kind === 'regcollation') {
+      const found = this.collations.get(oid);
+      return found && shownCollation(found, this.collationNames);
+    }
     if (kind === 'regtype') return this.typeName(oid);
     if (kind === 'regnamespace') {
       const schema = this.relations.schemaName(oid);
@@ -533,7 +573,7 @@ export class SessionCatalog implements SqlCatalog {
       return `${name}(${isOperator && parameters.length === 1 ? 'NONE,' : ''}${parameters.map((each) => this.typeName(each)).join()})`;
     }
     if (kind !== 'regclass')
-      return [...namedObjects(kind)]
+      return [...dictionaryOids]
         .filter(([, each]) => each === oid)
         .map(([name]) => quoteIdentifier(name))[0];
     const own = this.relations.relation(oid) ?? this.relations.index(oid);
@@ -549,10 +589,6 @@ const dictionaryOids: ReadonlyMap<string, number> = new Map([
   ['simple', 3765],
   ['english_stem', 13_164],
 ]);
-
-function namedObjects(kind: ObjectKind): ReadonlyMap<string, number> {
-  return kind === 'regcollation' ? collationOids() : dictionaryOids;
-}
 
 /** Resolves the type of a parameter or a variable, which can be `table.column%TYPE`. */
 export function declaredTypeOf(

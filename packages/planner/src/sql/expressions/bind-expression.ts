@@ -13,6 +13,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
+import { entryOfCollation } from '@themisdb/catalog';
 import { bindFuncCall, bindGroupingCall, callFunction } from './bind-call.ts';
 import { bindRowSubquery, bindSubLink } from './bind-subquery.ts';
 import {
@@ -125,13 +126,11 @@ function bindNode(node: pg.Node, site: Site): Typed {
       bindExpression(node.CollateClause.arg!, site),
       site.context,
     );
-    return {
-      ...value,
-      collation: {
-        name: collationFor(node.CollateClause, value.type) ?? 'default',
-        isExplicit: true,
-      },
-    };
+    const { schema, definitions } = site.context;
+    const name = collationFor(node.CollateClause, value.type, schema) ?? 'default';
+    const entry = entryOfCollation(name, schema.catalog, schema.namespace);
+    if (entry !== undefined) definitions.add(entry);
+    return { ...value, collation: { name, isExplicit: true } };
   }
   const slot = slotOf(node);
   if (slot !== undefined) return bindSlot(slot, site);

@@ -3,30 +3,95 @@ import {
   collationLocale,
   hasOnlyAsciiLetters,
   isCollatable,
-  quoteIdentifier,
   resolveFunction,
   sqlError,
   types,
   type pg,
   type SqlType,
+  isBuiltInCollation,
+  qualifiedName,
 } from '@themisdb/sql';
+import {
+  type CollationRef,
+  byCollationName,
+  isTemporary,
+  sqlSchemaOf,
+  collationDefinedBy,
+  type SqlName,
+  entryOfCollation,
+  builtInCollation,
+  isSameCollation,
+} from '@themisdb/catalog';
 import { form, commonCollation, constant, literal, typed, type Typed } from './typed.ts';
 import { coerce, invoke } from './coerce.ts';
-import type { BindContext } from '../context.ts';
+import type { BindContext, SqlSchema } from '../context.ts';
 import { namesOf } from '../tree.ts';
+import { schemasFor } from '../collection-table.ts';
 
-/** Returns the name that COLLATE gives for a type, or undefined for the default. @throws 42704, 42804 */
+export type CollationNames = Pick<
+  SqlSchema,
+  'catalog' | 'namespace' | 'searchPath' | 'temporarySchema'
+>;
+
+/** Looks up a name, which may be qualified. The built-in collations are in `pg_catalog`, and so come first. */
+export function findCollation(
+  parts: readonly string[],
+  names: CollationNames,
+): CollationRef | undefined {
+  const [name = '', schema] = parts.toReversed();
+  if ((schema ?? 'pg_catalog') === 'pg_catalog' && isBuiltInCollation(name)) return name;
+  const { catalog, namespace } = names;
+  const entries = (catalog.reader?.whole ?? catalog).lookup(namespace, byCollationName, name);
+  const [entry] = schemasFor(schema, names)
+    .filter((each) => schema !== undefined || !isTemporary(each))
+    .flatMap((each) => entries.filter((own) => sqlSchemaOf(own) === each));
+  return entry && collationDefinedBy(entry);
+}
+
+/** @throws 42704 */
+export function mustCollation(
+  parts: readonly string[],
+  names: CollationNames,
+  location?: number,
+): CollationRef {
+  const found = findCollation(parts, names);
+  if (found !== undefined) return found;
+  throw sqlError('42704', `collation "${parts.join('.')}" for encoding "UTF8" does not exist`, {
+    location,
+    hint: 'Use "C", or a language tag with the suffix -x-icu, such as "de-DE-x-icu".',
+  });
+}
+
+export function nameOfCollation(
+  collation: CollationRef,
+  { catalog, namespace }: CollationNames,
+): SqlName {
+  const entry = entryOfCollation(collation, catalog, namespace);
+  return entry === undefined
+    ? { schema: 'pg_catalog', name: builtInCollation(collation) }
+    : { schema: sqlSchemaOf(entry), name: entry.sql!.collation!.name };
+}
+
+/** The name as written in SQL, with its schema unless the search path finds it. */
+export function shownCollation(collation: CollationRef, names: CollationNames): string {
+  const { schema, name } = nameOfCollation(collation, names);
+  const isVisible =
+    schema === 'pg_catalog' || isSameCollation(findCollation([name], names), collation);
+  return qualifiedName(name, isVisible ? undefined : schema);
+}
+
+/** Returns the collation that COLLATE gives for a type, or undefined for the default. @throws 42704, 42804 */
 export function collationFor(
   { collname, location }: pg.CollateClause,
   type: SqlType,
-): string | undefined {
-  const name = namesOf(collname).at(-1)!;
+  names: CollationNames,
+): CollationRef | undefined {
   if (!isCollatable(type) && type !== types.unknown)
     throw sqlError('42804', `collations are not supported by type ${type.displayName}`, {
       location,
     });
-  collationLocale(name, location);
-  return name === 'default' ? undefined : name;
+  const collation = mustCollation(namesOf(collname), names, location);
+  return collation === 'default' ? undefined : collation;
 }
 
 /** The locale in whose order these values are compared, if any. @throws 42P21, 42P22 */
@@ -36,7 +101,7 @@ export function localeOf(values: readonly Typed[]): string | undefined {
     throw sqlError('42P22', 'could not determine which collation to use for string comparison', {
       hint: 'Use the COLLATE clause to set the collation explicitly.',
     });
-  return collation && collationLocale(collation.name);
+  return collation && collationLocale(builtInCollation(collation.name));
 }
 
 /** Converts the sort key of a text, or of an array of texts, to that under a locale. */
@@ -62,15 +127,16 @@ export function bindCollatedCall(
     return constant(
       type === types.unknown || collation?.name === ''
         ? null
-        : quoteIdentifier(collation?.name ?? 'default'),
+        : shownCollation(collation?.name ?? 'default', context.schema),
       types.text,
     );
   }
   if (name !== 'lower' && name !== 'upper') return undefined;
-  if (localeOf(operands) === undefined && !hasOnlyAsciiLetters(collation?.name)) return undefined;
+  const builtIn = builtInCollation(collation?.name ?? 'default');
+  if (localeOf(operands) === undefined && !hasOnlyAsciiLetters(builtIn)) return undefined;
   return invoke(
     resolveFunction(`${name}:collated`, [types.text, types.name]),
-    [coerce(operands[0]!, types.text, context), constant(collation!.name, types.name)],
+    [coerce(operands[0]!, types.text, context), constant(builtIn, types.name)],
     context,
   );
 }

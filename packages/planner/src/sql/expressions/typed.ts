@@ -8,6 +8,7 @@ import {
   type Routine,
 } from '@themisdb/sql';
 import { form, valueToExpression, noSpan, type FormName } from '@themisdb/expression';
+import { type CollationRef, isSameCollation, builtInCollation } from '@themisdb/catalog';
 import { binary } from '../../plan/build.ts';
 import type { Expression, Span } from '../../plan/expression.ts';
 
@@ -56,7 +57,7 @@ export interface Typed {
 
 export interface Collation {
   /** Empty if the collations of two columns conflict. */
-  readonly name: string;
+  readonly name: CollationRef;
   readonly isExplicit: boolean;
 }
 
@@ -67,13 +68,13 @@ export function commonCollation(
   let common: Collation | undefined;
   for (const { collation } of values) {
     if (collation === undefined || (common?.isExplicit === true && !collation.isExplicit)) continue;
-    if (common?.isExplicit !== collation.isExplicit || common.name === collation.name)
+    if (common?.isExplicit !== collation.isExplicit || isSameCollation(common.name, collation.name))
       common = collation;
     else if (!common.isExplicit) common = { name: '', isExplicit: false };
     else
       throw sqlError(
         '42P21',
-        `collation mismatch between explicit collations "${common.name}" and "${collation.name}"`,
+        `collation mismatch between explicit collations "${builtInCollation(common.name)}" and "${builtInCollation(collation.name)}"`,
       );
   }
   return common;

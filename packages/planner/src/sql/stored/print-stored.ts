@@ -118,6 +118,7 @@ class Printer {
       case 'relation':
       case 'type':
       case 'routine':
+      case 'collation':
         return this.#object(binding);
       case 'object literal':
         return this.#style === 'plain' || this.#entry(binding.oid) === undefined
@@ -163,7 +164,9 @@ class Printer {
 
   #nameOf({ oid, name }: { readonly oid: number; readonly name: string }): string {
     const entry = this.#entry(oid);
-    return entry === undefined ? name : (entry.sql?.routine?.name ?? sqlNameOf(entry));
+    return entry === undefined
+      ? name
+      : ((entry.sql?.routine ?? entry.sql?.collation)?.name ?? sqlNameOf(entry));
   }
 
   #object(binding: Extract<Binding, { oid: number; name: string }>): string {

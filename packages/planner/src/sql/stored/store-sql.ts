@@ -47,6 +47,7 @@ import {
 } from './resolved-text.ts';
 import { SourceTokens, type Edit } from './source-tokens.ts';
 import { tableColumns } from '../collection-table.ts';
+import { findCollation } from '../expressions/collations.ts';
 
 export interface StoreOptions extends Pick<ResolvedText, 'schema' | 'own' | 'routine'> {
   /** Precedes an expression to make it a statement. It is not stored. */
@@ -170,6 +171,8 @@ class Linker {
         return this.#call(body);
       case 'typeName':
         return this.#type(body);
+      case 'CollateClause':
+        return this.#collation(body);
       case 'A_Const':
         return this.#literal(body, ancestors.at(-1) === 'TypeCast');
       case 'InsertStmt':
@@ -488,6 +491,18 @@ class Linker {
       { kind: 'type', oid: oidOfCollection(entry), name },
       name === sqlNameOf(entry) ? '' : '[]',
     );
+  }
+
+  #collation({ collname, location }: pg.CollateClause): void {
+    const parts = namesOf(collname);
+    const found = findCollation(parts, this.#text.schema);
+    if (typeof found !== 'object') return;
+    const first = this.#source.at(location!) + 1;
+    this.#replaceTokens(first, this.#source.nameEnd(first), {
+      kind: 'collation',
+      oid: found.oid,
+      name: parts.at(-1)!,
+    });
   }
 
   #literal(node: pg.A_Const, isCast: boolean): void {

@@ -40,6 +40,7 @@ import { targetType } from '../types/enum-statements.ts';
 import { changeOwner, mustActFor, ownerNamed, tryOwner } from './owners.ts';
 import { mustRoutine } from '../routines/routine-signature.ts';
 import { schemaCollection } from '../databases/schema-statements.ts';
+import { targetCollation } from '../types/collation-statements.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -85,6 +86,7 @@ async function databaseEntry(name: string, ddl: Ddl): Promise<CollectionInfo> {
 }
 
 async function objectOf(node: pg.Node, type: pg.ObjectType, ddl: Ddl): Promise<CollectionInfo> {
+  if (type === 'OBJECT_COLLATION') return targetCollation(node, ddl);
   const kind = kindOf(type);
   const range = nodeAs(node, 'RangeVar');
   if (range !== undefined) {

@@ -178,7 +178,7 @@ export function addIndex(
           (checkedOperatorClass(namesOf(opclass).at(-1)!, accessMethod!, typeOf()) ??
             (opclassopts && namesOf(opclass).at(-1))),
         signatureBytes: opclassopts && signatureBytesOf(opclassopts, accessMethod!),
-        collation: collation && collationFor({ collname: collation }, typeOf()),
+        collation: collation && collationFor({ collname: collation }, typeOf(), draft.ddl.schema),
         isDescending: ordering === 'SORTBY_DESC',
         nullsFirst,
       };

@@ -10,6 +10,7 @@ import {
   type SqlPartitioning,
   ownColumn,
   type StoredSql,
+  builtInCollation,
 } from '@themisdb/catalog';
 import { sqlTree, castName } from '@themisdb/planner';
 import {
@@ -153,7 +154,7 @@ async function orderOf(
       .filter((each) => typeof each === 'string');
     const collation = findColumn(parent.columns, parent.sql!.partitioning!.keys[i]!.column ?? '')
       ?.sql?.collation;
-    const key = `v::${castName(type)} ${collation === undefined ? '' : `COLLATE ${quoteIdentifier(collation)}`}`;
+    const key = `v::${castName(type)} ${collation === undefined ? '' : `COLLATE ${quoteIdentifier(builtInCollation(collation))}`}`;
     const { rows } = await ddl.run(
       ddl.parseStored(
         `SELECT v, rank() OVER (ORDER BY ${key}) FROM jsonb_array_elements_text(${quoteLiteral(JSON.stringify(texts))}) t (v)`,

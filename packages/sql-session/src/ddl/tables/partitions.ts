@@ -13,6 +13,7 @@ import {
   type SqlPartitioning,
   keyOfStored,
   ownColumnsIn,
+  isSameCollation,
 } from '@themisdb/catalog';
 import { sqlError, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
@@ -98,7 +99,7 @@ function mustMatchParent(table: CollectionInfo, parent: CollectionInfo, ddl: Ddl
     if (
       own.sql?.type !== sql!.type ||
       own.sql.typmod !== sql!.typmod ||
-      own.sql.collation !== sql!.collation
+      !isSameCollation(own.sql.collation, sql!.collation)
     )
       throw sqlError('42804', `child table "${name}" has different type for column "${column}"`);
     if (encryptionOf(parent, column) && !encryptionOf(table, column))

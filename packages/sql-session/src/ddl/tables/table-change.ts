@@ -279,7 +279,7 @@ export class TableChange {
     const { precision, scale, type, sql } = columnOfType(
       name,
       sqlTree.resolveTypeName(typeName!, draft.ddl.names),
-      collClause,
+      collClause && { clause: collClause, names: this.draft.ddl.schema },
     );
     draft.change(name, { type, precision, scale }, sql);
     if (!isSameColumnType(before, draft.column(name))) {

@@ -9,6 +9,7 @@ import {
   type ExpressionUse,
   storedExpression,
   castName,
+  type CollationNames,
 } from '@themisdb/planner';
 import {
   columnStorage,
@@ -75,7 +76,7 @@ export function columnOfType(
     domain,
     collation = domain?.collation,
   }: sqlTree.ModifiedType & Pick<SqlColumn, 'collation'>,
-  clause?: pg.CollateClause,
+  collate?: { readonly clause: pg.CollateClause; readonly names: CollationNames },
 ): ColumnSpec {
   if (columnOfAttribute(name) !== name)
     throw sqlError('42701', `column name "${name}" conflicts with a system column name`, {
@@ -90,7 +91,7 @@ export function columnOfType(
       enum: enumOf(type),
       composite: (type.element ?? type).composite,
       domain,
-      collation: clause ? collationFor(clause, type) : collation,
+      collation: collate ? collationFor(collate.clause, type, collate.names) : collation,
     },
   };
 }
@@ -304,7 +305,7 @@ export class TableDraft {
       columnOfType(
         name,
         serial ? { type: serial, typmod: -1 } : sqlTree.resolveTypeName(typeName!, this.ddl.names),
-        collClause,
+        collClause && { clause: collClause, names: this.ddl.schema },
       ),
     );
     const dimensions = typeName!.arrayBounds?.length ?? 0;

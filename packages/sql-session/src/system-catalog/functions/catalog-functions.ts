@@ -5,8 +5,10 @@ import {
   restrictedKeywords,
   typeByOid,
   types,
+  parseQualifiedName,
 } from '@themisdb/sql';
 import { isArray, type Value } from '@themisdb/base';
+import { nameOfCollation } from '@themisdb/planner';
 import { definePartitionFunctions } from '../tables/partition-rows.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { defineCodeFunctions } from '../stored-code.ts';
@@ -20,7 +22,7 @@ import {
   keysAndIncluded,
   viewDefinition,
 } from './definitions.ts';
-import { collationOids, tablespaceOid } from '../names/oids.ts';
+import { tablespaceOid } from '../names/oids.ts';
 import { define, mustOid } from './define-function.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
 import { listedType } from '../tables/listed-types.ts';
@@ -74,8 +76,12 @@ function defineNames(): void {
         catalog.isVisible(type.relationOid ? 'relation' : 'type', type))
     );
   });
+  define<[number]>('pg_collation_is_visible', '(oid) → bool', ([oid], catalog) => {
+    const name = catalog.nameOf('regcollation', oid);
+    return name && parseQualifiedName(name).length === 1;
+  });
   // All objects of these kinds are in `pg_catalog`.
-  for (const kind of 'collation conversion opclass operator opfamily statistics_obj ts_config ts_dict ts_parser ts_template'.split(
+  for (const kind of 'conversion opclass operator opfamily statistics_obj ts_config ts_dict ts_parser ts_template'.split(
     ' ',
   ))
     define(`pg_${kind}_is_visible`, '(oid) → bool', () => true);
@@ -193,11 +199,9 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
         'pg_catalog',
       );
     case 'pg_collation': {
-      const [name] =
-        [...relations.memo(collationOids, () => collationOids(relations.all))].find(
-          ([, each]) => each === oid,
-        ) ?? [];
-      return plain('collation', name, name && quoteIdentifier(name), 'pg_catalog');
+      const found = catalog.collations.get(oid);
+      const { schema, name } = found ? nameOfCollation(found, catalog.collationNames) : {};
+      return plain('collation', name, catalog.nameOf('regcollation', oid), schema);
     }
     case 'pg_namespace':
       return plain('schema', relations.schemaName(oid));

@@ -1,6 +1,12 @@
 // The definitions of objects as SQL text. Names are qualified unless the session's search path finds them.
 
-import { sqlTree, tableColumns, type TableColumn, identifiedColumns } from '@themisdb/planner';
+import {
+  sqlTree,
+  tableColumns,
+  type TableColumn,
+  identifiedColumns,
+  shownCollation,
+} from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, quoteLiteral, types } from '@themisdb/sql';
 import { columnPairsOf, findColumn } from '@themisdb/storage';
 import {
@@ -9,6 +15,7 @@ import {
   ownColumnsIn,
   type StoredSql,
   rangesOf,
+  type CollationRef,
 } from '@themisdb/catalog';
 import { columnOfAttribute } from '@themisdb/protocol';
 import { type Constraint, type Index, type Relation, groupedBy } from '../names/relations.ts';
@@ -110,7 +117,10 @@ export function keysAndIncluded({ keys, included = [] }: Index): SqlIndexKey[] {
 export function indexColumns(
   index: Index,
   catalog: SessionCatalog,
-): (sqlTree.ModifiedType & { readonly name: string; readonly collation?: string | undefined })[] {
+): (sqlTree.ModifiedType & {
+  readonly name: string;
+  readonly collation?: CollationRef | undefined;
+})[] {
   const all: ReturnType<typeof indexColumns> = keysAndIncluded(index).map(
     ({ column, text }) =>
       tableColumns(index.table.collection).find(({ name }) => name === column) ??
@@ -156,7 +166,7 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
     const { operatorClass, isDescending = false, nullsFirst = isDescending } = key;
     return clauses(
       indexKeyText(key, index, isPretty, catalog),
-      key.collation && `COLLATE ${quoteIdentifier(key.collation)}`,
+      key.collation && `COLLATE ${shownCollation(key.collation, catalog.collationNames)}`,
       operatorClass && catalog.extensionPrefix(operatorClass) + operatorClass,
       key.signatureBytes !== undefined && `(siglen='${key.signatureBytes}')`,
       isDescending && 'DESC',

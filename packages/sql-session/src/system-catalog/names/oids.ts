@@ -1,6 +1,5 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
-import { collationNames } from '@themisdb/sql';
-import { type CollectionInfo, catalogSchemaOid, oidRanges } from '@themisdb/catalog';
+import { catalogSchemaOid, oidRanges } from '@themisdb/catalog';
 
 export const ownerOid = 10;
 
@@ -32,19 +31,6 @@ const fixedCollations: ReadonlyMap<string, number> = new Map([
   ['POSIX', 951],
 ]);
 
-export function collationOid(name: string): number {
+export function builtInCollationOid(name: string): number {
   return fixedCollations.get(name) ?? oidOfName(`collation ${name}`);
-}
-
-/** The collations that are always listed, and those that the tables use. */
-export function collationOids(
-  tables: readonly { readonly collection: CollectionInfo }[] = [],
-): ReadonlyMap<string, number> {
-  const used = tables.flatMap(({ collection: { columns = [], sql } }) =>
-    [
-      ...columns.map((column) => column.sql),
-      ...(sql?.indexes ?? []).flatMap(({ keys }) => keys),
-    ].flatMap((each) => each?.collation ?? []),
-  );
-  return new Map([...collationNames(), ...used].map((name) => [name, collationOid(name)]));
 }

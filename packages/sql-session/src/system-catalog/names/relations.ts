@@ -139,7 +139,7 @@ function keyOf({ schema, name }: QualifiedName): string {
 }
 
 function isRelation(entry: CollectionInfo): boolean {
-  return entry.sql?.type !== undefined || !/type|schema|function/.test(sqlKindOf(entry));
+  return entry.sql?.type !== undefined || !/type|schema|function|collation/.test(sqlKindOf(entry));
 }
 
 /** The names that a relation and its indexes can have. `indexesOf` decides which of them exist. */

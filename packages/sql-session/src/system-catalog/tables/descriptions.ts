@@ -65,6 +65,8 @@ function findDescriptions(relations: Relations, only?: Relation): Map<number, De
     if (sql!.enum !== undefined) add('pg_type', sql!.enum.oid, sql!.comment);
   for (const each of relations.others)
     if (each.sql!.routine !== undefined) add('pg_proc', oidOfCollection(each), each.sql!.comment);
+    else if (each.sql!.collation !== undefined)
+      add('pg_collation', oidOfCollection(each), each.sql!.comment);
   const schemas = relations.others.filter(({ sql }) => sql!.isSchema);
   for (const each of schemas)
     add('pg_namespace', relations.schemaOid(sqlSchemaOf(each)), each.sql!.comment);

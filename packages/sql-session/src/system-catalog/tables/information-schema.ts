@@ -3,7 +3,7 @@
 import { everyRole, schemaEntryOf } from '@themisdb/database';
 import { domainOf } from '@themisdb/models';
 import { isTemporary, ownColumnsIn } from '@themisdb/catalog';
-import type { TableColumn } from '@themisdb/planner';
+import { type TableColumn, nameOfCollation } from '@themisdb/planner';
 import { formatType, typeByName, types, userTypeOf, type SqlType } from '@themisdb/sql';
 import { allGrantsOf, columnGrantsOf } from './access-rows.ts';
 import {
@@ -25,7 +25,6 @@ import {
   type RowSource,
   type SystemRow,
 } from './system-row.ts';
-import { collationOids } from '../names/oids.ts';
 import { extensionOf } from '../extensions.ts';
 import { hasPrivilege, privilegeNames } from '../functions/privileges.ts';
 
@@ -115,7 +114,7 @@ function columnRow(
     ordinal_position: number,
     dtd_identifier: String(number),
     ...(spec?.sql?.collation !== undefined &&
-      named('collation', catalog, { schema: 'pg_catalog', name: spec.sql.collation })),
+      named('collation', catalog, nameOfCollation(spec.sql.collation, catalog.collationNames))),
     is_nullable: yesOrNo(!isNotNull),
     is_self_referencing: 'NO',
     is_identity: 'NO',
@@ -250,8 +249,8 @@ function typedObjects(
 }
 
 const collationRows: RowSource = (catalog) =>
-  [...collationOids(catalog.relations.all).keys()].map((name) => ({
-    ...named('collation', catalog, { schema: 'pg_catalog', name }),
+  [...catalog.collations.values()].map((each) => ({
+    ...named('collation', catalog, nameOfCollation(each, catalog.collationNames)),
     pad_attribute: 'NO PAD',
     character_set_name: 'UTF8',
   }));

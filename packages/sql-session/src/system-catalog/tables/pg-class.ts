@@ -135,7 +135,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       ...attributeType(catalog.relations.typeOid({ type, domain: domainOf(spec) }), catalog),
       ...declared(name, type),
       atttypmod: domainOf(spec) ? -1 : typmod,
-      attcollation: collationOf(type, spec?.sql?.collation),
+      attcollation: collationOf(type, spec?.sql?.collation, catalog),
       attnotnull: isNotNull,
       atthasdef: defaultText(column) !== undefined,
       attidentity: { always: 'a', 'by default': 'd', none: '' }[spec?.sql?.identity ?? 'none'],
@@ -152,7 +152,7 @@ function attributeRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
           ...attribute(index.oid, i + 1, name, type, catalog),
           ...declared(name, type),
           ...(stored === type.oid ? { atttypmod: typmod } : attributeType(stored, catalog)),
-          attcollation: i < index.keys.length ? collationOf(type, collation) : 0,
+          attcollation: i < index.keys.length ? collationOf(type, collation, catalog) : 0,
         };
       }),
     ),
@@ -319,7 +319,7 @@ function indexRow(index: Index, table: Relation, catalog: SessionCatalog): Syste
     indkey: [...keys.map(({ column }) => column), ...included].map((column) =>
       columnNumber(table, column),
     ),
-    indcollation: keys.map((_, i) => collationOf(columns[i]!.type, columns[i]!.collation)),
+    indcollation: keys.map((_, i) => collationOf(columns[i]!.type, columns[i]!.collation, catalog)),
     indclass: keys.map(({ operatorClass }, i) =>
       operatorClassOid(operatorClass ?? defaultOperatorClass(columns[i]!.type, method), method),
     ),

@@ -13,6 +13,7 @@ import {
   dependentsOf,
   oidOffsets,
   sequenceNamesOf,
+  type CollationRef,
 } from '@themisdb/catalog';
 import { userTypeOf } from '@themisdb/sql';
 import type { Value } from '@themisdb/base';
@@ -27,7 +28,6 @@ import {
   referencedBy,
   sourcesOf,
 } from '../functions/definitions.ts';
-import { collationOid } from '../names/oids.ts';
 import { descriptionsOf } from './descriptions.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
 import { BoundText } from '../names/bound-text.ts';
@@ -92,6 +92,7 @@ function addressesOf(
   return usedBy(parts, catalog.whole, catalog.session.namespace).flatMap((entry): Address[] => {
     const oid = oidOfCollection(entry);
     const kind = sqlKindOf(entry);
+    if (kind === 'collation') return [['pg_collation', oid]];
     if (kind === 'function') return [['pg_proc', oid]];
     const source = kind === 'type' ? undefined : sources.find(({ table }) => table.oid === oid);
     if (source !== undefined) {
@@ -110,11 +111,14 @@ function addressesOf(
 }
 
 /** PostgreSQL records no dependencies on the collations that cannot be dropped. */
-function collationsAmong(names: readonly (string | undefined)[]): Address[] {
-  return names.flatMap((name): Address[] =>
-    name === undefined || ['default', 'C', 'POSIX'].includes(name)
+function collationsAmong(
+  catalog: SessionCatalog,
+  all: readonly (CollationRef | undefined)[],
+): Address[] {
+  return all.flatMap((each = 'default'): Address[] =>
+    each === 'default' || each === 'C' || each === 'POSIX'
       ? []
-      : [['pg_collation', collationOid(name)]],
+      : [['pg_collation', catalog.collationOid(each)]],
   );
 }
 
@@ -124,7 +128,7 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
     const domain = domainOf(spec);
     if ((domain ?? userTypeOf(type)) !== undefined)
       yield* dependencies(column, 'n', ['pg_type', catalog.relations.typeOid({ type, domain })]);
-    yield* dependencies(column, 'n', ...collationsAmong([spec?.sql?.collation]));
+    yield* dependencies(column, 'n', ...collationsAmong(catalog, [spec?.sql?.collation]));
     const text = spec?.sql?.expression;
     if (text === undefined) continue;
     const preset: Address = ['pg_attrdef', defaultOid(table, spec!)];
@@ -157,7 +161,10 @@ function* dependenciesOfParts(table: Relation, catalog: SessionCatalog): Generat
     yield* dependencies(
       ['pg_class', index.oid],
       'n',
-      ...collationsAmong(keys.map(({ collation }) => collation)),
+      ...collationsAmong(
+        catalog,
+        keys.map(({ collation }) => collation),
+      ),
     );
   }
   for (const { oid, keys, included = [], predicate } of table.indexes.filter(
@@ -224,6 +231,7 @@ function possibleDependents(oid: Value, { relations, whole }: SessionCatalog): r
   if (found.length === 0)
     return relations.type(oid as number) ||
       relations.routine(oid as number) ||
+      relations.others.some((each) => each.sql!.collation && oidOfCollection(each) === oid) ||
       relations.schemaName(oid) !== undefined
       ? relations.all
       : [];
@@ -249,10 +257,10 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
       );
     for (const each of new Set(concerned ?? relations.all))
       yield* relations.memo(each, () => [...dependenciesOf(each, catalog)]);
-    for (const entry of relations.others.filter(({ sql }) => sql!.routine))
+    for (const entry of relations.others.filter(({ sql }) => sql!.routine ?? sql!.collation))
       yield* relations.memo(entry, () =>
         dependencies(
-          ['pg_proc', oidOfCollection(entry)],
+          [entry.sql!.routine ? 'pg_proc' : 'pg_collation', oidOfCollection(entry)],
           'n',
           ['pg_namespace', catalog.relations.schemaOid(sqlSchemaOf(entry))],
           ...addressesIn(entry, catalog),

@@ -3,6 +3,7 @@
 import { domainOf } from '@themisdb/models';
 import { defaultOfColumn } from '@themisdb/planner';
 import { allTypes, listedCasts, typeByOid, types, type SqlType } from '@themisdb/sql';
+import type { CollationRef } from '@themisdb/catalog';
 import { aclOf, ownerOidOf } from './access-rows.ts';
 import { expressionDefinition } from '../functions/definitions.ts';
 import { routinesNamed } from './listed-routines.ts';
@@ -16,14 +17,18 @@ import {
   systemRowTypes,
   type ListedType,
 } from './listed-types.ts';
-import { collationOid, ownerOid, fixedSchemaOid, oidOfName } from '../names/oids.ts';
+import { ownerOid, fixedSchemaOid, oidOfName } from '../names/oids.ts';
 import { operatorClassOid } from './operator-classes.ts';
 import type { Relation, Relations } from '../names/relations.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { indexed, perRelation, unionOf, type RowSource, type SystemRow } from './system-row.ts';
 
-export function collationOf(type: SqlType, name?: string): number {
-  if (name !== undefined) return collationOid(name);
+export function collationOf(
+  type: SqlType,
+  collation?: CollationRef,
+  catalog?: SessionCatalog,
+): number {
+  if (collation !== undefined) return catalog!.collationOid(collation);
   const base = type.element ?? type;
   return base === types.name
     ? 950
@@ -85,7 +90,7 @@ function domainFacts({ columns: [column] }: Relation, catalog: SessionCatalog): 
     typbasetype: catalog.relations.typeOid({ type, domain }),
     typtypmod: domain ? -1 : typmod,
     typndims: Number(type.category === 'A'),
-    typcollation: collationOf(type, spec!.sql!.collation),
+    typcollation: collationOf(type, spec!.sql!.collation, catalog),
     typdefaultbin: preset && catalog.print(preset),
     typdefault: preset && expressionDefinition(preset, undefined, false, catalog),
   };

@@ -1,18 +1,19 @@
 import { schemaEntryOf, type Securable } from '@themisdb/database';
-import { databaseNameOf, namespaceOfDatabase, type SqlDatabase } from '@themisdb/catalog';
+import {
+  databaseNameOf,
+  namespaceOfDatabase,
+  type SqlDatabase,
+  type CollationRef,
+  entryOfCollation,
+} from '@themisdb/catalog';
 import { zoneNames } from '@themisdb/models';
 import { defaultNamespace } from '@themisdb/protocol';
 import { offsetText, textSearchConfigs, tryTimeZone, zoneAbbreviations } from '@themisdb/sql';
+import { nameOfCollation } from '@themisdb/planner';
 import { amountOf } from '../../settings/setting-definitions.ts';
 import { builtInTemplates, databaseOf } from '../databases.ts';
 import { availableExtensions, extensionOid, installedExtensions } from '../extensions.ts';
-import {
-  collationOids,
-  databaseOid,
-  ownerOid,
-  tablespaceOid,
-  fixedSchemaOid,
-} from '../names/oids.ts';
+import { databaseOid, ownerOid, tablespaceOid, fixedSchemaOid } from '../names/oids.ts';
 import { aclOf, ownerOidOf } from './access-rows.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import type { RowSource, SystemRow } from './system-row.ts';
@@ -84,6 +85,23 @@ function* timeZoneRows({ statement }: SessionCatalog): Generator<SystemRow> {
   }
 }
 
+function collationRow(oid: number, collation: CollationRef, catalog: SessionCatalog): SystemRow {
+  const entry = entryOfCollation(collation, catalog.whole, catalog.session.namespace);
+  const { schema, name } = nameOfCollation(collation, catalog.collationNames);
+  const locale = entry ? entry.sql!.collation!.locale : /(.*)-x-icu$/.exec(name)?.[1];
+  const isIcu = entry ? entry.sql!.collation!.provider === 'icu' : locale !== undefined;
+  return {
+    oid,
+    collname: name,
+    collnamespace: catalog.relations.schemaOid(schema),
+    collowner: entry ? ownerOidOf(entry, catalog) : ownerOid,
+    collprovider: collation === 'default' ? 'd' : isIcu ? 'i' : 'c',
+    ...(isIcu ? { colliculocale: locale } : { collcollate: locale, collctype: locale }),
+    collisdeterministic: true,
+    collencoding: entry && !isIcu ? 6 : -1,
+  };
+}
+
 export const serverRows: Readonly<Record<string, RowSource>> = {
   pg_namespace: (catalog) =>
     catalog.relations.schemas.map((nspname) => {
@@ -108,19 +126,8 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
 
   pg_available_extensions: extensionVersions,
   pg_available_extension_versions: extensionVersions,
-  pg_collation: ({ relations }) =>
-    [...relations.memo(collationOids, () => collationOids(relations.all))].map(
-      ([collname, oid]) => ({
-        oid,
-        collname,
-        collnamespace: fixedSchemaOid('pg_catalog'),
-        collowner: ownerOid,
-        collprovider: oid === 100 ? 'd' : collname.endsWith('-x-icu') ? 'i' : 'c',
-        colliculocale: /(.*)-x-icu$/.exec(collname)?.[1],
-        collisdeterministic: true,
-        collencoding: -1,
-      }),
-    ),
+  pg_collation: (catalog) =>
+    Array.from(catalog.collations, ([oid, each]) => collationRow(oid, each, catalog)),
   pg_ts_config: () =>
     [...textSearchConfigs].map(([cfgname, oid]) => ({
       oid,

@@ -287,6 +287,8 @@ export class BindContext {
   followsFormats: boolean;
   /** In the body of a `Program`: the argument that holds the clock. */
   programClock: Expression | undefined;
+  /** In the body of a `Program`: the context of its call, against whose limits the body counts. */
+  caller: BindContext | undefined;
   #nextId = 1;
   #queries = 0;
 
@@ -340,6 +342,7 @@ export class BindContext {
 
   /** Counts a query. Views and WITH queries are bound again for each reference, which can take exponential time. */
   countQuery(): void {
+    this.caller?.countQuery();
     if (++this.#queries > nodesMax) throw tooComplex();
   }
 

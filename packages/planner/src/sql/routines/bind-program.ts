@@ -95,8 +95,7 @@ function compileBody(call: RoutineCall, { context: outer }: Site): readonly Stat
   context.programClock = variable(`$${call.parameters.length}`);
   context.viewDepth = outer.viewDepth;
   context.inlining.push(...outer.inlining, call.entry);
-  // Each function can call the next one several times, so all count against the limit of the statement.
-  context.countQuery = () => outer.countQuery();
+  context.caller = outer;
   const siteWith = (variables?: Scope['variables']): Site => {
     const scope: Scope = new NameScope();
     scope.variables = variables;

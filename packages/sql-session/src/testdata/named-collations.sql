@@ -89,8 +89,9 @@ ALTER COLLATION numeric_order SET SCHEMA sorting;
 ALTER SCHEMA sorting RENAME TO orders;
 --> ALTER SCHEMA
 ALTER TABLE nat ALTER b TYPE text COLLATE copied;
-ALTER TABLE nat ALTER a TYPE text COLLATE copied;
 --> ERROR 0A000
+ALTER TABLE nat ALTER a TYPE text COLLATE copied;
+--> ALTER TABLE
 ALTER TABLE nat ADD d text COLLATE copied;
 --> ALTER TABLE
 INSERT INTO nat (b) VALUES ('z8');
@@ -105,7 +106,7 @@ SELECT DISTINCT collation for (a) FROM derived;
 --> ["orders.numeric_order"]
 SELECT attname, attcollation::regcollation::text FROM pg_attribute WHERE attrelid = 'nat'::regclass AND attnum > 0;
 --> SELECT 4 (attname 19, attcollation 25)
---> ["a","orders.numeric_order"]
+--> ["a","copied"]
 --> ["b","\"default\""]
 --> ["c","orders.numeric_order"]
 --> ["d","copied"]
@@ -113,11 +114,11 @@ SELECT collation_schema, collation_name FROM information_schema.columns WHERE ta
 --> SELECT 1 (collation_schema 19, collation_name 19)
 --> ["orders","numeric_order"]
 SELECT classid::regclass::text FROM pg_depend WHERE refobjid = 'orders.numeric_order'::regcollation GROUP BY 1;
---> SELECT 4 (classid 25, count 20)
---> ["pg_class","3"]
---> ["pg_constraint","1"]
---> ["pg_rewrite","1"]
---> ["pg_type","2"]
+--> SELECT 4 (classid 25)
+--> ["pg_class"]
+--> ["pg_constraint"]
+--> ["pg_rewrite"]
+--> ["pg_type"]
 BEGIN;
 --> BEGIN
 DROP COLLATION nat, phone;
@@ -142,5 +143,5 @@ SELECT to_regclass('v'), to_regclass('by_b'), to_regtype('label');
 --> SELECT 1 (to_regclass 2205, to_regclass 2205, to_regtype 2206)
 --> [null,null,null]
 INSERT INTO nat VALUES ('z11') RETURNING *;
---> INSERT 0 1 (b 25, d 25)
---> ["z11",null]
+--> INSERT 0 1 (a 25, b 25, d 25)
+--> ["z11",null,null]

@@ -29,6 +29,8 @@ import {
   sqlNameOf,
   parentOf,
   referrersOf,
+  oidOfPart,
+  foreignKeyPart,
 } from '@themisdb/catalog';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
@@ -61,10 +63,10 @@ export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Ru
   if (collection.sql?.skipsForeignKeys === true) return undefined;
   const outgoing = keysOf(collection, catalog);
   const incoming = referrersOf(catalog, collection)
-    // The keys act in the order in which their tables were created.
-    .toSorted((a, b) => a.oid - b.oid)
     .flatMap((other) => keysOf(other, catalog))
-    .filter((key) => key.to.id === collection.id);
+    .filter((key) => key.to.id === collection.id)
+    // The keys act in the order of their creation.
+    .sort((a, b) => oidOfKey(a) - oidOfKey(b));
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
     kind: 'foreign keys',
@@ -93,6 +95,10 @@ export async function checkReferences(
   for (const key of keysOf(from, transaction.catalog))
     if (key.spec.isNotValid !== true && !(await hasTarget(transaction, key, undefined, row)))
       throw missingTarget(key, row);
+}
+
+function oidOfKey({ from, spec }: ForeignKey): number {
+  return oidOfPart(from, foreignKeyPart(from, from.foreignKeys!.indexOf(spec)));
 }
 
 function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {

@@ -4,6 +4,7 @@ const connection = 'server/src/postgres/connection.ts';
 const executor = 'sql-session/src/statement/executor.ts';
 const admission = 'server/src/postgres/admission.int.test.ts';
 const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';
+const scripts = 'sql-session/src/scripts.test.ts';
 const model = 'database/src/model.test.ts';
 
 const sqlBug = (test: string, name: string, edit: Parameters<typeof bug>[1]): PlantedBug => ({
@@ -60,5 +61,26 @@ export const sessionBugs: readonly PlantedBug[] = [
     'query/src/storage-extensions.ts',
     'this.#origin.clock?.timeZone',
     'undefined',
+  ]),
+
+  sqlBug(scripts, 'DDL drops a column that a view uses', [
+    'catalog/src/dependencies.ts',
+    'if (dropped !== undefined) return {',
+    'if (dropped !== undefined) return [] ?? {',
+  ]),
+  sqlBug(scripts, 'DDL leaves an old label in a partition bound', [
+    'sql-session/src/ddl/types/enum-statements.ts',
+    'withBoundValues(user, inText, ddl)',
+    'partitioning.partitions',
+  ]),
+  sqlBug(scripts, 'a subquery captures a column of a policy', [
+    'planner/src/sql/stored/store-sql.ts',
+    "ancestors.includes('SubLink')",
+    'false',
+  ]),
+  sqlBug(scripts, 'a restrictive policy is ignored', [
+    'database/src/access/row-filter.ts',
+    ', ...texts(false)]',
+    ']',
   ]),
 ];

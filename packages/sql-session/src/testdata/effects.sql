@@ -217,3 +217,21 @@ ROLLBACK;
 INSERT INTO drawn (s) VALUES ('c') RETURNING id;
 --> INSERT 0 1 (id 23)
 --> ["12"]
+
+-- FOR UPDATE leaves out the rows that its own statement has changed.
+WITH u AS (UPDATE drawn SET s = 'd' WHERE id = 1 RETURNING id) SELECT d.s FROM u, drawn d FOR UPDATE OF d;
+--> SELECT 1 (s 25)
+--> ["c"]
+-- The older key acts first, even on the younger table.
+CREATE TABLE order_t (id int PRIMARY KEY);
+--> CREATE TABLE
+CREATE TABLE order_a (r int);
+--> CREATE TABLE
+CREATE TABLE order_b (r int REFERENCES order_t);
+--> CREATE TABLE
+ALTER TABLE order_a ADD FOREIGN KEY (r) REFERENCES order_t;
+--> ALTER TABLE
+WITH t AS (INSERT INTO order_t VALUES (1)), a AS (INSERT INTO order_a VALUES (1)) INSERT INTO order_b VALUES (1);
+--> INSERT 0 1
+DELETE FROM order_t;
+--> ERROR 23503: update or delete on table "order_t" violates foreign key constraint "order_b_r_fkey" on table "order_b"

@@ -1,8 +1,11 @@
 // FOR UPDATE and its relatives. A filter after LIMIT names each result row to the transaction, which locks the rows
 // at the end of the statement. For SKIP LOCKED, a filter before LIMIT leaves out the rows that an earlier attempt of
 // the statement found locked.
+import { uuidOfKey } from '@themisdb/storage';
+import { arrayOf, constant, isNull, variable, type Typed } from '../expressions/typed.ts';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
-import type { LockMode, WaitPolicy } from '@themisdb/storage';
+import type { LockMode, WaitPolicy, Transaction } from '@themisdb/storage';
+import { type Value, type Awaitable, andThen } from '@themisdb/base';
 import type { PlanNode } from '../../plan/node.ts';
 import { callFunction } from '../expressions/bind-call.ts';
 import { columnWith } from '../collection-table.ts';
@@ -10,7 +13,7 @@ import type { BindContext, Site } from '../context.ts';
 import { partitionIdColumn } from '../partitions.ts';
 import type { Table } from '../scope.ts';
 import { nodesAs, walk } from '../tree.ts';
-import { constant } from '../expressions/typed.ts';
+import { pinned } from '../routines/bind-routine.ts';
 
 const modes: Readonly<Partial<Record<pg.LockClauseStrength, LockMode>>> = {
   LCS_FORKEYSHARE: 'key share',
@@ -71,12 +74,32 @@ export function bindLocking(select: pg.SelectStmt, site: Site): PlanNode[] {
         collection.sql?.partitioning &&
         table.columns.findLast(({ name }) => name === partitionIdColumn);
       const row = [partition?.get() ?? constant(collection.id, types.int8), key.get()];
+      if (
+        context.writeQueries.length > 0 ||
+        [...context.routines].some(({ sql }) => sql!.routine!.volatility === 'volatile')
+      )
+        site.nodes!.push(...unlessWritten(row, context));
       if (policy === 'skip locked')
         site.nodes!.push(context.filter(callFunction('is_row_available', row, site).expression));
       const how = [modes[clause.strength!]!, policy].map((text) => constant(text, types.text));
       return [context.filter(callFunction('lock_row', [...row, ...how], site).expression)];
     });
   });
+}
+
+/** As in PostgreSQL, a row that the statement itself has changed cannot be locked, and is left out. */
+function unlessWritten(row: readonly Typed[], context: BindContext): PlanNode[] {
+  const writer = context.variable();
+  const through = (values: Value, { catalog, snapshot }: Transaction): Awaitable<Value> => {
+    const [id, key] = values as [number, string];
+    const table = (catalog.reader?.whole ?? catalog).byId(id)!;
+    return andThen(snapshot?.writerOf(table, uuidOfKey(table, key)), (found) => found ?? null);
+  };
+  const value = pinned(arrayOf(row.map(({ expression }) => expression)), context);
+  return [
+    { type: 'let', id: context.id(), variable: writer, value, through },
+    context.filter(isNull(variable(writer))),
+  ];
 }
 
 /** As in PostgreSQL, functions and WITH queries are ignored. */

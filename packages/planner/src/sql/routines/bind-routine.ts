@@ -226,7 +226,7 @@ export function invokeRoutine(bound: BoundRoutine, site: Site, location?: number
 }
 
 /** An expression that the optimizer neither moves, repeats nor sends to another node. */
-function pinned(value: Expression, context: BindContext): Expression {
+export function pinned(value: Expression, context: BindContext): Expression {
   return { ...immutableCall(identity, [value]), volatility: 'volatile', clock: context.clock };
 }
 

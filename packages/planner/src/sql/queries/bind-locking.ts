@@ -1,7 +1,7 @@
 // FOR UPDATE and its relatives. A filter after LIMIT names each result row to the transaction, which locks the rows
 // at the end of the statement. For SKIP LOCKED, a filter before LIMIT leaves out the rows that an earlier attempt of
 // the statement found locked.
-import { uuidOfKey } from '@themisdb/storage';
+import { uuidOfKey } from '@themisdb/sharding';
 import { arrayOf, constant, isNull, variable, type Typed } from '../expressions/typed.ts';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { LockMode, WaitPolicy, Transaction } from '@themisdb/storage';

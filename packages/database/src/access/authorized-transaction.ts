@@ -8,6 +8,7 @@ import {
   type IndexInfo,
   entryWithOid,
   oidOfCollection,
+  isDeepEqual,
 } from '@themisdb/catalog';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { sqlError } from '@themisdb/sql';
@@ -198,6 +199,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
           privileges.isSqlRole(principal) ? `${sqlKindOf(named)} ${sqlNameOf(named)}` : undefined,
         );
     }
+    if (wanted.includes('r')) mustHaveHeld(principal, named, privileges);
     // A policy, a view or a function would decide by the memberships of the past.
     const isHistory = !this.inner.indexesReadable;
     if (
@@ -684,4 +686,22 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
 /** Returns the underlying storage transaction, without permission checks or decryption. */
 export function withoutAuthorization(transaction: Transaction): Transaction {
   return transaction instanceof AuthorizedTransaction ? transaction.inner : transaction;
+}
+
+/** A snapshot can have columns or rows that were dropped before a grant. Reading those needs the privilege of that time. */
+function mustHaveHeld(principal: Principal, seen: CollectionInfo, privileges: Privileges): void {
+  const { namespace, name: collection } = seen;
+  const current = privileges.catalog.find(namespace, collection);
+  if (current?.access === undefined || current === seen) return;
+  if (current.id === seen.id && isDeepEqual(current.layout, seen.layout)) return;
+  if (
+    privileges.has(principal, seen, 'r') ||
+    privileges.hasRight(principal, { permission: 'entity:read', namespace, collection })
+  )
+    return;
+  throw sqlError(
+    '40001',
+    `"${sqlNameOf(seen)}" was changed and granted after the transaction began`,
+    { hint: 'Run the transaction again.' },
+  );
 }

@@ -222,6 +222,10 @@ const parametersMax = 65_535;
 
 /** Planning takes quadratic time in places, and views and WITH queries can multiply the nodes. */
 const nodesMax = 10_000;
+/** Binding cannot be interrupted, and this many characters take it about a second. */
+const expandedMax = 2_000_000;
+/** A column of an item of FROM costs about as much as so many characters. */
+export const columnWeight = 20;
 
 /** The state shared while binding one statement. */
 export class BindContext {
@@ -291,6 +295,7 @@ export class BindContext {
   caller: BindContext | undefined;
   #nextId = 1;
   #queries = 0;
+  #expanded = 0;
 
   constructor(
     schema: SqlSchema,
@@ -344,6 +349,17 @@ export class BindContext {
   countQuery(): void {
     this.caller?.countQuery();
     if (++this.#queries > nodesMax) throw tooComplex();
+  }
+
+  /** Counts the text that a name stands for, such as the query of a view or the body of a function. @throws 54001 */
+  countExpansion(characters: number): void {
+    this.caller?.countExpansion(characters);
+    if ((this.#expanded += characters) > expandedMax) throw tooComplex();
+  }
+
+  /** Whether an optional expansion leaves enough for the rest of the statement. */
+  canExpand(characters: number): boolean {
+    return this.#expanded + characters < expandedMax / 2;
   }
 
   /** Returns a new variable. `hint` makes it recognizable in EXPLAIN. */

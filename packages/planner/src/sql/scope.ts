@@ -128,11 +128,16 @@ export class Scope<Cte = unknown> {
     const { tables, columns } = this.names;
     if (named === undefined && tables.length + columns.length === 0)
       throw sqlError('42601', 'SELECT * with no tables specified is not valid', { location });
+    const owners = new Map(
+      tables
+        .toReversed()
+        .flatMap((table) => table.columns.map((column) => [column, table] as const)),
+    );
     const star = (named?.table.columns ?? columns)
       .filter(({ isHidden }) => isHidden !== true)
       .map((column) => ({
         column,
-        table: named?.table ?? tables.find((each) => each.columns.includes(column)),
+        table: named?.table ?? owners.get(column),
         scope: named?.scope ?? this,
       }));
     this.resolutions?.note(location, { star, table: named?.table });

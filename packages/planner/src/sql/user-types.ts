@@ -21,6 +21,7 @@ import {
   types,
   type DomainDefinition,
   type SqlType,
+  type pg,
 } from '@themisdb/sql';
 import type { Expression } from '../plan/expression.ts';
 import { invoke, mustBe } from './expressions/coerce.ts';
@@ -40,7 +41,7 @@ import {
   variable,
   type Typed,
 } from './expressions/typed.ts';
-import { storedExpression } from './stored/print-stored.ts';
+import { storedExpression, printStored } from './stored/print-stored.ts';
 
 const rowTypes = new WeakMap<CollectionInfo, SqlType>();
 
@@ -188,7 +189,7 @@ function checksOf(
     ...checksOf(value, domain.base, site, shown),
     ...domain.checks.map(({ name, text }) => {
       const test = expanding(context, () =>
-        bind(storedExpression(text as StoredSql, context.schema), {
+        bind(expandedExpression(text as StoredSql, context), {
           context,
           scope,
           nodes: site.nodes,
@@ -203,6 +204,13 @@ function checksOf(
       );
     }),
   ];
+}
+
+/** Parses a stored expression for one of any number of uses. */
+export function expandedExpression(stored: StoredSql, context: BindContext): pg.Node {
+  const text = printStored(stored, context.schema);
+  context.countExpansion(text.length);
+  return storedExpression(text, context.schema);
 }
 
 const expansionDepthMax = 40;

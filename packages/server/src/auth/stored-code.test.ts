@@ -164,3 +164,36 @@ test('managing collections without the rights on their data does not allow writi
   );
   await builder.sql('ALTER TABLE cards ADD note text');
 });
+
+test('a refresh lends its functions no access to the schemas of its sources', async () => {
+  await root.sql(`CREATE SCHEMA shut; CREATE TABLE shut.t AS SELECT 1 AS n; GRANT ALL ON shut.t TO ann;
+    CREATE MATERIALIZED VIEW lending AS SELECT run('UPDATE shut.t SET n = 2'), n FROM shut.t WITH NO DATA;
+    ALTER MATERIALIZED VIEW lending OWNER TO ann`);
+  await expectDenied(ann, 'REFRESH MATERIALIZED VIEW lending');
+});
+
+test.each([
+  'ALTER TABLE past DROP secret',
+  'TRUNCATE past',
+  'DROP TABLE past; CREATE TABLE past ()',
+])('a grant after %s does not open the table of an older snapshot', async (change) => {
+  await root.sql(`DROP TABLE IF EXISTS past, pin; CREATE TABLE past AS SELECT 1 AS id, 'hidden' AS secret;
+      CREATE TABLE pin (); GRANT SELECT ON pin TO ann`);
+  await ann.sql('BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE pin');
+  await root.sql(`${change}; GRANT SELECT ON past TO ann`);
+  await expect(ann.sql('TABLE past')).rejects.toMatchObject({ code: '40001' });
+  await ann.sql('ROLLBACK');
+});
+
+test('binding ends once names have expanded to too much text', async () => {
+  const define = (n: number, body: string): string =>
+    `CREATE FUNCTION deep${n}(x int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN ${body}; END'`;
+  await own.sql(`${define(0, `/* ${'x'.repeat(50_000)} */ RETURN x`)}; CREATE TABLE deep (a int)`);
+  await own.sql(define(1, `RETURN ${Array(20).fill('deep0(x)').join('+')}`));
+  const wide = `SELECT ${Array.from({ length: 1000 }, (_, i) => `1 c${i}`).join()}`;
+  for (const text of [
+    'CREATE INDEX ON deep (deep1(a))',
+    `${'SELECT * FROM ('.repeat(150)}${wide}${') t'.repeat(150)}`,
+  ])
+    await expect(own.sql(text)).rejects.toMatchObject({ code: '54001' });
+});

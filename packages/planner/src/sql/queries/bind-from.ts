@@ -17,6 +17,7 @@ import {
   type Relation,
   type Scope,
   type SystemColumn,
+  columnWeight,
 } from '../context.ts';
 import { compare } from '../expressions/operators.ts';
 import { branchesOf, withPartitionColumns, scanTable } from '../partitions.ts';
@@ -44,7 +45,7 @@ import {
   type Typed,
 } from '../expressions/typed.ts';
 import { startOfCalls } from '../../plan/write-events.ts';
-import { storedStatement } from '../stored/print-stored.ts';
+import { storedStatement, printStored } from '../stored/print-stored.ts';
 import { noteUse } from '../resolutions.ts';
 
 /** The place of an item in a FROM clause. */
@@ -86,6 +87,12 @@ function bothNames(left: Names, right: Names): Names {
 }
 
 function bindItem(item: pg.Node, site: FromSite): Relation {
+  const relation = bindAnyItem(item, site);
+  if (!('JoinExpr' in item)) site.context.countExpansion(columnWeight * relation.columns.length);
+  return relation;
+}
+
+function bindAnyItem(item: pg.Node, site: FromSite): Relation {
   const { context, scope, earlier } = site;
   if ('RangeVar' in item) return bindNamed(item.RangeVar, site);
   if ('JoinExpr' in item) return bindJoin(item.JoinExpr, site);
@@ -420,7 +427,9 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
   const { schema } = context;
   if (schema.catalog.reader !== undefined)
     context.schema = { ...schema, catalog: schema.catalog.reader.within(view) };
-  const query = nodeAs(storedStatement(view.sql!.view!.text, schema), 'SelectStmt')!;
+  const text = printStored(view.sql!.view!.text, schema);
+  context.countExpansion(text.length);
+  const query = nodeAs(storedStatement(text, schema), 'SelectStmt')!;
   // No condition of the outer query moves past OFFSET.
   const isBarrier = view.sql!.tuning?.options?.some((each) =>
     /^security_barrier=(t|y|on|1)/i.test(each),

@@ -22,7 +22,7 @@ import { Collector, columnFingerprint, fingerprint, Grouping, sortKeysOf } from 
 import { groupingSetsOf } from './grouping-sets.ts';
 import { ownKey } from '../expressions/operators.ts';
 import { noteCondition } from '../partitions.ts';
-import { Scope as NameScope, valueOf, type Column } from '../scope.ts';
+import { Scope as NameScope, valueOf, type Column, type FoundColumn } from '../scope.ts';
 import { SetCalls } from './set-calls.ts';
 import { bindSetOperation, bindValues } from './set-operations.ts';
 import { columnNameOf, locationOf, namesOf, nodeAs, nodesAs, walk } from '../tree.ts';
@@ -87,7 +87,7 @@ function bindCompound(select: Select, scope: Scope, context: BindContext): Bound
     : bindSetOperation(select, scope, context);
   const columns = inner.outputs.map(({ name, value }): Column => ({ name, get: () => value }));
   scope.names = { tables: [], columns };
-  const targets = columns.map((column) => columnTarget(column, scope));
+  const targets = columns.map((column) => columnTarget({ column, table: undefined, scope }));
   return finish(
     select,
     targets,
@@ -195,12 +195,12 @@ function isAggregating(
   return found;
 }
 
-function columnTarget(column: Column, scope: Scope, location?: number): Target {
-  const table = scope.names.tables.find(({ columns }) => columns.includes(column));
+function columnTarget(found: FoundColumn, location?: number): Target {
+  const { column } = found;
   return {
     name: column.name,
     print: () => columnFingerprint(column),
-    bind: () => valueOf({ column, table, scope }, location),
+    bind: () => valueOf(found, location),
   };
 }
 
@@ -219,9 +219,7 @@ function targetsOf(list: readonly pg.Node[] | undefined, site: Site): Target[] {
   const targets = nodesAs(list, 'ResTarget').flatMap(({ name, val }): Target[] => {
     const { fields = [], location } = nodeAs(val, 'ColumnRef') ?? {};
     if (nodeAs(fields.at(-1), 'A_Star') !== undefined)
-      return scope
-        .star(namesOf(fields), location)
-        .map((found) => columnTarget(found.column, found.scope as Scope, location));
+      return scope.star(namesOf(fields), location).map((found) => columnTarget(found, location));
     const { arg, indirection = [] } = nodeAs(val, 'A_Indirection') ?? {};
     if (nodeAs(indirection.at(-1), 'A_Star') === undefined)
       return [expressionTarget(val!, name ?? columnNameOf(val!) ?? '?column?', scope)];

@@ -96,6 +96,8 @@ function compileBody(call: RoutineCall, { context: outer }: Site): readonly Stat
   context.viewDepth = outer.viewDepth;
   context.inlining.push(...outer.inlining, call.entry);
   context.caller = outer;
+  // Each of its statements is parsed on its own.
+  outer.countExpansion(4 * call.entry.sql!.routine!.body.length);
   const siteWith = (variables?: Scope['variables']): Site => {
     const scope: Scope = new NameScope();
     scope.variables = variables;

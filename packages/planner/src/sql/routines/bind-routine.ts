@@ -54,8 +54,8 @@ import {
   variable,
   type Typed,
 } from '../expressions/typed.ts';
-import { expanding, inDomain } from '../user-types.ts';
-import { storedExpression, storedStatement } from '../stored/print-stored.ts';
+import { expanding, inDomain, expandedExpression } from '../user-types.ts';
+import { storedStatement, printStored } from '../stored/print-stored.ts';
 import { tryBindProgram } from './bind-program.ts';
 
 export interface BoundRoutine extends RoutineCall {
@@ -116,7 +116,7 @@ export function resolveRoutine(
     text === undefined || positions.includes(i)
       ? undefined
       : expanding(context, () =>
-          bind(storedExpression(text, schema), { ...site, scope: new NameScope() }),
+          bind(expandedExpression(text, context), { ...site, scope: new NameScope() }),
         ),
   );
   const pairs = [
@@ -345,6 +345,12 @@ function tryInline(bound: BoundRoutine, site: Site): Typed | undefined {
   )
     return undefined;
   if (routine.language === 'plpgsql') return tryBindProgram(bound, operands, site);
+  const length = (routine.statements ?? []).reduce<number>(
+    (sum, text) => sum + printStored(text, context.schema).length,
+    routine.body.length,
+  );
+  if (site.nodes !== undefined && !context.canExpand(length)) return undefined;
+  context.countExpansion(length);
   const inputs = routine.parameters.flatMap((each, i) =>
     isInput(each) ? { name: each.name, value: operands[i]! } : [],
   );

@@ -61,7 +61,7 @@ export interface StoreOptions extends Pick<ResolvedText, 'schema' | 'own' | 'rou
 /** The parser packs no long lists within EXPLAIN, so each literal keeps its location. */
 const unpacked = 'EXPLAIN ';
 /** Stars can multiply the length of a text. */
-const growthMax = 1024 * 1024;
+const growthMax = 256 * 1024;
 const roundsMax = 20;
 
 /**

@@ -42,9 +42,8 @@ import {
   type Typed,
   variable,
 } from '../expressions/typed.ts';
-import { defaultOfColumn } from '../user-types.ts';
+import { defaultOfColumn, expandedExpression } from '../user-types.ts';
 import { privilegesOfWrite } from './write-privileges.ts';
-import { storedExpression } from '../stored/print-stored.ts';
 
 export type Assignments = Map<TableColumn, Typed>;
 
@@ -198,7 +197,7 @@ export class Target {
       const { context } = this;
       return assigned(
         column,
-        bind(storedExpression(text, context.schema), {
+        bind(expandedExpression(text, context), {
           ...site,
           scope: new NameScope(),
           clause: 'DEFAULT',

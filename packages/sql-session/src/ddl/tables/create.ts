@@ -7,8 +7,6 @@ import {
   type SqlDefinition,
   type SqlView,
   brokenBy,
-  oidOfCollection,
-  oidsIn,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement, storeSql } from '@themisdb/planner';
@@ -21,7 +19,6 @@ import {
   type pg,
 } from '@themisdb/sql';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
-import { withResolved } from '@themisdb/database';
 import { referencesIn } from '../../system-catalog/names/stored-text.ts';
 import type { Ddl } from '../ddl-context.ts';
 import { addLike } from './like-clause.ts';
@@ -337,13 +334,10 @@ async function populate(
   const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
   const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${ddl.names.print(view.text)}) query ${columns && `(${columns})`}`;
   const { roles } = ddl.scope;
-  const resolved = [oidOfCollection(table), ...oidsIn(view.text)];
   const filled =
     skipData === true
       ? undefined
-      : await roles.restrictedTo(table, () =>
-          roles.as(withResolved(roles.current, resolved), () => ddl.run(ddl.parseStored(insert))),
-        );
+      : await roles.restrictedTo(table, () => ddl.run(ddl.parseStored(insert)));
   await ddl.redefine(ddl.collections.get(table.name), {
     sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },
   });

@@ -40,7 +40,7 @@ const syncMs = 20;
  * counted.
  */
 const cleanUpMs = 300;
-const attemptsMax = 30;
+const attemptsMax = 80;
 /** Starting a hundred servers takes minutes on a busy machine. */
 const startMsMax = 1_200_000;
 const counted = /^(themis_shard_\w+_total|themis_raft_last_index)(?:\{shard="(\w+)"\})? (\d+)$/gm;
@@ -217,7 +217,7 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
           });
           const parcels = await client.createCollection({ name: 'parcels' });
           await parcels.createIndex({ fields: ['code'], global: true });
-          await aql('FOR n IN 0..39 INSERT { code: n % 20, n } INTO parcels');
+          await aql('FOR n IN 0..159 INSERT { code: n % 80, n } INTO parcels');
           await aql(
             'FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people',
           );
@@ -302,8 +302,8 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
 
     test('a lookup in a global index reads the shard of the value, and those of its two hits', () =>
       expectCost({ shards: 3, calls: 6, rpcs: 6, entries: 0, checks: 3, syncs: 0 }, async (n) => {
-        const found = await aql(`FOR p IN parcels FILTER p.code == ${n % 20} SORT p.n RETURN p.n`);
-        expect(found).toEqual([n % 20, 20 + (n % 20)]);
+        const found = await aql(`FOR p IN parcels FILTER p.code == ${n % 80} SORT p.n RETURN p.n`);
+        expect(found).toEqual([n % 80, 80 + (n % 80)]);
       }));
 
     test('a batch costs the shards of its entities', async () => {

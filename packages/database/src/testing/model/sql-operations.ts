@@ -136,7 +136,10 @@ function alter(draw: Draw, name: string, { columns }: SqlTable): Statement {
     apply(model) {
       const table = tableOf(model, name);
       refuseUnless(stored !== undefined || !text.includes(literal), 'the default cannot be stored');
-      refuseUnless(patch !== 'drop' || table.guarded !== column, 'a policy reads the column');
+      refuseUnless(
+        (patch !== 'drop' && !text.includes(' TYPE ')) || table.guarded !== column,
+        'a policy reads the column',
+      );
       refuseUnless(
         !table.isPartitioned || !/UNIQUE|FOREIGN KEY/.test(text),
         'the table is partitioned',

@@ -1,6 +1,10 @@
-import type { Expression } from '@themisdb/aql';
 import { makeObject, type Value } from '@themisdb/base';
-import { indexKinds, type IndexScope, type PlannedIndexKind } from '@themisdb/models';
+import {
+  indexKinds,
+  type IndexScope,
+  type PlanExpression,
+  type PlannedIndexKind,
+} from '@themisdb/models';
 import { immediately, valueAt, type Reads, type SegmentIndex } from '@themisdb/storage';
 import type { IndexInfo } from '@themisdb/catalog';
 import { expect, test } from 'vitest';
@@ -13,7 +17,7 @@ const define: PlannedIndexKind['define'] = ({ fields }) => {
   return { fields, ...plain, storedValues: [], params: makeObject() };
 };
 const lengthOf = (value: Value): number => (value as string).length;
-const isLength = (node: Expression, scope: IndexScope): boolean =>
+const isLength = (node: PlanExpression, scope: IndexScope): boolean =>
   node.type === 'FunctionCall' && node.name === 'LENGTH' && scope.areFields(node.arguments);
 
 /** An entry index for `FILTER LENGTH(d.word) == n`. */

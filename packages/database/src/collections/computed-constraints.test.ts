@@ -58,7 +58,7 @@ test('a foreign key that could not be enforced is refused', () =>
       encryption: { fields: { secret: ['equality'] } },
     });
     for (const field of ['a.b', 'tags[*]', 'LOWER(email)', 'secret']) {
-      await parent.createIndex({ type: 'persistent', fields, unique: true });
+      await parent.createIndex({ type: 'persistent', fields: [field], unique: true });
       await expect(
         table(database, 'child', [{ name: 'p', type: 'string' }], [toParent(field)]),
       ).rejects.toThrow('cannot be referenced');
@@ -72,7 +72,7 @@ test('the indexes of a collection are limited, also those that a change implies'
   withDatabase({}, async ({ database }) => {
     const wide = await table(database, 'wide', [input, { name: 'j', type: 'json' }]);
     const index = (...fields: string[]): Promise<unknown> =>
-      wide.createIndex({ type: 'persistent', fields: [field] });
+      wide.createIndex({ type: 'persistent', fields });
     for (let n = 0; n < 16; n++)
       await index(...Array.from({ length: 32 }, (_, i) => `SUBSTRING(x, ${n}, ${i})`));
     await expect(index('LOWER(x)')).rejects.toThrow('may have 512 indexed expressions');

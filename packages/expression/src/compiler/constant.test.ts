@@ -98,7 +98,7 @@ test('a folded expression has the value of the original', () => {
     '-5 % (1 + 1) + doc.a',
   ]) {
     const node = parseExpression(text);
-    const run = (expression: typeof node): Value =>
+    const run = (expression: ReturnType<typeof foldConstants>): Value =>
       compileExpression(expression, testScope({ variables: { doc }, binds }))([doc], testContext());
     expect(run(foldConstants(node, scope)), text).toEqual(run(node));
   }

@@ -14,7 +14,7 @@ const documentOf = (positions: number[][]) =>
 test('a large shape is indexed in time slices, after which a write does no more geometry', () => {
   const [valid, open] = [documentOf(ring), documentOf(ring.slice(1))];
   for (const document of [valid, open])
-    expect([...geoIndex.precompute!(index)(document)!].length).toBeGreaterThan(0);
+    expect([...geoIndex.precompute!(index)!(document)!].length).toBeGreaterThan(0);
   const cosine = vi.spyOn(Math, 'cos');
   geoIndex.check!(index)(valid);
   const tuples = geoIndex.tuplesOf!(index)(valid);

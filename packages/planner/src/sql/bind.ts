@@ -55,8 +55,10 @@ import { inDomain } from './user-types.ts';
 import { withWriteQueries } from './writes/write-queries.ts';
 import { restrictSystemScans } from './expressions/system-lookups.ts';
 import { unbindRowExpression, encodeRowExpression } from '../plan/row-expression.ts';
+import { assignedInCode } from './routines/code-assignment.ts';
 
 export const binders: Binders = {
+  assignment: assignedInCode,
   expression: bindExpression,
   select: bindSelect,
   write: bindWrite,

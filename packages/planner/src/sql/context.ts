@@ -188,6 +188,7 @@ export interface Binders {
   expression(node: pg.Node, site: Site): Typed;
   select(select: pg.SelectStmt, outer: Scope, context: BindContext): BoundSelect;
   write(tree: pg.Node, outer: Scope, context: BindContext): BoundWrite;
+  assignment(value: Typed, target: AssignmentTarget, site: Site): Typed;
 }
 
 /** The place to which an expression is assigned. */

@@ -117,7 +117,7 @@ function bind(row: Environment, target: Target, value: Value): Environment {
 function evaluate(node: Expression, row: Environment, collections: Collections): Value {
   const registers: Value[] = [...row.values()];
   const names = [...row.keys()];
-  const hoisted = new Map<Node, number>();
+  const hoisted = new Map<object, number>();
   for (const subquery of subqueriesOf(node)) {
     hoisted.set(subquery, registers.length);
     registers.push(evaluateNaively(subquery.clauses, collections, row));

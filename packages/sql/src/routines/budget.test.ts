@@ -34,7 +34,7 @@ function costOf(target: Target, args: readonly Value[]): Cost {
       charge: (bytes) => ((cost.bytes += bytes), check()),
     });
   } catch (error) {
-    if (sqlstateOf(error) === 'XX000') throw new Error(target.id, { cause: error });
+    if (sqlstateOf(error) === 'XX000') throw new Error(target.routine.key, { cause: error });
     if (isThemisError(error) && error.message.includes('too much work')) cost.units = callUnitsMax;
   }
   cost.cpuMs = process.cpuUsage(before).user / 1000;
@@ -60,7 +60,7 @@ test('every routine counts its work and its memory', () => {
   const faults = sampleByEffort(allTargets(), 60).flatMap((target) =>
     [...adversary.argumentsFor(target)].flatMap(([shown, args]) => {
       const fault = faultOf(target, args);
-      return fault === undefined ? [] : `${target.id} with ${shown} ${fault}`;
+      return fault === undefined ? [] : `${target.routine.key} with ${shown} ${fault}`;
     }),
   );
   expect(faults).toEqual([]);
@@ -71,7 +71,12 @@ test.each([
   ['strpos', 'a'.repeat(900), `${'a'.repeat(300)}b`],
 ])('%s counts the steps of its quadratic case', (name, ...args) => {
   const parameters = [types.text, types.text];
-  const target = { ...resolveFunction(name, parameters), name, parameters };
+  const target: Target = {
+    routine: resolveFunction(name, parameters),
+    kind: 'scalar',
+    name,
+    parameters,
+  };
   // The first call compiles the pattern.
   costOf(target, args);
   expect(costOf(target, args).units).toBeGreaterThan(40_000);

@@ -24,7 +24,6 @@ import { Scope as NameScope } from '../scope.ts';
 import type { Expression } from '../../plan/expression.ts';
 import { expanding } from '../user-types.ts';
 import { sameExpression } from '../../plan/show.ts';
-import { assignedInCode } from './code-assignment.ts';
 import { invoke, coerce } from '../expressions/coerce.ts';
 import { readRowExpression } from '../../plan/row-expression.ts';
 
@@ -114,7 +113,7 @@ function compileBody(call: RoutineCall, { context: outer }: Site): readonly Stat
   const body = outer.schema.compileBody!(call, {
     bind: (node, variables) => checked(bind(node, siteWith(variables))),
     assign: (value, target, variables) =>
-      checked(assignedInCode(value, target, siteWith(variables))),
+      checked(context.binders.assignment(value, target, siteWith(variables))),
     call(name, ...given) {
       const routine = resolveFunction(
         name,

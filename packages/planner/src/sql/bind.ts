@@ -229,7 +229,8 @@ export interface CompiledExpression {
 
 /** The purpose of an expression in the definition of a table. */
 export type ExpressionUse =
-  | { readonly kind: 'check constraint' }
+  /** The check of a partition's bounds also routes rows, so like a key it must need no session. */
+  | { readonly kind: 'check constraint'; readonly isBound?: boolean | undefined }
   /** Throws if the value of a column violates its domain. */
   | { readonly kind: 'domain' }
   /** The value of a column. */
@@ -338,7 +339,8 @@ export function compileRowExpression(
 ): CompiledExpression {
   const context = new BindContext(schema, binders);
   context.isRowExpression = true;
-  context.followsFormats = use.kind !== 'index expression';
+  const isBound = use.kind === 'check constraint' && use.isBound === true;
+  context.followsFormats = use.kind !== 'index expression' && !isBound;
   const read = new Set<string>();
   const isDefault = use.kind === 'DEFAULT expression';
   const columns = mentionedColumns([node, 'predicate' in use && use.predicate], table.columns).map(
@@ -360,7 +362,7 @@ export function compileRowExpression(
   const site = {
     context,
     scope,
-    nodes: isDefault || /check|domain/.test(use.kind) ? [] : undefined,
+    nodes: isDefault || (/check|domain/.test(use.kind) && !isBound) ? [] : undefined,
     clause: use.kind,
     // A guard keeps large values from being computed into variables.
     guard: literal(true),

@@ -75,3 +75,15 @@ SELECT cardinality('{1999-01-01}'::date[]::past[]);
 --> ["1"]
 SELECT cardinality('{2999-01-01}'::date[]::past[]);
 --> ERROR 23514: value for domain past violates check constraint "past_check"
+CREATE TABLE p (s text) PARTITION BY LIST (safe(s));
+--> CREATE TABLE
+CREATE TABLE seven PARTITION OF p FOR VALUES IN (7);
+--> CREATE TABLE
+CREATE TABLE others PARTITION OF p DEFAULT;
+--> CREATE TABLE
+INSERT INTO p VALUES ('07'), ('x');
+--> INSERT 0 2
+SELECT s, tableoid::regclass FROM p;
+--> SELECT 2 (s 25, tableoid 2205)
+--> ["07","seven"]
+--> ["x","others"]

@@ -267,7 +267,7 @@ export class TableDraft {
         : text;
     this.checks = this.checks.map((check) => ({
       ...check,
-      text: again(check.text, { kind: 'check constraint' }),
+      text: again(check.text, { kind: 'check constraint', isBound: check.isBound }),
     }));
     this.indexes = this.indexes.map((index) => ({
       ...index,

@@ -109,24 +109,6 @@ test('a cascade runs the checks and trigger conditions of a table as its owner',
   expect(await root.sql('DELETE FROM parent; SELECT id IS NULL FROM child')).toBe('true');
 });
 
-test('the AFTER triggers of a cascade run as the owner of their table, even if they are deferred', async () => {
-  await own.sql(`CREATE TABLE trunk (id int PRIMARY KEY); CREATE TABLE twig (id int REFERENCES trunk ON DELETE CASCADE); CREATE TABLE callers (name text);
-    CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO callers VALUES (current_user); RETURN NULL; END';
-    CREATE TRIGGER a AFTER DELETE ON twig FOR EACH ROW EXECUTE FUNCTION note();
-    CREATE TRIGGER b AFTER DELETE ON twig REFERENCING OLD TABLE gone FOR EACH ROW EXECUTE FUNCTION note();
-    CREATE TRIGGER c AFTER DELETE ON twig EXECUTE FUNCTION note();
-    CREATE CONSTRAINT TRIGGER d AFTER DELETE ON twig INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION note();
-    INSERT INTO trunk VALUES (1), (2); INSERT INTO twig VALUES (1), (2), (NULL)`);
-  await root.sql('DELETE FROM trunk WHERE id = 1');
-  await root.http('DELETE /entity/trunk/2');
-  await root.sql('DELETE FROM twig');
-  expect(
-    await own.sql(
-      "SELECT count(*) FILTER (WHERE name = 'own'), count(*) FILTER (WHERE name = 'root') FROM callers",
-    ),
-  ).toBe('8|4');
-});
-
 test('a refresh needs the privileges of the owner on the sources, but not on their schemas', async () => {
   await root.sql(`CREATE SCHEMA closed; CREATE TABLE closed.source AS SELECT 1 AS n;
     CREATE MATERIALIZED VIEW closed.copy AS TABLE closed.source WITH NO DATA; ALTER MATERIALIZED VIEW closed.copy OWNER TO ann`);

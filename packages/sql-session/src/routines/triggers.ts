@@ -67,8 +67,6 @@ interface Batch {
 
 interface BatchTrigger extends SqlTrigger {
   readonly batch?: Batch;
-  /** Whether a cascade has queued this copy. */
-  readonly isCascaded?: true;
 }
 
 const tableRows = new WeakMap<CollectionInfo, TriggerRows>();
@@ -124,7 +122,6 @@ export class Triggers implements StatementTriggers {
   readonly #caller: CodeCaller;
   readonly #inSession: InSession;
   #batches: Batch[] = [];
-  #cascaded: Map<SqlTrigger, BatchTrigger> | undefined;
 
   constructor(transaction: Transaction, caller: CodeCaller, inSession: InSession) {
     this.#transaction = transaction;
@@ -153,12 +150,6 @@ export class Triggers implements StatementTriggers {
     return batch.readers.get(trigger)!;
   }
 
-  #inCascade(trigger: SqlTrigger): BatchTrigger {
-    this.#cascaded ??= new Map();
-    if (!this.#cascaded.has(trigger)) this.#cascaded.set(trigger, { ...trigger, isCascaded: true });
-    return this.#cascaded.get(trigger)!;
-  }
-
   #run<Result>(
     { collection }: WriteEvent,
     task: (session: CodeSession) => Task<Result>,
@@ -166,8 +157,8 @@ export class Triggers implements StatementTriggers {
     return this.#inSession(collection, (session) => drive(task(session)));
   }
 
-  /** The action of a foreign key and its triggers run as the owner of the table. PostgreSQL 15 runs AFTER triggers as the caller. */
-  #runAsWriter<Result>(
+  /** As in PostgreSQL, the action of a foreign key and its BEFORE triggers run as the owner of the table. */
+  #runBefore<Result>(
     write: WriteEvent,
     task: (session: CodeSession) => Task<Result>,
   ): Awaitable<Result> {
@@ -183,7 +174,7 @@ export class Triggers implements StatementTriggers {
     const firings = statementFirings(write, 'before');
     return firings.length === 0
       ? undefined
-      : this.#runAsWriter(write, (session) => this.#fireEach(session, firings));
+      : this.#runBefore(write, (session) => this.#fireEach(session, firings));
   }
 
   end(write: WriteEvent): Awaitable<void> {
@@ -198,7 +189,7 @@ export class Triggers implements StatementTriggers {
     return andThen(
       firings.length === 0
         ? undefined
-        : this.#runAsWriter(write, (session) => this.#fireEach(session, firings)),
+        : this.#run(write, (session) => this.#fireEach(session, firings)),
       () => {
         batches.forEach(clearBatch);
         this.#batches = this.#batches.filter((each) => !batches.includes(each));
@@ -219,7 +210,7 @@ export class Triggers implements StatementTriggers {
     const triggers = triggersFor(write, 'before', 'row');
     return triggers.length === 0
       ? (write.new ?? write.old)
-      : this.#runAsWriter(write, (session) => this.#fireBefore(session, write, triggers));
+      : this.#runBefore(write, (session) => this.#fireBefore(session, write, triggers));
   }
 
   *#fireBefore(
@@ -249,17 +240,16 @@ export class Triggers implements StatementTriggers {
 
   check(write: WriteEvent, row: ValueObject): Awaitable<void> {
     const { collection } = write;
-    return this.#runAsWriter(write, (session) =>
+    return this.#runBefore(write, (session) =>
       this.#check(session, collection, rowsOf(collection).rowOf(row)!),
     );
   }
 
   afterRow(write: WriteEvent, row: WrittenRow): Awaitable<readonly SqlTrigger[]> {
-    const own = triggersFor(write, 'after', 'row');
-    const triggers = write.isCascaded === true ? own.map((each) => this.#inCascade(each)) : own;
+    const triggers = triggersFor(write, 'after', 'row');
     return triggers.length === 0
       ? triggers
-      : this.#runAsWriter(write, (session) => this.#select(session, triggers, changeOf(row)));
+      : this.#runBefore(write, (session) => this.#select(session, triggers, changeOf(row)));
   }
 
   *#select(
@@ -285,12 +275,10 @@ export class Triggers implements StatementTriggers {
     });
   }
 
-  fire(trigger: BatchTrigger, row: WrittenRow): Awaitable<void> {
+  fire(trigger: SqlTrigger, row: WrittenRow): Awaitable<void> {
     const firing = { trigger, ...changeOf(row) };
     return thenReturn(
-      this.#runAsWriter({ ...firing.write, isCascaded: trigger.isCascaded }, (session) =>
-        this.#fire(session, firing, this.#caller),
-      ),
+      this.#run(firing.write, (session) => this.#fire(session, firing, this.#caller)),
       undefined,
     );
   }
@@ -318,8 +306,7 @@ export class Triggers implements StatementTriggers {
       write,
     } = firing;
     if (deferrable === undefined) return false;
-    // Otherwise code that runs as its owner could leave a trigger behind for the role that commits.
-    const writer = roles.isServer || roles.runsAsOwner ? roles.current : undefined;
+    const writer = roles.isServer ? roles.current : undefined;
     const recheck = async (): Promise<void> =>
       void (await this.#inSession(write.collection, (session) => {
         const fire = (): Awaitable<Value> => drive(this.#fire(session, firing, {}));
@@ -334,7 +321,7 @@ export class Triggers implements StatementTriggers {
       isTrigger: true,
       recheck,
     });
-    if (isDeferred && !roles.isServer) roles.mustNotBeRestricted('fire deferred trigger');
+    if (isDeferred && writer === undefined) roles.mustNotBeRestricted('fire deferred trigger');
     return isDeferred;
   }
 

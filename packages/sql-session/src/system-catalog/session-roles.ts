@@ -135,11 +135,6 @@ export class SessionRoles implements SettingsGuard {
     return this.#login === backgroundWorker;
   }
 
-  /** Whether code is running as the owner of an object. */
-  get runsAsOwner(): boolean {
-    return this.#definers.length > 0;
-  }
-
   get isSuperuser(): boolean {
     return this.privileges.isSuperuser(this.#login);
   }

@@ -267,7 +267,7 @@ export class TableDraft {
         : text;
     this.checks = this.checks.map((check) => ({
       ...check,
-      text: again(check.text, { kind: 'check constraint', isBound: check.isBound }),
+      text: again(check.text, { kind: 'check constraint' }),
     }));
     this.indexes = this.indexes.map((index) => ({
       ...index,
@@ -583,7 +583,10 @@ export class TableDraft {
         );
     const indexes = this.indexes.map((index) => compileIndex(this, index));
     const checks = this.checks.map((check) => {
-      const { text } = this.compile(check.text, { kind: 'check constraint' });
+      const { text } = this.compile(check.text, {
+        kind: 'check constraint',
+        isBound: check.isBound,
+      });
       return { ...check, expression: text ?? 'true', callsCode: text === undefined || undefined };
     });
     const sql = {

@@ -3,10 +3,7 @@ import type { Policy, PolicySubject } from '../state/cluster-state.ts';
 import { subjectText } from './policy-moves.ts';
 
 /** Whether a collection can hold data of a namespace or a shard key value. */
-export function covers(
-  { type, name }: PolicySubject,
-  { shardKey, colocatedIn }: CollectionInfo,
-): boolean {
+function covers({ type, name }: PolicySubject, { shardKey, colocatedIn }: CollectionInfo): boolean {
   return type === 'shard_key' ? shardKey !== undefined : colocatedIn === name;
 }
 

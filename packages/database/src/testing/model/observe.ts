@@ -1,7 +1,13 @@
 import { equalValues } from '@themisdb/base';
 import { decimalSortKey } from '@themisdb/models';
 import { isWideDecimal, stringifyJson } from '@themisdb/protocol';
-import { declaredFields, type CollectionInfo, writtenText } from '@themisdb/catalog';
+import {
+  declaredFields,
+  type CollectionInfo,
+  writtenText,
+  columnIdsOf,
+  rangesOf,
+} from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
 import type { TestDatabase } from '../test-database.ts';
 import type { Model, Row, SqlTable, Table } from './model.ts';
@@ -58,7 +64,7 @@ export async function observe({
 }
 
 function sqlTableOf(
-  { name: table, columns, indexes, sql, foreignKeys, access }: CollectionInfo,
+  { name: table, columns, indexes, sql, foreignKeys, access, layout }: CollectionInfo,
   rows: readonly Row[],
 ): SqlTable {
   const unique = sql!.indexes!.filter(
@@ -91,7 +97,9 @@ function sqlTableOf(
     columns: new Map(described),
     guarded:
       access?.hasRowSecurity && access.grants?.length
-        ? writtenText(access.policies![0]!.using!).split(' ')[0]!
+        ? [...columnIdsOf(layout)].find(([, id]) =>
+            rangesOf(access.policies![0]!.using!)[0]!.uses.includes(id),
+          )![0]
         : null,
     rows: new Map(rows.map(({ id, ...row }) => keyed({ ...row, _key: id! }))),
   };

@@ -186,9 +186,14 @@ export class AuthSnapshot {
     const users = new Set(
       [...before.#users.keys()].filter((name) => differs((each) => each.user(name))),
     );
-    // A member inherits the rights of its roles.
-    for (const { name, sql } of users.size > 0 ? this.users() : [])
-      if (sql?.memberOf.length) users.add(name);
+    // Others use the rights of a user as its members, or through its views and functions.
+    const rightsOf = (user: UserRecord | undefined): unknown => [
+      user?.grants,
+      user?.sql?.memberOf,
+      user?.sql?.inherits,
+      user?.sql?.bypassesRowSecurity,
+    ];
+    if ([...users].some((name) => differs((each) => rightsOf(each.user(name))))) return () => true;
     return (principal) =>
       'name' in principal &&
       (users.has(principal.name) ||

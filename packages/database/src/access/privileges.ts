@@ -148,6 +148,9 @@ export interface Remembered {
   readonly holdsAny: boolean;
 }
 
+const rolesVersions = new WeakMap<SqlRoles, number>();
+let lastRolesVersion = 0;
+
 const memosMax = 1000;
 const decisiveFields =
   'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced resolved'.split(
@@ -184,6 +187,13 @@ export class Privileges {
     const privileges = new Privileges(this.#rights, directory, catalog);
     privileges.#memos = this.#memos;
     return privileges;
+  }
+
+  /** Changes whenever a user or a role does. It has no meaning outside this process. */
+  get rolesVersion(): number {
+    const roles = this.directory.roles();
+    if (!rolesVersions.has(roles)) rolesVersions.set(roles, ++lastRolesVersion);
+    return rolesVersions.get(roles)!;
   }
 
   /** The roles whose privileges a principal has. */

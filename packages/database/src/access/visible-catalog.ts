@@ -98,7 +98,7 @@ class VisibleCatalog implements Catalog, CatalogReader {
     let text = this.#sees(object) ? 'read' : this.#seen(object) ? 'seen' : '';
     if (text !== '' && sql?.view && access)
       // A plan has expanded its views, with the privileges of the reader or those of their owners.
-      text += ` ${this.#privileges.granted(principal, object)} ${this.#privileges.definerOf(object)}`;
+      text += ` ${this.#privileges.granted(principal, object)} ${this.#privileges.definerOf(object)} ${this.#privileges.rolesVersion}`;
     if (access?.hasRowSecurity === true && this.isFiltered(object)) text += ' filtered';
     if (sql?.routine) text += ` ${this.mayExecute(object, false)} ${this.mayExecute(object, true)}`;
     return text;

@@ -71,6 +71,28 @@ test.each([
   expect((await ann.http(`POST /cursor/${json.cursor}`, {})).code).toBe('PERMISSION_DENIED');
 });
 
+test('a view lends nothing that its owner has lost, even to a cached plan or a live query', async () => {
+  await root.sql(`CREATE ROLE inner_owner; CREATE ROLE outer_owner IN ROLE inner_owner;
+    CREATE TABLE deep AS SELECT 7 AS n; CREATE VIEW inner_view AS TABLE deep; CREATE VIEW outer_view AS TABLE inner_view;
+    ALTER TABLE deep OWNER TO inner_owner; ALTER VIEW inner_view OWNER TO inner_owner;
+    ALTER VIEW outer_view OWNER TO outer_owner; GRANT SELECT ON outer_view TO ann`);
+  const query = 'SELECT n FROM outer_view';
+  expect(await ann.sql(query)).toBe('7');
+  const stream = await server.open('POST', '/live', {
+    headers: ann.headers,
+    json: { subscribe: [{ id: 'a', query }] },
+  });
+  onTestFinished(() => void stream.destroy());
+  const chunks = stream[Symbol.asyncIterator]();
+  const receive = async (expected: string): Promise<void> => {
+    for (let text = ''; !text.includes(expected);) text += (await chunks.next()).value.toString();
+  };
+  await receive('"n":7');
+  await root.sql('REVOKE inner_owner FROM outer_owner');
+  await expectDenied(ann, query);
+  await receive('PERMISSION_DENIED');
+});
+
 test('an open transaction cannot hold off REVOKE', async () => {
   await root.sql('CREATE TABLE held (n int); GRANT ALL ON held TO ann');
   await ann.sql('BEGIN; INSERT INTO held VALUES (1)');

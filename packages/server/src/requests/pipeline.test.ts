@@ -153,8 +153,8 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
     expect(entries).toMatchObject(
       [
         { collection: 't', operation: 'truncate' },
-        { collection: 'v', operation: 'drop' },
         { collection: 't', operation: 'drop' },
+        { collection: 'v', operation: 'drop' },
       ].map((change) => ({ who: 'user admin', request: name, change })),
     );
     expect(await audit('REQUEST_FAILED')).toMatchObject([

@@ -1,6 +1,6 @@
 import { beginImport, embeddedCaller, Session, unrestricted } from '@themisdb/database';
 import { bulkRows, bulkTables, makeDocument } from '@themisdb/testing/bulk-rows';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Prng, utf8Encode } from '@themisdb/base';
 import {
   FeedConsumer,
@@ -265,6 +265,28 @@ test('a disk that fills at any point of a load fails it, and keeps nothing of it
       await env.timers.sleep(15_000);
     }
     expect([...outcomes]).toEqual(['ERROR 53100', 'COPY 600']);
+  }));
+
+test('a load fails if another program fills the disk after a file has entered the log', () =>
+  withLayered({ limits: tiny }, async ({ sql, env }) => {
+    await sql.must(schema);
+    const { disk, timers } = env;
+    const open = disk.open.bind(disk);
+    const filling = vi.spyOn(disk, 'open').mockImplementation((path, options) => {
+      if (path.startsWith('runs/')) disk.setCapacity(disk.usedBytes());
+      return open(path, options);
+    });
+    const load = (): Promise<string> =>
+      sql.query(
+        'COPY p (id, u) FROM STDIN',
+        linesOf(0, 600, (n) => [n, n]),
+      );
+    expect(await Promise.race([load(), timers.sleep(10_000)])).toBe('ERROR 53100');
+    filling.mockRestore();
+    disk.setCapacity(Infinity);
+    await timers.sleep(15_000);
+    expect(await sql.must('SELECT count(*) FROM p')).toBe('0');
+    expect(await load()).toBe('COPY 600');
   }));
 
 test.each([1, 3])(

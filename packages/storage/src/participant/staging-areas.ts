@@ -301,8 +301,8 @@ export class StagingAreas implements Stager {
       file.length < limits.bulkBytesMin / 4;
     area.small = isSmall ? file : undefined;
     area.hasRuns ||= !isSmall;
-    for (const each of isSmall ? [] : files)
-      await this.#log(
+    for (const each of isSmall ? [] : files) {
+      const logging = this.#log(
         each.length + 64,
         (command) => {
           this.mustHave(id);
@@ -310,7 +310,28 @@ export class StagingAreas implements Stager {
         },
         true,
       );
+      await this.#whileDiskHasRoom(id, 2 * each.length, logging);
+    }
     return true;
+  }
+
+  /**
+   * A command in the log waits for disk space without end. Nobody sees a staged file yet, so its writer can fail instead.
+   * The file may still arrive, and the area is therefore closed.
+   * @throws DISK_FULL
+   */
+  async #whileDiskHasRoom(id: bigint, bytes: number, logging: Promise<void>): Promise<void> {
+    const { disk, timers } = this.#context.env;
+    const isLoggedSoon = (): Promise<boolean> =>
+      new Promise((resolve, reject) => {
+        const timer = timers.after(waitMs, () => resolve(false));
+        void logging.then(() => resolve(true), reject).finally(() => timer.cancel());
+      });
+    while (!(await isLoggedSoon()))
+      await mustHaveRoom(disk, bytes).catch((error: unknown) => {
+        this.#close(id);
+        throw error;
+      });
   }
 
   async #link(id: bigint, sketch: Uint8Array | undefined): Promise<void> {

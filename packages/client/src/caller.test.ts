@@ -163,3 +163,12 @@ test.each([
     hasKey,
   ]);
 });
+
+test("a stream tells the server its own timeout, but not the client's default", async () => {
+  const script = new Script(body({}));
+  const send = vi.spyOn(script as Transport, 'send');
+  for (const options of [{}, { timeoutMs: 60_000 }])
+    for await (const _ of clientOf(script).sqlArrow('TABLE t', [], options));
+  const queries = send.mock.calls.filter(([{ path }]) => path === '/query/sql');
+  expect(queries.map(([{ headers }]) => 'x-request-timeout' in headers)).toEqual([false, true]);
+});

@@ -61,6 +61,8 @@ export interface Call extends CallOptions {
   readonly opens?: 'cursor' | 'transaction' | undefined;
   /** Whether the idempotency key is new and names no shard, so that the server may propose one. */
   readonly hasMovableKey?: boolean | undefined;
+  /** Whether the server is not told the timeout, because the response may outlast it. */
+  readonly hidesTimeout?: boolean | undefined;
   /** See `TransportRequest.isEndless`. */
   readonly isEndless?: boolean | undefined;
   /** Whether the call creates an entity that any shard can hold. */
@@ -165,10 +167,11 @@ export class Caller {
   }
 
   /**
-   * Yields the response's bytes as they arrive. The deadline only covers the time to the first byte;
-   * after that only the caller's signal can end the stream.
+   * Yields the response's bytes as they arrive. The default timeout only covers the time to the first byte. The server
+   * applies a timeout of the call itself to the whole response.
    */
-  async *stream(call: Call): AsyncIterableIterator<Uint8Array> {
+  async *stream(given: Call): AsyncIterableIterator<Uint8Array> {
+    const call = { ...given, hidesTimeout: given.timeoutMs === undefined };
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
     let response: TransportResponse;
     try {
@@ -387,7 +390,8 @@ export class Caller {
       headers['x-themis-commit-token'] ??= this.#token;
     const consistency = call.isWrite === true ? undefined : this.#consistency(call);
     if (consistency !== undefined) headers['x-themis-consistency'] ??= consistency;
-    headers['x-request-timeout'] ??= String(Math.max(1, Math.floor(deadline.remainingMs)));
+    if (call.hidesTimeout !== true)
+      headers['x-request-timeout'] ??= String(Math.max(1, Math.floor(deadline.remainingMs)));
     return headers;
   }
 }

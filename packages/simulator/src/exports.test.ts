@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { withSqlCluster } from './testing/sql-cluster.ts';
+import { SimRequest } from './world/sim-request.ts';
 
 const settings = {
   'query.runtimeMsMax': 2000,
@@ -35,3 +36,34 @@ test('a dump and an export outlast the limits while they make progress, and end 
     await cluster.sleep(2000);
     await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
   }));
+
+test('a streamed read outlasts the request timeout on every node, unless the request has its own', () =>
+  withSqlCluster(
+    { settings: { ...settings, 'limits.requestTimeoutMs': 2000 } },
+    async ({ cluster, leader, connect }) => {
+      await (await connect(leader)).query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 8) i');
+      // The client takes a second for each piece.
+      const write = vi.spyOn(SimRequest.prototype, 'write');
+      onTestFinished(() => write.mockRestore());
+      let last = '';
+      write.mockImplementation((piece) => {
+        last = Buffer.from(piece).toString();
+        return cluster.sleep(1000) as never;
+      });
+      const body = JSON.stringify({ query: 'FOR d IN t RETURN d', options: { batchSize: 1 } });
+      const requests = [
+        { method: 'POST', path: '/query/aql', body },
+        { method: 'GET', path: '/collections/t/entities?limit=1' },
+      ];
+      const accepted = { accept: 'application/x-ndjson', 'content-type': 'application/json' };
+      for (const request of requests) {
+        for (const server of cluster.servers)
+          for (const timeout of [{}, { 'x-request-timeout': '60000' }]) {
+            await server.serve({ ...request, headers: { ...accepted, ...timeout } });
+            expect(last).toContain('{"end":');
+          }
+        await leader.serve({ ...request, headers: { ...accepted, 'x-request-timeout': '3000' } });
+        expect(last).toContain('REQUEST_TIMEOUT');
+      }
+    },
+  ));

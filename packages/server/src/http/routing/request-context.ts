@@ -86,7 +86,7 @@ export class RequestContext implements Caller, ClientRequest {
   #session: Session | undefined;
   #untilOver: Cancellation | undefined;
   #untilLeft: Cancellation | undefined;
-  #deadlineMs: number | undefined;
+  #givenTimeoutMs: number | undefined;
   #broken: InvariantError | undefined;
   #body: Awaitable<Uint8Array> | undefined;
   #received: Uint8Array | undefined;
@@ -268,15 +268,16 @@ export class RequestContext implements Caller, ClientRequest {
    * limited only by the header, and the result is Infinity if the header is absent.
    */
   remainingMs(): number {
-    this.#deadlineMs ??= this.#readDeadline();
-    return this.#deadlineMs - this.services.env.clock.monotonicMs();
+    this.#givenTimeoutMs ??= this.#readTimeout();
+    const deadlineMs = this.arrivedMs + Math.min(this.#givenTimeoutMs, this.#timeoutMsMax);
+    return deadlineMs - this.services.env.clock.monotonicMs();
   }
 
   /** Whether the deadline comes from `limits.requestTimeoutMs`, on this node or on one that forwarded the request. */
   get hasServerDeadline(): boolean {
     const givenMs = Number(this.header('x-request-timeout') ?? Infinity);
     const isForwardedLimit = this.header(serverDeadlineHeader) !== undefined;
-    return isForwardedLimit || givenMs > this.services.config.limits.requestTimeoutMs;
+    return isForwardedLimit || givenMs > this.#timeoutMsMax;
   }
 
   /**
@@ -541,20 +542,23 @@ export class RequestContext implements Caller, ClientRequest {
     return (this.#memory && asBodyTooLarge(error, this.#memory)) ?? error;
   }
 
-  #readDeadline(): number {
-    const most =
-      this.takesStream || this.isLongRunning
-        ? Infinity
-        : this.services.config.limits.requestTimeoutMs;
+  /** Not cached, because a route may find only from the body that its request is long-running. */
+  get #timeoutMsMax(): number {
+    return this.takesStream || this.isLongRunning
+      ? Infinity
+      : this.services.config.limits.requestTimeoutMs;
+  }
+
+  #readTimeout(): number {
     const given = this.header('x-request-timeout');
-    if (given === undefined) return this.arrivedMs + most;
+    if (given === undefined) return Infinity;
     if (!/^[1-9]\d{0,9}$/.test(given)) {
       throw themisError('BAD_REQUEST', {
         message: `X-Request-Timeout must be a whole number of milliseconds from 1, not ${JSON.stringify(given.slice(0, 50))}`,
         details: { header: 'X-Request-Timeout' },
       });
     }
-    return this.arrivedMs + Math.min(Number(given), most);
+    return Number(given);
   }
 }
 

@@ -4,7 +4,7 @@ import { dataRead } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { jsonType, ndjsonType } from '../../transport/media-type.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
-import { pagesOrStream } from '../query/query-format.ts';
+import { allowLongStream, pagesOrStream } from '../query/query-format.ts';
 import { queryResponse } from '../query/query.ts';
 
 const limitDefault = 100;
@@ -14,7 +14,7 @@ export const entityListRoutes: readonly Route[] = [
     tag: 'entities',
     method: 'GET',
     path: '/collections/{name}/entities',
-    runs: dataRead,
+    runs: (ctx) => allowLongStream(ctx, dataRead, [jsonType, ndjsonType]),
     permission: 'entity:read',
     summary: 'List the entities of a collection.',
     description:

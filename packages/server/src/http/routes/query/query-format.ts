@@ -5,7 +5,7 @@ import { arrowResponse } from './arrow-response.ts';
 import { withRoutingParameter } from './query-placement.ts';
 import { type ResultFormat, type SessionQuery } from '@themisdb/database';
 import type { QueryRun } from '@themisdb/query';
-import { withOwner } from '../../routing/placement.ts';
+import { withOwner, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import type { HttpResponse } from '../../transport/response.ts';
 import { arrowType, jsonType, ndjsonType, negotiate } from '../../transport/media-type.ts';
@@ -14,14 +14,30 @@ import { pageResponse, pageText } from './query-response.ts';
 import { streamRun } from './query-stream.ts';
 import { runAql } from './run-aql.ts';
 
+/** Exempts a streamed read from the server's request timeout. The limits of queries and of stalled clients still apply. */
+export function allowLongStream(
+  ctx: RequestContext,
+  placement: Placement,
+  offered?: readonly string[],
+): Placement {
+  if (placement.type === 'read' && mediaTypeOf(ctx, offered) !== jsonType) ctx.isLongRunning = true;
+  return placement;
+}
+
+export function mediaTypeOf(
+  ctx: RequestContext,
+  offered: readonly string[] = [jsonType, ndjsonType, arrowType],
+): string {
+  return negotiate(ctx.header('accept'), offered);
+}
+
 /** Runs a query, and returns pages with a cursor, an NDJSON stream or an Arrow stream, according to the Accept header. */
 export async function respondToQuery(
   ctx: RequestContext,
   query: SessionQuery,
   columns: QueryBody['columns'],
 ): Promise<HttpResponse> {
-  const type = negotiate(ctx.header('accept'), [jsonType, ndjsonType, arrowType]);
-  if (type === arrowType) return recordBatches(ctx, query, columns);
+  if (mediaTypeOf(ctx) === arrowType) return recordBatches(ctx, query, columns);
   if (columns !== undefined)
     throw themisError('INVALID_FIELD', {
       message: `body field columns needs the header Accept: ${arrowType}`,

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { hideLiterals } from '@themisdb/aql';
+import { andThen } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { normalizeSql } from '@themisdb/sql';
 import { pidsOf } from '@themisdb/sql-session';
@@ -11,7 +12,7 @@ import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
 import { arrowType, jsonType, ndjsonType } from '../../transport/media-type.ts';
 import { empty, json, type HttpResponse } from '../../transport/response.ts';
-import { respondToQuery } from './query-format.ts';
+import { allowLongStream, respondToQuery } from './query-format.ts';
 import { placementOfQuery } from './query-placement.ts';
 import {
   queryErrors,
@@ -49,7 +50,8 @@ export const queryRoutes: readonly Route[] = [
       ...place,
       method: 'POST',
       path,
-      runs: placementOfQuery,
+      runs: (ctx, input) =>
+        andThen(placementOfQuery(ctx, input), (placement) => allowLongStream(ctx, placement)),
       isInteractive: true,
       summary: 'Run AQL.',
       description:

@@ -9,10 +9,11 @@ import { dataWrite, leader, routedByRingToken, type Placement } from '../../rout
 import type { RequestContext } from '../../routing/request-context.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { anyJson } from '../../routing/schemas.ts';
-import { arrowType, jsonType, ndjsonType, negotiate } from '../../transport/media-type.ts';
+import { arrowType, jsonType, ndjsonType } from '../../transport/media-type.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { arrowResponse } from './arrow-response.ts';
+import { mediaTypeOf } from './query-format.ts';
 import { sqlLines } from './sql-lines.ts';
 import type { ClientRequest } from '../../../requests/pipeline.ts';
 
@@ -97,10 +98,6 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
     beforeStatement: observeStatements(ctx),
     monitor: monitorOf(lasting),
   };
-}
-
-function mediaTypeOf(ctx: RequestContext): string {
-  return negotiate(ctx.header('accept'), [jsonType, ndjsonType, arrowType]);
 }
 
 function recordBatches(ctx: RequestContext, body: SqlBody): Promise<HttpResponse> {

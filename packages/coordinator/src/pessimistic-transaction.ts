@@ -481,6 +481,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     for (let attempt = 1; ; attempt++) {
       if (this.#isReadCommitted) this.#advance();
       this.#expectedVersions().forEach((version, id) => this.#view.schema.set(id, version));
+      this.schema.recordFills();
       try {
         let released: number | undefined;
         const extras = {

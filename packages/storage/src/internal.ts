@@ -132,12 +132,13 @@ export { holdState } from './log/held-state.ts';
 export { collectionsAhead, maskOf, type CollectionMask } from './participant/shared-commits.ts';
 export { rangesOfTable } from './transaction/bulk/spill.ts';
 export {
+  asPublished,
   EventReader,
   eventsCollectionId,
   type PublishedTable,
   type RowEvent,
 } from './changes/row-events.ts';
 export { bufferedEvents } from './commit/write-buffer.ts';
-export { recordEvent } from './transaction/write/record-event.ts';
+export { recordTableEvent } from './transaction/write/record-event.ts';
 
 export { Forgotten, pageNumberOf } from './catalog/forgotten.ts';

@@ -65,6 +65,9 @@ export class RestoredNames {
     return {
       ...spec,
       name: this.#name,
+      // A publication lists the original, and its subscribers have no table for a copy.
+      ...(spec.access &&
+        this.#name !== spec.name && { access: { ...spec.access, publications: undefined } }),
       columns: columns?.map((column) => this.#column(column)),
       sql: sql && {
         ...sql,

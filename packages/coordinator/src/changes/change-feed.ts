@@ -147,8 +147,6 @@ export async function readDistributedChanges(
       if (record.operation === 'event') buffered.push(record.detail!);
       else if (record.operation === 'load' && record.collectionId === eventsCollectionId)
         into.push(stagedEvents(withView, shard, current.version, record));
-      else if (record.operation === 'rewrite' && shard === 1)
-        found.push(...[describe(record) ?? []].flat());
     if (buffered.length > 0) into.push([buffered]);
   };
   const log =

@@ -43,7 +43,7 @@ import {
   type SchemaStep,
   type TransactionContext,
   type TransactionState,
-  recordEvent,
+  recordTableEvent,
 } from '@themisdb/storage/internal';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../locks/lock-holder.ts';
@@ -133,6 +133,8 @@ export class SchemaTransaction implements TransactionSchema {
   readonly #staged = new Map<number, Pick<Change, 'original'> & { readonly version: number }>();
   /** The locked tables for which a statement has been repeated on a catalog that is newer than the lock. */
   readonly #rechecked = new Set<number>();
+  /** The collections that other transactions fill, until the commit has recorded their events. */
+  readonly #filled: number[] = [];
   #last: { base: CatalogView; changes: unknown; staged: number; result: CatalogView } | undefined;
   #editorMade: SchemaChanges | undefined;
 
@@ -223,6 +225,7 @@ export class SchemaTransaction implements TransactionSchema {
   async stageCollections(collections: readonly StagedCollection[]): Promise<CollectionInfo[]> {
     const infos = await this.#editor.createCollections(collections);
     await this.#stage(infos);
+    for (const { id } of infos) this.#filled.push(id);
     return infos.map(({ id }) => this.#deps.catalog().entry(id)!.info);
   }
 
@@ -268,7 +271,7 @@ export class SchemaTransaction implements TransactionSchema {
   /** Replaces the collection by an empty one. The caller is responsible for the foreign keys to it. */
   async truncateCollection(collection: CollectionInfo): Promise<CollectionInfo> {
     const empty = await this.#editor.truncateCollection(collection);
-    recordEvent(this.#host.state, empty);
+    recordTableEvent(this.#host.state, empty, 'truncate');
     return empty;
   }
 
@@ -286,6 +289,14 @@ export class SchemaTransaction implements TransactionSchema {
     if (!this.hasStaged) return;
     await this.#host.settle();
     await this.#host.refresh();
+  }
+
+  /** Tells logical replication of the rows that hidden tables were given. Call this at the commit, whose publications apply. */
+  recordFills(): void {
+    for (const id of this.#filled.splice(0)) {
+      const table = this.catalog().byId(id);
+      if (table !== undefined) recordTableEvent(this.#host.state, table, 'fill');
+    }
   }
 
   /** Returns the schema step of the commit, or undefined if there is nothing to change. */

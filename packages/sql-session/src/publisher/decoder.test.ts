@@ -1,41 +1,15 @@
 import { withDatabase } from '@themisdb/database/testing';
-import { decodeLogical, encodeLogical, parseLsn, type Lsn } from '@themisdb/pgwire';
+import type { Lsn } from '@themisdb/pgwire';
 import { expect, test } from 'vitest';
 import { alwaysStaged } from '@themisdb/testing';
-import { versionBefore } from '../replication/slots.ts';
+import { followPublication } from '../testing/follow-publication.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
-import { Decoder } from './decoder.ts';
-
-/** Returns a function that runs a statement, and describes what the publication `p` has sent since. */
-async function follow(
-  sql: TestConnection,
-  lsns: Lsn[] = [],
-): Promise<(text: string) => Promise<string[]>> {
-  const [lines, names] = [[] as string[], new Map<number, string>()];
-  const after = versionBefore(parseLsn(await sql.query('SELECT pg_current_wal_lsn()')));
-  const decoder = new Decoder(sql.session, ['p'], after, (sent, lsn) => {
-    const message = decodeLogical(encodeLogical(sent, lsn, 0))!;
-    if (message.type === 'relation') return void names.set(message.oid, message.name);
-    lsns.push(lsn);
-    if (message.type === 'truncate')
-      lines.push(`truncate ${message.oids.map((oid) => names.get(oid)).join()}`);
-    else if ('oid' in message && message.type !== 'type')
-      lines.push(
-        `${message.type} ${names.get(message.oid)} ${[message.before, message.after].filter(Boolean).join(' > ')}`,
-      );
-  });
-  return async (text) => {
-    expect(await sql.query(text)).not.toMatch(/^ERROR/);
-    while (await decoder.advance());
-    return lines.splice(0);
-  };
-}
 
 test('a publication sends its tables, schemas, partitions and documents, and nothing else', () =>
   withDatabase({ shards: 3 }, async ({ open, database }) => {
     const sql = new TestConnection(open);
     await database.createCollection({ name: 'docs' });
-    const sent = await follow(sql);
+    const sent = await followPublication(sql);
     await sent(`CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); CREATE TABLE other (id int); CREATE SCHEMA s;
       CREATE TABLE whole (id int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT;
       CREATE PUBLICATION p FOR TABLE t, docs, whole, TABLES IN SCHEMA s`);
@@ -65,7 +39,7 @@ test('a publication sends its tables, schemas, partitions and documents, and not
 test('every row of a transaction that is staged and spans pages is sent once, with an LSN of its own', () =>
   withDatabase({ shards: 2, limits: { bulkBytesMin: 2000 } }, async ({ open }) => {
     const [sql, lsns] = [new TestConnection(open), [] as Lsn[]];
-    const sent = await follow(sql, lsns);
+    const sent = await followPublication(sql, lsns);
     await sent('CREATE TABLE t (id int PRIMARY KEY, n int); CREATE PUBLICATION p FOR ALL TABLES');
     await sql.query(
       'BEGIN; COPY t (id) FROM STDIN',
@@ -94,7 +68,7 @@ test.each([
   (shards, thresholds) =>
     withDatabase({ shards, thresholds }, async ({ open }) => {
       const sql = new TestConnection(open);
-      const sent = await follow(sql);
+      const sent = await followPublication(sql);
       await sent(`CREATE TABLE t (id int PRIMARY KEY, u text UNIQUE); CREATE TABLE bare (n int);
       CREATE TABLE whole (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF whole DEFAULT;
       CREATE PUBLICATION p FOR TABLE t, bare, whole`);
@@ -136,7 +110,7 @@ test.each([
 
 test('a publication of all tables has the rows of CREATE TABLE AS, unless the table is unlogged', () =>
   withDatabase({}, async ({ open }) => {
-    const sent = await follow(new TestConnection(open));
+    const sent = await followPublication(new TestConnection(open));
     await sent('CREATE PUBLICATION p FOR ALL TABLES');
     expect(
       await sent('CREATE TABLE a AS SELECT 1 AS n; CREATE UNLOGGED TABLE b AS TABLE a'),
@@ -148,7 +122,7 @@ test('an abandoned slot is lost with the history, and says so', () =>
     const sql = new TestConnection(open);
     await sql.query('CREATE TABLE t (id int); CREATE PUBLICATION p FOR TABLE t');
     await sql.query("SELECT pg_create_logical_replication_slot('s', 'pgoutput')");
-    const sent = await follow(sql);
+    const sent = await followPublication(sql);
     await sql.query('INSERT INTO t VALUES (1)');
     expect(await sql.query('SELECT wal_status FROM pg_replication_slots')).toBe('reserved');
     await env.timers.sleep(120_000);
@@ -162,7 +136,7 @@ test('an abandoned slot is lost with the history, and says so', () =>
 test('a role under row-level security can neither stream, nor use slots or subscriptions', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
-    const sent = await follow(sql);
+    const sent = await followPublication(sql);
     await sent(
       'CREATE ROLE r; CREATE TABLE t (id int); GRANT ALL ON t TO r; CREATE PUBLICATION p FOR TABLE t',
     );

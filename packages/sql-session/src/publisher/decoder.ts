@@ -14,7 +14,6 @@ import {
   sqlSchemaOf,
   type CollectionInfo,
   hasFullIdentity,
-  publicationsOf,
   oidOfCollection,
 } from '@themisdb/catalog';
 import type { LogicalMessage, Lsn, RelationMessage, Tuple } from '@themisdb/pgwire';
@@ -22,15 +21,16 @@ import { stringifyJson } from '@themisdb/protocol';
 import { type TableColumn } from '@themisdb/planner';
 import { type SqlContext, types } from '@themisdb/sql';
 import {
-  type Change,
   formatTimestamp,
   msOfTimestamp,
   type Timestamp,
+  type Transaction,
   type ResumeToken,
   type StoredRecord,
   type EventSource,
 } from '@themisdb/storage';
 import {
+  asPublished,
   type CatalogView,
   EventReader,
   type PublishedTable,
@@ -93,7 +93,7 @@ export class Decoder {
     const { store } = database;
     mustReplicate(this.#session);
     try {
-      const { changes, events, next, hasMore } = await store.readChanges({
+      const { events, next, hasMore } = await store.readChanges({
         after: this.token,
         namespace,
         limit: pageChanges,
@@ -101,12 +101,7 @@ export class Decoder {
       });
       for (const name of this.#names) mustPublication(store.catalog(), namespace, name);
       this.token = next;
-      for (const [version, sources] of events!)
-        await this.#transaction(
-          version,
-          sources,
-          changes.filter(({ timestamp }) => timestamp === version),
-        );
+      for (const [version, sources] of events!) await this.#transaction(version, sources);
       this.version = BigInt(`0x${next.split('-')[0]}`);
       return hasMore;
     } catch (error) {
@@ -114,30 +109,23 @@ export class Decoder {
     }
   }
 
-  async #transaction(
-    version: Timestamp,
-    sources: readonly EventSource[],
-    rewrites: readonly Change[],
-  ): Promise<void> {
+  async #transaction(version: Timestamp, sources: readonly EventSource[]): Promise<void> {
     this.#open = { version };
     const slice = this.#session.timeSlice();
-    const written = new Set<number>();
     // Tables with foreign keys between them can only be truncated together.
     const truncated = new Set<number>();
     for await (const event of this.#events.read(sources)) {
       if (slice.isOver) await slice.next();
       const table = this.#tableOf(event.table);
       const { operation } = event;
-      written.add(table.info.id);
-      if (!table.operations.has(operation)) continue;
+      if (!table.operations.has(operation === 'fill' ? 'insert' : operation)) continue;
       if (operation !== 'truncate') await this.#truncate(truncated);
       await this.#describe(table);
       if (operation === 'truncate') truncated.add(table.relation.oid);
+      else if (operation === 'fill') await this.#fill(table);
       else await this.#row(table, operation, event);
     }
     await this.#truncate(truncated);
-    for (const { collectionId } of rewrites)
-      if (!written.has(collectionId!)) await this.#sendIfRestored(collectionId!);
     const commitLsn = commitLsnOf(version);
     const endLsn = commitLsn + 1n;
     if (this.#open.lsn !== undefined)
@@ -153,28 +141,29 @@ export class Decoder {
     oids.clear();
   }
 
-  /** A restored table was filled before it became visible, so its rows have no events. As in PostgreSQL, a rewrite sends nothing. */
-  async #sendIfRestored(id: number): Promise<void> {
+  /** A restored table was filled before it became visible, so its rows are read from the history. */
+  async #fill(table: Table): Promise<void> {
     const { store } = this.#session.database;
-    const { version } = this.#open;
-    const catalog = store.catalog() as CatalogView;
-    const entry = catalog.entry(id);
-    if (entry?.publishedAt !== version || entry.info.originId !== undefined) return;
-    const table = this.#tableOf({
-      info: entry.info,
-      publications: publicationsOf(entry.info, catalog),
-    });
-    if (!table.operations.has('insert')) return;
-    if (entry.isDropped) throw slotInvalidated();
-    await this.#describe(table);
-    const snapshot = await store.beginSnapshot({ asOf: version });
+    const { id } = table.info;
+    const gone = (): Error =>
+      slotInvalidated(
+        `Table "${table.relation.name}" was restored, and its rows of that time are no longer available: it has been dropped, truncated or rewritten since, or store.historyMs has passed.`,
+      );
+    const slice = this.#session.timeSlice();
+    let snapshot: Transaction | undefined;
     try {
-      for await (const records of snapshot.scan(entry.info))
-        for (const after of records) await this.#row(table, 'insert', { after });
+      snapshot = await store.beginSnapshot({ asOf: this.#open.version });
+      const info = snapshot.catalog.byId(id);
+      if (info === undefined || store.catalog().byId(id) === undefined) throw gone();
+      for await (const records of snapshot.scan(info)) {
+        if (slice.isOver) await slice.next();
+        for (const record of records)
+          await this.#row(table, 'insert', { after: asPublished(record, table) });
+      }
     } catch (error) {
-      throw hasCode(error, 'SNAPSHOT_TOO_OLD') ? slotInvalidated() : error;
+      throw hasCode(error, 'SNAPSHOT_TOO_OLD') ? gone() : error;
     } finally {
-      snapshot.rollback();
+      snapshot?.rollback();
     }
   }
 

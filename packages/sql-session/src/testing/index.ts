@@ -1,3 +1,4 @@
+export { followPublication } from './follow-publication.ts';
 export { TestConnection } from './sql-connection.ts';
 export { TestSql } from './sql.ts';
 

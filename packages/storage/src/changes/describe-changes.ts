@@ -86,7 +86,7 @@ export function findChange(
     ...at,
     namespace,
     collection: name,
-    ...((isForBackup || request.readsEvents) && { collectionId }),
+    ...(isForBackup && { collectionId }),
     ...(request.includesDefinition && { definition: entry.info }),
     ...(!isForBackup && isProtected && { isProtected }),
   };

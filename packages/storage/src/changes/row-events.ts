@@ -3,7 +3,7 @@
 // The change feed has the net change of each row. A transaction that writes a published table also logs each of its
 // writes as an `event` record, on the shard of the row. The events are numbered across all shards, and quote their rows
 // and the definitions of their tables. They can therefore be read without the history and without the catalog, whatever
-// has become of a table since.
+// has become of a table since. The exception is `fill`, which stands for all rows with which a restored table has appeared.
 //
 // An event is `[number][kind u8][table]`, where `table` is the number of the `describe` event of its table. That one
 // continues with the description. The others continue with the optional old and new row, each with its uuid.
@@ -17,7 +17,7 @@ import type { StoredRecord } from '../contract/transaction.ts';
 import { isErased } from '../format/change-codec.ts';
 import { BufferedRecord, type AnyRecord } from '../format/record.ts';
 
-const kinds = ['describe', 'insert', 'update', 'delete', 'truncate'] as const;
+const kinds = ['describe', 'insert', 'update', 'delete', 'truncate', 'fill'] as const;
 const cachedTablesMax = 1000;
 
 /** A staged layer with this id has only events. No collection has it. */
@@ -64,7 +64,7 @@ export function encodeEvent(
   if (content instanceof Uint8Array) out.raw(content);
   else
     for (const row of [content.before, content.after]) {
-      out.optional(row?.bytes.subarray(row.bodyStart, row.bodyStart + row.byteLength));
+      out.optional(row && bodyOf(row));
       if (row === undefined) continue;
       out.reserve(16);
       writeUuid(row.uuid, out.bytes, out.length);
@@ -130,6 +130,18 @@ async function* flattened(source: EventSource): AsyncGenerator<Uint8Array> {
 function readRow(from: ByteReader, { info }: PublishedTable): StoredRecord | undefined {
   const body = from.optional();
   return body && new BufferedRecord(info, uuidFromBytes(from.raw(16), 0), body, { version: 0n });
+}
+
+/** A read of the history has the present columns. Returns its row with those that the table had at an event. */
+export function asPublished(
+  record: StoredRecord,
+  { info }: Pick<PublishedTable, 'info'>,
+): StoredRecord {
+  return new BufferedRecord(info, record.uuid, bodyOf(record as AnyRecord), { version: 0n });
+}
+
+function bodyOf({ bytes, bodyStart, byteLength }: AnyRecord): Uint8Array {
+  return bytes.subarray(bodyStart, bodyStart + byteLength);
 }
 
 function incomplete(): Error {

@@ -297,7 +297,7 @@ export interface Change {
   /** Set if the collection has row-level security, or had it when it was dropped. */
   readonly isProtected?: boolean;
   readonly definition?: CollectionInfo | undefined;
-  /** Only for a backup, and with `readsEvents`. */
+  /** Only for a backup. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */
   readonly points?: Points | undefined;

@@ -23,10 +23,30 @@ function descriptionOf(info: CollectionInfo, catalog: Catalog): Uint8Array | und
   return known.get(info);
 }
 
-/** Appends a write to the events of a transaction, if its table is published. Without any row, it is a truncation. */
+/** Appends a write to the events of a transaction, if its table is published. */
 export function recordEvent(
   state: TransactionState,
   table: CollectionInfo,
+  before: AnyRecord | undefined,
+  after: AnyRecord | undefined,
+): void {
+  const operation = after === undefined ? 'delete' : before === undefined ? 'insert' : 'update';
+  appendEvent(state, table, operation, before, after);
+}
+
+/** Like `recordEvent`, for an operation on all rows. */
+export function recordTableEvent(
+  state: TransactionState,
+  table: CollectionInfo,
+  operation: 'truncate' | 'fill',
+): void {
+  appendEvent(state, table, operation);
+}
+
+function appendEvent(
+  state: TransactionState,
+  table: CollectionInfo,
+  operation: RowEvent['operation'],
   before?: AnyRecord,
   after?: AnyRecord,
 ): void {
@@ -49,9 +69,8 @@ export function recordEvent(
     writeBuffer.bytes += detail.length + eventOverheadBytes;
   };
   if (writeBuffer.events?.described.has(description) !== true) append(description);
-  if (after === undefined) return append({ operation: before ? 'delete' : 'truncate', before });
-  if (before === undefined) return append({ operation: 'insert', after });
+  if (before === undefined || after === undefined) return append({ operation, before, after });
   const isKeyed = table.sql?.primaryKey !== undefined || table.columns === undefined;
   const keepsIdentity = isKeyed && before.uuid === uuid && !hasFullIdentity(table);
-  append({ operation: 'update', before: keepsIdentity ? undefined : before, after });
+  append({ operation, before: keepsIdentity ? undefined : before, after });
 }

@@ -4,6 +4,8 @@ ip link set lo up
 export NODE_COMPILE_CACHE=$root/node_modules/.cache/how-to
 out=$page/output
 servers=()
+scheme=http
+tls=()
 json='content-type: application/json'
 trap '[ $? = 0 ] || tail -n 15 "$out" "$page"/server*.log' EXIT
 
@@ -24,6 +26,7 @@ run() {
     [[ $code == *"$example"* ]]
     code=${code//"$example"/"$value"}
   done
+  code=${code//http:/$scheme:}
   echo "\$ $code"
   eval "$code" >"$out" 2>&1
 }
@@ -59,10 +62,19 @@ stop() {
   servers=()
 }
 
+# secured PORT...: gives certificates to the nodes with these ports, and makes the reader their operator.
+secured() {
+  prints 'shown once' themisdb secure --cluster shop "${@/#/127.0.0.1:}"
+  passphrase=$(secret)
+  scheme=https
+  export THEMIS_CERTS=$HOME/shop/admin
+  tls=(--proto-default https --cacert "$THEMIS_CERTS/root.crt" --cert "$THEMIS_CERTS/client.crt" --key "$THEMIS_CERTS/client.key")
+}
+
 # Starts the nodes of three-nodes.md, or as many as given, with additional flags.
 cluster() {
   local n peers=
-  for n in $(seq "$1"); do peers+="    - { id: $n, address: '127.0.0.1:700$n', url: 'http://127.0.0.1:800$n' }"$'\n'; done
+  for n in $(seq "$1"); do peers+="    - { id: $n, address: '127.0.0.1:700$n', url: '$scheme://127.0.0.1:800$n' }"$'\n'; done
   for n in $(seq "$1"); do
     printf 'port: 800%s\ndata: ./node%s\ncluster:\n  id: shop\n  node: %s\n  listen: 127.0.0.1:700%s\n  peers:\n%s' \
       "$n" "$n" "$n" "$n" "$peers" >"node$n.yaml"
@@ -78,6 +90,10 @@ themisdb() {
     "${command[@]}"
     return
   fi
+  if [ $scheme = https ]; then
+    [[ "$* node1" =~ node\ ?([0-9]+) ]]
+    command+=(--certs "$HOME/shop/node${BASH_REMATCH[1]}")
+  fi
   log=$(mktemp "$page/serverXXX.log")
   "${command[@]}" >"$log" 2>&1 < <(sleep infinity) &
   servers+=($!)
@@ -88,7 +104,7 @@ themisdb() {
 }
 npx() { "$@"; }
 npm() { [ "$1" = start ] && themisdb start "${@:3}"; }
-curl() { command curl --silent --show-error --fail-with-body "$@"; }
+curl() { command curl --silent --show-error --fail-with-body "${tls[@]}" "$@"; }
 
 # Each other machine is a folder and a loopback address.
 scp() { mkdir -p "machines/${3%:*}" && cp -r "$2" "machines/${3/://}"; }

@@ -1,3 +1,4 @@
+secured 8080
 run 2
 mkdir backups
 sed "s#s3://.*#$PWD/target#; /credentialsFile/d; s#/etc/themisdb/##" "$page/yaml1" >themis.yaml
@@ -21,12 +22,9 @@ themisdb backup run
 themisdb backup schedule --off
 stop
 
-themisdb secure
-themisdb start --config themis.yaml --data new --certs themis/node1
-export THEMIS_CERTS=themis/admin
+themisdb start --config themis.yaml --data new
 run 5
 prints last aql 'FOR o IN orders RETURN o'
-unset THEMIS_CERTS
 stop
 
 run 6 /backups backups 2026-12-17T18:41:00Z "$before"

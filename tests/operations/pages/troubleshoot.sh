@@ -1,8 +1,11 @@
+secured 8080
 themisdb start --backup-target "$PWD/backups"
 run 1
 test -s ./*.zip
 
-THEMIS=postgres://postgres@localhost:8080/postgres
+prints 'shown once' themisdb user add root --role admin
+export PGPASSWORD=$(secret)
+THEMIS=postgres://root@localhost:8080/postgres
 psql $THEMIS -c "CREATE TABLE orders AS SELECT n, repeat('x', 1000) AS v FROM generate_series(1, 5000) n"
 themisdb backup run
 grep -l xxxxxxxx data/state/runs/* | xargs rm

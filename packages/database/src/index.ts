@@ -44,6 +44,7 @@ export { Expiry } from './collections/expiry.ts';
 export { DocumentCipher } from './encryption/document-cipher.ts';
 export { describeCollection, describeIndex } from './collections/describe.ts';
 export { makeDatabase, type SqlRunner } from './embedded/embedded-database.ts';
+export { mustSupport } from './embedded/options.ts';
 export type * from './embedded/types.ts';
 export { getEntities, removeEntities, writeEntities, type FailedItem } from './entities/batch.ts';
 export {

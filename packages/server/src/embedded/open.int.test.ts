@@ -238,6 +238,8 @@ test('arguments that would be ignored are refused', async () => {
     () => db.collection('c').put('k', {}, { ifMatch: '1' } as never),
     async () => db.changes(asAnn),
     async () => await openInMemory((await db.saveImage()) as never),
+    () => openInMemory({ nameSpace: 'shop' } as never),
+    () => open(join(tmpdir(), 'themis-unused'), { engine: 'memroy' } as never),
   ])
     await expect(call()).rejects.toMatchObject({ code: 'INVALID_FIELD' });
 });

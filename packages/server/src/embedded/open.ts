@@ -1,5 +1,11 @@
 import { databaseNameOf } from '@themisdb/catalog';
-import { LiveQueries, makeDatabase, type Database, type OpenDatabase } from '@themisdb/database';
+import {
+  LiveQueries,
+  makeDatabase,
+  mustSupport,
+  type Database,
+  type OpenDatabase,
+} from '@themisdb/database';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { defaultNamespace, themisError } from '@themisdb/protocol';
 import {
@@ -35,6 +41,10 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Emb
       message:
         'open() needs the path of a folder, and takes no image; for a database without files, use openInMemory()',
     });
+  if (options.engine !== undefined && options.engine !== 'rocksdb')
+    throw themisError('INVALID_FIELD', {
+      message: `there is no engine ${JSON.stringify(options.engine)}; use "rocksdb" or "memory"`,
+    });
   return await start(path, options, undefined);
 }
 
@@ -65,6 +75,18 @@ async function start(
   options: OpenOptions,
   memory: KvEngine | undefined,
 ): Promise<EmbeddedDatabase> {
+  mustSupport(options, {
+    namespace: true,
+    engine: true,
+    memoryBytes: true,
+    log: true,
+    env: true,
+    rules: true,
+    rootKeys: true,
+    queryLimits: true,
+    retention: true,
+    historyBytesMax: true,
+  });
   const lifetime = new Lifetime();
   try {
     return await lifetime.during(assemble(path, options, { lifetime, memory }));

@@ -92,7 +92,11 @@ const inner = new Proxy({} as Transaction, {
 
 const authority = (principal: Principal, authorizer: Authorizer): Authority => ({
   caller: { namespace: 'default', principal },
-  privileges: new Privileges(authorizer, noRoles, () => ({ has: () => false }) as never),
+  privileges: new Privileges(
+    authorizer,
+    noRoles,
+    () => ({ has: () => false, find: () => undefined }) as never,
+  ),
   runPolicy: () => expect.unreachable(),
 });
 

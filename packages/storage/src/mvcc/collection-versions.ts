@@ -25,7 +25,7 @@ export class CollectionVersions {
     }
   }
 
-  /** The version of a forgotten collection must not go back, so their entries are removed by starting anew. */
+  /** Versions must be monotonic, so the entries of forgotten collections are evicted only by a reset of the whole map. */
   #forget(index: number): void {
     if (++this.#forgotten < forgottenMax) return;
     this.#forgotten = 0;

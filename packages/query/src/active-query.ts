@@ -77,6 +77,7 @@ export class ActiveQuery implements QueryRun {
   #blockers: readonly string[] | undefined;
   #lockWaitMs = 0;
   #joinsSubqueries = false;
+  readonly #volatileCallsAtStart: number | undefined;
   #waiting: Cancellation | undefined;
   #endMs: number | undefined;
   #finalStats: QueryStats | undefined;
@@ -93,6 +94,7 @@ export class ActiveQuery implements QueryRun {
     this.#prepared = deps.prepared;
     this.modifies = deps.prepared.plan.modifies;
     this.#deps = deps;
+    this.#volatileCallsAtStart = deps.request.sql?.session?.volatileCalls;
     this.#startedWallMs = deps.settings.env.clock.nowMs();
     deps.request.signal?.addEventListener('abort', this.#onAbort);
   }
@@ -328,9 +330,12 @@ export class ActiveQuery implements QueryRun {
     };
   }
 
-  /** Whether the query can still start again, because it has delivered no row. */
+  /** Whether the query can still start again, because it has delivered no row and has had no effect that outlasts a rollback. */
   get mayReplan(): boolean {
-    return this.#rows === 0;
+    return (
+      this.#rows === 0 &&
+      this.#deps.request.sql?.session?.volatileCalls === this.#volatileCallsAtStart
+    );
   }
 
   /** Plans again before a retry, because the schema may have changed. */

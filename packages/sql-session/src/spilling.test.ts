@@ -23,3 +23,23 @@ test.each(byEffort([3], [1], [1, 3]))(
       expect(await counters()).toBe('0, 1, 11');
     }),
 );
+
+test.each(byEffort([3], [1], [1, 3]))(
+  'a large subquery repeats no call of nextval, on %i shards',
+  (shards) =>
+    withDatabase({ shards, queryLimits: { spillThresholdBytes: 1 } }, async ({ open }) => {
+      const connection = new TestConnection(open);
+      await connection.must(`CREATE TABLE t (id int PRIMARY KEY, n serial);
+        INSERT INTO t SELECT i, 0 FROM generate_series(1, 99) i;
+        CREATE FUNCTION draw() RETURNS bigint LANGUAGE plpgsql AS $$BEGIN RETURN nextval('t_n_seq'); END$$`);
+      const statements = [
+        'INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET n = 1 WHERE excluded.id IN (SELECT id FROM t)',
+        'WITH u AS (UPDATE t SET n = draw() WHERE id = 1 RETURNING n) SELECT n IN (SELECT id FROM t) FROM u',
+        'SELECT draw() > ALL (SELECT id FROM t)',
+      ];
+      for (const [i, text] of statements.entries()) {
+        await connection.must(text);
+        expect(await connection.must('SELECT lastval()'), text).toBe(String(i + 1));
+      }
+    }),
+);

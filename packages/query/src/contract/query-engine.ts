@@ -255,6 +255,8 @@ export interface SqlSource {
   /** Called unless a plan is cached. See `bindStatement`. */
   bind(catalog: Catalog, joinsSubqueries: boolean): BoundPlan;
   readonly context: SqlContext;
+  /** The statement is not restarted with another plan once this count has changed. */
+  readonly session?: { readonly volatileCalls: number };
   /** Whether the query evaluates a policy for another one. Its figures count hidden rows, so they are not reported. */
   readonly isPolicy?: true;
 }

@@ -141,7 +141,7 @@ export interface Run {
   shared<T>(nodeId: number, make: () => T): T;
   /** Lists of values that may be too large for an array. A register refers to one by its number. */
   readonly spools: ValueSpools;
-  /** Whether the query can still start again with another plan, because it has not returned a row. */
+  /** Whether the query can still start again with another plan. */
   mayReplan(): boolean;
   /** Creates a temporary file, which is removed with the execution at the latest. See `MemoryMeter.fits`. */
   temporaryFile(): TemporaryFile;

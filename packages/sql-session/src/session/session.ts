@@ -106,6 +106,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly executor: Executor;
   copyChannel: CopyChannel | undefined;
   beforeCall: StatementScope['beforeCall'];
+  volatileCalls = 0;
   readonly #options: SqlSessionOptions;
   readonly #caller: StatementCaller;
   #lockSession: string | undefined;

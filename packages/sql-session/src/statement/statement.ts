@@ -441,7 +441,7 @@ class Query implements PreparedStatement {
     return {
       text: this.#statement.text,
       params: statementParams(params, context),
-      sql: { variant: kept.variant, kept, bind, context },
+      sql: { variant: kept.variant, kept, bind, context, session: scope },
       namespace,
       user: 'name' in principal ? principal.name : null,
       holder: holderOf(principal),

@@ -46,6 +46,8 @@ export interface SharedState {
 export interface SqlScope extends SequenceUser {
   /** Called before each function of the session. It may throw. */
   beforeCall?: ((name: string) => void) | undefined;
+  /** Counts the calls of volatile functions of the session, such as `nextval`, whose effects can outlast a rollback. */
+  volatileCalls: number;
   readonly engine: SharedState;
   /** False for a session that ends with its request or transaction, as over HTTP. */
   readonly isConnection: boolean;

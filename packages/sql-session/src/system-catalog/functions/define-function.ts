@@ -58,7 +58,9 @@ export function define<Args = readonly Value[]>(
         name + signature,
         (args, context) => {
           const catalog = context.catalog as SessionCatalog;
-          catalog.statement?.scope.beforeCall?.(name);
+          const scope = catalog.statement?.scope;
+          scope?.beforeCall?.(name);
+          if (scope !== undefined && volatility === 'volatile') scope.volatileCalls++;
           return body(args, catalog) ?? null;
         },
         { volatility: 'stable', passes: 8, ...flags },

@@ -167,15 +167,34 @@ export function* awaited<T>(value: Awaitable<T>): Task<T> {
 
 /** Runs a task, synchronously up to its first wait. It can therefore throw as well as reject. */
 export function perform<T>(task: Task<T>): Awaitable<T> {
-  return resume(task, task.next());
-}
-
-function resume<T>(task: Task<T>, step: IteratorResult<Promise<unknown>, T>): Awaitable<T> {
+  const step = task.next();
   if (step.done === true) return step.value;
+  // Most tasks that wait do so only once, which then costs a single promise.
   return step.value.then(
     (value) => resume(task, task.next(value)),
     (error: unknown) => resume(task, task.throw(error)),
   );
+}
+
+type TaskStep<T> = IteratorResult<Promise<unknown>, T>;
+
+function resume<T>(task: Task<T>, step: TaskStep<T>): Awaitable<T> {
+  return step.done === true ? step.value : finish(task, step);
+}
+
+/** A chain of `then` would retain a promise for each wait. */
+async function finish<T>(task: Task<T>, step: TaskStep<T>): Promise<T> {
+  while (step.done !== true) {
+    let value: unknown;
+    try {
+      value = await step.value;
+    } catch (error) {
+      step = task.throw(error);
+      continue;
+    }
+    step = task.next(value);
+  }
+  return step.value;
 }
 
 /** Like `Promise.all`, but waits for all calls, so that none is still in flight after an error. */

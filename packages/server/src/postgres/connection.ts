@@ -1,4 +1,11 @@
-import { andThen, isThemisError, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import {
+  andThen,
+  isThemisError,
+  TimeSlice,
+  type Abortable,
+  type Awaitable,
+  type Value,
+} from '@themisdb/base';
 import { denial, type Authorizer, type Principal } from '@themisdb/database';
 import {
   decodeBind,
@@ -71,9 +78,10 @@ export class Connection implements Batch<SqlServices> {
   readonly #portalRows: RowSink;
   readonly #host: PostgresHost;
   readonly #replication: ReplicationCommands | undefined;
+  /** Lets other clients run while this one keeps the server busy. */
+  readonly #slice: TimeSlice;
   #batches = 0;
   #handled = 0;
-  #sliceEndMs = 0;
   /** After an error in the extended protocol, messages are ignored up to the next Sync. */
   #isSkipping = false;
   #isInBatch = false;
@@ -101,6 +109,7 @@ export class Connection implements Batch<SqlServices> {
     this.transport = { address };
     this.#wire = wire;
     this.#host = host;
+    this.#slice = new TimeSlice(services.env, undefined, sliceMs);
     const { routing, ...hooks } = host.sessionHooks(this);
     const session = (this.session = new SqlSession(services.sql, {
       ...login,
@@ -196,7 +205,7 @@ export class Connection implements Batch<SqlServices> {
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) await flushing;
       // A long pipeline may never have to wait for I/O.
-      if (++this.#handled % 64 === 0 && wire.reader.buffered > 0) await this.#yieldIfDue();
+      if (++this.#handled % 64 === 0 && wire.reader.buffered > 0) await this.#slice.next();
       if (endsBatch && this.services.tracer !== undefined) return;
     }
   }
@@ -371,7 +380,7 @@ export class Connection implements Batch<SqlServices> {
       wire.out.dataRow(rows[i]!, columns, formats, this.session.context);
       if (wire.out.length < flushBytes) continue;
       if (this.#hasExpired) throw credentialExpired();
-      const pause = wire.flush() ?? this.#yieldIfDue();
+      const pause = wire.flush() ?? this.#slice.next();
       if (pause !== undefined) return pause.then(this.#sendFrom.bind(this, i + 1, rows, portal));
     }
     return undefined;
@@ -399,7 +408,7 @@ export class Connection implements Batch<SqlServices> {
         );
       for (let start = 0; frame.type === 'd' && start < frame.body.length; start += flushBytes) {
         yield frame.body.subarray(start, start + flushBytes);
-        await this.#yieldIfDue();
+        await this.#slice.next();
       }
     }
   }
@@ -430,18 +439,11 @@ export class Connection implements Batch<SqlServices> {
       if (this.#hasExpired) throw credentialExpired();
       for (const line of lines) {
         wire.out.copyData(line);
-        if (wire.out.length >= flushBytes) await (wire.flush() ?? this.#yieldIfDue());
+        if (wire.out.length >= flushBytes) await (wire.flush() ?? this.#slice.next());
         if (wire.isClosed) throw sqlError('57014', 'the client has closed the connection');
       }
     }
     wire.out.empty('CopyDone');
-  }
-
-  /** Lets other clients run once this one has had its time slice. */
-  #yieldIfDue(): Promise<void> | undefined {
-    const { clock, timers } = this.services.env;
-    if (clock.monotonicMs() < this.#sliceEndMs) return undefined;
-    return timers.yield().then(() => void (this.#sliceEndMs = clock.monotonicMs() + sliceMs));
   }
 
   #fail(error: unknown): void {

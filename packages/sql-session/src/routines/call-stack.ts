@@ -161,21 +161,3 @@ export function withContext(error: unknown, line: string): unknown {
     details: { ...details, context: lines },
   });
 }
-
-/** Like `perform`, for a task that can wait any number of times, of which it keeps no trace. */
-export function drive<Result>(task: Task<Result>): Awaitable<Result> {
-  const first = task.next();
-  return first.done === true ? first.value : finish(task, first);
-}
-
-async function finish<Result>(
-  task: Task<Result>,
-  step: IteratorResult<Promise<unknown>, Result>,
-): Promise<Result> {
-  while (step.done !== true)
-    step = await step.value.then(
-      (value) => task.next(value),
-      (error: unknown) => task.throw(error),
-    );
-  return step.value;
-}

@@ -3,6 +3,7 @@ import {
   andThen,
   awaited,
   isThemisError,
+  perform,
   type Awaitable,
   type Lease,
   type Task,
@@ -51,7 +52,7 @@ import {
   type StatementContext,
 } from '../system-catalog/names/binding-schema.ts';
 import type { RunningStatement } from '../system-catalog/session-catalog.ts';
-import { drive, isErrorOfCode, withContext, type CodeSession } from './call-stack.ts';
+import { isErrorOfCode, withContext, type CodeSession } from './call-stack.ts';
 
 type ModifiedType = sqlTree.ModifiedType;
 
@@ -392,7 +393,7 @@ export class Execution {
       };
       const run = (prepared: PreparedStatement): Awaitable<Rows> => {
         this.#mustBeAllowed(prepared, text);
-        return drive(this.#collect(prepared, prepared.execute(params, options), rowsMax, into));
+        return perform(this.#collect(prepared, prepared.execute(params, options), rowsMax, into));
       };
       const command = session.prepareCommand(statement, declared, running.transaction!);
       if (command !== undefined) return yield* awaited(andThen(command, run));

@@ -1,5 +1,5 @@
 // Calls a function, procedure or aggregate in any language.
-import { awaited, type Awaitable, type Task, type Value } from '@themisdb/base';
+import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
 import { isInput, isPolymorphic, type RoutineCall } from '@themisdb/planner';
 import { describedRecord, types } from '@themisdb/sql';
 import type { CollectionInfo, SqlRoutine, StoredSql } from '@themisdb/catalog';
@@ -9,7 +9,7 @@ import { parseSqlBody, returnsColumn, bodyNames } from '../plpgsql/sql-body.ts';
 import type { Program, Sql } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';
 import { optionPair } from '../system-catalog/databases.ts';
-import { drive, type CodeSession } from './call-stack.ts';
+import type { CodeSession } from './call-stack.ts';
 import {
   Execution,
   opened,
@@ -59,7 +59,7 @@ export function invokeRoutine(
     isStable: routine.volatility !== 'volatile',
     snapshot: routine.volatility === 'volatile' ? undefined : options.snapshot,
   });
-  const work = (): Awaitable<Value> => drive(run(invocation, execution));
+  const work = (): Awaitable<Value> => perform(run(invocation, execution));
   return routine.isSecurityDefiner === true
     ? session.roles.asOwnerOf(invocation.entry!, work)
     : work();

@@ -2,13 +2,14 @@
 import {
   awaited,
   noItems,
+  andThen,
+  thenReturn,
+  assert,
+  perform,
   type Awaitable,
   type Task,
   type Value,
   type ValueObject,
-  andThen,
-  thenReturn,
-  assert,
 } from '@themisdb/base';
 import {
   sqlNameOf,
@@ -35,7 +36,7 @@ import {
 import { Namespace } from '../plpgsql/reader.ts';
 import { builtInTrigger, conditionNames, triggerFunction } from '../plpgsql/trigger-functions.ts';
 import type { SqlRow } from '../statement/statement.ts';
-import { drive, makeList, type CodeSession } from './call-stack.ts';
+import { makeList, type CodeSession } from './call-stack.ts';
 import { Execution, plain, type ExecutionOptions, type Slots } from './execution.ts';
 import { invokeRoutine } from './invoke.ts';
 import { TriggerRows } from './trigger-rows.ts';
@@ -154,7 +155,7 @@ export class Triggers implements StatementTriggers {
     { collection }: WriteEvent,
     task: (session: CodeSession) => Task<Result>,
   ): Awaitable<Result> {
-    return this.#inSession(collection, (session) => drive(task(session)));
+    return this.#inSession(collection, (session) => perform(task(session)));
   }
 
   /** As in PostgreSQL, the action of a foreign key and its BEFORE triggers run as the owner of the table. */
@@ -165,7 +166,7 @@ export class Triggers implements StatementTriggers {
     const { collection, isCascaded } = write;
     return isCascaded === true
       ? this.#inSession(collection, (session) =>
-          session.roles.asOwnerOf(collection, () => drive(task(session))),
+          session.roles.asOwnerOf(collection, () => perform(task(session))),
         )
       : this.#run(write, task);
   }
@@ -309,7 +310,7 @@ export class Triggers implements StatementTriggers {
     const writer = roles.isServer ? roles.current : undefined;
     const recheck = async (): Promise<void> =>
       void (await this.#inSession(write.collection, (session) => {
-        const fire = (): Awaitable<Value> => drive(this.#fire(session, firing, {}));
+        const fire = (): Awaitable<Value> => perform(this.#fire(session, firing, {}));
         return writer === undefined ? fire() : session.roles.as(writer, fire);
       }));
     const isDeferred = this.#transaction.constraints.tryDefer({

@@ -1,4 +1,11 @@
-import { andFinally, andThen, throwIfAborted, type Awaitable, type Value } from '@themisdb/base';
+import {
+  andFinally,
+  andThen,
+  throwIfAborted,
+  perform,
+  type Awaitable,
+  type Value,
+} from '@themisdb/base';
 import { backgroundWorker, unrestricted, type Caller, type Principal } from '@themisdb/database';
 import type { RoutineCall } from '@themisdb/planner';
 import type {
@@ -16,7 +23,6 @@ import type { StatementContext } from '../system-catalog/names/binding-schema.ts
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
 import { StatementCaller } from './statement-caller.ts';
-import { drive } from '../routines/call-stack.ts';
 import { computeDefault } from '../routines/stored-expressions.ts';
 import { Execution } from '../routines/execution.ts';
 
@@ -56,7 +62,7 @@ export class SessionCodeRunner implements CodeRunner {
   ): Awaitable<Value> {
     return this.#inSession(caller, collection, (session) => {
       const compute = (): Awaitable<Value> =>
-        drive(
+        perform(
           computeDefault(collection, column, new Execution(session, this.#transaction, caller)),
         );
       return isCascaded === true ? session.roles.asOwnerOf(collection, compute) : compute();

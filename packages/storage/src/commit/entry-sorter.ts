@@ -100,9 +100,7 @@ export class EntrySorter {
       for (const entry of encoder.entriesOf(document, owner)) this.#addEntry(entry, line);
     };
     const steps = encoder.precompute?.(document);
-    return steps === undefined
-      ? (add() ?? (this.#slice.isOver ? this.#slice.next() : undefined))
-      : this.#run(steps).then(add);
+    return steps === undefined ? (add() ?? this.#slice.next()) : this.#run(steps).then(add);
   }
 
   async #run(steps: Iterable<void>): Promise<void> {

@@ -90,7 +90,7 @@ export class TransactionState implements Commands {
   lockedRow: CommittedRecord | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
-  #sliceEndMs: number | undefined;
+  #slice: TimeSlice | undefined;
   #lastKey: { readonly id: number; readonly uuid: Uuid; readonly key: Uint8Array } | undefined;
   #nowMs: number | undefined;
   writes = 0;
@@ -153,7 +153,7 @@ export class TransactionState implements Commands {
     try {
       for (const check of checks) {
         await check();
-        if (this.isSliceOver()) await this.pause();
+        if (this.slice.isOver) await this.slice.pause();
       }
     } finally {
       this.reads = reads;
@@ -224,11 +224,12 @@ export class TransactionState implements Commands {
   }
 
   /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */
-  timeSlice(): TimeSlice {
-    return new TimeSlice(this.context.env, async (yielding) => {
+  timeSlice(lengthMs?: number): TimeSlice {
+    const wait = async (yielding: Promise<void>): Promise<void> => {
       await this.waitFor(yielding);
       this.mustBeOpen();
-    });
+    };
+    return new TimeSlice(this.context.env, wait, lengthMs);
   }
 
   get waitFor(): WaitFor {
@@ -304,25 +305,13 @@ export class TransactionState implements Commands {
     });
   }
 
-  /**
-   * Whether the writes have used up their time slice, so that the caller should `pause`. Rules and
-   * indexes can make individual writes slow.
-   */
-  isSliceOver(): boolean {
-    const nowMs = this.context.env.clock.monotonicMs();
-    return nowMs >= (this.#sliceEndMs ??= nowMs + sliceMs);
+  /** The time slice of the writes, which rules and indexes can make slow. */
+  get slice(): TimeSlice {
+    return (this.#slice ??= this.timeSlice(sliceMs));
   }
 
-  /** Starts a new time slice, because the transaction has been idle. */
   resetSlice(): void {
-    this.#sliceEndMs = undefined;
-  }
-
-  /** Yields to the event loop. Throws if the transaction was cancelled or has ended meanwhile. */
-  async pause(): Promise<void> {
-    await this.waitFor(this.context.env.timers.yield());
-    this.#sliceEndMs = undefined;
-    this.mustBeOpen();
+    this.#slice?.reset();
   }
 
   recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {

@@ -55,8 +55,8 @@ export function precomputeEntries(
 
 async function runSteps(state: TransactionState, all: readonly Iterable<void>[]): Promise<void> {
   for (const steps of all) {
-    for (const _ of steps) await state.pause();
-    if (state.isSliceOver()) await state.pause();
+    for (const _ of steps) await state.slice.pause();
+    if (state.slice.isOver) await state.slice.pause();
   }
 }
 

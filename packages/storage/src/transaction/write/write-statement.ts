@@ -278,7 +278,7 @@ export class WriteStatement {
       }
       this.#done++;
       if (this.#writes.length > 0) await this.#endWrites(this.#done);
-      if (!action.isCheck && state.isSliceOver()) await state.pause();
+      if (!action.isCheck && state.slice.isOver) await state.slice.pause();
     }
   }
 

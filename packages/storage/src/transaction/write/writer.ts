@@ -265,7 +265,7 @@ export class TransactionWriter {
       if ('error' in result && (!isThemisError(result.error) || result.error.retryable))
         throw result.error;
       results.push(result);
-      if (this.#state.isSliceOver()) await this.#state.pause();
+      if (this.#state.slice.isOver) await this.#state.slice.pause();
     }
     return results;
   }
@@ -289,12 +289,13 @@ export class TransactionWriter {
     };
     const drafts = await this.#draftAll(documents, draftOf);
     if (admit !== undefined) await this.#admitAll(drafts, admit, admitsAll);
-    if (this.#mustPause(collection, rules)) await this.#state.pause();
+    if (this.#mustPause(collection, rules)) await this.#state.slice.pause();
     const reading = this.#readStored(drafts);
     const stored = reading instanceof Promise ? await reading : reading;
     const results: (WriteResult | { readonly error: unknown })[] = [];
     for (const draft of drafts) {
-      if (rules?.afterWrite !== undefined && this.#state.isSliceOver()) await this.#state.pause();
+      if (rules?.afterWrite !== undefined && this.#state.slice.isOver)
+        await this.#state.slice.pause();
       if ('error' in draft) results.push(draft);
       else if (rules?.afterWrite === undefined)
         results.push(attempt(() => this.#buffer(draft, stored)));
@@ -317,7 +318,7 @@ export class TransactionWriter {
     for (const [i, draft] of drafts.entries()) {
       if (!('error' in draft))
         drafts[i] = await attemptLater(() => admit(draft.document!).then(() => draft));
-      if (this.#state.isSliceOver()) await this.#state.pause();
+      if (this.#state.slice.isOver) await this.#state.slice.pause();
     }
   }
 
@@ -345,7 +346,7 @@ export class TransactionWriter {
         entries += draft.changes.length;
         if (bytes > uncheckedDraftBytes) state.mustFit(bytes, entries);
       }
-      if (state.isSliceOver()) await state.pause();
+      if (state.slice.isOver) await state.slice.pause();
     }
     return drafts;
   }
@@ -597,7 +598,7 @@ export class TransactionWriter {
     if (draft instanceof Promise) return draft.then(this.#finish.bind(this));
     const rules = this.#state.rulesOf(draft.collection);
     if (this.#mustPause(draft.collection, rules))
-      return this.#state.pause().then(this.#finish.bind(this, draft));
+      return this.#state.slice.pause().then(this.#finish.bind(this, draft));
     const stored =
       draft.mustBeNew || draft.changes.length > 0 ? this.#readStored([draft]) : noneStored;
     return andThen(stored, this.#bufferChecked, draft, rules);
@@ -632,7 +633,7 @@ export class TransactionWriter {
    * not read for them.
    */
   #mustPause({ indexes }: CollectionInfo, rules: CollectionRules | undefined): boolean {
-    return (rules !== undefined || indexes.length > 0) && this.#state.isSliceOver();
+    return (rules !== undefined || indexes.length > 0) && this.#state.slice.isOver;
   }
 
   /** The collection as it is now; its indexes may have changed since the caller looked it up. */

@@ -8,7 +8,7 @@ import {
 } from './catalog.ts';
 import { byOid } from './indexes.ts';
 import { oidOfCollection } from './oids.ts';
-import type { SqlName, CollationRef } from './sql-definition.ts';
+import type { SqlName, CollationRef, SqlDefinition, SqlRoutine } from './sql-definition.ts';
 import { sqlNameOf, sqlSchemaOf } from './sql-names.ts';
 import { oidsIn, rangesOf, type ColumnId, type StoredRange, type StoredSql } from './stored-sql.ts';
 import { collationDefinedBy, isSameCollation } from './collations.ts';
@@ -76,7 +76,7 @@ export function dependentPartsOf({
   const keys = partitioning?.keys ?? [];
   for (const { name, generated, sql: column } of columns) {
     const isEssential =
-      view !== undefined || sql.type === 'domain' || keys.some((key) => key.column === name);
+      view !== undefined || sql.kind === 'domain' || keys.some((key) => key.column === name);
     add(
       isEssential ? 'object' : 'column',
       name,
@@ -122,7 +122,24 @@ export function withStoredSql(
     ...item,
     text: change(item.text),
   });
-  const { view, routine, partitioning, checks, indexes, triggers } = sql ?? {};
+  const inRoutine = (routine: SqlRoutine): SqlRoutine => ({
+    ...routine,
+    statements: routine.statements?.map(change),
+    parameters: routine.parameters.map((each) => ({
+      ...each,
+      default: optional(each.default),
+    })),
+    aggregate: routine.aggregate && {
+      ...routine.aggregate,
+      step: change(routine.aggregate.step),
+      final: optional(routine.aggregate.final),
+    },
+  });
+  const withOwnTexts = (object: SqlDefinition): SqlDefinition => {
+    if (object.kind === 'function') return { ...object, routine: inRoutine(object.routine) };
+    return object.view === undefined ? object : { ...object, view: withText(object.view) };
+  };
+  const { partitioning, checks, indexes, triggers } = sql ?? {};
   return {
     columns: columns?.map((column) =>
       column.sql?.expression === undefined
@@ -130,8 +147,7 @@ export function withStoredSql(
         : { ...column, sql: { ...column.sql, expression: change(column.sql.expression) } },
     ),
     sql: sql && {
-      ...sql,
-      view: view && withText(view),
+      ...withOwnTexts(sql),
       partitioning: partitioning && { ...partitioning, keys: partitioning.keys.map(withText) },
       checks: checks?.map(withText),
       indexes: indexes?.map((each) => ({
@@ -140,19 +156,6 @@ export function withStoredSql(
         predicate: optional(each.predicate),
       })),
       triggers: triggers?.map((each) => ({ ...each, condition: optional(each.condition) })),
-      routine: routine && {
-        ...routine,
-        statements: routine.statements?.map(change),
-        parameters: routine.parameters.map((each) => ({
-          ...each,
-          default: optional(each.default),
-        })),
-        aggregate: routine.aggregate && {
-          ...routine.aggregate,
-          step: change(routine.aggregate.step),
-          final: optional(routine.aggregate.final),
-        },
-      },
     },
     access:
       access?.policies === undefined

@@ -94,12 +94,21 @@ export {
   mustHoldEntities,
   mustHoldRows,
   namespaceOfDatabase,
-  sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
   temporaryOwnerOf,
   temporarySchemaName,
 } from './sql-names.ts';
+export {
+  isCompositeOrDomain,
+  isTableOrView,
+  objectKindOf,
+  sqlKindOf,
+  storesRows,
+  traitsOf,
+  type KindTraits,
+  type ObjectKind,
+} from './object-kinds.ts';
 export { hasFullIdentity, isPublishable, publicationsOf } from './publications.ts';
 
 export { CatalogIndex, type CatalogChange, type CatalogKey } from './catalog.ts';
@@ -124,6 +133,7 @@ export {
   oidsOf,
   partsOf,
   type PartKind,
+  addressOf,
   oidOfCollection,
 } from './oids.ts';
 

@@ -2,6 +2,7 @@
 // keep it, and so do templates, standbys and restores of whole namespaces.
 
 import type { CollectionInfo } from './catalog.ts';
+import { traitsOf } from './object-kinds.ts';
 
 /**
  * Each range has a counter of its own, so that the temporary tables of a standby take no oid that its primary hands out
@@ -28,6 +29,12 @@ export const catalogSchemaOid = 11;
 
 export function oidOfCollection({ oid }: CollectionInfo): number {
   return oid;
+}
+
+/** The system table that describes an object, and its oid there. */
+export function addressOf(entry: CollectionInfo): [systemTable: string, oid: number] {
+  const { systemTable } = traitsOf(entry);
+  return [systemTable, systemTable === 'pg_type' ? entry.oid + oidOffsets.type : entry.oid];
 }
 
 export type PartKind =

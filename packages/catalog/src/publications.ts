@@ -2,13 +2,8 @@ import type { Catalog, CollectionInfo } from './catalog.ts';
 import { hasServerKeys } from './encryption.ts';
 import { parentOf } from './partitions.ts';
 import type { SqlPublication } from './sql-definition.ts';
-import {
-  collectionNameOf,
-  databaseEntryName,
-  isTemporary,
-  sqlKindOf,
-  sqlSchemaOf,
-} from './sql-names.ts';
+import { collectionNameOf, databaseEntryName, isTemporary, sqlSchemaOf } from './sql-names.ts';
+import { sqlKindOf } from './object-kinds.ts';
 
 /** Points are not rows, and the server cannot read what clients have encrypted. */
 export function isPublishable(table: CollectionInfo): boolean {

@@ -4,7 +4,34 @@ import type { StoredSql } from './stored-sql.ts';
  * The parts of a collection's definition that only SQL can declare. An expression is stored twice: as SQL, for display
  * and for later schema changes, and as a row expression, which every writer evaluates without an SQL parser.
  */
-export interface SqlDefinition {
+export type SqlDefinition = SqlObject & SqlProperties;
+
+/** The kind of object that an entry stands for, and the definition that belongs to that kind. See `objectKinds`. */
+type SqlObject = Exclusive<
+  // A table stores no kind, so that it is like a collection without an `SqlDefinition`.
+  | { readonly kind?: undefined }
+  | { readonly kind: 'view' | 'materialized view'; readonly view: SqlView }
+  // The only entity of a sequence holds the last value that was handed out.
+  | { readonly kind: 'sequence'; readonly sequence: SqlSequence }
+  | { readonly kind: 'enum'; readonly enum: SqlEnum }
+  // The columns describe the type. A domain has the one column `value`.
+  | { readonly kind: 'composite' | 'domain' }
+  // Each overload has its own entry.
+  | { readonly kind: 'function'; readonly routine: SqlRoutine }
+  | { readonly kind: 'collation'; readonly collation: SqlCollation }
+  // The name of a schema's entry is empty. That of `pg_catalog` has the properties of its database.
+  | { readonly kind: 'schema'; readonly database?: SqlDatabase | undefined }
+>;
+
+/** Forbids in each member of a union the fields that only other members have. */
+type Exclusive<
+  Member,
+  Field extends PropertyKey = Member extends unknown ? keyof Member : never,
+> = Member extends unknown
+  ? Member & { readonly [Other in Exclude<Field, keyof Member>]?: undefined }
+  : never;
+
+interface SqlProperties {
   /** The name in SQL, if it differs from the name of the collection. */
   readonly name?: string | undefined;
   /** Undefined for the schema `public`. */
@@ -17,24 +44,8 @@ export interface SqlDefinition {
   readonly partitioning?: SqlPartitioning | undefined;
   /** For a partition: the collection of its parent. */
   readonly partitionOf?: string | undefined;
-  /** Set if the collection stands for a view. It has entities only if the view is materialized. */
-  readonly view?: SqlView | undefined;
-  /** Set if the collection stands for a sequence. Its only entity holds the last value that was handed out. */
-  readonly sequence?: SqlSequence | undefined;
-  /** Set if the collection stands for an enum type. It then has no entities. */
-  readonly enum?: SqlEnum | undefined;
-  /** Set if the columns describe a type, and there are no entities. A domain has the one column `value`. */
-  readonly type?: 'composite' | 'domain' | undefined;
-  /** Set if the collection stands for one overload of a function. It has no entities. */
-  readonly routine?: SqlRoutine | undefined;
-  /** Set if the collection stands for a collation. It has no entities. */
-  readonly collation?: SqlCollation | undefined;
   /** In the order of their names, in which they fire. */
   readonly triggers?: readonly SqlTrigger[] | undefined;
-  /** Set if the collection stands for the schema itself. Its name in SQL is then empty, and it has no entities. */
-  readonly isSchema?: boolean | undefined;
-  /** Set if the collection stands for the schema `pg_catalog`, which has the properties of its database. */
-  readonly database?: SqlDatabase | undefined;
   /** For edges: the named graphs to which they belong. Such a graph exists for as long as a table declares it. */
   readonly graphs?: readonly SqlGraph[] | undefined;
   /** Set by DISABLE TRIGGER ALL: writes to this table neither check foreign keys nor run their actions. */
@@ -245,8 +256,8 @@ export interface SqlView {
   readonly text: StoredSql;
   /** The names that the query gives its columns, which can differ from those of the view. */
   readonly outputs: readonly string[];
-  /** Set if the rows are stored. An `empty` view cannot be read until it is refreshed. */
-  readonly materialized?: 'populated' | 'empty' | undefined;
+  /** Set for a materialized view that cannot be read until it is refreshed. */
+  readonly isUnpopulated?: boolean | undefined;
 }
 
 /** The numbers are in decimal notation, because they can have 64 bits. */

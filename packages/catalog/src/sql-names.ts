@@ -2,6 +2,7 @@
 
 import { defaultNamespace, isName, themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from './catalog.ts';
+import { isTableOrView, sqlKindOf, storesRows } from './object-kinds.ts';
 
 type Named = Pick<CollectionInfo, 'name' | 'sql'>;
 
@@ -55,36 +56,9 @@ export function sqlSchemaOf(collection: Named): string {
   return schema === 'public' || hasDeclaredName(collection) ? schema : 'public';
 }
 
-/** Returns the kind of SQL object that a collection stands for. */
-export function sqlKindOf({
-  sql,
-}: Pick<CollectionInfo, 'sql'>):
-  | 'table'
-  | 'view'
-  | 'materialized view'
-  | 'sequence'
-  | 'type'
-  | 'schema'
-  | 'function'
-  | 'collation' {
-  if (sql?.collation !== undefined) return 'collation';
-  if (sql?.routine !== undefined) return 'function';
-  if (sql?.type !== undefined) return 'type';
-  if (sql?.view?.materialized !== undefined) return 'materialized view';
-  return sql?.view
-    ? 'view'
-    : sql?.sequence
-      ? 'sequence'
-      : sql?.enum
-        ? 'type'
-        : sql?.isSchema
-          ? 'schema'
-          : 'table';
-}
-
 /** Whether the listings outside SQL show an entry of the catalog. */
 export function isListed(collection: Named): boolean {
-  return /table|view/.test(sqlKindOf(collection)) && !isTemporary(collection.name);
+  return isTableOrView(collection) && !isTemporary(collection.name);
 }
 
 /** @throws COLLECTION_NOT_FOUND for the objects of SQL that have no entities of their own. */
@@ -99,8 +73,8 @@ export function mustHoldEntities(collection: CollectionInfo): CollectionInfo {
 
 /** Like `mustHoldEntities`, but accepts a partitioned table. */
 export function mustHoldRows(collection: CollectionInfo): CollectionInfo {
+  if (storesRows(collection)) return collection;
   const kind = sqlKindOf(collection);
-  if (kind === 'table' || kind === 'materialized view') return collection;
   throw themisError('COLLECTION_NOT_FOUND', {
     message: `${collection.name} is a ${kind}, not a collection; ${kind === 'view' ? 'read it with FOR or SELECT' : 'use it in SQL'}`,
     details: { collection: collection.name },

@@ -639,7 +639,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       await next.pin();
       const used = [...old.schema.keys()].filter((id) => !this.schema.isPrivate(id));
       // Sequences are not part of a snapshot, and the transaction's own draws change them.
-      const tables = used.filter((id) => old.catalog.byId(id)?.sql?.sequence === undefined);
+      const tables = used.filter((id) => old.catalog.byId(id)?.sql?.kind !== 'sequence');
       await mustBeUnchanged(this.#deps, tables, old, next);
       for (const id of used) next.use(id);
       this.transactionState.mustBeOpen();

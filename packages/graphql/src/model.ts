@@ -1,6 +1,7 @@
 import { isObject, type Value } from '@themisdb/base';
 import {
   sqlKindOf,
+  isTableOrView,
   type Catalog,
   type CollectionInfo,
   type ColumnSpec,
@@ -69,10 +70,7 @@ export class Model {
   constructor(catalog: Catalog, namespace: string) {
     const infos = catalog
       .collections(namespace)
-      .filter(
-        (info) =>
-          /table|view/.test(sqlKindOf(info)) && info.sql?.schema?.startsWith('pg_') !== true,
-      )
+      .filter((info) => isTableOrView(info) && info.sql?.schema?.startsWith('pg_') !== true)
       .sort((a, b) => a.oid - b.oid);
     for (const info of validFirst(infos, nameOf)) {
       const name = graphqlName(nameOf(info));

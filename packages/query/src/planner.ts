@@ -48,7 +48,7 @@ import type { QueryLimits, QueryRequest } from './contract/query-engine.ts';
 import { readerKey } from './results/catalog-key.ts';
 
 const needingParser = CatalogIndex.where(
-  (each) => isReadByQuery(each) || each.sql?.routine !== undefined,
+  (each) => isReadByQuery(each) || each.sql?.kind === 'function',
 );
 
 /** A compiled query together with its parameter values. */

@@ -11,7 +11,8 @@ export function requestKey(request: QueryRequest, { ast, plan }: Prepared): stri
   if (plan.modifies || transaction !== undefined || options.asOf !== undefined) return undefined;
   if (ast.mode === 'profile' || options.profile === true || !isDeterministic(ast)) return undefined;
   // The syntax tree does not show the functions that a view calls, nor the tables that a function reads.
-  if (plan.reads.some((each) => isReadByQuery(each) || each.sql?.routine)) return undefined;
+  if (plan.reads.some((each) => isReadByQuery(each) || each.sql?.kind === 'function'))
+    return undefined;
   const { failOnWarning = false, maxWarningCount = null } = options;
   return stringifyJson([planKey(request), params, failOnWarning, maxWarningCount]);
 }

@@ -25,7 +25,7 @@ import type {
  * A part may be divided into pieces, each with its own `$end` line. It is restored by concatenating them.
  * A part or a piece without the `$end` line is truncated.
  */
-export const backupFormat = 2;
+export const backupFormat = 3;
 
 export interface BackupHead {
   readonly format: typeof backupFormat;

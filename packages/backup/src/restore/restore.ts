@@ -330,7 +330,7 @@ class Restore {
       { readOnly: true },
       async (transaction) => {
         const collection = transaction.catalog.byId(id);
-        if (collection === undefined || collection.sql?.sequence !== undefined) return 0;
+        if (collection === undefined || collection.sql?.kind === 'sequence') return 0;
         if (collection.model !== 'timeseries') return await transaction.count(collection);
         let points = 0;
         for await (const rows of transaction.scan(collection))

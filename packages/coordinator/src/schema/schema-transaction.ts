@@ -480,7 +480,7 @@ export class SchemaTransaction implements TransactionSchema {
       !isAnnotation(before, info)
     )
       return false;
-    if (info.sql?.sequence !== undefined || this.hasChanged(info.id)) return true;
+    if (info.sql?.kind === 'sequence' || this.hasChanged(info.id)) return true;
     return (
       revokes(before.access, info.access) && !(await this.#host.tryLockTable(info.id, revokeWaitMs))
     );

@@ -123,7 +123,7 @@ function changesAccess(earlier: Catalog, later: Catalog): Set<string> {
   const namespaces = new Set<string>();
   for (const { before, after } of later.changesSince(earlier)) {
     const { namespace, name, oid, sql } = (before ?? after)!;
-    if (isTemporary(name) || (before === undefined && sql?.isSchema !== true)) continue;
+    if (isTemporary(name) || (before === undefined && sql?.kind !== 'schema')) continue;
     const successor = after ?? later.lookup(namespace, byOid, oid)[0];
     if (!isDeepEqual(before?.access, successor?.access)) namespaces.add(namespace);
   }

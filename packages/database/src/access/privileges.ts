@@ -14,14 +14,15 @@ import {
   parentOf,
   sqlKindOf,
   sqlSchemaOf,
-  type Catalog,
-  type CollectionInfo,
-  type ObjectGrant,
-  type Policy,
   CatalogIndex,
   byOid,
   temporaryObjects,
   columnIdsOf,
+  type Catalog,
+  type CollectionInfo,
+  type ObjectGrant,
+  type Policy,
+  type KindTraits,
 } from '@themisdb/catalog';
 import {
   everyCollection,
@@ -55,7 +56,10 @@ export const privilegesOfKind: Readonly<Record<string, readonly [all: string, co
   d: ['CTc', 'Tc'],
 };
 
-const kindLetters: Readonly<Record<string, string>> = {
+const kindLetters: Readonly<Record<KindTraits['word'], string>> = {
+  table: 'r',
+  view: 'r',
+  'materialized view': 'r',
   sequence: 'S',
   function: 'f',
   type: 'T',
@@ -64,7 +68,7 @@ const kindLetters: Readonly<Record<string, string>> = {
 };
 
 export function privilegeKindOf(object: Pick<Securable, 'name' | 'sql'>): string {
-  return object.name === databaseEntryName ? 'd' : (kindLetters[sqlKindOf(object)] ?? 'r');
+  return object.name === databaseEntryName ? 'd' : kindLetters[sqlKindOf(object)];
 }
 
 export function ownerOf({ access }: Pick<Securable, 'access'>): string {
@@ -104,7 +108,7 @@ export function privilegesOfOwner(object: Securable): string {
 export function schemaEntryOf(catalog: Catalog, namespace: string, schema: string): Securable {
   const name = collectionNameOf('', schema);
   return (
-    catalog.find(namespace, name) ?? { namespace, name, sql: { name: '', schema, isSchema: true } }
+    catalog.find(namespace, name) ?? { namespace, name, sql: { name: '', schema, kind: 'schema' } }
   );
 }
 
@@ -137,8 +141,7 @@ const byHolder = new CatalogIndex((object) => {
 });
 const withRowSecurity = CatalogIndex.where(({ access }) => access?.hasRowSecurity === true);
 const restrictedRoutines = CatalogIndex.where(
-  (each) =>
-    each.sql?.routine !== undefined && grantsOf(each).every(({ role }) => role !== everyRole),
+  (each) => each.sql?.kind === 'function' && grantsOf(each).every(({ role }) => role !== everyRole),
 );
 
 export interface Remembered {

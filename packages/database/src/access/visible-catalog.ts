@@ -80,7 +80,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
         .flatMap(({ before, after }) => [before ?? [], after ?? []].flat())
         .filter((each) => each.namespace === namespace);
     // Schemas and partitioned tables decide the access to other objects.
-    if (changed === undefined || changed.some(({ sql }) => sql?.isSchema ?? sql?.partitioning))
+    if (
+      changed === undefined ||
+      changed.some(({ sql }) => sql?.kind === 'schema' || sql?.partitioning)
+    )
       return [seesAll ? 'all' : 'some', ...wordsOf(catalog.collections(namespace))]
         .sort()
         .join('\0');
@@ -100,7 +103,8 @@ class VisibleCatalog implements Catalog, CatalogReader {
       // A plan has expanded its views, with the privileges of the reader or those of their owners.
       text += ` ${this.#privileges.granted(principal, object)} ${this.#privileges.definerOf(object)} ${this.#privileges.rolesVersion}`;
     if (access?.hasRowSecurity === true && this.isFiltered(object)) text += ' filtered';
-    if (sql?.routine) text += ` ${this.mayExecute(object, false)} ${this.mayExecute(object, true)}`;
+    if (sql?.kind === 'function')
+      text += ` ${this.mayExecute(object, false)} ${this.mayExecute(object, true)}`;
     return text;
   }
 

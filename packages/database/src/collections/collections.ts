@@ -186,7 +186,7 @@ export class Collections {
       await schema.dropCollection(collection);
       for (const owned of this.#handlesDependents ? sequenceNamesOf(collection) : []) {
         const sequence = schema.catalog().find(collection.namespace, owned);
-        if (sequence?.sql?.sequence !== undefined) await schema.dropCollection(sequence);
+        if (sequence?.sql?.kind === 'sequence') await schema.dropCollection(sequence);
       }
     });
   }

@@ -15,7 +15,7 @@ import { themisError } from '@themisdb/protocol';
 function dependentOn(collection: CollectionInfo, whole: Catalog): CollectionInfo | undefined {
   const { id, namespace, sql } = collection;
   return [
-    ...(sql?.isSchema === true && sql.schema !== undefined
+    ...(sql?.kind === 'schema' && sql.schema !== undefined
       ? whole.lookup(namespace, bySchema, sql.schema)
       : []),
     ...ownersOfSequence(whole, collection),

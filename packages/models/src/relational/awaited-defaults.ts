@@ -18,7 +18,7 @@ export function isAwaited({ sql }: ColumnSpec): boolean {
 export function awaitedDefaultsRule(table: CollectionInfo, catalog: Catalog): Rule | undefined {
   const columns = (table.columns ?? []).filter(isAwaited).map((spec) => {
     const sequence = sequencesOf(spec, table, catalog).find(
-      (each) => each?.sql?.sequence !== undefined,
+      (each) => each?.sql?.kind === 'sequence',
     );
     return { column: spec.name, spec, sequence };
   });

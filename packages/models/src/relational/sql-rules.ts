@@ -103,7 +103,7 @@ export function duplicateKey(
 
 /** @throws 42809 if the collection is a materialized view, which only REFRESH writes. */
 export function mustNotBeMaterialized(collection: CollectionInfo): void {
-  if (collection.sql?.view?.materialized === undefined) return;
+  if (collection.sql?.kind !== 'materialized view') return;
   const message = `cannot change materialized view "${sqlNameOf(collection)}"`;
   throw sqlViolation('SCHEMA_VIOLATION', collection, message, {
     sqlstate: '42809',

@@ -261,7 +261,7 @@ export class BindContext {
 
   mustCollection(name: string, span: Span): CollectionInfo {
     const found = this.findCollection(name);
-    if (found?.sql?.view?.materialized === 'empty')
+    if (found?.sql?.view?.isUnpopulated === true)
       throw this.notImplemented(span, `Reading the materialized view ${name} before its REFRESH`);
     try {
       if (found !== undefined) return mustHoldEntities(found);

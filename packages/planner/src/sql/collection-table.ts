@@ -8,6 +8,9 @@ import {
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
+  isCompositeOrDomain,
+  storesRows,
+  traitsOf,
   type CollectionInfo,
   type ColumnSpec,
 } from '@themisdb/catalog';
@@ -103,7 +106,7 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
     ];
   }
   const own = columns?.map(declaredColumn) ?? documentColumns(collection);
-  if (sqlKindOf(collection) === 'view' || sql?.type !== undefined) return own;
+  if (sql?.kind === 'view' || isCompositeOrDomain(collection)) return own;
   const ends = (collection.type === 'edge' ? ['_from', '_to'] : [])
     .filter((end) => own.every(({ name }) => name !== end))
     .map((end) => system(end));
@@ -316,7 +319,7 @@ export function findRelation(
   for (const schema of schemasFor(schemaname, names))
     for (const stored of collectionNamesOf(relname!, schema)) {
       const found = catalog.find(namespace, stored);
-      if (found === undefined || /type|schema|function|collation/.test(sqlKindOf(found))) continue;
+      if (found === undefined || traitsOf(found).systemTable !== 'pg_class') continue;
       if (sqlNameOf(found) === relname && sqlSchemaOf(found) === schema) return found;
     }
   return undefined;
@@ -348,12 +351,7 @@ export function mustRelation(name: RelationName & StoredName, schema: Names): Co
   const disclosed = schema.catalog.reader?.disclosed;
   const denied = disclosed && findRelation(name, { ...schema, catalog: disclosed });
   // The transaction checks the privileges on the table itself.
-  if (
-    name.isStored === true &&
-    denied !== undefined &&
-    /table|materialized/.test(sqlKindOf(denied))
-  )
-    return denied;
+  if (name.isStored === true && denied !== undefined && storesRows(denied)) return denied;
   if (denied !== undefined)
     throw deniedUse(denied, `${sqlKindOf(denied)} ${relname}`, 'a privilege', schema);
   const other = schema.catalog

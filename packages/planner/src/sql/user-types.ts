@@ -4,12 +4,13 @@ import {
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
+  oidOfCollection,
+  oidOffsets,
+  isTableOrView,
   type Catalog,
   type CollectionInfo,
   type ColumnSpec,
   type SqlName,
-  oidOfCollection,
-  oidOffsets,
   type StoredSql,
 } from '@themisdb/catalog';
 import { domainOf, sqlColumnType } from '@themisdb/models';
@@ -68,8 +69,8 @@ export function rowTypeOf(collection: CollectionInfo): SqlType {
 /** The type that an entry of the catalog defines. */
 export function typeDefinedBy(entry: CollectionInfo): ModifiedType {
   const { sql, columns } = entry;
-  if (sql?.type !== 'domain')
-    return { type: sql?.enum ? enumType(sql.enum) : rowTypeOf(entry), typmod: -1 };
+  if (sql?.kind !== 'domain')
+    return { type: sql?.kind === 'enum' ? enumType(sql.enum) : rowTypeOf(entry), typmod: -1 };
   const column = columns![0]!;
   const { type, typmod } = sqlColumnType(column);
   const checks = (sql.checks ?? [])
@@ -110,7 +111,7 @@ export function typeEntryNamed(
     .find(
       (each) =>
         each !== undefined &&
-        /type|table|view/.test(sqlKindOf(each)) &&
+        (sqlKindOf(each) === 'type' || isTableOrView(each)) &&
         sqlNameOf(each) === name &&
         sqlSchemaOf(each) === schema,
     );

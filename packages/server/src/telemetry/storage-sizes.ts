@@ -2,7 +2,7 @@ import { totalBytes, type CollectionSize, type ShardSize } from '@themisdb/proto
 import { shardName } from '@themisdb/sharding';
 import { sizeOfCollection, sizeOfReplica } from '@themisdb/storage';
 import { systemNamespace } from '@themisdb/database';
-import { sqlKindOf } from '@themisdb/catalog';
+import { storesRows } from '@themisdb/catalog';
 import type { NodeData } from '../contract/node-data.ts';
 
 /** The sizes of the replicas on one node. */
@@ -37,10 +37,7 @@ export async function measureReplicas(
     const catalog = store.catalog();
     for (const namespace of catalog.namespaces().filter((name) => name !== systemNamespace))
       for (const collection of catalog.collections(namespace))
-        if (
-          /table|materialized/.test(sqlKindOf(collection)) &&
-          collection.sql?.database === undefined
-        )
+        if (storesRows(collection) && collection.sql?.database === undefined)
           collections.push(await sizeOfCollection(store, collection));
     collections = addSizes(collections);
   }

@@ -34,7 +34,7 @@ export async function comment(
     ...(text === undefined ? [] : [{ name, text }]),
   ];
   const onWhole = async (old: CollectionInfo): Promise<void> => {
-    if (old.sql?.sequence !== undefined)
+    if (old.sql?.kind === 'sequence')
       await ddl.session.schema.alterCollection(old, { sql: { ...old.sql, comment: text } });
     else if (old.sql !== undefined) await ddl.redefine(old, { sql: { comment: text } });
     else await changeTable(old, ddl, (draft) => void (draft.comment = text));

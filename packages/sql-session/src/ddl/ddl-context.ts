@@ -271,7 +271,7 @@ export class Ddl {
       throw sqlError('42501', `permission denied for table ${sqlNameOf(object)}`);
     if (
       !isGranted &&
-      object?.sql?.routine !== undefined &&
+      object?.sql?.kind === 'function' &&
       !privileges.isAllowed(caller.principal, {
         permission: 'collection:manage',
         namespace,
@@ -280,7 +280,7 @@ export class Ddl {
     )
       throw sqlError('42501', `must be owner of function ${object.sql.routine.name}`);
     if (!isGranted) mustBeAllowed(caller, 'collection:manage', privileges.isAllowed, collection);
-    if (object?.sql?.routine !== undefined) this.#mustWriteRoutine();
+    if (object?.sql?.kind === 'function') this.#mustWriteRoutine();
     if (object !== undefined && sqlKindOf(object) === 'view') this.mustWriteCode();
     if (this.#running.transaction?.constraints.involves(collection) === true)
       throw sqlError(
@@ -439,9 +439,9 @@ export class Ddl {
 
   async create(object: QualifiedName, spec: Omit<CollectionSpec, 'name'>): Promise<CollectionInfo> {
     const { name, sql } = this.storageNames(object);
-    const definition = { ...spec.sql, ...sql };
+    const definition: SqlDefinition = { ...spec.sql, ...sql };
     this.#mustCreate(object);
-    if (definition.routine !== undefined) this.#mustWriteRoutine();
+    if (definition.kind === 'function') this.#mustWriteRoutine();
     if (definition.view !== undefined) this.mustWriteCode();
     const access = accessOfNew(
       { namespace: this.session.namespace, name, sql: definition },
@@ -471,7 +471,7 @@ export class Ddl {
     return this.collections.alter(old.name, {
       name: names?.name,
       columns,
-      sql: { definition: { ...old.sql, ...sql, ...names?.sql } },
+      sql: { definition: { ...old.sql, ...sql, ...names?.sql } as SqlDefinition },
     });
   }
 

@@ -57,7 +57,7 @@ export function ownedSequences(table: Definition, ddl: Ddl): CollectionInfo[] {
   const { schema, namespace } = ddl.session;
   return [...new Set(sequenceNamesOf(table))]
     .flatMap((name) => schema.catalog().find(namespace, name) ?? [])
-    .filter(({ sql }) => sql?.sequence !== undefined);
+    .filter(({ sql }) => sql?.kind === 'sequence');
 }
 
 export function ownersOf(sequence: CollectionInfo, ddl: Ddl): readonly CollectionInfo[] {
@@ -123,7 +123,7 @@ export function withNewName(
 ): Definition {
   const renamed = <Name extends QualifiedName>(copy: Name): Name =>
     isNameOf(copy, object) ? { ...copy, schema: to.schema, name: to.name } : copy;
-  if (object.sql?.routine !== undefined)
+  if (object.sql?.kind === 'function')
     return {
       columns,
       sql: {
@@ -131,7 +131,6 @@ export function withNewName(
         triggers: sql!.triggers!.map((each) => ({ ...each, function: renamed(each.function) })),
       },
     };
-  const routine = sql?.routine;
   return {
     columns: columns?.map((column) => {
       const { type = '', composite: old, domain } = column.sql ?? {};
@@ -144,17 +143,20 @@ export function withNewName(
       };
     }),
     sql:
-      routine === undefined
+      sql?.kind !== 'function'
         ? sql
         : {
             ...sql,
             routine: {
-              ...routine,
-              result: renamed(routine.result),
-              parameters: routine.parameters.map((each) => ({ ...each, type: renamed(each.type) })),
-              aggregate: routine.aggregate && {
-                ...routine.aggregate,
-                state: renamed(routine.aggregate.state),
+              ...sql.routine,
+              result: renamed(sql.routine.result),
+              parameters: sql.routine.parameters.map((each) => ({
+                ...each,
+                type: renamed(each.type),
+              })),
+              aggregate: sql.routine.aggregate && {
+                ...sql.routine.aggregate,
+                state: renamed(sql.routine.aggregate.state),
               },
             },
           },

@@ -3,9 +3,11 @@
 import {
   sqlKindOf,
   sqlNameOf,
+  objectKindOf,
   type CollectionInfo,
   type Dependent,
   type DefinitionPart,
+  type ObjectKind,
 } from '@themisdb/catalog';
 import { findRelation } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
@@ -29,6 +31,22 @@ export const relationKinds: Readonly<Partial<Record<pg.ObjectType, RelationKind>
   OBJECT_SEQUENCE: 'sequence',
 };
 
+/** Relations are dropped before the other objects, which they can use, and schemas once they are empty. */
+type DropPhase = 'relations' | 'others' | 'schemas';
+
+const dropPhases: Readonly<Record<ObjectKind, DropPhase>> = {
+  table: 'relations',
+  view: 'relations',
+  'materialized view': 'relations',
+  sequence: 'others',
+  enum: 'others',
+  composite: 'others',
+  domain: 'others',
+  function: 'others',
+  collation: 'others',
+  schema: 'schemas',
+};
+
 /** Drops objects of any kind, and with `cascades` the views, columns, defaults and constraints that depend on them. */
 export async function dropObjects(
   named: readonly CollectionInfo[],
@@ -36,11 +54,11 @@ export async function dropObjects(
   ddl: Ddl,
 ): Promise<void> {
   const given = [...new Set(named)];
-  const ofKind = (...kinds: readonly string[]): CollectionInfo[] =>
-    given.filter((each) => kinds.includes(sqlKindOf(each)));
+  const inPhase = (phase: DropPhase): CollectionInfo[] =>
+    given.filter((each) => dropPhases[objectKindOf(each)] === phase);
   const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
   const current = (object: CollectionInfo): CollectionInfo | [] => ddl.current(object) ?? [];
-  const relations = ofKind('table', 'view', 'materialized view');
+  const relations = inPhase('relations');
   const parts: Dependent[] = [];
   const owned = relations
     .flatMap((table) => ownedSequences(table, ddl))
@@ -74,11 +92,8 @@ export async function dropObjects(
     parts.filter(({ entry }) => remains(entry)),
     ddl,
   );
-  await dropAll(ofKind('view', 'materialized view', 'table').flatMap(current), cascades, ddl);
-  for (const object of [
-    ...ofKind('sequence', 'type', 'function', 'collation'),
-    ...ofKind('schema'),
-  ].flatMap(current)) {
+  await dropAll(inPhase('relations').flatMap(current), cascades, ddl);
+  for (const object of [...inPhase('others'), ...inPhase('schemas')].flatMap(current)) {
     for (const owner of ownersOf(object, ddl))
       await ddl.redefine(owner, withSequenceRenamed(owner, sqlNameOf(object), undefined));
     await ddl.collections.drop(object.name);

@@ -1,14 +1,17 @@
 // RENAME and SET SCHEMA.  Stored SQL refers to objects and columns by their ids, and so stays as it is.
 
+import { assert } from '@themisdb/base';
 import {
   collectionNameOf,
   isTemporary,
   parentOf,
   partitionTree,
   sqlNameOf,
-  type CollectionInfo,
   withStoredSql,
   withOwnTable,
+  objectKindOf,
+  type CollectionInfo,
+  type ObjectKind,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
@@ -24,14 +27,33 @@ import { columnOfType } from './tables/table-draft.ts';
 import { targetOfKind } from './types/type-statements.ts';
 import { moveCollation, targetCollation } from './types/collation-statements.ts';
 
-/** Gives a table, view, sequence or type another name or schema. A table takes its indexes and sequences with it. */
+type Move = (old: CollectionInfo, to: QualifiedName, ddl: Ddl) => Promise<void>;
+
+const moves: Readonly<Record<Exclude<ObjectKind, 'schema'>, Move>> = {
+  table: moveRelation,
+  view: moveRelation,
+  'materialized view': moveRelation,
+  sequence: moveRelation,
+  composite: moveRelation,
+  domain: moveRelation,
+  enum: moveType,
+  function: moveRoutine,
+  collation: moveCollation,
+};
+
+/** Gives an object another name or schema. */
 export async function move(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
+  const kind = objectKindOf(old);
+  assert(kind !== 'schema', 'a schema is renamed by moving its contents');
+  // The entry of a collation does not have the name that a relation would have.
+  if (kind !== 'collation') ddl.mustManage(ddl.storageNames(to).name);
+  await moves[kind](old, to, ddl);
+}
+
+/** A table takes its indexes and sequences with it. */
+async function moveRelation(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {
   const from = qualifiedNameOf(old);
-  if (old.sql?.collation !== undefined) return moveCollation(old, to, ddl);
   const stored = ddl.storageNames(to).name;
-  ddl.mustManage(stored);
-  if (old.sql?.enum !== undefined) return moveType(old, to, ddl);
-  if (old.sql?.routine !== undefined) return moveRoutine(old, to, ddl);
   const isMoved = from.schema !== to.schema;
   const sequences = isMoved ? ownedSequences(old, ddl).map(sqlNameOf) : [];
   const indexes = isMoved ? (old.sql?.indexes ?? []).map(({ name }) => name) : [];

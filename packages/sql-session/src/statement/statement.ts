@@ -313,7 +313,7 @@ function prepareQuery(
   cache.addDescription(statement.text, variant, description);
   const unused =
     bound.parameterTypes.length === 0 &&
-    bound.plan.reads.every(({ sql }) => sql?.view?.materialized !== 'empty')
+    bound.plan.reads.every(({ sql }) => sql?.view?.isUnpopulated !== true)
       ? { bound, catalog, settings: settingsKey(contextOf(running)) }
       : undefined;
   return new Query(scope, statement, description, unused);
@@ -327,8 +327,7 @@ function describe(
   const calls = [...sessionCalls];
   const isVolatile = routines.some(({ sql }) => sql!.routine!.volatility === 'volatile');
   const computesSequence =
-    sessionCalls.has('nextval') &&
-    !plan.definitions!.some(({ sql }) => sql?.sequence !== undefined);
+    sessionCalls.has('nextval') && !plan.definitions!.some(({ sql }) => sql?.kind === 'sequence');
   return {
     parameterTypes,
     columns,

@@ -332,13 +332,13 @@ function fromEntry(collection: CollectionInfo, range: pg.RangeVar, context: Bind
   if (context.viewDepth === 0) context.named.add(collection);
   context.definitions.add(collection);
   // Without values, the query is only described, or is that of a new view.
-  if (collection.sql?.view?.materialized === 'empty' && context.values !== undefined)
+  if (collection.sql?.view?.isUnpopulated === true && context.values !== undefined)
     throw sqlError('55000', `materialized view "${name}" has not been populated`, {
       hint: 'Use the REFRESH MATERIALIZED VIEW command.',
     });
   if (sqlKindOf(collection) === 'view')
     return fromSelect(bindView(collection, context), name, alias, context);
-  if (collection.sql?.sequence !== undefined)
+  if (collection.sql?.kind === 'sequence')
     return fromSelect(bindSequence(collection, context), name, alias, context);
   context.reads.add(collection);
   const used = context.using(collection, context.lockedRanges.has(range) ? 'rw' : 'r');

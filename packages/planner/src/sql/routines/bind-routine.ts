@@ -296,7 +296,7 @@ export function callInSession(
   // The wrapper belongs to the view or the function that is being bound.
   const [owner] = site.context.definitions;
   const call = {
-    entry: { ...owner!, sql: { routine } },
+    entry: { ...owner!, sql: { kind: 'function', routine } as const },
     parameters: operands.map(({ type }) => ({ type, typmod: -1 })),
     result: { type: result, typmod: -1 },
   };

@@ -50,7 +50,7 @@ export function routinesFor(
   const oid = isStored && markedOverload(qualifier);
   if (oid === undefined) return schema.routines(name!, qualifier);
   const entry = entryWithOid(schema.catalog, schema.namespace, oid);
-  return entry?.sql?.routine === undefined ? [] : [entry];
+  return entry?.sql?.kind !== 'function' ? [] : [entry];
 }
 
 export function callsRoutine(tree: unknown, schema: SqlSchema): boolean {

@@ -78,7 +78,7 @@ export interface IdentifiedColumn {
 
 /** The columns of `tableColumns`, with their ids. */
 export function identifiedColumns(entry: CollectionInfo): IdentifiedColumn[] {
-  if (entry.sql?.sequence !== undefined) return [];
+  if (entry.sql?.kind === 'sequence') return [];
   const ids = columnIdsOf(entry.layout);
   return tableColumns(entry).map(({ name, attribute, isHidden = false }) => ({
     id: ids.get(attribute) ?? attribute,

@@ -80,10 +80,10 @@ export class Target {
     if (context.schema.systemTable(schemaname ?? 'pg_catalog', relname!) !== undefined)
       throw sqlError('42501', `permission denied for table ${relname}`);
     this.collection = mustRelation(relation!, context.schema);
-    const { view, sequence } = this.collection.sql ?? {};
-    if (sequence !== undefined) throw sqlError('42809', `cannot change sequence "${relname}"`);
+    const kind = this.collection.sql?.kind;
+    if (kind === 'sequence') throw sqlError('42809', `cannot change sequence "${relname}"`);
     mustNotBeMaterialized(this.collection);
-    if (view !== undefined)
+    if (kind === 'view')
       throw unsupported(`${verb} on a view`, 'Write to the underlying table.', location);
     const written =
       context.schema.catalog.reader === undefined || verb === 'MERGE'

@@ -73,7 +73,7 @@ export async function changeOwner(
   )
     throw sqlError(
       '42501',
-      `must be owner of ${object.sql?.isSchema ? `schema ${sqlSchemaOf(object)}` : ddl.shown(object)}`,
+      `must be owner of ${object.sql?.kind === 'schema' ? `schema ${sqlSchemaOf(object)}` : ddl.shown(object)}`,
     );
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {

@@ -292,7 +292,7 @@ export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl)
   const owned = ddl.everyCollection.filter(
     ({ name, access }) => name !== databaseEntryName && names.includes(access?.owner ?? ''),
   );
-  const schemas = owned.filter(({ sql }) => sql?.isSchema).map(sqlSchemaOf);
+  const schemas = owned.filter(({ sql }) => sql?.kind === 'schema').map(sqlSchemaOf);
   const inside = ddl.everyCollection.filter(
     (each) => schemas.includes(sqlSchemaOf(each)) && !owned.includes(each),
   );

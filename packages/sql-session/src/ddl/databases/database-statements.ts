@@ -54,7 +54,7 @@ export function entryOf(database: SqlDatabase): CollectionSpec {
     name: databaseEntryName,
     model: 'relational',
     columns: [],
-    sql: { name: '', schema: 'pg_catalog', isSchema: true, database },
+    sql: { name: '', schema: 'pg_catalog', kind: 'schema', database },
   };
 }
 

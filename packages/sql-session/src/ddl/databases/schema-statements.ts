@@ -24,7 +24,7 @@ function contentsOf(schema: string, ddl: Ddl): readonly CollectionInfo[] {
 /** Returns the collection that stands for a schema, which has its comment. It is created if necessary. */
 export async function schemaCollection(schema: string, ddl: Ddl): Promise<CollectionInfo> {
   ddl.mustManage(collectionNameOf('', schema));
-  const found = contentsOf(schema, ddl).find(({ sql }) => sql?.isSchema);
+  const found = contentsOf(schema, ddl).find(({ sql }) => sql?.kind === 'schema');
   return (
     found ??
     ddl.create(
@@ -32,7 +32,7 @@ export async function schemaCollection(schema: string, ddl: Ddl): Promise<Collec
       {
         model: 'relational',
         columns: [],
-        sql: { isSchema: true, ...(schema === 'public' && { comment: publicSchemaComment }) },
+        sql: { kind: 'schema', ...(schema === 'public' && { comment: publicSchemaComment }) },
       },
     )
   );

@@ -1,13 +1,14 @@
 // CREATE, ALTER and DROP of functions, procedures and aggregates. Each overload is an entry of the catalog.
 import { isThemisError } from '@themisdb/base';
 import {
+  writtenText,
+  oidOfCollection,
   type CollectionInfo,
   type SqlParameter,
   type SqlRoutine,
   type SqlTypeName,
   type StoredSql,
-  writtenText,
-  oidOfCollection,
+  type SqlDefinition,
 } from '@themisdb/catalog';
 import {
   bindStatement,
@@ -309,7 +310,7 @@ async function store(
     return void (await ddl.create(entryName(name, routine, ddl), {
       model: 'relational',
       columns: [],
-      sql: { routine },
+      sql: { kind: 'function', routine },
     }));
   ddl.mustManage(entry.name);
   const old = entry.sql!.routine!;
@@ -339,7 +340,8 @@ async function store(
 
 async function replaceRoutine(entry: CollectionInfo, routine: SqlRoutine, ddl: Ddl): Promise<void> {
   await takeAuthorship(entry, ddl);
-  await ddl.session.schema.alterCollection(entry, { sql: { ...entry.sql, routine } });
+  const sql = { ...entry.sql, routine } as SqlDefinition;
+  await ddl.session.schema.alterCollection(entry, { sql });
   if (!returnsPseudoType(routine, 'trigger')) await recompileUsers([entry], ddl);
 }
 
@@ -355,7 +357,7 @@ export async function moveRoutine(old: CollectionInfo, to: QualifiedName, ddl: D
   const routine = { ...old.sql!.routine!, name: to.name };
   const name = entryName(to, routine, ddl);
   await renameInCopies(old, to, ddl);
-  await ddl.redefine(old, { sql: { routine } }, name);
+  await ddl.redefine(old, { sql: { kind: 'function', routine } }, name);
 }
 
 export function dropRoutines(

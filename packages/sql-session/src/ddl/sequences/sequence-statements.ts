@@ -52,7 +52,7 @@ export async function createSequence(
   const setOwner = ownership(name, options, ddl);
   await setOwner(
     await ddl.create(name, {
-      sql: { sequence: defineSequence(options), tuning: tuningOf([], sequence) },
+      sql: { kind: 'sequence', sequence: defineSequence(options), tuning: tuningOf([], sequence) },
     }),
   );
 }
@@ -79,7 +79,7 @@ export async function changeSequence(
     restart === undefined || restart === 'true'
       ? definition
       : defineSequence(undefined, types.int8, { ...definition, start: restart });
-  const changed = await ddl.redefine(old, { sql: { sequence: definition } });
+  const changed = await ddl.redefine(old, { sql: { kind: 'sequence', sequence: definition } });
   if (restart !== undefined) await ddl.scope.sequences.restart(changed, BigInt(start));
   return changed;
 }

@@ -241,7 +241,11 @@ export async function createView(
     ? `WITH RECURSIVE ${self} (${list}) AS (${given}) SELECT ${list} FROM ${self}`
     : given;
   const columns = columnsOf(bound, namesOf(aliases), 'CREATE VIEW');
-  const sql = { view: viewOf(text, bound, ddl), tuning: tuningOf(options) };
+  const sql: SqlDefinition = {
+    kind: 'view',
+    view: viewOf(text, bound, ddl),
+    tuning: tuningOf(options),
+  };
   if (old === undefined)
     return void (await ddl.create(name, {
       model: 'relational',
@@ -297,7 +301,7 @@ export async function refreshMaterializedView(
 ): Promise<void> {
   const { name, sql } = ddl.target(relation!, ['materialized view'])!;
   if (concurrent === true) {
-    if (sql!.view!.materialized === 'empty')
+    if (sql!.view!.isUnpopulated === true)
       throw sqlError(
         '0A000',
         'CONCURRENTLY cannot be used when the materialized view is not populated',
@@ -319,7 +323,9 @@ export async function refreshMaterializedView(
       );
   }
   await ddl.collections.truncate(name);
-  const table = await ddl.redefine(ddl.collections.get(name), { sql: { view: undefined } });
+  const table = await ddl.redefine(ddl.collections.get(name), {
+    sql: { kind: undefined, view: undefined },
+  });
   await populate(table, sql!.view!, skipData, ddl);
 }
 
@@ -339,7 +345,7 @@ async function populate(
       ? undefined
       : await roles.restrictedTo(table, () => ddl.run(ddl.parseStored(insert)));
   await ddl.redefine(ddl.collections.get(table.name), {
-    sql: { view: { ...view, materialized: filled ? 'populated' : 'empty' } },
+    sql: { kind: 'materialized view', view: { ...view, isUnpopulated: filled === undefined } },
   });
   return filled?.count;
 }

@@ -1,6 +1,7 @@
 import {
   isTemporary,
   encryptionOf,
+  objectKindOf,
   type CollectionInfo,
   type ColumnSpec,
   type ForeignKeySpec,
@@ -64,7 +65,7 @@ export function foreignKeyOf(
       'Refer to a partition, or to a table without partitions.',
     );
   const targetName = pktable!.relname!;
-  if (other?.sql?.view ?? other?.sql?.sequence ?? (other?.model === 'timeseries' || undefined))
+  if (other !== undefined && (objectKindOf(other) !== 'table' || other.model === 'timeseries'))
     throw sqlError('42809', `referenced relation "${targetName}" is not a table`);
   const available = other ? tableColumns(other) : draft.columns.map(declaredColumn);
   const attributeOf = (column: string): string =>

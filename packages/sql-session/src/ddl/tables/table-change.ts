@@ -3,17 +3,18 @@ import { domainOf, sqlColumnType, storedFrom } from '@themisdb/models';
 import {
   sqlNameOf,
   partitionsOf,
-  type CollectionInfo,
-  type ColumnSpec,
-  type SqlDefinition,
   referrersOf,
-  type Dependent,
-  type DefinitionPart,
   ownColumnsIn,
   isSameColumnType,
   keyOfStored,
   brokenBy,
   dependentPartsOf,
+  isCompositeOrDomain,
+  type CollectionInfo,
+  type ColumnSpec,
+  type SqlDefinition,
+  type Dependent,
+  type DefinitionPart,
 } from '@themisdb/catalog';
 import { defaultOfColumn, nextvalText, sqlTree, declaredColumn, castName } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
@@ -46,7 +47,7 @@ const { itemsOf, nodeAs, nodesAs } = sqlTree;
 /** Creates the sequences that the new columns of a draft need. */
 export async function createSequencesOf({ ddl, schema, sequences }: TableDraft): Promise<void> {
   for (const [name, sequence] of sequences)
-    await ddl.create({ schema, name }, { sql: { sequence } });
+    await ddl.create({ schema, name }, { sql: { kind: 'sequence', sequence } });
 }
 
 /** Computes the new value of a column from the old row. */
@@ -436,12 +437,9 @@ export class TableChange {
   }
 
   /** Checks the existing rows against new domains, and against new constraints that call stored code. */
-  async #checkByQuery(
-    columns: readonly ColumnSpec[],
-    { checks = [], type }: SqlDefinition,
-  ): Promise<void> {
+  async #checkByQuery(columns: readonly ColumnSpec[], sql: SqlDefinition): Promise<void> {
     const [{ ddl, name, schema }, old] = [this.draft, this.#old];
-    if (type !== undefined) return;
+    if (isCompositeOrDomain({ sql })) return;
     // New values have not met the old constraints either.
     const hasNewValues =
       this.#changed.size > 0 || columns.some((each) => this.#dropped.includes(each.name));
@@ -454,7 +452,7 @@ export class TableChange {
       )
         await checkColumnDomain(this.draft, column, ddl);
     }
-    for (const { name: constraint, text, callsCode, isNotValid } of checks) {
+    for (const { name: constraint, text, callsCode, isNotValid } of sql.checks ?? []) {
       if (
         callsCode !== true ||
         isNotValid === true ||

@@ -106,17 +106,8 @@ export class TableDraft {
   columns: ColumnSpec[];
   foreignKeys: ForeignKeySpec[];
   checks: Omit<SqlCheck, 'expression'>[];
-  /** The parts of the definition that need no compilation. */
-  properties: Pick<
-    SqlDefinition,
-    | 'onCommit'
-    | 'view'
-    | 'tuning'
-    | 'skipsForeignKeys'
-    | 'triggers'
-    | 'partitioning'
-    | 'partitionOf'
-  >;
+  /** The kind, and the parts of the definition that need no compilation. `finish` replaces the others. */
+  properties: SqlDefinition;
   indexes: DraftIndex[];
   comment: string | undefined;
   indexComments: readonly SqlComment[];

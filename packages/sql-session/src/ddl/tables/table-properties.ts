@@ -61,7 +61,7 @@ const refused: readonly (readonly [RegExp, string, string])[] = [
 
 export function changeProperty(draft: TableDraft, command: pg.AlterTableCmd): void {
   const { subtype, def, name } = command;
-  const set = (patch: TableDraft['properties']): void =>
+  const set = (patch: Pick<TableDraft['properties'], 'tuning' | 'skipsForeignKeys'>): void =>
     void (draft.properties = { ...draft.properties, ...patch });
   const tuning = tuningAfter(draft.properties.tuning, command, 'table');
   if (tuning !== undefined) return set({ tuning });

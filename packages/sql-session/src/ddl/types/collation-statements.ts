@@ -37,7 +37,7 @@ export async function createCollation(
   await ddl.create(mustBeNew({ schema, name }, ddl), {
     model: 'relational',
     columns: [],
-    sql: { collation: { ...rules, name } },
+    sql: { kind: 'collation', collation: { ...rules, name } },
   });
 }
 
@@ -128,7 +128,7 @@ export function targetCollation(object: pg.Node, ddl: Ddl): CollectionInfo {
 export async function moveCollation(old: CollectionInfo, to: SqlName, ddl: Ddl): Promise<void> {
   await ddl.redefine(
     old,
-    { sql: { collation: { ...old.sql!.collation!, name: to.name } } },
+    { sql: { kind: 'collation', collation: { ...old.sql!.collation!, name: to.name } } },
     mustBeNew(to, ddl),
   );
 }

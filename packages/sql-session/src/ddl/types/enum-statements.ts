@@ -6,17 +6,18 @@ import {
   collectionNameOf,
   sqlKindOf,
   sqlNameOf,
-  type CollectionInfo,
-  type ColumnSpec,
-  type ForeignKeySpec,
-  type SqlEnum,
   oidOffsets,
-  type Definition,
   rangesOf,
   oidOfCollection,
   withAllStoredSql,
   mapBindings,
   parentOf,
+  isCompositeOrDomain,
+  type CollectionInfo,
+  type ColumnSpec,
+  type ForeignKeySpec,
+  type SqlEnum,
+  type Definition,
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlTree, typeEntryNamed, type RelationName } from '@themisdb/planner';
@@ -90,7 +91,7 @@ export async function createEnum({ typeName, vals }: pg.CreateEnumStmt, ddl: Ddl
     model: 'relational',
     columns: [],
     oid,
-    sql: { enum: { oid: oid + oidOffsets.type, ...name, labels, labelOids } },
+    sql: { kind: 'enum', enum: { oid: oid + oidOffsets.type, ...name, labels, labelOids } },
   });
 }
 
@@ -194,7 +195,7 @@ async function changeType(
     );
   const referring = users.filter((user) => user.foreignKeys?.some((key) => isOnLabels(user, key)));
   for (const table of referring) await dropForeignKeys(table, (key) => isOnLabels(table, key), ddl);
-  await ddl.redefine(old, { sql: { enum: type } }, type);
+  await ddl.redefine(old, { sql: { kind: 'enum', enum: type } }, type);
   // Tables come last, because their expressions can inline the functions and the checks of the domains.
   const rank = (user: CollectionInfo): number =>
     ['type', 'view', 'function'].indexOf(sqlKindOf(user));
@@ -203,7 +204,7 @@ async function changeType(
     const columns = definitions[i]!.columns?.map(retyped);
     if (access?.policies !== undefined) await ddl.changeAccess(user, access);
     if (sql === undefined) continue;
-    if (columns === undefined || /^(view|function)$/.test(sqlKindOf(user))) {
+    if (columns === undefined || sql.kind === 'view' || sql.kind === 'function') {
       await ddl.redefine(user, { columns, sql });
       continue;
     }
@@ -257,7 +258,7 @@ function usersOf(type: CollectionInfo, ddl: Ddl): CollectionInfo[] {
   const catalog = ddl.session.schema.catalog();
   for (const user of users) {
     users.add(parentOf(user, catalog) ?? user);
-    if ((user.sql?.type ?? user.sql?.routine?.statements) !== undefined)
+    if (isCompositeOrDomain(user) || user.sql?.routine?.statements !== undefined)
       for (const { entry } of ddl.dependentsOf(user)) users.add(entry);
   }
   return [...users];

@@ -5,15 +5,16 @@ import {
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
-  type CollectionInfo,
-  type ColumnSpec,
-  type SqlDefinition,
-  type Catalog,
   byOid,
   copiersOf,
   CatalogIndex,
   entryWithOid,
   isDeepEqual,
+  isCompositeOrDomain,
+  storesRows,
+  type CollectionInfo,
+  type ColumnSpec,
+  type Catalog,
 } from '@themisdb/catalog';
 import { sqlTree, typeDefinedBy, typeEntryNamed, type RelationName } from '@themisdb/planner';
 import {
@@ -35,11 +36,11 @@ const { namesOf, nodeAs, nodesAs } = sqlTree;
 
 export function targetOfKind(
   name: RelationName,
-  kind: SqlDefinition['type'],
+  kind: 'composite' | 'domain',
   ddl: Ddl,
 ): CollectionInfo {
   const found = targetType(name, ddl)!;
-  if (found.sql!.type !== kind)
+  if (found.sql!.kind !== kind)
     throw sqlError(
       '42809',
       `${name.relname} is not a ${kind === 'domain' ? kind : 'composite type'}`,
@@ -49,17 +50,18 @@ export function targetOfKind(
 
 async function createType(
   written: pg.RangeVar,
-  type: SqlDefinition['type'],
+  kind: 'composite' | 'domain',
   ddl: Ddl,
   fill: (draft: TableDraft) => void,
 ): Promise<void> {
   const name = ddl.place(written);
   mustBeNewType(name, ddl);
   const draft = new TableDraft(ddl, name);
+  draft.properties = { kind };
   fill(draft);
   if (draft.sequences.size > 0) throw sqlError('42704', 'type "serial" does not exist');
   const { columns, sql } = draft.finish();
-  await ddl.create(name, { model: 'relational', columns, sql: { ...sql, type } });
+  await ddl.create(name, { model: 'relational', columns, sql });
 }
 
 export function createComposite(
@@ -135,7 +137,7 @@ export async function alterDomain(
   const isInRow = (type: SqlType): boolean =>
     (type.element ?? type).fields?.some((field) => isIt(field.domain) || isInRow(field.type)) ===
     true;
-  for (const table of ddl.everyCollection.filter(hasRows))
+  for (const table of ddl.everyCollection.filter(storesRows))
     for (const column of table.columns ?? []) {
       if (isInArray(domainOf(column)) || isInRow(sqlColumnType(column).type))
         throw inUse(sqlNameOf(old), table, column, ddl);
@@ -158,8 +160,6 @@ export async function alterDomain(
         );
     }
 }
-
-const hasRows = (entry: CollectionInfo): boolean => /table|materialized/.test(sqlKindOf(entry));
 
 function inUse(type: string, table: CollectionInfo, { name }: ColumnSpec, ddl: Ddl): Error {
   return sqlError(
@@ -214,7 +214,7 @@ function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnS
     },
   };
   if (copyKey(result) === copyKey(column)) return column;
-  if (hasRows(owner) && !isExtendedBy(before, after.type))
+  if (storesRows(owner) && !isExtendedBy(before, after.type))
     throw inUse(name!.name, owner, column, ddl);
   return result;
 }
@@ -276,10 +276,10 @@ export async function recompileUsers(objects: readonly CollectionInfo[], ddl: Dd
           ? []
           : entry,
       );
-    if (/function|type/.test(sqlKindOf(used)))
+    if (sqlKindOf(used) === 'function' || sqlKindOf(used) === 'type')
       users.push(...ddl.lookup(byWordOfBody, wordsOf(qualifiedNameOf(used).name)[0] ?? ''));
     for (const user of users)
-      if (hasRows(user)) tables.add(user.oid);
+      if (storesRows(user)) tables.add(user.oid);
       else changed.set(user.oid, user);
   }
   for (const oid of tables) await recompile(ddl.lookup(byOid, oid)[0]!, ddl);
@@ -300,7 +300,7 @@ export async function withTypesRefreshed<Result>(
     .flatMap(({ after }) => {
       if (
         after?.namespace !== namespace ||
-        after.sql?.enum !== undefined ||
+        after.sql?.kind === 'enum' ||
         !ddl.session.schemaTransaction!.schema!.hasChanged(after.id)
       )
         return [];
@@ -308,8 +308,8 @@ export async function withTypesRefreshed<Result>(
       // After a rename, a body in a string may no longer compile.
       if (old?.name !== after.name) return [];
       return isDeepEqual(
-        [old.columns, old.sql?.type && old.sql.checks],
-        [after.columns, after.sql?.type && after.sql.checks],
+        [old.columns, isCompositeOrDomain(old) && old.sql!.checks],
+        [after.columns, isCompositeOrDomain(after) && after.sql!.checks],
       )
         ? []
         : after;

@@ -425,7 +425,7 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = fals
   const { namespace } = session;
   const found = entryWithOid(whole, namespace, oid);
   const isGranted =
-    found?.sql?.sequence !== undefined &&
+    found?.sql?.kind === 'sequence' &&
     !isTemporary(found.name) &&
     session.caller.principal.type !== 'unrestricted' &&
     session.isAllowed(withResolved(session.caller.principal, [oid]), {

@@ -189,8 +189,8 @@ export function definePrivilegeFunctions(): void {
         typeof given === 'string'
           ? [given].find((each) => path.existing.has(each))
           : (relations.schemaName(given) ??
-            whole.lookup(session.namespace, byOid, given).find(({ sql }) => sql?.isSchema)?.sql!
-              .schema);
+            whole.lookup(session.namespace, byOid, given).find(({ sql }) => sql?.kind === 'schema')
+              ?.sql!.schema);
       if (schema === undefined && typeof given === 'string')
         throw sqlError('3F000', `schema "${given}" does not exist`);
       return schema === 'pg_catalog' || schema === 'information_schema'

@@ -10,7 +10,7 @@ import {
   storedStatement,
   recordResolutions,
 } from '@themisdb/planner';
-import type { StoredSql } from '@themisdb/catalog';
+import { isCompositeOrDomain, type StoredSql } from '@themisdb/catalog';
 import { expressionPrefix, shapeOf, type QualifiedName } from './stored-text.ts';
 import { QueryPrinter } from '../../deparse/query-printer.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
@@ -100,7 +100,7 @@ export class BoundText {
     // Explicit casts would change the meaning of an attribute.
     if ([...this.#types.values()].some(({ type }) => type === untyped)) return undefined;
     // The printer knows only the base type of a domain.
-    if (this.statement.plan.definitions!.some(({ sql }) => sql?.type)) return undefined;
+    if (this.statement.plan.definitions!.some(isCompositeOrDomain)) return undefined;
     const catalog = this.#catalog;
     // Within a subquery, an unqualified name could come to mean another column.
     const inSubqueries: number[] = [];

@@ -4,20 +4,11 @@ import type { Value } from '@themisdb/base';
 import {
   collectionNameOf,
   isTemporary,
-  sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
-  type Catalog,
-  type CollectionInfo,
-  type Deferrable,
-  type ForeignKeySpec,
-  type IndexInfo,
-  type SqlIndex,
   oidOfCollection,
   oidOfPart,
   defaultPart,
-  type SqlEnum,
-  type CatalogKey,
   CatalogIndex,
   bySchema,
   collectionNamesOf,
@@ -27,11 +18,22 @@ import {
   byOwnedOid,
   referrersOf,
   foreignKeyPart,
-  type ColumnSpec,
   isCompiled,
+  CatalogReads,
+  storesRows,
+  traitsOf,
+  type Catalog,
+  type CollectionInfo,
+  type Deferrable,
+  type ForeignKeySpec,
+  type IndexInfo,
+  type SqlIndex,
+  type SqlEnum,
+  type CatalogKey,
+  type ColumnSpec,
   type StoredSql,
   type SqlIndexKey,
-  CatalogReads,
+  type KindTraits,
 } from '@themisdb/catalog';
 import {
   ginKeysOfField,
@@ -53,8 +55,7 @@ import { fixedSchemaOid } from './oids.ts';
 
 export interface Relation extends QualifiedName {
   readonly oid: number;
-  /** `pg_class.relkind`, or `d` for a domain. */
-  readonly kind: 'r' | 'v' | 'm' | 'S' | 'c' | 'd';
+  readonly kind: NonNullable<KindTraits['relkind']>;
   readonly collection: CollectionInfo;
   /** Without those that `*` leaves out. */
   readonly columns: readonly TableColumn[];
@@ -139,7 +140,7 @@ function keyOf({ schema, name }: QualifiedName): string {
 }
 
 function isRelation(entry: CollectionInfo): boolean {
-  return entry.sql?.type !== undefined || !/type|schema|function|collation/.test(sqlKindOf(entry));
+  return traitsOf(entry).relkind !== undefined;
 }
 
 /** The names that a relation and its indexes can have. `indexesOf` decides which of them exist. */
@@ -255,7 +256,7 @@ export class Relations {
     const entries = collectionNamesOf('', name).map((each) =>
       this.#whole.find(this.#namespace, each),
     );
-    return entries.find((each) => each?.sql?.isSchema)?.oid ?? fixedSchemaOid(name);
+    return entries.find((each) => each?.sql?.kind === 'schema')?.oid ?? fixedSchemaOid(name);
   }
 
   schemaName(oid: Value): string | undefined {
@@ -269,7 +270,7 @@ export class Relations {
     (!isTemporary(entry.name) || sqlSchemaOf(entry) === this.#temporarySchema) &&
     (this.#catalog === this.#whole ||
       this.#catalog.byId(entry.id) !== undefined ||
-      (entry.sql?.sequence !== undefined && ownersOfSequence(this.#catalog, entry).length > 0));
+      (entry.sql?.kind === 'sequence' && ownersOfSequence(this.#catalog, entry).length > 0));
 
   #entries(index: CatalogIndex, key: CatalogKey): CollectionInfo[] {
     return this.#whole.lookup(this.#namespace, index, key).filter(this.#isShown);
@@ -324,7 +325,7 @@ export class Relations {
   }
 
   routine(oid: number): CollectionInfo | undefined {
-    return this.#entries(byOid, oid).find(({ sql }) => sql?.routine);
+    return this.#entries(byOid, oid).find(({ sql }) => sql?.kind === 'function');
   }
 
   /** The oid of a declared type. The copy of a definition in a column has an outdated one after a restore. */
@@ -414,21 +415,12 @@ function relationOf(collection: CollectionInfo, catalog: Catalog): Relation {
     name: sqlNameOf(collection),
     collection,
   };
-  const kind = sql?.type
-    ? (sql.type[0] as 'c' | 'd')
-    : sql?.view?.materialized
-      ? 'm'
-      : sql?.view
-        ? 'v'
-        : sql?.sequence
-          ? 'S'
-          : 'r';
+  const kind = traitsOf(collection).relkind!;
   const columns =
     kind === 'S' ? [] : tableColumns(collection).filter(({ isHidden }) => isHidden !== true);
-  const indexes =
-    kind === 'r' || kind === 'm'
-      ? indexesOf(table, columns, catalog).map((each) => ({ ...each, table, schema: table.schema }))
-      : [];
+  const indexes = storesRows(collection)
+    ? indexesOf(table, columns, catalog).map((each) => ({ ...each, table, schema: table.schema }))
+    : [];
   const constraints = [
     ...indexes.flatMap(keyConstraint),
     ...(sql?.checks ?? [])

@@ -1,6 +1,6 @@
 // The comments on objects.
 
-import { sqlSchemaOf, oidOfCollection, oidOffsets, oidOfPart } from '@themisdb/catalog';
+import { sqlSchemaOf, oidOfPart, addressOf } from '@themisdb/catalog';
 import { columnNumber, type Relations, type Relation } from '../names/relations.ts';
 import { extensionOid, installedExtensions } from '../extensions.ts';
 import { fixedSchemaOid } from '../names/oids.ts';
@@ -43,8 +43,7 @@ function findDescriptions(relations: Relations, only?: Relation): Map<number, De
   for (const relation of only ? [only] : relations.all) {
     const { oid, collection, columns, indexes, constraints } = relation;
     const { comment, indexComments, constraintComments } = collection.sql ?? {};
-    if (collection.sql?.type === undefined) add('pg_class', oid, comment);
-    else add('pg_type', oid + oidOffsets.type, comment);
+    add(...addressOf(collection), comment);
     for (const each of collection.sql?.triggers ?? [])
       add('pg_trigger', oidOfPart(collection, `trigger:${each.name}`), each.comment);
     for (const each of collection.access?.policies ?? [])
@@ -61,13 +60,9 @@ function findDescriptions(relations: Relations, only?: Relation): Map<number, De
       );
   }
   if (only !== undefined) return all;
-  for (const { sql } of relations.others)
-    if (sql!.enum !== undefined) add('pg_type', sql!.enum.oid, sql!.comment);
   for (const each of relations.others)
-    if (each.sql!.routine !== undefined) add('pg_proc', oidOfCollection(each), each.sql!.comment);
-    else if (each.sql!.collation !== undefined)
-      add('pg_collation', oidOfCollection(each), each.sql!.comment);
-  const schemas = relations.others.filter(({ sql }) => sql!.isSchema);
+    if (each.sql!.kind !== 'schema') add(...addressOf(each), each.sql!.comment);
+  const schemas = relations.others.filter(({ sql }) => sql!.kind === 'schema');
   for (const each of schemas)
     add('pg_namespace', relations.schemaOid(sqlSchemaOf(each)), each.sql!.comment);
   if (schemas.every((each) => sqlSchemaOf(each) !== 'public'))

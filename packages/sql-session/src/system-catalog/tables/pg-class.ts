@@ -1,5 +1,5 @@
 import { domainOf } from '@themisdb/models';
-import { isTemporary, type ReferentialAction, oidOffsets } from '@themisdb/catalog';
+import { isTemporary, oidOffsets, storesRows, type ReferentialAction } from '@themisdb/catalog';
 import { typeByName, types, type SqlType } from '@themisdb/sql';
 import { fromInteger } from '@themisdb/base';
 import { aclOf, ownerNameOf, ownerOidOf, columnAclOf } from './access-rows.ts';
@@ -216,11 +216,11 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relrowsecurity: collection.access?.hasRowSecurity,
       relforcerowsecurity: collection.access?.forcesRowSecurity,
       relhasrules: view !== undefined,
-      relispopulated: view?.materialized !== 'empty',
+      relispopulated: view?.isUnpopulated !== true,
       relchecks: constraints.filter((each) => each.kind === 'c').length,
       relhastriggers: hasTriggers(table, catalog),
       reloptions: tableOptions(collection, catalog.session.catalog.graphs(collection.namespace)),
-      ...('rm'.includes(kind) && {
+      ...(storesRows(collection) && {
         relam: partitioning ? 0 : methodOids[tableMethodOf(collection)],
         relreplident: tuning?.replicaIdentity ?? 'd',
         reltuples: Math.fround(estimatedRows(collection, catalog) ?? -1),
@@ -478,7 +478,7 @@ export const relationRows: Readonly<Record<string, RowSource>> = {
     matviewname: view.name,
     matviewowner: ownerNameOf(view.collection, catalog),
     hasindexes: view.indexes.length > 0,
-    ispopulated: view.collection.sql!.view!.materialized === 'populated',
+    ispopulated: view.collection.sql!.view!.isUnpopulated !== true,
     definition: viewDefinition(view, false, catalog),
   })),
   pg_indexes: perRelation('rm', ({ schema, name, indexes }, catalog) =>

@@ -2,17 +2,18 @@ import { domainOf } from '@themisdb/models';
 import {
   sqlSchemaOf,
   oidOfCollection,
-  type Definition,
   dependentPartsOf,
-  type StoredSql,
-  type DefinitionPart,
   bindingsOf,
   usedBy,
-  sqlKindOf,
   ownColumnsIn,
   dependentsOf,
   oidOffsets,
   sequenceNamesOf,
+  traitsOf,
+  addressOf,
+  type Definition,
+  type StoredSql,
+  type DefinitionPart,
   type CollationRef,
 } from '@themisdb/catalog';
 import { userTypeOf } from '@themisdb/sql';
@@ -91,10 +92,8 @@ function addressesOf(
     .flatMap((each) => (each.kind === 'object literal' ? each.oid : []));
   return usedBy(parts, catalog.whole, catalog.session.namespace).flatMap((entry): Address[] => {
     const oid = oidOfCollection(entry);
-    const kind = sqlKindOf(entry);
-    if (kind === 'collation') return [['pg_collation', oid]];
-    if (kind === 'function') return [['pg_proc', oid]];
-    const source = kind === 'type' ? undefined : sources.find(({ table }) => table.oid === oid);
+    if (traitsOf(entry).systemTable !== 'pg_class') return [addressOf(entry)];
+    const source = sources.find(({ table }) => table.oid === oid);
     if (source !== undefined) {
       const keys = source.table.constraints.filter((each) => source.usesKey && each.kind === 'p');
       return [
@@ -102,11 +101,7 @@ function addressesOf(
         ...keys.map((key): Address => ['pg_constraint', key.oid]),
       ];
     }
-    return [
-      kind !== 'type' && literals.includes(oid)
-        ? ['pg_class', oid]
-        : ['pg_type', entry.sql?.enum?.oid ?? oid + oidOffsets.type],
-    ];
+    return [literals.includes(oid) ? ['pg_class', oid] : ['pg_type', oid + oidOffsets.type]];
   });
 }
 
@@ -260,7 +255,7 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
     for (const entry of relations.others.filter(({ sql }) => sql!.routine ?? sql!.collation))
       yield* relations.memo(entry, () =>
         dependencies(
-          [entry.sql!.routine ? 'pg_proc' : 'pg_collation', oidOfCollection(entry)],
+          addressOf(entry),
           'n',
           ['pg_namespace', catalog.relations.schemaOid(sqlSchemaOf(entry))],
           ...addressesIn(entry, catalog),

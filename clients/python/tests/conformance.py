@@ -110,7 +110,7 @@ class Run:
         return scope.query(args["query"], args.get("params"), options=QueryOptions(**options))
 
     def do_uuid_of_key(self, _: Any, args: Step) -> Any:
-        return uuid_of_key(args["namespace"], args["collection"], args["key"])
+        return uuid_of_key(args["namespace"], args["key"])
 
     def do_token_of_uuid(self, _: Any, args: Step) -> Any:
         return token_of_uuid(args["uuid"])

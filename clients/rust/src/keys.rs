@@ -84,11 +84,11 @@ fn uuid_in(text: &str) -> Option<Uuid> {
 }
 
 /// Returns an entity's UUID: its `_key` if that is a UUID, and otherwise a version 5 UUID derived from the
-/// namespace, collection and key.
-pub fn uuid_of_key(namespace: &str, collection: &str, key: &str) -> Uuid {
+/// namespace and the key.
+pub fn uuid_of_key(namespace: &str, key: &str) -> Uuid {
     uuid_in(key).unwrap_or_else(|| {
         let root = Uuid::new_v5(&Uuid::NAMESPACE_DNS, b"themisdb.org");
-        let space = Uuid::new_v5(&root, format!("{namespace}/{collection}").as_bytes());
+        let space = Uuid::new_v5(&root, namespace.as_bytes());
         Uuid::new_v5(&space, key.as_bytes())
     })
 }

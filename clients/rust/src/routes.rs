@@ -172,7 +172,7 @@ impl ShardRoutes {
         if is_keyed(collection) {
             return key.split(':').next().map(Placement::of_prefix);
         }
-        Some(Placement::Entity(uuid_of_key(namespace, collection, key)))
+        Some(Placement::Entity(uuid_of_key(namespace, key)))
     }
 
     /// Returns the placement of a shard key value, or `None` if there is only one shard.

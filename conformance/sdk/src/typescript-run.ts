@@ -21,7 +21,7 @@ import type {
   TraverseRequest,
   VectorSearchRequest,
 } from '@themisdb/protocol';
-import { collectionUuidNamespace, parseUrn, uuidOfPlainKey } from '@themisdb/protocol';
+import { uuidNamespaceOf, parseUrn, uuidOfPlainKey } from '@themisdb/protocol';
 import { loadTokenHash } from '@themisdb/sharding';
 
 // The code shared by the TypeScript runners for Node.js, Bun, Deno and browsers. README.md
@@ -190,7 +190,7 @@ class Run {
     };
     switch (step.do) {
       case 'uuid_of_key':
-        return uuidOfPlainKey(collectionUuidNamespace(step.namespace, step.collection), step.key);
+        return uuidOfPlainKey(uuidNamespaceOf(step.namespace), step.key);
       case 'token_of_uuid':
         return (await loadTokenHash())(step.uuid);
       case 'parse_urn':

@@ -1,6 +1,6 @@
 import { isThemisError, type Value, type Awaitable } from '@themisdb/base';
 import {
-  collectionUuidNamespace,
+  uuidNamespaceOf,
   looksLikeUrn,
   tryUuid,
   uuidOfPlainKey,
@@ -42,7 +42,6 @@ export class ShardRoutes {
   /** The node that reported a different version of the shard map. The new map is fetched from this node. */
   #source: string | undefined;
   #nextRefreshMs = 0;
-  readonly #uuidNamespaces = new Map<string, Uint8Array>();
   /** The shard key attribute of each collection that is known to have one, by `namespace/collection`. */
   readonly #withShardKey = new Map<string, string>();
   readonly #byUuid = new Set<string>();
@@ -112,7 +111,7 @@ export class ShardRoutes {
     const [collection, key] = [reference.slice(0, end), reference.slice(end + 1)];
     if (this.#withShardKey.has(`${namespace}/${collection}`))
       return tokenText(ringRangeOfPrefix(prefixOfKey(key)).start);
-    return uuidOfPlainKey(this.#uuidNamespace(namespace, collection), key);
+    return uuidOfPlainKey(uuidNamespaceOf(namespace), key);
   }
 
   /**
@@ -196,16 +195,6 @@ export class ShardRoutes {
     const placement = await this.placementOfValue(namespace);
     if (this.#colocated.size >= collectionsMax) this.#colocated.clear();
     if (placement !== undefined) this.#colocated.set(namespace, placement);
-  }
-
-  #uuidNamespace(namespace: string, collection: string): Uint8Array {
-    const name = `${namespace}/${collection}`;
-    let known = this.#uuidNamespaces.get(name);
-    if (known === undefined) {
-      if (this.#uuidNamespaces.size >= collectionsMax) this.#uuidNamespaces.clear();
-      this.#uuidNamespaces.set(name, (known = collectionUuidNamespace(namespace, collection)));
-    }
-    return known;
   }
 }
 

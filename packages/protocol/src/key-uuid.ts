@@ -7,14 +7,21 @@ const rootNamespace: Uint8Array = uuidBytes(
   uuidV5(uuidBytes('6ba7b810-9dad-11d1-80b4-00c04fd430c8' as Uuid), 'themisdb.org'),
 );
 
-/** The UUID namespace of a collection: uuidV5(root, "namespace/collection"). */
-export function collectionUuidNamespace(namespace: string, collection: string): Uint8Array {
-  return uuidBytes(uuidV5(rootNamespace, `${namespace}/${collection}`));
+/**
+ * Returns the UUID namespace for the keys of a namespace: uuidV5(root, namespace). All its collections share it, so that
+ * a collection can be renamed without moving its entities. A uuid therefore identifies an entity only within its collection.
+ */
+export function uuidNamespaceOf(namespace: string): Uint8Array {
+  if (lastNamespace?.name !== namespace)
+    lastNamespace = { name: namespace, bytes: uuidBytes(uuidV5(rootNamespace, namespace)) };
+  return lastNamespace.bytes;
 }
+
+let lastNamespace: { readonly name: string; readonly bytes: Uint8Array } | undefined;
 
 /**
  * Computes the uuid of a `_key` in a collection without a shard key. If the key is itself a UUID, this
- * is the key in lower case. Otherwise it is the key's UUIDv5 in the collection's UUID namespace. Every
+ * is the key in lower case. Otherwise it is the key's UUIDv5 in the given UUID namespace. Every
  * SDK computes the same value, so no mapping table is needed. For collections in general, use
  * `uuidOfKey` in `@themisdb/sharding`.
  */

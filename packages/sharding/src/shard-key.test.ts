@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { collectionUuidNamespace } from '@themisdb/protocol';
+import { uuidNamespaceOf } from '@themisdb/protocol';
 import {
   prefixOfValue,
   ringRangeOfPrefix,
@@ -11,8 +11,8 @@ import {
 import { loadTokenHash } from './token.ts';
 
 const hash = await loadTokenHash();
-const placed = (name: string) => ({
-  uuidNamespace: collectionUuidNamespace('default', name),
+const placed = (namespace: string) => ({
+  uuidNamespace: uuidNamespaceOf(namespace),
   shardKey: 'tenant',
 });
 
@@ -39,7 +39,7 @@ test('other values have no prefix', () => {
 test('all keys with one prefix lie in its ring range, in every collection', () => {
   const looksLikeUuid = '550e8400-e29b-41d4-a716-446655440000';
   for (const prefix of ['abc', looksLikeUuid])
-    for (const collection of [placed('orders'), placed('users')])
+    for (const collection of [placed('shop'), placed('default')])
       for (const key of [prefix, `${prefix}:`, `${prefix}:1`, `${prefix}:a:b`]) {
         const uuid = uuidOfKey(collection, key);
         expect(uuid[14]).toBe('8');
@@ -54,6 +54,6 @@ test('all keys with one prefix lie in its ring range, in every collection', () =
 });
 
 test('a version 8 uuid in a collection without a shard key is hashed like any other', () => {
-  const uuid = uuidOfKey(placed('orders'), 'abc:1');
+  const uuid = uuidOfKey(placed('shop'), 'abc:1');
   expect(tokenOf({}, uuid)).toBe(hash(uuid));
 });

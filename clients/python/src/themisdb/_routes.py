@@ -138,7 +138,7 @@ class ShardRoutes:
         if is_keyed:
             return _token_of_prefix(parts[2].partition(":")[0])
         try:
-            return uuid_of_key(namespace, parts[1], parts[2])
+            return uuid_of_key(namespace, parts[2])
         except UnicodeError:
             return None
 

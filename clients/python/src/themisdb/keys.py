@@ -29,14 +29,14 @@ class Urn(NamedTuple):
         return f"urn:themis:{self.model}:{self.namespace}:{self.collection}:{self.uuid}"
 
 
-def uuid_of_key(namespace: str, collection: str, key: str) -> str:
+def uuid_of_key(namespace: str, key: str) -> str:
     """Returns an entity's UUID: its `_key` if that is a UUID, and otherwise a version 5 UUID
-    derived from the namespace, collection and key.
+    derived from the namespace and the key.
     """
     lower = key.lower()
     if len(key) == 36 and _uuid.match(lower):
         return lower
-    return str(uuid.uuid5(uuid.uuid5(_root, f"{namespace}/{collection}"), key))
+    return str(uuid.uuid5(uuid.uuid5(_root, namespace), key))
 
 
 def parse_urn(text: str) -> Urn:

@@ -172,9 +172,7 @@ async fn invoke(client: &ThemisClient, scope: &Session, step: &Step) -> Result<V
     let reference = step.text("ref");
     let collection = scope.collection(step.text("collection"));
     let value = match step.text("do") {
-        "uuid_of_key" => {
-            json!(uuid_of_key(step.text("namespace"), step.text("collection"), step.text("key")).to_string())
-        }
+        "uuid_of_key" => json!(uuid_of_key(step.text("namespace"), step.text("key")).to_string()),
         "token_of_uuid" => json!(token_of_uuid(step.text("uuid"))),
         "parse_urn" => {
             let Urn { model, namespace, collection, uuid } = step.text("urn").parse()?;

@@ -1,6 +1,6 @@
 import { hasCode, objectFrom, retentionNowMs, withDigits, type ValueObject } from '@themisdb/base';
 import { Importer, type OpenDatabase } from '@themisdb/database';
-import { collectionUuidNamespace, type NdjsonSink, type Uuid } from '@themisdb/protocol';
+import { uuidNamespaceOf, type NdjsonSink, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { hasServerKeys, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
@@ -67,7 +67,7 @@ export class CollectionSink implements RowSink {
       namespace,
       name,
       encryption,
-      uuidNamespace: collectionUuidNamespace(namespace, name),
+      uuidNamespace: uuidNamespaceOf(namespace),
     };
   }
 

@@ -12,7 +12,7 @@ import {
   sequenceNamesOf,
 } from '@themisdb/catalog';
 import { mustNotBeMaterialized } from '@themisdb/models';
-import { collectionUuidNamespace, parseUrn, themisError } from '@themisdb/protocol';
+import { uuidNamespaceOf, parseUrn, themisError } from '@themisdb/protocol';
 import {
   mustBeTruncatable,
   runSchemaChange,
@@ -134,7 +134,7 @@ export class Collections {
     const spec = impliedCollection(urn, document);
     if (spec === undefined) return;
     // Validate the document first, so that a write that is bound to fail does not create a collection.
-    const uuidNamespace = collectionUuidNamespace(namespace, spec.name);
+    const uuidNamespace = uuidNamespaceOf(namespace);
     checkKeyOf({ collection: { name: spec.name, uuidNamespace }, uuid: urn.uuid }, document);
 
     try {

@@ -1,4 +1,4 @@
-import { collectionUuidNamespace, uuidOfPlainKey, type WriteResponse } from '@themisdb/protocol';
+import { uuidNamespaceOf, uuidOfPlainKey, type WriteResponse } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { responseCodec } from './response-codec.ts';
 
@@ -7,7 +7,7 @@ const otherUuid = '6ba7b810-9dad-11d1-80b4-00c04fd430c8';
 
 function responseOf(
   _key: string,
-  uuid: string = uuidOfPlainKey(collectionUuidNamespace('shop', 'orders'), _key),
+  uuid: string = uuidOfPlainKey(uuidNamespaceOf('shop'), _key),
 ): WriteResponse {
   return {
     _key,

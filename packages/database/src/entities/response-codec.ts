@@ -1,4 +1,4 @@
-import { collectionUuidNamespace, uuidOfPlainKey, type WriteResponse } from '@themisdb/protocol';
+import { uuidNamespaceOf, uuidOfPlainKey, type WriteResponse } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
 import type { ResultCodec } from '../session/session.ts';
 import type { Returns } from './written-entity.ts';
@@ -20,7 +20,7 @@ const compact: ResultCodec<WriteResponse> = {
     const { _key, _id, _urn, _old_rev = '' } = response;
     const model = _urn.slice(urnPrefix.length, _urn.indexOf(':', urnPrefix.length));
     const uuid = _urn.slice(_urn.lastIndexOf(':') + 1);
-    const isDerived = uuid === plainUuid(namespace, _id.slice(0, _id.indexOf('/')), _key);
+    const isDerived = uuid === uuidOfPlainKey(uuidNamespaceOf(namespace), _key);
     return `${model}:${isDerived ? '' : uuid}:${_old_rev}:${_id}`;
   },
   decode(text, namespace, commit) {
@@ -29,20 +29,10 @@ const compact: ResultCodec<WriteResponse> = {
     const _id = rest.join(':');
     const collection = _id.slice(0, _id.indexOf('/'));
     const _key = _id.slice(collection.length + 1);
-    const _urn = `${urnPrefix}${model}:${namespace}:${collection}:${uuid || plainUuid(namespace, collection, _key)}`;
+    const _urn = `${urnPrefix}${model}:${namespace}:${collection}:${uuid || uuidOfPlainKey(uuidNamespaceOf(namespace), _key)}`;
     const meta = { _key, _id, _rev: formatTimestamp(commit), _urn };
     return oldRev ? { ...meta, _old_rev: oldRev } : meta;
   },
 };
 
 const urnPrefix = 'urn:themis:';
-
-let last:
-  | { readonly namespace: string; readonly collection: string; readonly bytes: Uint8Array }
-  | undefined;
-
-function plainUuid(namespace: string, collection: string, key: string): string {
-  if (last?.collection !== collection || last.namespace !== namespace)
-    last = { namespace, collection, bytes: collectionUuidNamespace(namespace, collection) };
-  return uuidOfPlainKey(last.bytes, key);
-}

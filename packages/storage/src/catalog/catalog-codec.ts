@@ -1,5 +1,5 @@
 import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
-import { collectionUuidNamespace, type Model } from '@themisdb/protocol';
+import { uuidNamespaceOf, type Model } from '@themisdb/protocol';
 import type {
   CollectionInfo,
   ColumnSpec,
@@ -77,7 +77,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     indexes: (stored['indexes'] as readonly ValueObject[]).map((each) =>
       indexFromValue(id, each, { ...placement, columns }),
     ),
-    uuidNamespace: collectionUuidNamespace(namespace, name),
+    uuidNamespace: uuidNamespaceOf(namespace),
     schemaVersion: stored['schemaVersion'] as number,
     publicVersion: stored['publicVersion'] as number | undefined,
     state: stored['state'] as CollectionInfo['state'],

@@ -1,7 +1,7 @@
 import { equalValues, objectFrom } from '@themisdb/base';
 import {
   attributeOfColumn,
-  collectionUuidNamespace,
+  uuidNamespaceOf,
   isModel,
   isName,
   models,
@@ -84,7 +84,7 @@ export async function defineCollection(
       ),
       state: 'ready' as const,
     })),
-    uuidNamespace: collectionUuidNamespace(namespace, spec.name),
+    uuidNamespace: uuidNamespaceOf(namespace),
     schemaVersion: 1,
   };
 }

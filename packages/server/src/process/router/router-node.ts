@@ -10,7 +10,7 @@ import type { ShardChannel } from '@themisdb/channel';
 import { mayHaveTakenEffect, unknownOutcome, type ClusterNodes } from '@themisdb/cluster';
 import { idOfReference } from '@themisdb/database';
 import {
-  collectionUuidNamespace,
+  uuidNamespaceOf,
   defaultNamespace,
   looksLikeUrn,
   parseUrn,
@@ -203,7 +203,7 @@ function tokenOfPath(
       : splitEntityId(idOfReference(reference));
     if (id === undefined) return undefined;
     const placement = {
-      uuidNamespace: collectionUuidNamespace(namespace, id.collection),
+      uuidNamespace: uuidNamespaceOf(namespace),
       // The position depends only on whether the collection has a shard key, so any attribute name will do.
       shardKey: withShardKey.has(`${namespace}/${id.collection}`) ? '' : undefined,
     };

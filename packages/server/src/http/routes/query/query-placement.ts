@@ -1,5 +1,5 @@
 import { isThemisError, type Awaitable } from '@themisdb/base';
-import { collectionUuidNamespace } from '@themisdb/protocol';
+import { uuidNamespaceOf } from '@themisdb/protocol';
 import { type QueryRequest, type QueryRun } from '@themisdb/query';
 import { tokenOf, tokenOfShardKey, uuidOfKey } from '@themisdb/sharding';
 import {
@@ -68,7 +68,7 @@ function tokenOfOnlyEntity(
 ): bigint | undefined {
   const { entity } = services.database.queries.access({ text, params });
   if (entity === undefined) return undefined;
-  const placement = { uuidNamespace: collectionUuidNamespace(namespace, entity.collection) };
+  const placement = { uuidNamespace: uuidNamespaceOf(namespace) };
   return tokenOf({}, uuidOfKey(placement, entity.key));
 }
 

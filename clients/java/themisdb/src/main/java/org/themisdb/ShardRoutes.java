@@ -165,7 +165,7 @@ final class ShardRoutes {
       return isKeyed ? uuid.substring(0, 8) + "00000000" : uuid;
     }
     if (isKeyed) return tokenOfPrefix(parts.group(2).split(":", 2)[0]);
-    return Urn.uuidOfKey(namespace, parts.group(1), parts.group(2)).toString();
+    return Urn.uuidOfKey(namespace, parts.group(2)).toString();
   }
 
   /** Whether the collection of a batch item is known to be spread over the shards by UUID. */

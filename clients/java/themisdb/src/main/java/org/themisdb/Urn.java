@@ -46,11 +46,11 @@ public record Urn(String model, String namespace, String collection, UUID uuid) 
 
   /**
    * Returns an entity's UUID: its {@code _key} if that is a UUID, and otherwise a version 5 UUID
-   * derived from the namespace, collection and key.
+   * derived from the namespace and the key.
    */
-  public static UUID uuidOfKey(String namespace, String collection, String key) {
+  public static UUID uuidOfKey(String namespace, String key) {
     if (uuidForm.matcher(key).matches()) return UUID.fromString(key);
-    return uuidV5(uuidV5(root, namespace + "/" + collection), key);
+    return uuidV5(uuidV5(root, namespace), key);
   }
 
   @Override

@@ -148,8 +148,7 @@ final class Run implements AutoCloseable {
 
   private Object invoke(Step step, Scope scope) {
     return switch (step.text("do")) {
-      case "uuid_of_key" ->
-          Urn.uuidOfKey(step.text("namespace"), step.text("collection"), step.text("key"));
+      case "uuid_of_key" -> Urn.uuidOfKey(step.text("namespace"), step.text("key"));
       case "token_of_uuid" ->
           new java.math.BigInteger(Long.toUnsignedString(RingToken.ofUuid(step.text("uuid"))));
       case "parse_urn" -> Urn.parse(step.text("urn"));

@@ -8,6 +8,7 @@ test.each([
   ['checksum mismatch  The file /x/MANIFEST-000005 may be corrupted.', 'DATA_CORRUPT'],
   ['Sst file size mismatch between expected 9 and file system 8 sstable: /x/9', 'DATA_CORRUPT'],
   ['CURRENT file corrupted', 'DATA_CORRUPT'],
+  ['CURRENT file does not end with newline', 'DATA_CORRUPT'],
   ['No space left on device: While appending to file: /x/000012.log', 'DISK_FULL'],
   ['While lock file: /x/LOCK: Resource temporarily unavailable', 'DATA_LOCKED'],
   ['lock hold by current process, acquire time 1: /x/LOCK: No locks available', 'DATA_LOCKED'],

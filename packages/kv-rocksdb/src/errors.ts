@@ -26,7 +26,7 @@ function codeOf({ message, code }: Reason): ErrorCode {
 }
 
 const damage =
-  /corrupt|(checksum|size) mismatch|bad (block|table|entry|magic)|too short|truncated/i;
+  /corrupt|(checksum|size) mismatch|bad (block|table|entry|magic)|too short|truncated|CURRENT file/i;
 
 interface Reason {
   readonly message: string;

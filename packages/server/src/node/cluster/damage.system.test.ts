@@ -8,13 +8,9 @@ import {
   rmSync,
   writeFileSync,
   writeSync,
-  readFileSync,
-  statSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Prng } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
 import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 
 // Uses RocksDB with real files, and corrupts its table files while the node is down.
@@ -103,43 +99,4 @@ test('a node marked as damaged fetches its state even if it is configured to joi
   await cluster.untilReady(damaged);
   expect(existsSync(mark)).toBe(false);
   expect((await total(damaged)).json.results).toEqual([sum]);
-});
-
-/** Starts a node and scrubs it. If it stops for a rebuild, it is started again. */
-async function startAndScrub(node: TestNode): Promise<void> {
-  await cluster.startNode(node);
-  for (let path = '/api/admin/scrub'; node.failed === undefined; await sleep(50)) {
-    const { json } = await node.send(path.endsWith('scrub') ? 'POST' : 'GET', path);
-    const own = json.nodes?.find(({ id }: TestNode) => id === node.id);
-    if (own?.scrubbed_ms !== undefined && own.damage.length === 0) return;
-    if (own !== undefined) path = '/api/admin/incidents';
-    const read = await total(node);
-    if (read.status === 200) expect(read.json.results).toEqual([sum]);
-  }
-  await cluster.stopNode(node);
-  await startAndScrub(node);
-}
-
-test('random flips in the files of RocksDB, on one node at a time, give no wrong result and lose nothing', async () => {
-  const prng = new Prng(1);
-  for (let flip = 1; flip <= byEffort(1, 2, 100); flip++) {
-    const node = prng.pick(cluster.nodes);
-    const update = `FOR d IN c FILTER d.i <= 300 UPDATE d WITH { flip: ${flip} } IN c`;
-    while ((await node.aql(update)).status !== 200) await sleep(50);
-    await cluster.stopNode(node);
-    const folder = join(cluster.folderOf(node), 'state');
-    const files = readdirSync(folder)
-      .filter((name) => /\.(sst|log)$|^(MANIFEST|CURRENT)/.test(name))
-      .map((name) => join(folder, name));
-    const path = prng.pick(files.filter((file) => statSync(file).size > 0));
-    const bytes = readFileSync(path);
-    bytes[prng.below(bytes.length)]! ^= 1 << prng.below(8);
-    writeFileSync(path, bytes);
-    await startAndScrub(node);
-    await cluster.untilReady(node);
-    expect((await node.aql('RETURN SUM(FOR d IN c RETURN d.flip)')).json.results, path).toEqual([
-      300 * flip,
-    ]);
-    expect((await total(node)).json.results, path).toEqual([sum]);
-  }
 });

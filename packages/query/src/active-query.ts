@@ -761,13 +761,12 @@ function validated(values: Value[], transaction: Transaction | undefined): Await
   return thenReturn(transaction?.validate(), values);
 }
 
-/** Whether a pipeline gives at most one row for each row of one table. */
+/** Whether a pipeline gives at most one row for each row of one table, or of the partitions of one. */
 function isPlainScan(nodes: Pipeline): boolean {
   const [source, ...others] = nodes.filter(
     ({ type }) => !['let', 'filter', 'materialize', 'sort', 'limit', 'return'].includes(type),
   );
-  return (
-    others.length === 0 &&
-    (source?.type === 'gather' ? isPlainScan(source.body) : source?.type === 'scan')
-  );
+  if (others.length > 0) return false;
+  if (source?.type === 'derived') return source.bodies.every(isPlainScan);
+  return source?.type === 'gather' ? isPlainScan(source.body) : source?.type === 'scan';
 }

@@ -27,6 +27,9 @@ test('a dump and an export outlast the limits while they make progress, and end 
     expect(await exported({})).toBe(3100);
     await expect(exported({ maxRuntimeMs: 1000 })).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' });
     await expect(sql.query('SELECT generate_series(1, 3100)')).rejects.toThrow('rows allowed');
+    await sql.query(`CREATE TABLE whole (id int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF whole FOR VALUES IN (1);
+      CREATE TABLE rest PARTITION OF whole DEFAULT; INSERT INTO whole SELECT generate_series(1, 2001)`);
+    expect((await sql.query('COPY (TABLE whole) TO STDOUT')).tag).toBe('COPY 2001');
 
     await sql.query('BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY');
     for (let table = 0; table < 3; table++) {

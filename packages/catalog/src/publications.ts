@@ -37,12 +37,17 @@ export function publicationsOf(table: CollectionInfo, catalog: Catalog): SqlPubl
   return all.filter(({ id, hasAllTables }) => (hasAllTables && isLogged) || listing.has(id));
 }
 
-/** Whether the whole old row identifies an updated or deleted one, because no primary key does at all times. */
-export function hasFullIdentity({ sql }: CollectionInfo): boolean {
+/**
+ * Whether the whole old row identifies an updated or deleted one. A deferrable primary key can repeat for a while, and
+ * a generated column of a key is not sent.
+ */
+export function hasFullIdentity({ sql, columns = [] }: CollectionInfo): boolean {
+  const primary = sql?.indexes?.find(({ constraint }) => constraint === 'primary');
   return (
     /[fi]/.test(sql?.tuning?.replicaIdentity ?? '') ||
-    sql?.indexes?.some(
-      ({ constraint, deferrable }) => constraint === 'primary' && deferrable !== undefined,
-    ) === true
+    primary?.deferrable !== undefined ||
+    columns.some(
+      ({ name, generated }) => generated !== undefined && sql?.primaryKey?.columns.includes(name),
+    )
   );
 }

@@ -11,9 +11,10 @@ import { Copies } from './testing/copies.ts';
 afterEach(() => void vi.unstubAllGlobals());
 
 const schema = `CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE, n int, pad text); CREATE TABLE log (n int);
-  CREATE TABLE pair (id int PRIMARY KEY, u int UNIQUE DEFERRABLE)`;
-const contents =
-  "SELECT 't', id, u, n FROM t UNION ALL SELECT 'log', 0, 0, n FROM log UNION ALL SELECT 'pair', id, u, 0 FROM pair";
+  CREATE TABLE pair (id int PRIMARY KEY, u int UNIQUE DEFERRABLE);
+  CREATE TABLE twin (id int, n int, u int GENERATED ALWAYS AS (n + 1) STORED, PRIMARY KEY (id, u))`;
+const contents = `SELECT 't', id, u, n FROM t UNION ALL SELECT 'log', 0, 0, n FROM log UNION ALL SELECT 'pair', id, u, 0 FROM pair
+  UNION ALL SELECT 'twin', id, u, n FROM twin`;
 
 /** Runs a test, and then checks that the backups restore the rows of the source. */
 async function withCopies(
@@ -66,6 +67,10 @@ const writes: readonly ((n: number) => string)[] = [
   (n) => `INSERT INTO log VALUES (0); TRUNCATE log; INSERT INTO log VALUES (${n})`,
   (n) =>
     `BEGIN; SAVEPOINT s; DELETE FROM log; ROLLBACK TO s; INSERT INTO log VALUES (${n}); COMMIT`,
+  (n) =>
+    `INSERT INTO twin VALUES (${n}, 1), (${n}, 2), (${n}, 3); UPDATE twin SET n = 5 WHERE n = 1; DELETE FROM twin WHERE n = 2`,
+  () =>
+    'UPDATE pair SET u = 3 - u; TRUNCATE pair; INSERT INTO pair VALUES (1, 1), (2, 2); CREATE MATERIALIZED VIEW m AS TABLE pair; DROP MATERIALIZED VIEW m',
 ];
 
 test.each(seedsByEffort(0, 1, 30))(

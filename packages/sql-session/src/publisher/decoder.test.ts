@@ -108,13 +108,40 @@ test.each([
     }),
 );
 
-test('a publication of all tables has the rows of CREATE TABLE AS, unless the table is unlogged', () =>
+test('a publication of all tables has the rows of CREATE TABLE AS, but not of an unlogged table or a materialized view', () =>
   withDatabase({}, async ({ open }) => {
     const sent = await followPublication(new TestConnection(open));
     await sent('CREATE PUBLICATION p FOR ALL TABLES');
     expect(
       await sent('CREATE TABLE a AS SELECT 1 AS n; CREATE UNLOGGED TABLE b AS TABLE a'),
     ).toEqual(['insert a 1']);
+    expect(await sent('CREATE MATERIALIZED VIEW m AS TABLE a')).toEqual([]);
+    expect(await sent('REFRESH MATERIALIZED VIEW m')).toEqual([]);
+  }));
+
+test('a publication keeps the changes from before it was renamed, and leaves out those of its namesake', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const sent = await followPublication(sql);
+    await sql.must(`CREATE TABLE a (id int); CREATE TABLE b (id int); CREATE PUBLICATION q FOR TABLE a;
+      CREATE PUBLICATION p FOR TABLE b; INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)`);
+    expect(await sent('ALTER PUBLICATION p RENAME TO r; ALTER PUBLICATION q RENAME TO p')).toEqual([
+      'insert a 1',
+    ]);
+    expect(
+      await sent('INSERT INTO a VALUES (2); DROP PUBLICATION p; CREATE PUBLICATION p FOR TABLE a'),
+    ).toEqual(['insert a 2']);
+  }));
+
+test('a row whose key has a generated column is identified by all its columns', () =>
+  withDatabase({}, async ({ open }) => {
+    const sent = await followPublication(new TestConnection(open));
+    await sent(`CREATE TABLE t (a int, b int, c int, "G" int GENERATED ALWAYS AS (2 * b) STORED, PRIMARY KEY (a, "G"));
+      INSERT INTO t VALUES (1, 1, 0), (1, 2, 0); CREATE PUBLICATION p FOR TABLE t`);
+    expect(await sent('UPDATE t SET c = 1 WHERE b = 1; DELETE FROM t WHERE b = 2')).toEqual([
+      'update t 1,1,0 > 1,1,1',
+      'delete t 1,2,0',
+    ]);
   }));
 
 test('an abandoned slot is lost with the history, and says so', () =>

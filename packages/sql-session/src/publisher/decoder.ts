@@ -13,6 +13,7 @@ import {
   sqlNameOf,
   sqlSchemaOf,
   type CollectionInfo,
+  type SqlPublication,
   hasFullIdentity,
   oidOfCollection,
 } from '@themisdb/catalog';
@@ -43,6 +44,7 @@ import {
   commitLsnOf,
   asSlotError,
 } from '../replication/slots.ts';
+import { databaseOf } from '../system-catalog/databases.ts';
 import { mustPublication, publishedColumns } from '../system-catalog/publications.ts';
 
 const pageChanges = 1000;
@@ -68,7 +70,9 @@ export class Decoder {
   readonly #sink: MessageSink;
   /** The descriptions that the subscriber has, by oid. */
   readonly #described = new Map<number, RelationMessage>();
-  readonly #tables = new WeakMap<PublishedTable, Table>();
+  #tables = new WeakMap<PublishedTable, Table>();
+  /** The present publications of the database. */
+  #publications: readonly SqlPublication[] | undefined;
   readonly #events = new EventReader();
   /** The current transaction. `lsn` is that of its last message, once it has one. */
   #open: { readonly version: Timestamp; lsn?: Lsn } = { version: 0n };
@@ -100,6 +104,9 @@ export class Decoder {
         readsEvents: true,
       });
       for (const name of this.#names) mustPublication(store.catalog(), namespace, name);
+      const { publications } = databaseOf(store.catalog(), namespace);
+      if (publications !== this.#publications) this.#tables = new WeakMap();
+      this.#publications = publications;
       this.token = next;
       for (const [version, sources] of events!) await this.#transaction(version, sources);
       this.version = BigInt(`0x${next.split('-')[0]}`);
@@ -232,7 +239,7 @@ export class Decoder {
     if (known !== undefined) return known;
     const { info, publications } = published;
     const wanted = publications.filter(
-      ({ name }) => info.namespace === this.#session.namespace && this.#names.includes(name),
+      (each) => info.namespace === this.#session.namespace && this.#isWanted(each),
     );
     const table = {
       ...shapeOf(info),
@@ -240,6 +247,11 @@ export class Decoder {
     };
     this.#tables.set(published, table);
     return table;
+  }
+
+  /** A subscriber asks for a publication by its present name. One that was dropped is known by the name that it had. */
+  #isWanted({ id, name }: Pick<SqlPublication, 'id' | 'name'>): boolean {
+    return this.#names.includes(this.#publications!.find((each) => each.id === id)?.name ?? name);
   }
 }
 

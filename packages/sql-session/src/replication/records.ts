@@ -26,6 +26,8 @@ export interface Slot {
 export interface SubscribedTable {
   /** The local table, which keeps its oid when it is renamed. The names are those that it had at the last refresh. */
   readonly oid: number;
+  /** The publisher's table. Changes find their table by name, and this reveals that the name has passed to another. */
+  readonly remoteOid: number;
   readonly schema: string;
   readonly name: string;
   /** The copy of the table has the transactions that committed before this LSN. Absent until it is complete. */

@@ -2,7 +2,7 @@ import { type Awaitable, type Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
 import { type TableColumn, castName } from '@themisdb/planner';
 import { qualifiedName, quoteIdentifier, sqlError, type SqlType, sqlstateOf } from '@themisdb/sql';
-import { type CollectionInfo, partitionTree } from '@themisdb/catalog';
+import { type CollectionInfo, partitionTree, sqlSchemaOf } from '@themisdb/catalog';
 import { insertOfTexts } from '../copy/copy.ts';
 import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
@@ -102,10 +102,11 @@ export class Applier {
     const rows = batch.splice(0);
     if (rows[0]?.type === 'insert')
       return await this.#execute(
-        target.collection,
+        target,
         insertOfTexts(name, columns),
         [],
         columns.map((_, i) => rows.map(({ after }) => after![i] ?? null)),
+        rows.length,
       );
     if (rows.length < batchRowsMin) return await this.#writeEach(target, rows);
     if (rows[0]!.type === 'delete' || !hasOtherUniques)
@@ -123,10 +124,8 @@ export class Applier {
   }
 
   /** Updates or deletes rows in one statement. Only the last update of each row is applied. */
-  async #writeTogether(
-    { collection, name, columns, key }: Target,
-    rows: readonly RowMessage[],
-  ): Promise<void> {
+  async #writeTogether(target: Target, rows: readonly RowMessage[]): Promise<void> {
+    const { name, columns, key } = target;
     const tuples = rows.map(({ before, after }) => after ?? before!);
     const latest = [
       ...new Map(tuples.map((tuple) => [key.map((i) => tuple[i]).join('\0'), tuple])).values(),
@@ -144,10 +143,11 @@ export class Applier {
       : `UPDATE ${name} AS own SET ${set.map(pair).join(', ')} FROM`;
     if (isDelete || set.length > 0)
       await this.#execute(
-        collection,
+        target,
         `${head} ${source} WHERE ${key.map((i) => `own.${pair(i)}`).join(' AND ')}`,
         [],
         sent.map((i) => latest.map((tuple) => tuple[i] ?? null)),
+        latest.length,
       );
   }
 
@@ -179,16 +179,12 @@ export class Applier {
             : `${column(i)}::text = ${param(i, old[i])}::text`,
       )
       .join(' AND ');
+    const rowId = target.collection.sql?.partitioning === undefined ? 'ctid' : 'tableoid, _key';
     const where = isUnique
       ? condition
-      : `ctid = (SELECT ctid FROM ${name} WHERE ${condition} LIMIT 1)`;
+      : `(${rowId}) = (SELECT ${rowId} FROM ${name} WHERE ${condition} LIMIT 1)`;
     if (type === 'delete')
-      return await this.#execute(
-        target.collection,
-        `DELETE FROM ${name} WHERE ${where}`,
-        declared,
-        params,
-      );
+      return await this.#execute(target, `DELETE FROM ${name} WHERE ${where}`, declared, params);
     const values = new Map(
       after!.flatMap((text, i) =>
         text === undefined || (key.includes(i) && text === old[i])
@@ -197,12 +193,26 @@ export class Applier {
       ),
     );
     if (values.size > 0)
-      await this.#execute(target.collection, updateText(target, values, where), declared, params);
+      await this.#execute(target, updateText(target, values, where), declared, params);
   }
 
-  async truncate(tables: readonly string[]): Promise<void> {
+  async truncate(tables: readonly RelationMessage[]): Promise<void> {
     await this.flush();
-    await this.query(`TRUNCATE ${tables.join(', ')}`);
+    // A table with pending checks cannot be truncated. Those of other tables may have to wait for the commit.
+    const deferred = tables
+      .flatMap((table) => this.#treeOf(this.localTableOf(table)))
+      .flatMap((table) =>
+        [...(table.sql?.indexes ?? []), ...(table.sql?.triggers ?? [])]
+          .filter(({ deferrable }) => deferrable !== undefined)
+          .map(({ name }) => qualifiedName(name, sqlSchemaOf(table))),
+      )
+      .join(', ');
+    if (deferred !== '')
+      await this.query(
+        `SET CONSTRAINTS ${deferred} IMMEDIATE; SET CONSTRAINTS ${deferred} DEFERRED`,
+      );
+    const names = tables.map(({ name, schema }) => qualifiedName(name, schema));
+    await this.query(`TRUNCATE ${names.join(', ')}`);
     this.#targets.clear();
     this.#locals.clear();
   }
@@ -220,20 +230,29 @@ export class Applier {
     this.#locals.delete(relation);
   }
 
+  /** @param rowsMax The number of rows that the publisher has changed. @throws 55000 if the statement finds more. */
   async #execute(
-    table: CollectionInfo,
+    { collection, name }: Target,
     text: string,
     declared: readonly SqlType[],
     params: readonly Value[],
+    rowsMax = 1,
   ): Promise<void> {
     if (!this.#statements.has(text))
       this.#statements.set(text, await this.#sql.prepare(text, declared));
     const portal = new Portal(this.#statements.get(text)!, params);
+    let count = 0;
     try {
-      await this.#asOwner(
-        table,
-        async () => void (await this.#sql.execute(portal, Infinity, true, ignored)),
-      );
+      await this.#asOwner(collection, async () => {
+        const tag = (await this.#sql.execute(portal, Infinity, true, ignored))!;
+        count = Number(tag.slice(tag.lastIndexOf(' ')));
+      });
+      if (count > rowsMax)
+        throw sqlError(
+          '55000',
+          `the replica identity that the publisher has sent matches several rows of ${name}`,
+          { hint: 'Remove the other rows, or publish a replica identity that is unique here.' },
+        );
       await this.#sql.finish();
     } finally {
       portal.close();
@@ -256,6 +275,10 @@ export class Applier {
     return local as Relation;
   }
 
+  #treeOf({ collection }: Relation): CollectionInfo[] {
+    return partitionTree(collection, this.#sql.session.database.store.catalog());
+  }
+
   #resolve(remote: RelationMessage): Target {
     const name = qualifiedName(remote.name, remote.schema);
     const local = this.localTableOf(remote);
@@ -272,7 +295,7 @@ export class Applier {
     const primary = local.constraints
       .find(({ kind }) => kind === 'p')
       ?.columns.map((each) => columns.findIndex((column) => column.name === each));
-    const tables = partitionTree(local.collection, this.#sql.session.database.store.catalog());
+    const tables = this.#treeOf(local);
     const uniques = tables
       .flatMap(({ sql }) => sql?.indexes ?? [])
       .filter(({ isUnique }) => isUnique);

@@ -7,6 +7,7 @@ import {
   formatLsn,
   parseLsn,
   type LogicalMessage,
+  type RelationMessage,
 } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
 import { byEffort } from '@themisdb/testing/effort';
@@ -18,7 +19,7 @@ import { TestConnection } from '../testing/sql-connection.ts';
 import { subscriptionJobs } from './subscriptions.ts';
 
 const oid = 1;
-const relation: LogicalMessage = {
+const relation: RelationMessage = {
   type: 'relation',
   oid,
   schema: 'public',
@@ -75,7 +76,7 @@ async function subscribe(
   };
   const responses = (): Record<string, string[][]> => ({
     'SELECT pubname': [['p']],
-    'SELECT DISTINCT': [['public', 't']],
+    'SELECT DISTINCT': [['public', 't', String(oid)]],
     'SELECT pg_catalog.to_jsonb': [['{}']],
     'SELECT attname': [['id'], ['n']],
     'SELECT confirmed': [[formatLsn(confirmed)]],
@@ -181,4 +182,62 @@ test('the code of a table runs as its owner, whose own policies hide no row from
     expect(
       await sql.must("SELECT count(*), count(DISTINCT name) FROM seen WHERE role = 'own'"),
     ).toBe('7|3');
+  }));
+
+const removal = (id: number, n: number | null): LogicalMessage => ({
+  type: 'delete',
+  oid,
+  isFull: n !== null,
+  before: [String(id), n === null ? null : String(n)],
+});
+const fullIdentity: RelationMessage = {
+  ...relation,
+  identity: 'f',
+  columns: relation.columns.map((column) => ({ ...column, isKey: true })),
+};
+
+test.each([1, 5])('a key that matches several rows stops the subscription (%i changes)', (count) =>
+  withDatabase({ shards: 1 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.must('CREATE TABLE t (id int, n int, PRIMARY KEY (id, n))');
+    const ids = Array.from({ length: count }, (_, i) => i + 1);
+    const inserts = [row('insert', 1, 2), ...ids.map((id) => row('insert', id, 1))];
+    await expect(
+      subscribe(database, [[], inserts, ids.map((id) => removal(id, null))], {}),
+    ).rejects.toThrow('matches several rows');
+  }),
+);
+
+test('one of several equal rows of a partitioned table is moved or deleted', () =>
+  withDatabase({ shards: 2 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.must(`CREATE TABLE t (id int, n int) PARTITION BY LIST (n);
+      CREATE TABLE one PARTITION OF t FOR VALUES IN (1); CREATE TABLE rest PARTITION OF t DEFAULT`);
+    const move = { ...removal(1, 1), type: 'update', after: ['1', '2'] } as LogicalMessage;
+    const inserts = Array.from({ length: 3 }, () => row('insert', 1, 1));
+    await subscribe(database, [[], [fullIdentity, ...inserts, move, removal(1, 1)]], {});
+    expect(await sql.must('TABLE t')).toBe('0|0, 1|1, 1|2');
+  }));
+
+test('a table is truncated in the transaction that has deferred its checks', () =>
+  withDatabase({ shards: 1 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.must('CREATE TABLE t (id int PRIMARY KEY, n int UNIQUE DEFERRABLE)');
+    const swap = [
+      row('insert', 1, 1),
+      row('insert', 2, 2),
+      row('update', 1, 2),
+      row('update', 2, 1),
+    ];
+    await subscribe(database, [[], [...swap, { type: 'truncate', oids: [oid] }, ...swap]], {});
+    expect(await sql.must('TABLE t')).toBe('1|2, 2|1');
+  }));
+
+test('a change stops the subscription if its name has passed to a table that is not subscribed to', () =>
+  withDatabase({ shards: 1 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.must('CREATE TABLE t (id int, n int); CREATE TABLE u (id int, n int)');
+    await expect(
+      subscribe(database, [[], [{ ...relation, name: 'u' }, row('insert', 1, 1)]], {}),
+    ).rejects.toThrow('table public.u was replaced');
   }));

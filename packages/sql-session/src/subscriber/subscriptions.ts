@@ -91,6 +91,8 @@ class Subscriber {
   readonly #relations = new Map<number, RelationMessage>();
   /** By the oid of the local table. */
   readonly #copiedLsns = new Map<number, Lsn>();
+  /** The oids of the local tables, by those of the publisher's. */
+  readonly #localOids = new Map<number, number>();
   /** See `Origin`. */
   #commitEndLsn: Lsn | undefined;
   #source!: SubscriptionSource;
@@ -181,8 +183,10 @@ class Subscriber {
       throw detachedSubscription(name);
     this.#source = source;
     await this.#copyTables();
-    for (const { oid, copiedLsn } of this.#source.tables)
+    for (const { oid, remoteOid, copiedLsn } of this.#source.tables) {
       this.#copiedLsns.set(oid, parseLsn(copiedLsn!));
+      this.#localOids.set(remoteOid, oid);
+    }
     const origin = (await readRecords(database, 'origin')).get(String(id));
     const lsn = (this.#recorded.lsn = parseLsn(origin?.lsn ?? '0/0'));
     this.#commitEndLsn =
@@ -338,7 +342,7 @@ class Subscriber {
         if (tables.length === 0) return;
         this.#rows++;
         if (message.type !== 'truncate') return await applier.apply(tables[0]!, message);
-        await applier.truncate(tables.map(nameOf));
+        await applier.truncate(tables);
       }
     }
   }
@@ -355,12 +359,23 @@ class Subscriber {
     if (lsn < this.#recorded.lsn || (skippedLsn !== undefined && skippedLsn === formatLsn(lsn)))
       return undefined;
     const localOid = oidOfCollection(this.#applier.localTableOf(known).collection);
+    const subscribedOid = this.#localOids.get(oid) ?? localOid;
+    if (subscribedOid !== localOid) throw this.#replaced(known, subscribedOid);
     const copiedLsn = this.#copiedLsns.get(localOid);
     if (copiedLsn !== undefined) return lsn < copiedLsn ? undefined : known;
     // As in PostgreSQL, a table that has joined the publication is left out until a refresh copies it.
-    if (this.#source.tables.every((table) => nameOf(table) !== nameOf(known))) return undefined;
-    throw sqlError('55000', `table ${nameOf(known)} was replaced after it was subscribed to`, {
-      hint: refreshHint,
+    const namesake = this.#source.tables.find((table) => nameOf(table) === nameOf(known));
+    if (namesake === undefined) return undefined;
+    throw this.#replaced(known, namesake.oid);
+  }
+
+  #replaced(remote: RelationMessage, subscribedOid: number): Error {
+    const renamed = this.#sql.catalog.relations.relation(subscribedOid);
+    return sqlError('55000', `table ${nameOf(remote)} was replaced after it was subscribed to`, {
+      hint:
+        renamed === undefined
+          ? refreshHint
+          : `If this change is for ${nameOf(renamed)}, give that table this name until the change is applied. Otherwise, run ALTER SUBSCRIPTION … REFRESH PUBLICATION.`,
     });
   }
 

@@ -26,7 +26,7 @@ export const eventsCollectionId = 0;
 /** A table at the time of a write. The definition has only what is needed to name and decode its rows. */
 export interface PublishedTable {
   readonly info: CollectionInfo;
-  readonly publications: readonly Pick<SqlPublication, 'name' | 'operations'>[];
+  readonly publications: readonly Pick<SqlPublication, 'id' | 'name' | 'operations'>[];
 }
 
 export interface RowEvent<Row = StoredRecord> {
@@ -47,7 +47,7 @@ export function describeTable({ info, publications }: PublishedTable): Uint8Arra
   const out = new ByteWriter();
   out.varint(info.id);
   out.sized(encodeEntry(withoutKeys({ info: needed, historyStart: 0n, isDropped: false })));
-  out.sized(utf8Encode(JSON.stringify(publications, ['name', 'operations'])));
+  out.sized(utf8Encode(JSON.stringify(publications, ['id', 'name', 'operations'])));
   return out.subarray();
 }
 

@@ -162,12 +162,15 @@ async function fetchTables(
       hint: 'Run CREATE PUBLICATION there.',
     });
   const rows = await publisher.query(
-    `SELECT DISTINCT schemaname, tablename FROM pg_catalog.pg_publication_tables WHERE pubname IN (${publications.map(quoteLiteral).join()}) ORDER BY 1, 2`,
+    `SELECT DISTINCT schemaname, tablename, c.oid FROM pg_catalog.pg_publication_tables
+      JOIN pg_catalog.pg_namespace n ON nspname = schemaname JOIN pg_catalog.pg_class c ON relnamespace = n.oid AND relname = tablename
+      WHERE pubname IN (${publications.map(quoteLiteral).join()}) ORDER BY 1, 2`,
   );
-  return rows.map(([schema, name]) => {
+  return rows.map(([schema, name, remoteOid]) => {
     const local = ddl.target({ schemaname: schema!, relname: name! }, ['table'])!;
     return {
       oid: oidOfCollection(local),
+      remoteOid: Number(remoteOid),
       schema: schema!,
       name: name!,
       copiedLsn: copies ? undefined : '0/0',

@@ -323,19 +323,21 @@ export async function refreshMaterializedView(
       );
   }
   await ddl.collections.truncate(name);
-  const table = await ddl.redefine(ddl.collections.get(name), {
-    sql: { kind: undefined, view: undefined },
-  });
-  await populate(table, sql!.view!, skipData, ddl);
+  await populate(ddl.collections.get(name), sql!.view!, skipData, ddl);
 }
 
 /** Fills an empty table, and turns it into a materialized view. Returns the number of rows. */
 async function populate(
-  table: CollectionInfo,
+  empty: CollectionInfo,
   view: SqlView,
   skipData: boolean | undefined,
   ddl: Ddl,
 ): Promise<number | undefined> {
+  const { tuning } = empty.sql!;
+  // While it is a table, it is an unlogged one, which no publication of all tables or of its schema has.
+  const table = await ddl.redefine(empty, {
+    sql: { kind: undefined, view: undefined, tuning: { ...tuning, isUnlogged: true } },
+  });
   const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
   const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
   const insert = `INSERT INTO ${target} SELECT ${columns} FROM (${ddl.names.print(view.text)}) query ${columns && `(${columns})`}`;
@@ -345,7 +347,11 @@ async function populate(
       ? undefined
       : await roles.restrictedTo(table, () => ddl.run(ddl.parseStored(insert)));
   await ddl.redefine(ddl.collections.get(table.name), {
-    sql: { kind: 'materialized view', view: { ...view, isUnpopulated: filled === undefined } },
+    sql: {
+      kind: 'materialized view',
+      view: { ...view, isUnpopulated: filled === undefined },
+      tuning,
+    },
   });
   return filled?.count;
 }

@@ -12,7 +12,7 @@ import {
   type Task,
   type ThemisError,
 } from '@themisdb/base';
-import { defaultNamespace, themisError, type Uuid } from '@themisdb/protocol';
+import { defaultNamespace, retryError, retryReasonOf, type Uuid } from '@themisdb/protocol';
 import {
   revealsState,
   validatedError,
@@ -59,7 +59,7 @@ import {
   type Acquired,
   type LockHolderDeps,
 } from './locks/lock-holder.ts';
-import { restart, restartOf } from './locks/restart.ts';
+import { restart } from './locks/restart.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
 import {
   SchemaTransaction,
@@ -260,7 +260,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   override mustSeeCommitted(): void {
     if (this.#proposedVersion === 0n) return;
     const view = this.#view;
-    if (!view.isSole || view.timestamp < this.#proposedVersion) throw restart('proposed');
+    if (!view.isSole || view.timestamp < this.#proposedVersion) throw restart('proposed version');
     this.#proposedVersion = 0n;
   }
 
@@ -336,7 +336,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     let migrationLimit: WaitLimit | undefined;
     let conflicts = 0;
     const prepareRetry = async (error: unknown): Promise<void> => {
-      if (restartOf(error) === 'proposed' || revealsState(error)) {
+      if (retryReasonOf(error) === 'proposed version' || revealsState(error)) {
         const wasAhead = this.#proposedVersion > 0n;
         await this.#confirmReads();
         // The snapshot has lacked the other writes of the proposed transaction, which may have caused the error.
@@ -344,16 +344,16 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         if (wasAhead && !hasCode(error, 'SQL_INVALID_STATE')) return;
       }
       if (!hasCode(error, 'WRITE_CONFLICT') || areLocksLost(error)) throw error;
-      const reason = restartOf(error);
+      const reason = retryReasonOf(error, 'statement');
       const migrating = this.#migratingIn(error);
-      if (!this.#isReadCommitted && (reason === undefined || reason === 'changed')) throw error;
+      if (!this.#isReadCommitted && (reason === undefined || reason === 'row changed')) throw error;
       if (migrating !== undefined) {
         migrationLimit ??= new WaitLimit(this.#deps.env, wait.signal, wait.timeoutMs);
         await migrationLimit.race(this.#awaitMigration(migrating));
       } else if (reason === undefined) {
         if (++conflicts === conflictsMax) throw error;
         await backOff(this.#deps.env, conflicts, backOffMs);
-      } else if (reason === 'schema' && !this.#isReadCommitted) await this.#refresh();
+      } else if (reason === 'schema changed' && !this.#isReadCommitted) await this.#refresh();
       this.#checkAborted();
     };
     try {
@@ -386,7 +386,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       for (const shard of this.#deps.shards.keys()) this.#rows.essential.add(shard);
     await this.#deps.syncCatalog();
     // A rewrite can have replaced the table during the wait.
-    if (this.#deps.catalog().byId(id) === undefined) throw restart('schema');
+    if (this.#deps.catalog().byId(id) === undefined) throw restart('schema changed');
   }
 
   onTable(collectionId: number): ReturnType<TransactionLocks['onTable']> {
@@ -604,10 +604,10 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
         this.#rows.written.set(id, info.schemaVersion);
         continue;
       }
-      throw themisError('WRITE_CONFLICT', {
-        message: `the transaction lost its lock on "${info.name}", because a leader changed or the table was changed outside SQL; run it again`,
-        details: { locks: 'lost' },
-      });
+      throw retryError(
+        'locks lost',
+        `the transaction lost its lock on "${info.name}", because a leader changed or the table was changed outside SQL; run it again`,
+      );
     }
     this.#checkedCatalog = next.committedCatalog;
   }
@@ -651,10 +651,10 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   /** Returns the collection whose migration has caused a conflict. */
-  #migratingIn({ details }: ThemisError): number | undefined {
+  #migratingIn(error: ThemisError): number | undefined {
+    if (retryReasonOf(error) !== 'migration') return undefined;
     const { namespace = defaultNamespace } = this.transactionState.options;
-    const name = details['collection'];
-    return typeof name === 'string' ? this.catalog.find(namespace, name)?.id : undefined;
+    return this.catalog.find(namespace, error.details['collection'] as string)?.id;
   }
 
   /** If a transaction runs the migration, waiting for its table lock lets a deadlock be detected. */

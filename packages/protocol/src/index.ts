@@ -21,6 +21,7 @@ export * from './sizes.ts';
 export * from './sql.ts';
 export type * from './sessions.ts';
 export * from './statements.ts';
+export * from './retry-reasons.ts';
 export * from './urn.ts';
 export * from './uuid.ts';
 export { version } from './version.ts';

@@ -1,9 +1,8 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryReasonOf } from '@themisdb/protocol';
 import type { DecideRequest, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
 import { wasRefused, writesAnything } from '@themisdb/storage/internal';
-import { staleHintOf } from '../read/shard-reads.ts';
 import { highest } from '../read/snapshot-provider.ts';
 
 export interface TwoPhaseCommitDeps {
@@ -184,7 +183,7 @@ async function allResults<Result>(calls: readonly Promise<Result>[]): Promise<Re
   throw (
     errors.find((error) => !wasRefused(error) && !hasCode(error, 'UNKNOWN_OUTCOME')) ??
     errors.find((error) => hasCode(error, 'NO_LEADER')) ??
-    errors.find((error) => staleHintOf(error) !== undefined) ??
+    errors.find((error) => retryReasonOf(error, 'shard call') !== undefined) ??
     errors.find((error) => hasCode(error, 'WRITE_CONFLICT')) ??
     errors[0]
   );

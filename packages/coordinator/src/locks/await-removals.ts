@@ -25,7 +25,7 @@ export async function awaitRemovals(
       const { skipped } = await holder.acquire(shard, locks, { ...how, policy: 'skip locked' });
       if (skipped.length === 0) continue;
       await holder.acquire(shard, locks, how);
-      throw restart('changed');
+      throw restart('row changed');
     }
   } catch (error) {
     await view.recover(error);

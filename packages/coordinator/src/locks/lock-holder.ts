@@ -9,7 +9,7 @@ import {
   type Env,
   type TimerHandle,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryError, retryReasonOf } from '@themisdb/protocol';
 import type {
   KeyLock,
   LockMode,
@@ -467,7 +467,7 @@ export function namedKey(name: string): KeyText {
 }
 
 export function areLocksLost(error: unknown): boolean {
-  return hasCode(error, 'WRITE_CONFLICT') && error.details['locks'] === 'lost';
+  return retryReasonOf(error) === 'locks lost';
 }
 
 export function isLockError(error: unknown, sqlstate: '40P01' | '55P03'): boolean {
@@ -479,10 +479,7 @@ function lockError(sqlstate: '40P01' | '55P03', message: string): Error {
 }
 
 function leaseExpired(): Error {
-  return themisError('WRITE_CONFLICT', {
-    message: 'no leader has confirmed the locks in time',
-    details: { locks: 'lost' },
-  });
+  return retryError('locks lost', 'no leader has confirmed the locks in time');
 }
 
 function ended(): Error {

@@ -1,5 +1,5 @@
 import { assert, awaited, merge, perform, type Awaitable, type Task } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import { themisError, retryReasonOf, type Uuid } from '@themisdb/protocol';
 import { type CollectionInfo, referrersOf } from '@themisdb/catalog';
 import type { KeyLock, LockMode, LockWait, TransactionLocks, WaitPolicy } from '@themisdb/storage';
 import {
@@ -22,7 +22,7 @@ import type { ShardMap } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import type { LockHolder } from './lock-holder.ts';
-import { restart, restartOf } from './restart.ts';
+import { restart } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';
 import { excludeWriters, mustHaveSameRows } from './table-locks.ts';
 
@@ -236,7 +236,7 @@ export class StatementLocks implements TableLocks {
       if (hasRemoval && schema.hasChanges) yield this.#lockReferrers(wanted);
       // A statement must not wait to write a row that it is going to skip.
       if (skippable !== undefined) isChanged = yield* this.#lockRows(skippable, 'skip locked');
-      if (this.#skipped?.size !== skippedBefore && !isChanged) throw restart('skipped');
+      if (this.#skipped?.size !== skippedBefore && !isChanged) throw restart('row skipped');
       if (nowait !== undefined) isChanged ||= yield* this.#lockRows(nowait, 'nowait');
       isChanged ||= yield* this.#lockRows(wanted, 'wait');
       if (this.#holder.mark > mark) this.#settled = undefined;
@@ -244,10 +244,10 @@ export class StatementLocks implements TableLocks {
         isChanged = (yield* awaited(this.#checkRanges(dependents))) || isChanged;
     } catch (error) {
       if (this.#holder.mark > mark) this.#settled = undefined;
-      if (restartOf(error) === undefined) yield view.recover(error);
+      if (retryReasonOf(error, 'statement') === undefined) yield view.recover(error);
       throw error;
     }
-    if (isChanged) throw restart('changed');
+    if (isChanged) throw restart('row changed');
     this.#unlocked = writeBuffer.position;
     this.#forgetRequests();
   }

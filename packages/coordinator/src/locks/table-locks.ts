@@ -87,7 +87,7 @@ export async function mustHaveSameRows(
       ranges: rangesOfTable(new KeySpace(shard), view.catalog.byId(id)!),
       since: view.since(shard),
     });
-    if (status !== 'unchanged') throw restart('changed');
+    if (status !== 'unchanged') throw restart('row changed');
   };
   await allOrFirstError([...holder.grants.keys()].map(check));
 }

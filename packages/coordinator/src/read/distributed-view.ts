@@ -10,7 +10,7 @@ import {
   type Env,
 } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryReasonOf } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import {
   emptyWriteSet,
@@ -52,7 +52,6 @@ import {
   mustReachBack,
   pinIsOutdated,
   recordRange,
-  staleHintOf,
   type JoinedShard,
 } from './shard-reads.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
@@ -403,9 +402,9 @@ export class DistributedView implements TransactionView, KvSnapshot {
    */
   async recover(error: unknown): Promise<void> {
     if (hasCode(error, 'WRITE_CONFLICT')) this.#conflict ??= error;
-    const stale = staleHintOf(error);
-    if (stale === 'map') await this.#deps.snapshots.refreshMap();
-    if (stale === 'catalog') await this.#deps.syncCatalog();
+    const reason = retryReasonOf(error);
+    if (reason === 'stale map') await this.#deps.snapshots.refreshMap();
+    if (reason === 'stale catalog') await this.#deps.syncCatalog();
   }
 
   /**
@@ -442,7 +441,11 @@ export class DistributedView implements TransactionView, KvSnapshot {
   }
 
   async #recoverRead(error: unknown, reroutes: number): Promise<void> {
-    if (staleHintOf(error) === 'map' && reroutes < reroutesMax && this.#upgrading === undefined)
+    if (
+      retryReasonOf(error) === 'stale map' &&
+      reroutes < reroutesMax &&
+      this.#upgrading === undefined
+    )
       return this.#deps.snapshots.refreshMap();
     await this.recover(error);
     throw error;

@@ -1,4 +1,4 @@
-import { hasCode, type Awaitable } from '@themisdb/base';
+import type { Awaitable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ShardMap, TokenRange } from '@themisdb/sharding';
 import {
@@ -138,8 +138,4 @@ export async function pinIsOutdated(snapshots: SnapshotProvider): Promise<Error>
   return snapshots.map === before
     ? themisError('WRITE_CONFLICT', { message: moved().message })
     : moved();
-}
-
-export function staleHintOf(error: unknown): unknown {
-  return hasCode(error, 'WRITE_CONFLICT') ? error.details['stale'] : undefined;
 }

@@ -1,5 +1,5 @@
 import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryReasonOf } from '@themisdb/protocol';
 import { emptyWriteSet, type Placement, type Shard, type ShardWriteSet } from '@themisdb/storage';
 import {
   encodeStep,
@@ -12,7 +12,6 @@ import {
 } from '@themisdb/storage/internal';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';
-import { staleHintOf } from '../read/shard-reads.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 
 export interface SchemaCommitterDeps {
@@ -105,7 +104,7 @@ export class SchemaCommitter {
       attemptsMax,
       isTransient: (error) => isSent && hasCode(error, 'WRITE_CONFLICT') && !areLocksLost(error),
       pause: (error) =>
-        staleHintOf(error) === 'map' ? snapshots.refreshMap() : env.timers.sleep(retryMs),
+        retryReasonOf(error) === 'stale map' ? snapshots.refreshMap() : env.timers.sleep(retryMs),
     };
     await retry(policy, async () => {
       isSent = false;

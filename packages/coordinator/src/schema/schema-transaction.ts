@@ -1,5 +1,5 @@
 import { assert, hasCode, type ValueObject } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { retryError } from '@themisdb/protocol';
 import {
   type AlterableSpec,
   type CollectionInfo,
@@ -282,7 +282,7 @@ export class SchemaTransaction implements TransactionSchema {
     for (const id of ids) await this.#host.lockKey(tableKey(new KeySpace(1), id), 'key share');
     await this.#deps.syncCatalog();
     const current = ids.flatMap((id) => this.#deps.catalog().byId(id) ?? []);
-    if (current.length < ids.length || differ(seen, current)) throw restart('schema');
+    if (current.length < ids.length || differ(seen, current)) throw restart('schema changed');
   }
 
   async refresh(): Promise<void> {
@@ -521,7 +521,7 @@ export class SchemaTransaction implements TransactionSchema {
       original === undefined
         ? catalog.find(namespace, name)?.id
         : catalog.entry(id)?.info.schemaVersion;
-    if (stateIn(this.#deps.catalog()) !== stateIn(seen)) throw restart('schema');
+    if (stateIn(this.#deps.catalog()) !== stateIn(seen)) throw restart('schema changed');
     if (original === undefined || this.#rechecked.has(id)) return original;
     // A dependent object, such as a view, may have been committed before the lock was granted.
     this.#rechecked.add(id);
@@ -531,7 +531,7 @@ export class SchemaTransaction implements TransactionSchema {
       .flatMap(({ after }) =>
         after?.namespace === namespace && after.state !== 'hidden' ? after : [],
       );
-    if (differ(seen, changed)) throw restart('schema');
+    if (differ(seen, changed)) throw restart('schema changed');
     return original;
   }
 
@@ -575,10 +575,7 @@ export class SchemaTransaction implements TransactionSchema {
       // The step may have been committed, so the transaction no longer knows the versions of its tables.
       this.#host.transaction.rollback();
       if (!hasCode(error, 'UNKNOWN_OUTCOME', 'WRITE_CONFLICT')) throw error;
-      throw themisError('WRITE_CONFLICT', {
-        message: `the schema change was interrupted (${error.message})`,
-        details: { locks: 'lost' },
-      });
+      throw retryError('locks lost', `the schema change was interrupted (${error.message})`);
     }
     for (const { info } of entries) {
       const { original } = this.#staged.get(info.id) ?? this.#changes.get(info.id) ?? {};

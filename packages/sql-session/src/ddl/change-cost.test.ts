@@ -183,7 +183,7 @@ test.each([1, 3])(
         for (const { participant } of again.stores.values())
           await expect(
             participant.commit({ ...emptyWriteSet, schema: new Map([[first.id, 1]]), definitions }),
-          ).rejects.toMatchObject({ details: { stale: 'catalog' } });
+          ).rejects.toMatchObject({ details: { retry: 'stale catalog' } });
         await again.open.close();
       },
     ),

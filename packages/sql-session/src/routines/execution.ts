@@ -9,7 +9,7 @@ import {
   type Task,
   type Value,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryError, retryReasonOf } from '@themisdb/protocol';
 import { type ValueList, readerKey } from '@themisdb/query';
 import {
   CodeContext,
@@ -133,10 +133,8 @@ export function needsOwnTransaction(error: unknown): boolean {
 
 /** Whether stored code has tried to change the schema in an optimistic transaction. */
 export function needsLocks(error: unknown): boolean {
-  return isThemisError(error) && error.message.startsWith(ddlOutsideSql);
+  return retryReasonOf(error) === 'needs locks';
 }
-
-const ddlOutsideSql = 'DDL in stored code outside a transaction of SQL';
 
 /** One call of a function. */
 export class Execution {
@@ -433,7 +431,11 @@ export class Execution {
     this.#mustBeAllowed({ kind: 'ddl' }, text);
     isImmediate(tree, catalog, false);
     if (block.transaction !== this.#transaction || block.locks === undefined)
-      throw unsupported(ddlOutsideSql, 'Run the statement on a PostgreSQL connection.');
+      throw retryError(
+        'needs locks',
+        'DDL in stored code outside a transaction of SQL is not supported',
+        { sqlstate: '0A000', hint: 'Run the statement on a PostgreSQL connection.' },
+      );
     yield* awaited(session.database.store.syncCatalog());
     this.#transaction.refreshCatalog();
     session.schemaTransaction = this.#transaction;

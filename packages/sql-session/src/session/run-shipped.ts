@@ -2,7 +2,7 @@
 import { isThemisError, hasCode, type Value } from '@themisdb/base';
 import { actingAs, type Caller } from '@themisdb/database';
 import { valueBytes } from '@themisdb/expression';
-import { sqlError, sqlstateOf } from '@themisdb/sql';
+import { sqlError } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { Portal } from '../statement/portal.ts';
 import {
@@ -18,9 +18,7 @@ import type { SqlRow } from '../statement/statement.ts';
 import { isPortableFunction } from '../system-catalog/functions/define-function.ts';
 import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
-
-/** The sender handles these errors itself: conflicts, overload, and those that an outdated definition can cause. */
-const declinedErrors = /^(0A|22|23502|23514|3|40001|42|53)/;
+import { isRepeatedBySender } from '../statement/repeatable-errors.ts';
 
 export async function runShipped(
   engine: SqlEngine,
@@ -89,7 +87,7 @@ export async function runShipped(
     return await session.work(() => (shipped.isWrite ? write() : attempt()));
   } catch (error) {
     if (!isThemisError(error) || hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
-    if (refusal !== undefined || declinedErrors.test(sqlstateOf(error)))
+    if (refusal !== undefined || isRepeatedBySender(error))
       return { values: pack([], draws.values) };
     return { error, values: pack([]) };
   } finally {

@@ -10,18 +10,14 @@ import {
 } from '@themisdb/base';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
+import { retryReasonOf } from '@themisdb/protocol';
 import { isImmediate } from '../ddl/run-ddl.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import type { Portal, SessionStatement } from './portal.ts';
-import {
-  hasChangedResultType,
-  type Declared,
-  type PreparedStatement,
-  type SqlRow,
-  type StatementResult,
-} from './statement.ts';
+import type { Declared, PreparedStatement, SqlRow, StatementResult } from './statement.ts';
 import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 import { startNearData, type Ship } from './shipping.ts';
+import { mayBeOutdatedDefinition } from './repeatable-errors.ts';
 
 /** The session whose portals an executor runs. */
 export interface ExecutorOwner extends BlockOwner {
@@ -53,8 +49,6 @@ interface Opening {
   readonly version: number;
 }
 
-/** The errors that an outdated definition can cause before any shard has checked it. */
-const definitionErrors = /^(22|42|23502|23514)/;
 const attemptsMax = 40;
 /** With `attemptsMax`, a statement waits for memory for about a minute. */
 const backOffMs = { base: 20, max: 4000 };
@@ -162,11 +156,11 @@ export class Executor {
   async #refresh(portal: Portal, error: unknown, catalogVersion: number): Promise<boolean> {
     const owner = this.#owner;
     const { source, parsed, prepared } = portal.statement;
-    if (hasChangedResultType(error) && portal.mayChangeColumns) {
+    if (retryReasonOf(error) === 'result type changed' && portal.mayChangeColumns) {
       portal.statement = await owner.prepareParsed(source, parsed, prepared.parameterTypes);
       return true;
     }
-    if (!owner.block.isReadCommitted || !definitionErrors.test(sqlstateOf(error))) return false;
+    if (!owner.block.isReadCommitted || !mayBeOutdatedDefinition(error)) return false;
     await owner.syncCatalog(sqlstateOf(error).startsWith('42') ? 'all' : 'known');
     return owner.session.database.store.catalog().version !== catalogVersion;
   }

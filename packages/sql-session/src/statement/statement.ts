@@ -23,7 +23,6 @@ import {
 import { type QueryRequest, type QueryRun, readerKey } from '@themisdb/query';
 import {
   enumOf,
-  sqlError,
   types,
   unsupported,
   untyped,
@@ -40,6 +39,7 @@ import {
   CatalogReads,
 } from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
+import { retryError } from '@themisdb/protocol';
 import { Ddl, type RunStatement } from '../ddl/ddl-context.ts';
 import { withDependenciesLocked } from '../ddl/dependencies.ts';
 import { checkedOptions } from '../ddl/tables/options.ts';
@@ -214,13 +214,6 @@ interface UnusedPlan {
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
   return JSON.stringify(columns?.map(({ name, type }) => [name, identityOf(type)]) ?? null);
-}
-
-const changedResultType = 'cached plan must not change result type';
-
-/** Whether a statement has failed, without any effect, because a schema change has given it other columns. */
-export function hasChangedResultType(error: unknown): boolean {
-  return isThemisError(error) && error.message === changedResultType;
 }
 
 /** Rows of different shapes can have the same oid. */
@@ -478,7 +471,9 @@ class Query implements PreparedStatement {
       options,
     );
     if (columnsKey(bound.columns) !== columnsKey(this.columns))
-      throw sqlError('0A000', changedResultType);
+      throw retryError('result type changed', 'cached plan must not change result type', {
+        sqlstate: '0A000',
+      });
     return bound;
   }
 

@@ -20,7 +20,7 @@
 //     after another leader has released its locks.
 
 import { assert } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryError } from '@themisdb/protocol';
 import {
   type CollectionInfo,
   type ForeignKeySpec,
@@ -420,10 +420,11 @@ export function mustNotBeMigrating(collection: CollectionInfo | undefined): void
 }
 
 export function beingChanged({ name }: CollectionInfo): Error {
-  return themisError('WRITE_CONFLICT', {
-    message: `the definition of collection "${name}" is being changed; try again when that has finished`,
-    details: { locked: 'table', collection: name },
-  });
+  return retryError(
+    'migration',
+    `the definition of collection "${name}" is being changed; try again when that has finished`,
+    { collection: name },
+  );
 }
 
 /** The privileges on a column end with it. */

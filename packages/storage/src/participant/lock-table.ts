@@ -1,6 +1,6 @@
 import { appended, noItems, toHex, type Env, type TimerHandle } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
-import { themisError } from '@themisdb/protocol';
+import { retryError } from '@themisdb/protocol';
 import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../commit/footprint.ts';
 import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../commit/lock-modes.ts';
@@ -129,10 +129,10 @@ export class LockTable {
   mustHold(grant: number): Holder {
     const holder = this.#grants.get(grant);
     if (holder !== undefined) return holder;
-    throw themisError('WRITE_CONFLICT', {
-      message: `the transaction lost its locks on shard ${this.#keys.shard}, because the leader changed or data moved; run it again`,
-      details: { locks: 'lost' },
-    });
+    throw retryError(
+      'locks lost',
+      `the transaction lost its locks on shard ${this.#keys.shard}, because the leader changed or data moved; run it again`,
+    );
   }
 
   /** Grants a lock if it is free. Otherwise returns the holders for which the caller would have to wait. */
@@ -426,12 +426,9 @@ export function tableKey(keys: KeySpace, collectionId: number): KeyText {
 }
 
 function lockedOut(key: KeyText): Error {
-  return themisError('WRITE_CONFLICT', {
-    message:
-      'the transaction was not committed because an SQL transaction has locked a row or table that it uses; run it again',
-    details: {
-      lockedKey: toHex(keyBytes(key)),
-      locked: spaceOf(keyBytes(key)) === space.meta ? 'table' : 'row',
-    },
-  });
+  return retryError(
+    spaceOf(keyBytes(key)) === space.meta ? 'table locked' : 'row locked',
+    'the transaction was not committed because an SQL transaction has locked a row or table that it uses; run it again',
+    { lockedKey: toHex(keyBytes(key)) },
+  );
 }

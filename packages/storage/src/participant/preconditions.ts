@@ -1,4 +1,4 @@
-import { themisError } from '@themisdb/protocol';
+import { retryError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
@@ -98,15 +98,15 @@ export function followsCatalog(catalog: CatalogView, step: SchemaStep, shard = 1
 
 export function schemaChanged(collection?: string): Error {
   const which = collection === undefined ? 'a collection' : `collection "${collection}"`;
-  return themisError('WRITE_CONFLICT', {
-    message: `the definition of ${which} was changed during the transaction; run it again`,
-    details: { stale: 'catalog' },
-  });
+  return retryError(
+    'stale catalog',
+    `the definition of ${which} was changed during the transaction; run it again`,
+  );
 }
 
 export function moved(): Error {
-  return themisError('WRITE_CONFLICT', {
-    message: 'data that the transaction uses has moved to another shard; run it again',
-    details: { stale: 'map' },
-  });
+  return retryError(
+    'stale map',
+    'data that the transaction uses has moved to another shard; run it again',
+  );
 }

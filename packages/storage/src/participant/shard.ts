@@ -24,7 +24,7 @@ export type SchemaVersions = ReadonlyMap<number, number>;
  * The operations of one shard that a coordinator calls. Unless stated otherwise the leader serves them,
  * and any other replica rejects with NOT_LEADER. All keys carry the prefix of this shard.
  *
- * A WRITE_CONFLICT has `details.stale` if the caller's shard map (`'map'`) or catalog (`'catalog'`) is
+ * A WRITE_CONFLICT has the `RetryReason` `stale map` or `stale catalog` if the caller's copy is
  * out of date. The read protocol is explained in `DistributedView` and the commit protocol in
  * `TwoPhaseCommit`, both in `@themisdb/coordinator`.
  */

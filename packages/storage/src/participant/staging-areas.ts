@@ -8,7 +8,7 @@ import {
   type KvEntry,
   type KvOperation,
 } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryError } from '@themisdb/protocol';
 import { decodeEntry } from '../catalog/catalog-codec.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import {
@@ -101,10 +101,10 @@ export class StagingAreas implements Stager {
   mustHave(id: bigint): Area {
     const area = this.#areas.get(id);
     if (area !== undefined) return area;
-    throw themisError('WRITE_CONFLICT', {
-      message: `the data that was staged on shard ${this.#context.keys.shard} is gone, usually because its leader has changed; run the request again`,
-      details: { locks: 'lost' },
-    });
+    throw retryError(
+      'locks lost',
+      `the data that was staged on shard ${this.#context.keys.shard} is gone, usually because its leader has changed; run the request again`,
+    );
   }
 
   /** Upholds invariant 2. */

@@ -1,4 +1,5 @@
 import { hasCode, isThemisError, merge, type Awaitable, type RetryPolicy } from '@themisdb/base';
+import { retryReasonOf } from '@themisdb/protocol';
 import { revealsState } from '../contract/errors.ts';
 import type { Store } from '../contract/store.ts';
 import type {
@@ -79,8 +80,9 @@ export async function retryOnConflict<Result>(
 
 /** Returns the kind of lock that has caused a conflict, if any. */
 export function lockInTheWay(error: unknown): 'row' | 'table' | undefined {
-  if (!hasCode(error, 'WRITE_CONFLICT')) return undefined;
-  return error.details['locked'] as 'row' | 'table' | undefined;
+  const reason = retryReasonOf(error);
+  if (reason === 'row locked') return 'row';
+  return reason === 'table locked' || reason === 'migration' ? 'table' : undefined;
 }
 
 /** The result of a transaction, and its commit timestamp. */

@@ -11,7 +11,7 @@ import {
   type Numeric,
   type Value,
 } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import type {
@@ -51,10 +51,7 @@ interface Lease {
 function currentIn(catalog: Catalog, { id }: CollectionInfo): CollectionInfo {
   const sequence = catalog.byId(id);
   if (sequence !== undefined) return sequence;
-  throw themisError('WRITE_CONFLICT', {
-    message: 'a sequence was changed during the transaction; run it again',
-    details: { stale: 'catalog' },
-  });
+  throw retryError('stale catalog', 'a sequence was changed during the transaction; run it again');
 }
 
 export function incrementOf({ sql }: CollectionInfo): bigint {

@@ -8,7 +8,7 @@ import {
   viewOf,
 } from '@themisdb/base';
 import { blockOf, isRemovalMarker, readRun, RunWriter, type KvBlock } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
+import { themisError, retryError } from '@themisdb/protocol';
 import type { OwnedRanges } from '../../contract/shard.ts';
 import type { StagedPart, StagedShare, Stager, StagingCalls } from '../../contract/staging.ts';
 import type { ChangeRecord } from '../../format/change-codec.ts';
@@ -84,10 +84,7 @@ export class AreaClient {
     } catch (error) {
       // Whatever has become of this call, nothing is visible yet.
       if (!hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
-      throw themisError('WRITE_CONFLICT', {
-        message: `staging was interrupted (${error.message})`,
-        details: { locks: 'lost' },
-      });
+      throw retryError('locks lost', `staging was interrupted (${error.message})`);
     }
   }
 

@@ -1,6 +1,6 @@
 import type { CollectionInfo } from '@themisdb/catalog';
 import { type AccessGuard, type Transaction } from '@themisdb/storage';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { DecryptingTransaction } from '../encryption/decrypting-transaction.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { type Authority, AuthorizedTransaction } from './authorized-transaction.ts';
@@ -101,11 +101,11 @@ const authority = (principal: Principal, authorizer: Authorizer): Authority => (
 });
 
 const wrappers = {
-  AuthorizedTransaction: (principal: Principal, authorizer: Authorizer) =>
-    new AuthorizedTransaction(inner, authority(principal, authorizer)),
-  DecryptingTransaction: (principal: Principal, authorizer: Authorizer) =>
+  AuthorizedTransaction: (principal: Principal, authorizer: Authorizer, store = inner) =>
+    new AuthorizedTransaction(store, authority(principal, authorizer)),
+  DecryptingTransaction: (principal: Principal, authorizer: Authorizer, store = inner) =>
     new DecryptingTransaction(
-      inner,
+      store,
       authority(principal, authorizer),
       new DocumentCipher(undefined),
     ),
@@ -141,6 +141,14 @@ describe.each(Object.entries(wrappers))('%s', (_name, wrap) => {
       code: 'UNAUTHENTICATED',
     });
     await expect(call(wrap(user, isRequired), method)).rejects.toBe(reachedStore);
+  });
+
+  test('a physical copy keeps its ring ranges', () => {
+    const scanRuns = vi.fn<Transaction['scanRuns']>();
+    const ringRanges = [{ start: 1n, end: 2n }];
+    const store = { scanRuns, indexesReadable: true } as unknown as Transaction;
+    wrap(user, () => true, store).scanRuns(collection, 'records', ringRanges);
+    expect(scanRuns).toHaveBeenCalledWith(collection, 'records', ringRanges);
   });
 
   test('a fragment needs entity:read on every collection that it joins', () => {

@@ -19,7 +19,6 @@ import type {
   EdgeRequest,
   EncodedRows,
   FragmentReads,
-  IdempotencyRecord,
   IndexEntry,
   IndexRange,
   InsertOptions,
@@ -34,14 +33,12 @@ import type {
   RefusedRow,
   RowLoader,
   RunContent,
-  Savepoint,
   ScanRequest,
   SearchHit,
   SearchRequest,
   SeriesWrite,
   SeriesWritten,
   StoredRecord,
-  Timestamp,
   Transaction,
   WaitPolicy,
   WriteIntent,
@@ -57,6 +54,7 @@ import { type Privileges } from './privileges.ts';
 import { cannotFilter, RowFilter, type PolicyBatch, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
 import type { Caller } from './caller.ts';
+import { TransactionWrapper } from './transaction-wrapper.ts';
 
 /** The part of a `Session` that decides its requests. */
 export interface Authority {
@@ -98,9 +96,10 @@ const entryOf = (collection: CollectionInfo): CollectionInfo =>
  * Methods that take a collection throw PERMISSION_DENIED (UNAUTHENTICATED for an anonymous principal)
  * before they reach the store.
  */
-export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
-  /** The wrapped transaction, which performs no permission checks. */
-  readonly inner: Transaction;
+export class AuthorizedTransaction
+  extends TransactionWrapper
+  implements Transaction, Owner, AccessGuard
+{
   readonly namespace: string;
   /** The principal of an SQL session can change, but not for a query that has begun. */
   readonly principal: Principal;
@@ -111,7 +110,7 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
   #policyStep: Promise<IteratorResult<PolicyBatch>> | undefined;
 
   constructor(inner: Transaction, authority: Authority, frame?: PolicyFrame) {
-    this.inner = inner;
+    super(inner);
     this.namespace = authority.caller.namespace;
     this.principal = (frame ?? authority.caller).principal;
     this.#authority = authority;
@@ -322,40 +321,8 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     );
   }
 
-  get readTimestamp(): Timestamp {
-    return this.inner.readTimestamp;
-  }
-
-  get provisionalVersion(): Timestamp {
-    return this.inner.provisionalVersion;
-  }
-
   get catalog(): Catalog {
     return visibleCatalog(this.inner.catalog, this, this.#authority.privileges);
-  }
-
-  get readOnly(): boolean {
-    return this.inner.readOnly;
-  }
-
-  get indexesReadable(): boolean {
-    return this.inner.indexesReadable;
-  }
-
-  get state(): Transaction['state'] {
-    return this.inner.state;
-  }
-
-  get constraints(): Transaction['constraints'] {
-    return this.inner.constraints;
-  }
-
-  get code(): Transaction['code'] {
-    return this.inner.code;
-  }
-
-  get writes(): number {
-    return this.inner.writes;
   }
 
   get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined> {
@@ -488,14 +455,6 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     return this.inner.statement(options, work);
   }
 
-  openSnapshot(): CommandSnapshot {
-    return this.inner.openSnapshot();
-  }
-
-  get snapshot(): CommandSnapshot | undefined {
-    return this.inner.snapshot;
-  }
-
   at(snapshot: CommandSnapshot | undefined): Transaction {
     if (snapshot === this.snapshot) return this;
     const frame = this.#frame ?? { caller: this, principal: this.principal, conditions: noItems };
@@ -530,9 +489,13 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     return this.#redacted(collection, () => this.inner.spill(this.#checked(collection, '?')));
   }
 
-  scanRuns(collection: CollectionInfo, content: RunContent): AsyncIterable<Uint8Array> {
+  scanRuns(
+    collection: CollectionInfo,
+    content: RunContent,
+    ringRanges?: ScanRequest['ringRanges'],
+  ): AsyncIterable<Uint8Array> {
     if (this.#check(collection, 'r')) throw cannotFilter(collection, 'a physical copy');
-    return this.inner.scanRuns(collection, content);
+    return this.inner.scanRuns(collection, content, ringRanges);
   }
 
   put(
@@ -619,26 +582,6 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     return this.inner.removePoints(this.#checked(collection, 'd'), points);
   }
 
-  findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
-    return this.inner.findIdempotencyRecord(key);
-  }
-
-  putIdempotencyRecord(key: string, record: IdempotencyRecord): void {
-    this.inner.putIdempotencyRecord(key, record);
-  }
-
-  validate(): Promise<void> | undefined {
-    return this.inner.validate();
-  }
-
-  pin(ringRanges?: Parameters<Transaction['pin']>[0]): Promise<void> | undefined {
-    return this.inner.pin(ringRanges);
-  }
-
-  get isDistributed(): boolean {
-    return this.inner.isDistributed;
-  }
-
   /** As in PostgreSQL, locking a row requires the permission to write it. */
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
     this.inner.lockRow(this.#checked(collection, 'w', noItems), uuid, mode, policy);
@@ -652,34 +595,6 @@ export class AuthorizedTransaction implements Transaction, Owner, AccessGuard {
     // The row may be hidden. If it is not, the write locks it.
     if (this.#check(collection, '?')) return undefined;
     return this.inner.lockForWrite(entryOf(collection), uuid, intent);
-  }
-
-  mustSeeCommitted(): void {
-    this.inner.mustSeeCommitted();
-  }
-
-  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
-    return this.inner.isSkipped(collection, uuid);
-  }
-
-  savepoint(): Savepoint {
-    return this.inner.savepoint();
-  }
-
-  useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void {
-    this.inner.useDefinitions(collections, mustCheck);
-  }
-
-  refreshCatalog(): void {
-    this.inner.refreshCatalog();
-  }
-
-  commit(): Promise<Timestamp> {
-    return this.inner.commit();
-  }
-
-  rollback(): void {
-    this.inner.rollback();
   }
 }
 

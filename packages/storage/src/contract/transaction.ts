@@ -297,25 +297,11 @@ export interface WriteResult {
  *
  * Methods with an `Awaitable` result return a promise only if they have to wait, or if they fail.
  */
-export interface Transaction {
+export interface Transaction extends TransactionReads, TransactionWrites, TransactionControl {
   /** Present if a principal's permissions restrict the transaction. */
   readonly guard?: AccessGuard;
-  readonly readTimestamp: Timestamp;
-  /**
-   * The placeholder `_rev` of this transaction's writes until it commits. The value is unique, so it can be
-   * found in a response and replaced by the real version afterwards.
-   */
-  readonly provisionalVersion: Timestamp;
   /** The catalog as of the snapshot. Plan queries with it, not with a newer one. */
   readonly catalog: Catalog;
-  readonly readOnly: boolean;
-  /** False for `asOf` transactions, because indexes have no history. Use `scan` instead. */
-  readonly indexesReadable: boolean;
-  readonly state: 'open' | 'committed' | 'rolled-back';
-  /** Writes buffered so far. */
-  readonly writes: number;
-  readonly constraints: TransactionConstraints;
-  readonly code: TransactionCode;
   /** Present in a pessimistic transaction. Wrappers of a transaction omit this property and the next. */
   readonly locks?: TransactionLocks | undefined;
   /** The schema changes of a pessimistic transaction, which commit together with its writes. */
@@ -327,18 +313,26 @@ export interface Transaction {
    * @throws NOT_IMPLEMENTED if it has staged writes.
    */
   escalate?(lockSession: string): void;
+  /** Returns this transaction with reads that see a snapshot, or else the newest writes. Writes always see the newest. */
+  at(snapshot: CommandSnapshot | undefined): Transaction;
+  /**
+   * Charges the memory of buffered writes and of the read set to `memory`, which is closed when the
+   * transaction ends. Writes that do not fit throw TRANSACTION_TOO_LARGE, or TOO_MANY_REQUESTS if they would
+   * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
+   */
+  chargeTo?(memory: Lease): void;
+  /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
+  writeAs?(writer: Writer): void;
+}
 
+/** The reads of a transaction. A wrapper checks, filters or decrypts each of them. */
+interface TransactionReads {
   get(collection: CollectionInfo, uuid: Uuid): Awaitable<StoredRecord | undefined>;
   /** Returns the records in the same order as `uuids`. */
   getMany(
     collection: CollectionInfo,
     uuids: readonly Uuid[],
   ): Awaitable<(StoredRecord | undefined)[]>;
-  /**
-   * Reads up to 1,000 entities that are about to be modified, so that their writes do not wait for one read each.
-   * @returns The total size of the entities.
-   */
-  prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number>;
   /**
    * Reads all entities of a collection in storage order, which is the order of their hashes (ring tokens).
    */
@@ -403,7 +397,43 @@ export interface Transaction {
    * data. Undefined if that cannot be guaranteed, as for read-write and `asOf` transactions.
    */
   collectionVersion(collection: CollectionInfo): Promise<string | undefined>;
+  /** Yields the stored form of a part of a collection in the snapshot, as run files for `Loader.addRun`. */
+  scanRuns(
+    collection: CollectionInfo,
+    content: RunContent,
+    ringRanges?: readonly TokenRange[],
+  ): AsyncIterable<Uint8Array>;
+  /** Reads the points of a series in batches. Not for `asOf` transactions. */
+  readPoints(
+    collection: CollectionInfo,
+    series: Uuid,
+    range?: PointRange,
+  ): AsyncIterableIterator<Points>;
+  /**
+   * Like `readPoints` in ascending order, but returns precomputed aggregates instead of points wherever
+   * `suffices` accepts them. The aggregates are never stale.
+   */
+  readTotals(
+    collection: CollectionInfo,
+    series: Uuid,
+    range: Omit<PointRange, 'reverse'>,
+    suffices: (totals: PointTotals) => boolean,
+  ): AsyncIterableIterator<PointsOrTotals>;
+}
 
+/** The writes of a transaction, and the locks on their rows. A wrapper checks each of them. */
+interface TransactionWrites {
+  /**
+   * Makes the writes of `work` one statement, at whose end foreign keys are checked, and cascades and AFTER triggers run.
+   * Otherwise each call of the transaction is one. With a `session`, it is a statement of SQL: its values have their
+   * columns' types, it may change primary keys, and after a failure the caller must roll back, at least to a savepoint.
+   */
+  statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result>;
+  /**
+   * Reads up to 1,000 entities that are about to be modified, so that their writes do not wait for one read each.
+   * @returns The total size of the entities.
+   */
+  prefetch(collection: CollectionInfo, uuids: readonly Uuid[]): Promise<number>;
   /**
    * Inserts a document, generating `_key` if it is absent.
    * @throws KEY_EXISTS, UNIQUE_VIOLATION, INVALID_KEY
@@ -427,6 +457,8 @@ export interface Transaction {
    * undefined for each inserted row, and the error for each rejected one.
    */
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]>;
+  /** Whether the rules of a collection permit `beginLoad`. See `allowsLoads`. */
+  canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean;
   /** Begins a bulk insert into a collection that passes `canLoad`. */
   beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader;
   /**
@@ -435,12 +467,6 @@ export interface Transaction {
    * @throws WRITE_CONFLICT if the collection has changed since the snapshot.
    */
   spill(collection: CollectionInfo): Promise<void> | undefined;
-  /** Yields the stored form of a part of a collection in the snapshot, as run files for `Loader.addRun`. */
-  scanRuns(
-    collection: CollectionInfo,
-    content: RunContent,
-    ringRanges?: readonly TokenRange[],
-  ): AsyncIterable<Uint8Array>;
   /**
    * Upserts a document by its `_key`. The result has `before` if the entity existed. If two transactions
    * create the same entity, the second gets WRITE_CONFLICT and updates it on retry.
@@ -467,7 +493,6 @@ export interface Transaction {
   ): Awaitable<WriteResult>;
   /** Removes an entity. @throws ENTITY_NOT_FOUND, PRECONDITION_FAILED */
   remove(collection: CollectionInfo, uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult>;
-
   /**
    * Adds points to a `timeseries` collection, whose entities are series identified by their tags.
    * Missing series are created, and a point replaces any existing point at the same time. `insert` and
@@ -475,22 +500,6 @@ export interface Transaction {
    * @throws INVALID_POINT
    */
   putPoints(collection: CollectionInfo, series: readonly SeriesWrite[]): Promise<SeriesWritten>;
-  /** Reads the points of a series in batches. Not for `asOf` transactions. */
-  readPoints(
-    collection: CollectionInfo,
-    series: Uuid,
-    range?: PointRange,
-  ): AsyncIterableIterator<Points>;
-  /**
-   * Like `readPoints` in ascending order, but returns precomputed aggregates instead of points wherever
-   * `suffices` accepts them. The aggregates are never stale.
-   */
-  readTotals(
-    collection: CollectionInfo,
-    series: Uuid,
-    range: Omit<PointRange, 'reverse'>,
-    suffices: (totals: PointTotals) => boolean,
-  ): AsyncIterableIterator<PointsOrTotals>;
   /**
    * Removes points, each identified by an object with its time and the tags of its series. Returns a result
    * or an error for each, in input order. To remove a whole series with its points, use `remove`.
@@ -499,7 +508,43 @@ export interface Transaction {
     collection: CollectionInfo,
     points: readonly Value[],
   ): Promise<(WriteResult | { readonly error: unknown })[]>;
+  /**
+   * Keeps other transactions from changing a row that this one has read. A pessimistic transaction locks it at the
+   * end of the statement, and any other one validates it at the commit.
+   */
+  lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
+  /**
+   * Announces that the statement will write a row if it exists. At READ COMMITTED, this locks the row, and `get` then
+   * returns its newest version, so that the statement need not be repeated. It has no effect otherwise.
+   */
+  lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void>;
+  /**
+   * Notes a row because of which an SQL statement fails or skips a write. If an open transaction has removed it, or one of
+   * the unique values of `document`, validation waits for that transaction and has the statement repeated, where possible.
+   */
+  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void;
+}
 
+/** The members of a transaction that give no access to rows. `TransactionWrapper` passes them on unchanged. */
+export interface TransactionControl {
+  readonly readTimestamp: Timestamp;
+  /**
+   * The placeholder `_rev` of this transaction's writes until it commits. The value is unique, so it can be
+   * found in a response and replaced by the real version afterwards.
+   */
+  readonly provisionalVersion: Timestamp;
+  readonly readOnly: boolean;
+  /** False for `asOf` transactions, because indexes have no history. Use `scan` instead. */
+  readonly indexesReadable: boolean;
+  readonly state: 'open' | 'committed' | 'rolled-back';
+  /** Writes buffered so far. */
+  readonly writes: number;
+  readonly constraints: TransactionConstraints;
+  readonly code: TransactionCode;
+  /** Whether the transaction reads a snapshot of several shards, where a read may cost a round of RPCs. */
+  readonly isDistributed: boolean;
+  /** The argument of `at`. */
+  readonly snapshot: CommandSnapshot | undefined;
   /** Returns the record stored under an idempotency key, as of the snapshot. */
   findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined>;
   /**
@@ -508,7 +553,6 @@ export interface Transaction {
    * `findIdempotencyRecord` for the key saves a read at commit.
    */
   putIdempotencyRecord(key: string, idempotencyRecord: IdempotencyRecord): void;
-
   /**
    * Checks that all values read so far were current at one instant. No row and no error that depends on
    * them may reach the client before this or `commit` has succeeded. Returns undefined if nothing needs a
@@ -522,8 +566,6 @@ export interface Transaction {
    * @throws WRITE_CONFLICT if an earlier read has changed.
    */
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined;
-  /** Whether the transaction reads a snapshot of several shards, where a read may cost a round of RPCs. */
-  readonly isDistributed: boolean;
   /** Switches to this node's newest catalog, provided that no collection used so far has changed in it. */
   refreshCatalog(): void;
   /**
@@ -531,36 +573,8 @@ export interface Transaction {
    * @param mustCheck Whether `validate` asks the catalog shard if the transaction has used no shard.
    */
   useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void;
-
-  /**
-   * Makes the writes of `work` one statement, at whose end foreign keys are checked, and cascades and AFTER triggers run.
-   * Otherwise each call of the transaction is one. With a `session`, it is a statement of SQL: its values have their
-   * columns' types, it may change primary keys, and after a failure the caller must roll back, at least to a savepoint.
-   */
-  statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result>;
   /** Takes a snapshot of the writes so far. */
   openSnapshot(): CommandSnapshot;
-  /** Returns this transaction with reads that see a snapshot, or else the newest writes. Writes always see the newest. */
-  at(snapshot: CommandSnapshot | undefined): Transaction;
-  /** The argument of `at`. */
-  readonly snapshot: CommandSnapshot | undefined;
-  /** Whether the rules of a collection permit `beginLoad`. See `allowsLoads`. */
-  canLoad(collection: CollectionInfo, hasDefaults?: boolean): boolean;
-  /**
-   * Keeps other transactions from changing a row that this one has read. A pessimistic transaction locks it at the
-   * end of the statement, and any other one validates it at the commit.
-   */
-  lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
-  /**
-   * Notes a row because of which an SQL statement fails or skips a write. If an open transaction has removed it, or one of
-   * the unique values of `document`, validation waits for that transaction and has the statement repeated, where possible.
-   */
-  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void;
-  /**
-   * Announces that the statement will write a row if it exists. At READ COMMITTED, this locks the row, and `get` then
-   * returns its newest version, so that the statement need not be repeated. It has no effect otherwise.
-   */
-  lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void>;
   /**
    * Call this before a query that may reveal what it reads. If an earlier statement has used a version that was only
    * proposed, `runStatement` waits for its commit, and repeats the running statement.
@@ -570,18 +584,9 @@ export interface Transaction {
   isSkipped(collection: CollectionInfo, uuid: Uuid): boolean;
   /** Marks the writes so far. Savepoints nest: use one only after all later ones have been released. */
   savepoint(): Savepoint;
-
   /** Resolves when the writes are durable and visible. Without writes, it validates the reads. */
   commit(): Promise<Timestamp>;
   rollback(): void;
-  /**
-   * Charges the memory of buffered writes and of the read set to `memory`, which is closed when the
-   * transaction ends. Writes that do not fit throw TRANSACTION_TOO_LARGE, or TOO_MANY_REQUESTS if they would
-   * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
-   */
-  chargeTo?(memory: Lease): void;
-  /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
-  writeAs?(writer: Writer): void;
 }
 
 /** The settings of an SQL session, and the start of its transaction. */

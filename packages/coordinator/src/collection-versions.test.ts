@@ -59,7 +59,7 @@ test('equal collection versions mean equal content, while leaders change and ran
           to: 2 - (n % 2),
           range: { start: 0n, end: tokensEnd / 2n },
         };
-        for await (const _ of stores[0]!.moveRange(move));
+        for await (const _ of stores[0]!.moves.moveRange(move));
       }),
     ]);
     expect(Math.min(contents.size, repeats)).toBeGreaterThan(20);

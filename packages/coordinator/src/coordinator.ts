@@ -7,8 +7,6 @@ import {
   type ChangeFeed,
   type ChangesPage,
   type ChangesRequest,
-  type CopyReport,
-  type CopyRequest,
   type IdempotencyRecord,
   LeasedSequences,
   mustBeTruncatable,
@@ -69,8 +67,7 @@ import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import type { LockHolder } from './locks/lock-holder.ts';
 import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
 import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
-import { InPlaceSplit, type SplitOptions } from './moves/in-place-split.ts';
-import { RangeMover, type MoveStep, type RangeMove } from './moves/range-mover.ts';
+import { RangeMoves } from './moves/range-moves.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
 import { DistributedView, viewOf, type DistributedViewDeps } from './read/distributed-view.ts';
 import { collectionVersion, DistributedEngine, scanColumns, scanRegion } from './read/engine.ts';
@@ -83,7 +80,6 @@ import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
 import { OptimisticTableLocks } from './locks/table-locks.ts';
-import { recordOwners } from './moves/record-owners.ts';
 import { DistributedWatches } from './watch/distributed-watches.ts';
 
 export interface CoordinatorOptions {
@@ -120,6 +116,7 @@ const backOffMs = { min: 20, max: 500 };
  */
 export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
+  readonly moves: RangeMoves;
   readonly sequences: LeasedSequences;
   readonly watches: DistributedWatches;
   readonly storedCode: StoredCodeHost = { open: undefined };
@@ -132,7 +129,6 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #snapshots: SnapshotProvider;
   readonly #viewDeps: DistributedViewDeps;
   readonly #views: SnapshotViews;
-  readonly #twoPhaseCommit: TwoPhaseCommit;
   readonly #resolver: Resolver;
   readonly #changes: ChangeWatch;
   readonly #schema: SchemaChanges;
@@ -144,8 +140,6 @@ export class Coordinator implements Store, ChangeFeed {
     PriorityLock,
     { readonly holder: LockHolder; readonly wanted: WantedLocks }
   >();
-  /** The shards whose log is known to record their ring ranges. */
-  readonly #recordedOwners = new Set<number>();
   #lastSeen: Timestamp = 0n;
   #openCount = 0;
 
@@ -154,7 +148,7 @@ export class Coordinator implements Store, ChangeFeed {
     const shards = (this.#shards = new Map(options.shards));
     const first = (this.#first = options.stores.get(1)!);
     const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
-    const twoPhaseCommit = (this.#twoPhaseCommit = new TwoPhaseCommit({ env, shards }));
+    const twoPhaseCommit = new TwoPhaseCommit({ env, shards });
     const placement = (): Placement | undefined => this.placement;
     this.#options = options;
     this.sequences = new LeasedSequences(this, env.clock);
@@ -177,6 +171,14 @@ export class Coordinator implements Store, ChangeFeed {
       twoPhaseCommit,
     });
     this.#context = this.#makeContext(committer);
+    this.moves = new RangeMoves({
+      env,
+      shards,
+      replicas: this.#replicas,
+      context: this.#context,
+      snapshots,
+      twoPhaseCommit,
+    });
     this.#indexBuilder = new IndexBuilder({
       ...this.#viewDeps,
       context: this.#context,
@@ -266,60 +268,6 @@ export class Coordinator implements Store, ChangeFeed {
           .catch(() => undefined),
     );
     this.#replicas.set(replica.participant.id, replica);
-  }
-
-  /**
-   * Moves a ring range between two shards while it is served, and yields after each step. The caller may
-   * stop or repeat the move at any time. Every node must know the target shard.
-   *
-   * @param stepBytes Returns the size that the next step should have, in bytes.
-   */
-  async *moveRange(
-    move: RangeMove,
-    { stepBytes }: { readonly stepBytes?: () => number } = {},
-  ): AsyncGenerator<MoveStep, void> {
-    const { env } = this.#options;
-    const mover = new RangeMover({
-      env,
-      shards: this.#shards,
-      context: this.#context,
-      commit: (writeSets, primaryShard) => this.#twoPhaseCommit.commit(writeSets, primaryShard),
-    });
-    for (;;) {
-      const step = await mover.step(move, stepBytes?.());
-      if (step === undefined) return await this.refreshMap();
-      yield step;
-      await env.timers.sleep(0);
-    }
-  }
-
-  /**
-   * Like `moveRange`, but splits the shard in place if that is possible (see `InPlaceSplit`). The target must be a
-   * new shard, and every node that holds it must also hold the source.
-   */
-  async *splitRange(
-    move: RangeMove,
-    { nodes, stepBytes, copyStepBytes = stepBytes }: SplitOptions,
-  ): AsyncGenerator<MoveStep, void> {
-    const split = new InPlaceSplit({ env: this.#options.env, shards: this.#shards, nodes }, move);
-    if (yield* split.run(copyStepBytes)) await this.refreshMap();
-    else yield* this.moveRange(move, { stepBytes });
-  }
-
-  /** Performs this node's part of `splitRange`. */
-  async copyForSplit(from: number, to: number, request: CopyRequest): Promise<CopyReport> {
-    const [source, target] = [from, to].map((shard) => this.#replicas.get(shard)?.context);
-    if (source === undefined || target === undefined || source.pipeline.applied.index === 0)
-      return { type: 'impossible', reason: 'a node with the target has no replica of the source' };
-    return await source.splits.copyTo(target.splits, request);
-  }
-
-  /**
-   * Makes every shard record its ring ranges in its log. Until then, the ranges are derived from the initial
-   * number of shards, which is unknown to nodes that join later.
-   */
-  recordOwners(): Promise<void> {
-    return recordOwners(this.#shards, this.#snapshots, this.#recordedOwners);
   }
 
   /**

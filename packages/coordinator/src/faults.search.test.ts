@@ -176,7 +176,7 @@ async function moveRanges(
     const [a, b] = [prng.u32(), prng.u32()].sort((x, y) => x - y) as [number, number];
     const range = { start: BigInt(a) << 32n, end: (BigInt(b) << 32n) + 1n };
     const moving = (async (): Promise<void> => {
-      for await (const _ of store.moveRange({ from, to, range })) {
+      for await (const _ of store.moves.moveRange({ from, to, range })) {
         steps++;
         if (isOver()) return;
         await timers.sleep(prng.float() * 20);

@@ -59,7 +59,7 @@ async function race(body: (race: Race) => Promise<void>): Promise<void> {
 async function moveToken(store: Coordinator, token: bigint, to: number): Promise<void> {
   const range = { start: token, end: token + 1n };
   let steps = 0;
-  for await (const _ of store.moveRange({ from: map.shardOf(token), to, range })) steps++;
+  for await (const _ of store.moves.moveRange({ from: map.shardOf(token), to, range })) steps++;
   expect(steps).toBe(1);
 }
 
@@ -86,7 +86,7 @@ test('a move takes along a collection that was made after it had read its range'
   race(async ({ store, hold }) => {
     const held = hold('expect');
     const moving = (async (): Promise<void> => {
-      for await (const _ of store.moveRange({ from: 1, to: 2, range: map.rangesOf(1)[0]! }));
+      for await (const _ of store.moves.moveRange({ from: 1, to: 2, range: map.rangesOf(1)[0]! }));
     })();
     const goOn = await held;
     const films = await store.createCollection('default', { name: 'films' });

@@ -159,7 +159,7 @@ export async function addShard(
     }
     if (initialVoters.length === 0)
       throw moveRefused('no node with the role shard has room for another shard: add a node first');
-    await ranges.recordOwners();
+    await ranges.moves.recordOwners();
     await keeper.change((state) =>
       withSignedRequest(
         state.shards < shard

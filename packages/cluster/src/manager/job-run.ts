@@ -88,12 +88,12 @@ export class JobRun {
     const stepBytes = (): number => this.#throttle.stepBytes;
     const steps =
       this.job.type === 'split'
-        ? ranges.splitRange(move, {
+        ? ranges.moves.splitRange(move, {
             stepBytes,
             copyStepBytes: () => this.#throttle.copyStepBytes,
             nodes: splitNodesOf(this.#context, move, signal),
           })
-        : ranges.moveRange(move, { stepBytes });
+        : ranges.moves.moveRange(move, { stepBytes });
     for await (const part of steps) {
       this.#count(part);
       onStep();

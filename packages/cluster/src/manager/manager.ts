@@ -212,7 +212,7 @@ export class Manager {
     const { ranges } = this.#context;
     const seen = await this.#survey();
     if (await this.#handOver(seen)) return;
-    await ranges.recordOwners();
+    await ranges.moves.recordOwners();
     const state = await this.#tidy(seen);
     this.#measure(state, seen);
     const [first] = this.suggestions;

@@ -202,7 +202,7 @@ export class Placer {
     if (signedRequest === undefined) await guard?.checkAdmitted(1, id);
     if (this.members.includes(id)) return;
     await mustBeAbleToJoin(this.#context, id, wait);
-    await ranges.recordOwners();
+    await ranges.moves.recordOwners();
   }
 
   async #mayLeave(id: number, successor: number | undefined, wait: WaitOptions): Promise<void> {

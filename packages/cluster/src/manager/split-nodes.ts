@@ -33,7 +33,7 @@ export function splitNodesOf(
       return [...voters, ...learners];
     },
     async copy(node, request) {
-      if (node === nodes.nodeId) return ranges.copyForSplit(from, to, request);
+      if (node === nodes.nodeId) return ranges.moves.copyForSplit(from, to, request);
       const { range, bytes, sealFor } = request;
       const call: CopyCall = {
         from,
@@ -62,12 +62,12 @@ export function splitNodesOf(
 
 /** Handles a call that `splitNodesOf` has sent. */
 export function handleCopyCall(
-  ranges: Pick<Coordinator, 'copyForSplit'> | undefined,
+  ranges: Pick<Coordinator, 'moves'> | undefined,
   body: unknown,
 ): Promise<CopyReport> {
   const { from, to, request } = decodeCall(body);
   if (ranges === undefined) throw moveRefused('this node has no manager');
-  return ranges.copyForSplit(from, to, request);
+  return ranges.moves.copyForSplit(from, to, request);
 }
 
 function decodeCall(

@@ -92,11 +92,11 @@ test.each(['move', 'split'])('the records of timed keys follow a %s', (kind) =>
       const move = { from: 1, to: 2, range: { start: tokensEnd / 2n, end: tokensEnd } };
       const steps =
         kind === 'move'
-          ? store.moveRange(move)
-          : store.splitRange(move, {
+          ? store.moves.moveRange(move)
+          : store.moves.splitRange(move, {
               nodes: {
                 members: () => Promise.resolve([1]),
-                copy: (_, copy) => store.copyForSplit(1, 2, copy),
+                copy: (_, copy) => store.moves.copyForSplit(1, 2, copy),
               },
               stepBytes: () => 2000,
             });

@@ -23,7 +23,7 @@ test.each([
           ),
         );
         await store.dropCollection(c);
-        for await (const _ of store.moveRange({
+        for await (const _ of store.moves.moveRange({
           from: 1,
           to: 2,
           range: { start: 0n, end: tokensEnd / 2n },
@@ -48,7 +48,11 @@ test('a shard that has missed a drop learns of it with its next range, although 
     2,
     async ({ env, store, stores }) => {
       const move = async (from: number, to: number): Promise<void> => {
-        for await (const _ of store.moveRange({ from, to, range: { start: 0n, end: tokensEnd } }));
+        for await (const _ of store.moves.moveRange({
+          from,
+          to,
+          range: { start: 0n, end: tokensEnd },
+        }));
       };
       const create = async (): Promise<number> => {
         const c = await store.createCollection('default', { name: 'c', shardKey: 'n' });

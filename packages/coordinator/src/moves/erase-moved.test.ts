@@ -18,7 +18,7 @@ test('a shard erases the removed keys of a range that has left, and the feed sti
     );
     for (const name of names) await runTransaction(store, {}, (t) => t.remove(c, idOf(c, name)));
     const { changes } = await store.readChanges({ limit: 100 });
-    for await (const _ of store.moveRange({ from: 2, to: 1, range }));
+    for await (const _ of store.moves.moveRange({ from: 2, to: 1, range }));
     const quotes = async (shard: number): Promise<boolean> => {
       const { engine, keys } = stores.get(shard)!.context;
       for await (const batch of engine.scan(rangeOf(keys.whole(space.change))))
@@ -39,7 +39,7 @@ test('moved points are erased only after some minutes, and a backup that still n
       doc({ time: 1000, value: n, host: `h${n}` }),
     );
     await runTransaction(store, {}, (t) => t.insertMany(c, points));
-    for await (const _ of store.moveRange({ from: 2, to: 1, range }));
+    for await (const _ of store.moves.moveRange({ from: 2, to: 1, range }));
     const read = async (after?: string): Promise<void> => {
       const { next, hasMore } = await store.readChanges({ limit: 100, after, isForBackup: true });
       if (hasMore) await read(next);
@@ -57,7 +57,7 @@ test('a shard that has received a range notices the outdated definition of an em
     const old = store.catalog();
     await store.createIndex(c, { type: 'persistent', fields: ['n'] });
     const range = ringRangeOfPrefix('default');
-    for await (const _ of store.moveRange({ from: 1, to: 2, range }));
+    for await (const _ of store.moves.moveRange({ from: 1, to: 2, range }));
     store.placement = { homeRange: (_: string) => range } as Placement;
     const syncCatalog = vi.fn<() => undefined>();
     await syncAtHome(store, 'default', syncCatalog);

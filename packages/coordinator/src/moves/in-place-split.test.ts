@@ -17,10 +17,10 @@ const upperHalf = { from: 1, to: 2, range: { start: tokensEnd / 2n, end: tokensE
 function split(store: Coordinator, move = upperHalf): AsyncGenerator<MoveStep, void> {
   const nodes = {
     members: () => Promise.resolve([1]),
-    copy: (_: number, request: Parameters<Coordinator['copyForSplit']>[2]) =>
-      store.copyForSplit(move.from, move.to, request),
+    copy: (_: number, request: Parameters<Coordinator['moves']['copyForSplit']>[2]) =>
+      store.moves.copyForSplit(move.from, move.to, request),
   };
-  return store.splitRange(move, { nodes, stepBytes: () => 2000 });
+  return store.moves.splitRange(move, { nodes, stepBytes: () => 2000 });
 }
 
 async function finish(steps: AsyncIterable<MoveStep>): Promise<void> {
@@ -182,7 +182,7 @@ test('index entries that were given away stay invisible, and do not return with 
       });
       expect(await countsOf(store, c)).toEqual([500, 500, 500]);
       expect(splits.disowned.pending).toBeDefined();
-      await finish(store.moveRange({ ...upperHalf, from: 2, to: 1 }));
+      await finish(store.moves.moveRange({ ...upperHalf, from: 2, to: 1 }));
       expect(await countsOf(store, c)).toEqual([500, 500, 500]);
       await mustBeIntact(stores);
     },
@@ -203,7 +203,7 @@ test.each(['a range move', 'nothing'])('an abandoned copy is deleted if %s follo
         for (const { uuid } of await allOf(t.scan(c))) await t.remove(c, uuid);
       });
       if (next === 'nothing') await env.timers.sleep(301_000);
-      else await finish(store.moveRange(upperHalf));
+      else await finish(store.moves.moveRange(upperHalf));
       expect(await copied()).toEqual([]);
       await mustBeIntact(stores);
     },
@@ -218,7 +218,7 @@ test('a shard that has owned ring tokens before receives the range by a move', (
     async ({ store, stores }) => {
       const c = await fill(store, 'c', 100);
       await finish(split(store));
-      await finish(store.moveRange({ ...upperHalf, from: 2, to: 1 }));
+      await finish(store.moves.moveRange({ ...upperHalf, from: 2, to: 1 }));
       await finish(split(store));
       expect(store.shardMap.rangesOf(2)).toMatchObject([upperHalf.range]);
       expect(await countsOf(store, c)).toEqual([100, 100, 100]);

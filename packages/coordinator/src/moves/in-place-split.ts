@@ -30,7 +30,7 @@ import {
 export interface SplitNodes {
   /** Returns the current members of the target shard. */
   members(): Promise<readonly number[]>;
-  /** Calls `Coordinator.copyForSplit` on a node. */
+  /** Calls `RangeMoves.copyForSplit` on a node. */
   copy(node: number, request: CopyRequest): Promise<CopyReport>;
 }
 

@@ -23,7 +23,7 @@ test('moved history is garbage collected, so a removed entity does not reappear 
       };
       const first = await put(1);
       await put(2);
-      for await (const _ of store.moveRange({
+      for await (const _ of store.moves.moveRange({
         from: 1,
         to: 2,
         range: { start: 0n, end: tokensEnd },

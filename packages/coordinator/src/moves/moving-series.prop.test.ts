@@ -81,7 +81,8 @@ test.each(seeds)('points move with their series while they are written: seed %i'
       [1, 2],
     ] as const) {
       const range = { start: 0n, end: tokensEnd };
-      for await (const { entities } of store.moveRange({ from, to, range })) moved += entities;
+      for await (const { entities } of store.moves.moveRange({ from, to, range }))
+        moved += entities;
       await env.timers.sleep(50);
     }
     isOver = true;

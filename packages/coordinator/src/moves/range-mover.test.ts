@@ -11,7 +11,7 @@ const all = { start: 0n, end: tokensEnd };
 
 async function moveAll(store: Coordinator, move: RangeMove): Promise<MoveStep[]> {
   const parts: MoveStep[] = [];
-  for await (const part of store.moveRange(move)) parts.push(part);
+  for await (const part of store.moves.moveRange(move)) parts.push(part);
   return parts;
 }
 
@@ -115,7 +115,7 @@ test('an entity that is larger than a step takes a few steps, not one for each b
     );
     await runTransaction(store, {}, (t) => t.insertMany(books, large));
     const entities: number[] = [];
-    for await (const part of store.moveRange(
+    for await (const part of store.moves.moveRange(
       { from: 1, to: 2, range: all },
       { stepBytes: () => 1000 },
     ))
@@ -139,11 +139,11 @@ test('while a step is in doubt, only transactions that use its tokens wait', () 
         keys.map((key) => doc({ _key: key, n: 0 })),
       ),
     );
-    await store.recordOwners();
+    await store.moves.recordOwners();
     // The source shard is not told of the decision, and has to ask for it.
     vi.spyOn(stores.get(1)!.participant, 'commitPrepared').mockRejectedValueOnce(new Error('lost'));
     const range = { start: tokenOf(moving!), end: tokenOf(moving!) + 1n };
-    await store.moveRange({ from: 1, to: 2, range }).next();
+    await store.moves.moveRange({ from: 1, to: 2, range }).next();
     await env.timers.sleep(1);
 
     await runTransaction(store, {}, (t) => t.update(books, staying!, doc({ n: 1 })));

@@ -3,7 +3,7 @@ import type { Shard } from '@themisdb/storage';
 import { claimOf, KeySpace, metaName } from '@themisdb/storage/internal';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 
-/** See `Coordinator.recordOwners`. `recorded` holds the shards that are done, and is updated. */
+/** See `RangeMoves.recordOwners`. `recorded` holds the shards that are done, and is updated. */
 export async function recordOwners(
   shards: ReadonlyMap<number, Shard>,
   snapshots: SnapshotProvider,

@@ -9,7 +9,11 @@ test('a transaction conflicts with a write that happened while its range was on 
     const counters = await store.createCollection('default', { name: 'counters' });
     const id = idOf(counters, 'a');
     const moveAll = async (from: number, to: number): Promise<void> => {
-      for await (const _ of store.moveRange({ from, to, range: { start: 0n, end: tokensEnd } }));
+      for await (const _ of store.moves.moveRange({
+        from,
+        to,
+        range: { start: 0n, end: tokensEnd },
+      }));
     };
     await moveAll(1, 2);
     await runTransaction(store, {}, (t) => t.insert(counters, doc({ _key: 'a', n: 0 })));

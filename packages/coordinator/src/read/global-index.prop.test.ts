@@ -30,7 +30,7 @@ async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
   const from = 1 + prng.below(3);
   const start = (tokensEnd / 8n) * BigInt(prng.below(8));
   const range = { start, end: start + tokensEnd / 8n };
-  for await (const _ of store.moveRange({ from, to: (from % 3) + 1, range }));
+  for await (const _ of store.moves.moveRange({ from, to: (from % 3) + 1, range }));
 }
 
 /** Compares a lookup of one tag, with a lower bound on `n`, with a scan of the records. */
@@ -90,7 +90,7 @@ test.each(['an insert', 'a move followed by an insert'])(
         await t.insert(c, doc({ tags: [] }));
         if (disturbance !== 'an insert')
           for (const { shard: from, ...range } of store.shardMap.ranges)
-            for await (const _ of store.moveRange({ from, to: (from % 3) + 1, range }));
+            for await (const _ of store.moves.moveRange({ from, to: (from % 3) + 1, range }));
         await runTransaction(store, retried, (other) => other.insert(c, doc({ tags: [tag] })));
         await expect(t.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
       }

@@ -19,7 +19,7 @@ async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
   const from = 1 + prng.below(3);
   const start = (tokensEnd / 8n) * BigInt(prng.below(8));
   const range = { start, end: start + tokensEnd / 8n };
-  for await (const _ of store.moveRange({ from, to: (from % 3) + 1, range }));
+  for await (const _ of store.moves.moveRange({ from, to: (from % 3) + 1, range }));
 }
 
 test.each(seedsByEffort(1, 3, 5))(

@@ -33,7 +33,7 @@ test.each([
       for (let from = 1; isBuilding; from = (from % 3) + 1) {
         const start = (tokensEnd / 8n) * BigInt(prng.below(8));
         const range = { start, end: start + tokensEnd / 8n };
-        for await (const _ of store.moveRange({ from, to: (from % 3) + 1, range }));
+        for await (const _ of store.moves.moveRange({ from, to: (from % 3) + 1, range }));
         await env.timers.sleep(5);
       }
     };

@@ -73,7 +73,7 @@ test.each([0, 1])(
       const held = groups[0]!.replicas[1]!.store.begin();
 
       const range = { start: tokensEnd / 2n, end: tokensEnd };
-      for await (const _ of store.moveRange({ from: 1, to: 2, range }));
+      for await (const _ of store.moves.moveRange({ from: 1, to: 2, range }));
       await runTransaction(store, {}, (t) => t.insert(seats, doc({ _key: moving, row: 7 })));
       expect(groups[1]!.replicas[0]!.store.approximateCount(seats)).toBe(1);
       if (leader === 1) await groups[0]!.elect(1);

@@ -108,13 +108,13 @@ async function runMove(
   const mover = await openOverGroups(groups, 0, killer.carry);
 
   const run = (by: Coordinator, carry: Killer['carry']): AsyncIterable<unknown> => {
-    if (!isSplit) return by.moveRange(move);
+    if (!isSplit) return by.moves.moveRange(move);
     const copy: SplitNodes['copy'] = (node, request) =>
       carry({ shard: 0, name: request.sealFor ? 'seal' : 'copy' }, () =>
-        [store, other][node]!.copyForSplit(1, 2, request),
+        [store, other][node]!.moves.copyForSplit(1, 2, request),
       ) as Promise<CopyReport>;
     const nodes = { members: () => Promise.resolve([0, 1]), copy };
-    return by.splitRange(move, { nodes, stepBytes: () => 100_000 });
+    return by.moves.splitRange(move, { nodes, stepBytes: () => 100_000 });
   };
 
   let isMoved = false;

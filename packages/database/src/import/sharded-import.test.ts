@@ -113,7 +113,7 @@ test.each(kinds)(
           to: (shard % 4) + 1,
         };
         const moving = async (): Promise<void> => {
-          for await (const _step of store.moveRange(move));
+          for await (const _step of store.moves.moveRange(move));
         };
         await Promise.all([attempt(), moving(), attempt()]);
         const expected = { lines: count + 1, created: count, failed: 1, errors: [8] };

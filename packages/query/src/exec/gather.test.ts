@@ -112,7 +112,7 @@ describe('a query on several shards', () => {
       };
       expect(await planText()).toContain('on each of 4 shards');
       const store = database.store as Coordinator;
-      for await (const _ of store.moveRange({
+      for await (const _ of store.moves.moveRange({
         range: store.shardMap.rangesOf(4)[0]!,
         from: 4,
         to: 3,

@@ -79,7 +79,7 @@ const owner = async (): Promise<number> => {
 
 async function step(job: object): Promise<void> {
   world.state = { jobs: [{ id: 1, state: 'running', moves: [move], ...job }] };
-  await ranges.moveRange(moveOf(move)).next();
+  await ranges.moves.moveRange(moveOf(move)).next();
 }
 
 const mayOnlyRevoke = certificates.client('operator', 'olga', { capabilities: ['revoke'] });

@@ -25,7 +25,7 @@ export async function prepare(world: World, collections: readonly string[]): Pro
   // Nodes that join later learn the ownership from the shards.
   for (let areOwnersKnown = false; !areOwnersKnown;) {
     const result = await session.write(async ({ store }) => {
-      await store.recordOwners();
+      await store.moves.recordOwners();
       return { isLeadershipConfirmed: true };
     });
     areOwnersKnown = result.type === 'ok';

@@ -22,7 +22,7 @@ async function moveOne(world: World, prng: Prng): Promise<void> {
   let isOver = false;
   const moving = (async (): Promise<void> => {
     let taken = 0;
-    for await (const _ of store.moveRange({ from, to, range })) {
+    for await (const _ of store.moves.moveRange({ from, to, range })) {
       world.marks.hit('a range moved');
       if (isOver || ++taken >= steps) return;
     }

@@ -213,7 +213,7 @@ test.each([
 ])('a table can be locked while a shard owns no range: %s', (statement) =>
   withDatabase({ ...small, shards: 2 }, async ({ open }) => {
     const [sql, store] = [new TestConnection(open), open.store as Coordinator];
-    for await (const _ of store.moveRange({
+    for await (const _ of store.moves.moveRange({
       range: store.shardMap.rangesOf(2)[0]!,
       from: 2,
       to: 1,

@@ -66,7 +66,7 @@ test('a transaction whose locked row has moved fails with 40001, and others are 
     await a.must(`BEGIN; ${bump(moving!)}`);
     await b.must(`BEGIN; ${bump(staying!)}`);
     const range = store.shardMap.rangesOf(1)[0]!;
-    for await (const _ of store.moveRange({ range, from: 1, to: 2 }));
+    for await (const _ of store.moves.moveRange({ range, from: 1, to: 2 }));
     await c.must(bump(moving!));
     expect([await a.query('COMMIT'), await b.query('COMMIT')]).toEqual(['ERROR 40001', 'COMMIT']);
     expect(await c.must('SELECT sum(n) FROM t')).toBe('2');
@@ -83,7 +83,7 @@ test('a move lets short transactions finish first', () =>
       }
     });
     await env.timers.sleep(30);
-    for await (const _ of store.moveRange({
+    for await (const _ of store.moves.moveRange({
       range: store.shardMap.rangesOf(1)[0]!,
       from: 1,
       to: 2,

@@ -308,7 +308,7 @@ class ModelRun {
     const move = { from, to: (from % 3) + 1, range: { start, end: (start + end) / 2n } };
     this.history.push(`move a range from shard ${move.from} to ${move.to}`);
     const changing = this.#start(drawSchemaChange(this.#draw));
-    for await (const _ of store.moveRange(move));
+    for await (const _ of store.moves.moveRange(move));
     await this.#expect([await changing]);
   }
 

@@ -44,7 +44,7 @@ export type {
   CompileScope,
   Evaluate,
   EvaluationContext,
-  InvariantList,
+  InvariantValue,
   Row,
 } from './runtime/contract.ts';
 export { toInteger, truthy } from './runtime/convert.ts';

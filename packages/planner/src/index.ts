@@ -70,6 +70,8 @@ export {
   type PointsAccess,
   type ReturnNode,
   type ScanNode,
+  type SearchAccess,
+  type UnionAccess,
   type SubqueryNode,
   type WindowNode,
 } from './plan/node.ts';

@@ -157,7 +157,7 @@ class RowContext implements EvaluationContext {
   get listIndexes(): EvaluationContext['listIndexes'] {
     return new QueryLocalCache(this);
   }
-  get invariantLists(): EvaluationContext['invariantLists'] {
+  get invariants(): EvaluationContext['invariants'] {
     return new QueryLocalCache(this);
   }
   random(): number {

@@ -1,3 +1,4 @@
+import { QueryLocalCache } from '../runtime/query-local-cache.ts';
 import { isThemisError } from '@themisdb/base';
 import type { Value } from '@themisdb/base';
 import type { Expression } from '../tree/expression.ts';
@@ -14,7 +15,7 @@ export interface Code {
 export interface Compiler {
   readonly scope: CompileScope;
   compile(node: Expression): Code;
-  /** Compiles the array operand of a membership test (see `compileInvariantList`). */
+  /** Compiles the array operand of a membership test (see `compileInvariant`). */
   compileList(node: Expression): Code;
   /**
    * Returns a compiler that reads `variable` from `register`. Used for CURRENT and quantifier variables.
@@ -68,6 +69,7 @@ export function makeFoldingContext(
 ): EvaluationContext {
   let bytes = 0;
   let units = 0;
+  let invariants: EvaluationContext['invariants'] | undefined;
   const refuse = (): never => {
     throw new NotFoldable();
   };
@@ -90,8 +92,8 @@ export function makeFoldingContext(
     get listIndexes() {
       return refuse();
     },
-    get invariantLists() {
-      return refuse();
+    get invariants() {
+      return (invariants ??= new QueryLocalCache({ charge() {}, release() {} }));
     },
     work: (amount) => {
       units += amount;

@@ -15,7 +15,8 @@ import { compileArrayTest, compileExpansion } from './expansion.ts';
 import { compileArray, compileObject } from './literal.ts';
 import { compileArrayComparison, compileSatisfies } from './quantifier.ts';
 import { evaluateRange } from '../runtime/range.ts';
-import { compileInvariantList } from './invariant-list.ts';
+import { compileInvariant, usesOnlyParameters } from './invariant.ts';
+import { needsSession } from './movable.ts';
 import { compileLikeOperator, compileRegexOperator } from './text-match.ts';
 import { compileTypedCall, compileForm } from './typed-call.ts';
 import { childrenOf } from '../tree/map-node.ts';
@@ -35,7 +36,17 @@ export function compileExpression(node: Expression, scope: CompileScope): Evalua
 
 /** Like `compileExpression`, but also returns the value if it is constant. */
 export function compileCode(node: Expression, scope: CompileScope): Code {
-  return new ExpressionCompiler(scope, undefined, operationsIn(node) > unpausedMax).compile(node);
+  const style = {
+    isLong: operationsIn(node) > unpausedMax,
+    reusesCalls: !usesOnlyParameters(node),
+  };
+  return new ExpressionCompiler(scope, undefined, style).compile(node);
+}
+
+interface Style {
+  readonly isLong: boolean;
+  /** Whether a call of parameters, such as `to_tsquery($1)`, is evaluated once instead of for each row. */
+  readonly reusesCalls: boolean;
 }
 
 /**
@@ -65,10 +76,10 @@ function operationsIn(node: Expression, before = 0): number {
 class ExpressionCompiler implements Compiler {
   readonly scope: CompileScope;
   readonly itemRegister: number | undefined;
-  readonly #isLong: boolean;
+  readonly #style: Style;
 
-  constructor(scope: CompileScope, itemRegister: number | undefined, isLong: boolean) {
-    this.#isLong = isLong;
+  constructor(scope: CompileScope, itemRegister: number | undefined, style: Style) {
+    this.#style = style;
     this.scope = scope;
     this.itemRegister = itemRegister;
   }
@@ -77,29 +88,37 @@ class ExpressionCompiler implements Compiler {
     return new ExpressionCompiler(
       shadowed(this.scope, variable, register),
       this.itemRegister,
-      this.#isLong,
+      this.#style,
     );
   }
 
   withItem(register: number): Compiler {
-    return new ExpressionCompiler(this.scope, register, this.#isLong);
+    return new ExpressionCompiler(this.scope, register, this.#style);
   }
 
   withScope(scope: CompileScope): Compiler {
-    return new ExpressionCompiler(scope, this.itemRegister, this.#isLong);
+    return new ExpressionCompiler(scope, this.itemRegister, this.#style);
   }
 
   compileList(node: Expression): Code {
-    return compileInvariantList(node, this);
+    return compileInvariant(node, this);
   }
 
   compile(node: Expression): Code {
     const hoisted = this.scope.hoisted(node);
     if (hoisted !== undefined) return dynamicCode(readRegister(hoisted));
+    if (this.#style.reusesCalls && isReusableCall(node)) {
+      const style = { ...this.#style, reusesCalls: false };
+      return compileInvariant(node, new ExpressionCompiler(this.scope, undefined, style));
+    }
     const code = compileNode(node, this);
-    const mayPause = this.#isLong && code.constant === undefined && operations.has(node.type);
+    const mayPause = this.#style.isLong && code.constant === undefined && operations.has(node.type);
     return mayPause ? dynamicCode(pausingAfter(code.run)) : code;
   }
+}
+
+function isReusableCall(node: Expression): boolean {
+  return node.type === 'Call' && usesOnlyParameters(node) && !needsSession(node);
 }
 
 function shadowed(scope: CompileScope, variable: string, register: number): CompileScope {

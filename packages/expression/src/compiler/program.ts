@@ -162,8 +162,8 @@ class ProgramContext implements EvaluationContext {
   get listIndexes(): EvaluationContext['listIndexes'] {
     return this.#outer.listIndexes;
   }
-  get invariantLists(): EvaluationContext['invariantLists'] {
-    return this.#outer.invariantLists;
+  get invariants(): EvaluationContext['invariants'] {
+    return this.#outer.invariants;
   }
   random(): number {
     return this.#outer.random();

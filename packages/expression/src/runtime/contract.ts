@@ -29,8 +29,8 @@ export interface EvaluationContext {
   charge(bytes: number): void;
   /** Hash indexes of long arrays, from the keys of `keysOf` to element positions. */
   readonly listIndexes: QueryLocalCache<readonly Value[], KeyTable<number>>;
-  /** The most recent array that each array expression produced, keyed by its compiled code. */
-  readonly invariantLists: QueryLocalCache<object, InvariantList>;
+  /** The most recent value of each expression that rarely changes, keyed by its compiled code. */
+  readonly invariants: QueryLocalCache<object, InvariantValue>;
   /**
    * Accounts for work in units of about 20 ns, such as one loop iteration or sixteen copied characters. Returns true
    * when the time slice is used up. `Steps` must then yield; other callers ignore the result.
@@ -57,11 +57,11 @@ export interface EvaluationContext {
   readonly session?: SqlContext | undefined;
 }
 
-/** An array and the register values that it was computed from. */
-export interface InvariantList {
+/** A value and the register values that it was computed from. */
+export interface InvariantValue {
   readonly inputs: readonly Value[];
   /**
-   * The cached array. It is stored only once the same inputs have occurred twice, so that an array that
+   * The cached value. It is stored only once the same inputs have occurred twice, so that a value that
    * differs for every row is never cached.
    */
   readonly value: Value | undefined;

@@ -78,7 +78,7 @@ export function testContext(warnings: string[] = []): EvaluationContext {
     warn: (code) => warnings.push(code),
     charge: () => undefined,
     listIndexes: new QueryLocalCache(unlimited),
-    invariantLists: new QueryLocalCache(unlimited),
+    invariants: new QueryLocalCache(unlimited),
     work: () => false,
     nextTimeSlice: () => undefined,
     canPause: false,

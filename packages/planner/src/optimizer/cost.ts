@@ -164,6 +164,11 @@ export function estimateAccess(
       const rows = Math.min(count, access.rows ?? count);
       return { rows, cost: costs.search + rows * costs.fetch };
     }
+    case 'union': {
+      const parts = access.parts.map((part) => estimateAccess(part, node, statistics));
+      const rows = parts.reduce((sum, part) => sum + part.rows, 0);
+      return { rows: Math.min(count, rows), cost: parts.reduce((sum, part) => sum + part.cost, 0) };
+    }
     case 'points': {
       const series = estimateAccess(access.series, node, statistics);
       let { rows } = series;

@@ -15,6 +15,7 @@ import {
   type PointsAccess,
   type ScanNode,
   type SearchAccess,
+  type UnionAccess,
   type Route,
 } from '../plan/node.ts';
 import { planTreeOf } from './sql/plan-tree.ts';
@@ -275,6 +276,8 @@ function accessText(access: Access, collection: CollectionInfo): string {
       return `index ${access.index.name} ${access.text}`;
     case 'search':
       return searchText(access, collection);
+    case 'union':
+      return `union of ${access.parts.map((part) => `(${accessText(part, collection)})`).join(', ')}`;
     case 'points':
       return pointsText(access, collection);
     case 'hash': {
@@ -360,6 +363,7 @@ function scanDetails(node: ScanNode): ValueObject {
     details['reverse'] = isReverse(used);
   }
   if (used.type === 'kind' || used.type === 'search') details['indexes'] = [used.index.name];
+  if (used.type === 'union') details['indexes'] = [...new Set(used.parts.flatMap(indexNamesOf))];
   const route = routeOf(node);
   if (route !== undefined) details['routedBy'] = routeText(route);
   else if (usesGlobalIndex(used)) details['routedBy'] = 'global index';
@@ -367,4 +371,11 @@ function scanDetails(node: ScanNode): ValueObject {
   details['document'] = output.document !== 'none';
   details['projections'] = output.projections.map(({ steps }) => [...steps]);
   return objectFrom(details);
+}
+
+function indexNamesOf(access: UnionAccess['parts'][number]): string[] {
+  if (access.type === 'primary') return ['primary'];
+  return access.type === 'index'
+    ? access.ranges.map(({ index }) => index.name)
+    : [access.index.name];
 }

@@ -64,6 +64,8 @@ function accessOf(access: Access): string {
     case 'kind':
     case 'search':
       return `index ${access.index.name}`;
+    case 'union':
+      return access.parts.map(accessOf).join(' or ');
     case 'points':
       return `points of series from ${accessOf(access.series)}`;
     case 'hash':

@@ -137,7 +137,14 @@ export interface IndexHint {
 }
 
 export type Access =
-  FullAccess | PrimaryAccess | IndexAccess | KindAccess | SearchAccess | PointsAccess | HashAccess;
+  | FullAccess
+  | PrimaryAccess
+  | IndexAccess
+  | KindAccess
+  | SearchAccess
+  | UnionAccess
+  | PointsAccess
+  | HashAccess;
 
 export interface FullAccess {
   readonly type: 'full';
@@ -235,6 +242,12 @@ export interface SearchLimits {
   readonly access: IndexAccess;
   /** Whether the set is small enough to restrict the search from the start. */
   readonly isNarrow: boolean;
+}
+
+/** The rows that any of several indexes finds, each once. The OR that they serve is rechecked. */
+export interface UnionAccess {
+  readonly type: 'union';
+  readonly parts: readonly (PrimaryAccess | IndexAccess | KindAccess | SearchAccess)[];
 }
 
 /** A scan of time series points, one series after another, each in time order. */

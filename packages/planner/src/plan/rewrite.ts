@@ -150,6 +150,11 @@ function mapAccess(access: Access, change: Change): Access {
           access: mapAccess(access.within.access, change) as IndexAccess,
         },
       };
+    case 'union':
+      return {
+        ...access,
+        parts: access.parts.map((part) => mapAccess(part, change) as typeof part),
+      };
     case 'points':
       return {
         ...access,

@@ -124,6 +124,8 @@ function accessExpressions(access: Access): readonly Expression[] {
         ...(access.wanted === undefined ? [] : [access.wanted]),
         ...(access.within === undefined ? [] : accessExpressions(access.within.access)),
       ];
+    case 'union':
+      return access.parts.flatMap(accessExpressions);
     case 'points':
       return [
         ...accessExpressions(access.series),

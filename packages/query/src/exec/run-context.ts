@@ -4,7 +4,7 @@ import type { EvaluationContext, ReplayLog } from '@themisdb/expression';
 /** The services that a context delegates to its execution. */
 export interface RunServices extends Pick<
   EvaluationContext,
-  'warn' | 'nextTimeSlice' | 'listIndexes' | 'invariantLists'
+  'warn' | 'nextTimeSlice' | 'listIndexes' | 'invariants'
 > {
   readonly random: Env['random'];
   readonly memory: { chargeTransient(bytes: number): void };
@@ -49,8 +49,8 @@ export class RunContext implements EvaluationContext {
     return this.#services.listIndexes;
   }
 
-  get invariantLists(): EvaluationContext['invariantLists'] {
-    return this.#services.invariantLists;
+  get invariants(): EvaluationContext['invariants'] {
+    return this.#services.invariants;
   }
 
   work(units: number): boolean {

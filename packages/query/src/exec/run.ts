@@ -11,7 +11,7 @@ import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import {
   type EvaluationContext,
-  type InvariantList,
+  type InvariantValue,
   type KeyTable,
   QueryLocalCache,
   ReplayLog,
@@ -101,7 +101,7 @@ export class Execution implements Run, RunServices, HeapConsumer {
   #shared: Map<number, unknown> | undefined;
   #sliceEndMs: number;
   #listIndexes: RunServices['listIndexes'] | undefined;
-  #invariantLists: RunServices['invariantLists'] | undefined;
+  #invariants: RunServices['invariants'] | undefined;
   #context: EvaluationContext | undefined;
 
   #failure: Error | undefined;
@@ -136,8 +136,8 @@ export class Execution implements Run, RunServices, HeapConsumer {
     ));
   }
 
-  get invariantLists(): RunServices['invariantLists'] {
-    return (this.#invariantLists ??= new QueryLocalCache<object, InvariantList>(this.memory));
+  get invariants(): RunServices['invariants'] {
+    return (this.#invariants ??= new QueryLocalCache<object, InvariantValue>(this.memory));
   }
 
   get random(): Env['random'] {

@@ -31,11 +31,11 @@ export const corpus: Workload = {
   queries: statementsOf(corpusText),
 };
 
-function withLiterals(query: string): string {
+export function withLiterals(query: string): string {
   return query.replace(/[«»]/g, '');
 }
 
-function withParameters(query: string): [string, string[]] {
+export function withParameters(query: string): [string, string[]] {
   const params: string[] = [];
   return [query.replace(/«'?(.*?)'?»/g, (_, value: string) => `$${params.push(value)}`), params];
 }
@@ -84,10 +84,14 @@ export async function measurePostgres(
 
 export interface CountingSql extends TestDatabase {
   readonly sql: TestSql;
-  readonly measure: (
-    text: string,
-    params?: readonly string[],
-  ) => Promise<Measured & { readonly isPlanCached: boolean }>;
+  readonly measure: (text: string, params?: readonly string[]) => Promise<Measured & Counts>;
+}
+
+interface Counts {
+  readonly isPlanCached: boolean;
+  /** The part of `rowsRead` that no index has found. */
+  readonly rowsScanned: number;
+  readonly recordsFetched: number;
 }
 
 export function withCountingSql(
@@ -95,16 +99,22 @@ export function withCountingSql(
   body: (test: CountingSql) => Promise<void>,
 ): Promise<void> {
   let [rowsRead, isPlanCached] = [0, false];
+  let rowsScanned = 0;
+  let recordsFetched = 0;
   const onFinish: TestDatabaseOptions['onFinish'] = ({ stats }) => {
     rowsRead += stats.scannedFull + stats.scannedIndex;
+    rowsScanned += stats.scannedFull;
+    recordsFetched += stats.documentLookups;
     isPlanCached = stats.planCached;
   };
   return withDatabase({ shards, onFinish }, (test) => {
     const sql = new TestSql(test.open);
     const measure: CountingSql['measure'] = async (text, params) => {
       rowsRead = 0;
+      rowsScanned = 0;
+      recordsFetched = 0;
       const result = resultOf(await sql.outcome(text, params), text);
-      return { result, rowsRead, isPlanCached };
+      return { result, rowsRead, rowsScanned, recordsFetched, isPlanCached };
     };
     return body({ ...test, sql, measure });
   });

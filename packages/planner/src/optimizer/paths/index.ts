@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { ScanNode } from '../../plan/node.ts';
+import type { Access, ScanNode } from '../../plan/node.ts';
 import { conditionsOf } from '../condition.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
@@ -10,15 +10,21 @@ import { persistentPaths, uniquePaths } from './persistent.ts';
 import { pointsPaths } from './points.ts';
 import { primaryPaths } from './primary.ts';
 import { textPaths } from './text.ts';
+import { unionPaths } from './union.ts';
 import { vectorPaths } from './vector.ts';
 
-const sources: readonly PathSource[] = [
+const filterSources: readonly PathSource[] = [
   primaryPaths,
   uniquePaths,
   persistentPaths,
   kindPaths,
   ginPaths,
   textPaths,
+];
+
+const sources: readonly PathSource[] = [
+  ...filterSources,
+  (request) => unionPaths(request, (part) => filterSources.flatMap((source) => source(part, []))),
   vectorPaths,
 ];
 
@@ -40,11 +46,14 @@ export function accessPaths(request: PathRequest): readonly AccessPath[] {
   }
   if (scan.hint?.force === true && type === 'full' && context.isOn('use-indexes'))
     throw hintFailed(scan);
-  // The filters that these indexes serve take much longer to evaluate than a record takes to read.
-  const isServed = paths.some(
-    ({ access, sorted }) => sorted === 0 && access.type !== 'index' && access.type !== 'primary',
-  );
+  const isServed = paths.some(({ access, sorted }) => sorted === 0 && servesSlowFilter(access));
   return isServed ? paths : [...paths, writtenPath(request, paths)];
+}
+
+/** The filters that these indexes serve take much longer to evaluate than a record takes to read. */
+function servesSlowFilter(access: Access): boolean {
+  if (access.type === 'union') return access.parts.some(servesSlowFilter);
+  return access.type !== 'index' && access.type !== 'primary';
 }
 
 /** The access that the scan has already, which is usually a full scan. */

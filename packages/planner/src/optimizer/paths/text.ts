@@ -37,7 +37,7 @@ export function textPaths(request: PathRequest, found: readonly AccessPath[]): A
     const conditions = filters.map((filter) => textConditionOf(filter, scan, index, context));
     const served = conditions.filter((each) => each !== undefined);
     if (served.length === 0) return [];
-    const access = searchFor(index, served, context);
+    const access = searchFor(scan, index, served, context);
     const covered = filters.filter((_, i) => conditions[i]?.isExact === true);
     const { rows, cost } = estimateAccess(access, scan, context.statistics);
     return [
@@ -62,6 +62,7 @@ export function textPaths(request: PathRequest, found: readonly AccessPath[]): A
 const fewRowsCost = 1_000;
 
 function searchFor(
+  scan: ScanNode,
   index: IndexInfo,
   conditions: readonly TextCondition[],
   context: RuleContext,
@@ -83,7 +84,7 @@ function searchFor(
     index,
     query,
     wanted: undefined,
-    rows: estimateSearch(index, query, context),
+    rows: estimateSearch(scan, index, query, context),
     text: conditions.map(({ text }) => text).join(' and '),
   };
 }
@@ -173,7 +174,12 @@ function bestFirst(
       return { ...found, query: query(condition), text: `${found.text}, best first by ${by}` };
     }
     if (score.name !== 'fulltext') return undefined;
-    const rows = estimateSearch(index, patternExpression(span, { condition: own.query }), context);
+    const rows = estimateSearch(
+      scan,
+      index,
+      patternExpression(span, { condition: own.query }),
+      context,
+    );
     const text = `${own.text}, best first by ${by}`;
     const rest = isPositive ? {} : { rest: true };
     return {

@@ -38,7 +38,9 @@ export function vectorPaths(request: PathRequest, found: readonly AccessPath[]):
       : undefined;
   if (access === undefined || !isKnown(access.query, request)) return [];
   const count = context.estimator.count(scan);
-  const other = cheapest(found.filter(({ sorted }) => sorted === 0));
+  const isWideUnion = ({ access: { type }, rows }: AccessPath): boolean =>
+    type === 'union' && rows > Math.max(narrowRowsMax, count * narrowShare);
+  const other = cheapest(found.filter((path) => path.sorted === 0 && !isWideUnion(path)));
   const rows = other?.rows ?? count;
   const isFew = rows < rowsMin && (isSql || count > rowsMin);
   if (other !== undefined && (other.access.type !== 'index' || isFew)) return [];

@@ -1,14 +1,14 @@
-import { isConstant, mapOperands, childrenOf } from '@themisdb/expression';
+import { isConstant, isMovable, mapOperands, needsSession, childrenOf } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
-import type { Pipeline } from '../../plan/node.ts';
+import type { LetNode, Pipeline } from '../../plan/node.ts';
 import { mapPipeline } from '../../plan/rewrite.ts';
 import type { Rule } from '../rule.ts';
-import { variablesOf, variablesOfNode } from '../../plan/variables.ts';
+import { rowVariablesOf, variablesOf, variablesOfNode } from '../../plan/variables.ts';
 
 /**
- * Inlines a LET whose value is an attribute, a variable or a constant, so that later rules see `doc.age > 5` instead of
- * a variable. The LET is then unused.
+ * Inlines a LET whose value is an attribute, a variable, a constant or an SQL call of parameters, so that later rules
+ * see `doc.age > 5` instead of a variable. The LET is then unused.
  */
 export const inlineLets: Rule = {
   name: 'inline-lets',
@@ -21,7 +21,7 @@ export const inlineLets: Rule = {
         ? mapPipeline([node], (part) => resolveVariable(part, known))
         : [node];
       changed ||= isUsed;
-      if (written!.type === 'let' && isPlain(written!.value)) {
+      if (written!.type === 'let' && (isPlain(written!.value) || isParameterCall(written!))) {
         known.set(written!.variable, written!.value);
       }
       return [written!];
@@ -56,6 +56,20 @@ export function isPlain(value: Expression): boolean {
       return asAccess(value) !== undefined;
   }
 }
+
+/** Such a call is known before all scans, like a parameter, and its compiled code evaluates it once. */
+function isParameterCall({ value, through }: LetNode): boolean {
+  return (
+    value.type === 'Call' &&
+    through === undefined &&
+    countNodes(value, callPartsMax) < callPartsMax &&
+    rowVariablesOf(value).length === 0 &&
+    isMovable(value) &&
+    !needsSession(value)
+  );
+}
+
+const callPartsMax = 32;
 
 /** Larger constants are not inlined, because repeated inlining could make them grow exponentially. */
 const partsMax = 200;

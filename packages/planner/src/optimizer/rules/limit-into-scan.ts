@@ -26,5 +26,5 @@ export const limitIntoScan: Rule = {
 
 function canStop(node: PlanNode): node is ScanNode {
   if (node.type !== 'scan' || node.limit !== undefined) return false;
-  return ['full', 'index', 'kind', 'search', 'points'].includes(node.access.type);
+  return ['full', 'index', 'kind', 'search', 'union', 'points'].includes(node.access.type);
 }

@@ -280,6 +280,10 @@ class TreeBuilder {
             Search: access.text.replace(/@(?=\d)/g, '$').replace(/~\d+/g, ''),
           },
         ];
+      case 'union': {
+        const names = access.parts.map((part) => String(this.#access(part, scan)[1]['Index Name']));
+        return ['Index Union', { 'Index Name': [...new Set(names)].join(', ') }];
+      }
       case 'points': {
         const times = scan.covered.filter((each) => !access.seriesFilters.includes(each));
         const index =

@@ -152,7 +152,7 @@ export class CodeContext implements EvaluationContext {
     return new QueryLocalCache(this);
   }
 
-  get invariantLists(): EvaluationContext['invariantLists'] {
+  get invariants(): EvaluationContext['invariants'] {
     return new QueryLocalCache(this);
   }
 

@@ -9,6 +9,8 @@ import {
   type IndexAccess,
   type PointsAccess,
   type ScanNode,
+  type SearchAccess,
+  type UnionAccess,
   routeOf,
   binary,
   isLocal,
@@ -26,11 +28,18 @@ import { kindScan } from './kind-scan.ts';
 import type { Layout } from '../layout.ts';
 import type { AnyOperator, ColumnOperator, Operator } from '../operator.ts';
 import { pointsScan } from './points-scan.ts';
-import { makePrimaryScan } from './primary-scan.ts';
+import { makePrimaryScan, primarySource } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
-import { hitReader, matchCount, searchScan, type SearchScanDeps } from './search-scan.ts';
+import {
+  hitReader,
+  matchCount,
+  matchScan,
+  searchScan,
+  type SearchScanDeps,
+} from './search-scan.ts';
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 import { routedSource } from './routed-source.ts';
+import { unionScan } from './union-scan.ts';
 import { makeAdaptiveJoin } from '../joins/adaptive-join.ts';
 import type { Calculation } from '../vectors/calculation.ts';
 import { tryColumnScan } from './column-scan.ts';
@@ -212,30 +221,12 @@ function sourceOf(
       reader: recordReader(fields),
     });
   }
-  if (access.type === 'kind') {
-    const { index } = access;
-    const source = kindScan({
-      collection: node.collection,
-      index,
-      planner: lowering.indexKinds.find(({ type }) => type === index.type)!.planner,
-      inputs: Object.entries(access.inputs).map(([name, value]) => [name, lowering.compile(value)]),
-    });
+  if (access.type === 'kind' || access.type === 'union') {
+    const source = recordsOf(node, access, lowering);
     return (fields) => ({ source, reader: recordReader(fields) });
   }
   if (access.type === 'search') {
-    const deps: SearchScanDeps = {
-      collection: node.collection,
-      index: access.index,
-      query: lowering.compile(access.query),
-      wanted: lowering.maybe(access.wanted),
-      where: lowering.maybe(access.where),
-      acceptsAnyTarget: access.acceptsAnyTarget === true,
-      rest: access.rest === true,
-      within: access.within && {
-        entries: entryScan(indexParts(node, access.within.access, lowering)),
-        isNarrow: access.within.isNarrow,
-      },
-    };
+    const deps = searchParts(node, access, lowering);
     const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
     const wantsAll = access.wanted === undefined && node.limit === undefined;
     return (fields) =>
@@ -250,6 +241,54 @@ function sourceOf(
   }
   const { index } = access.ranges[0]!;
   return (fields) => ({ source: entryScan(deps), reader: entryReader(fields, index) });
+}
+
+function recordsOf(
+  node: ScanNode,
+  access: UnionAccess | UnionAccess['parts'][number],
+  lowering: LoweringTools,
+): Source<StoredRecord> {
+  const { collection } = node;
+  switch (access.type) {
+    case 'union':
+      return unionScan(access.parts.map((part) => recordsOf(node, part, lowering)));
+    case 'primary':
+      return primarySource({ ...access, collection, value: lowering.compile(access.value) });
+    case 'index':
+      return recordScan(indexParts(node, access, lowering));
+    case 'search':
+      return matchScan(searchParts(node, access, lowering));
+    case 'kind':
+      return kindScan({
+        collection,
+        index: access.index,
+        planner: lowering.indexKinds.find(({ type }) => type === access.index.type)!.planner,
+        inputs: Object.entries(access.inputs).map(([name, value]) => [
+          name,
+          lowering.compile(value),
+        ]),
+      });
+  }
+}
+
+function searchParts(
+  node: ScanNode,
+  access: SearchAccess,
+  lowering: LoweringTools,
+): SearchScanDeps {
+  return {
+    collection: node.collection,
+    index: access.index,
+    query: lowering.compile(access.query),
+    wanted: lowering.maybe(access.wanted),
+    where: lowering.maybe(access.where),
+    acceptsAnyTarget: access.acceptsAnyTarget === true,
+    rest: access.rest === true,
+    within: access.within && {
+      entries: entryScan(indexParts(node, access.within.access, lowering)),
+      isNarrow: access.within.isNarrow,
+    },
+  };
 }
 
 function pointsOf(

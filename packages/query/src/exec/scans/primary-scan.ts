@@ -7,7 +7,7 @@ import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from '../entity-id.ts';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
 import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
-import type { Reader } from './scan.ts';
+import type { Reader, Source } from './scan.ts';
 import { fetchPart } from './fetch-records.ts';
 
 export interface PrimaryScanDeps {
@@ -104,6 +104,24 @@ async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Run): Bat
   }
 }
 
+type Keys = Pick<PrimaryScanDeps, 'collection' | 'attribute' | 'value' | 'many'>;
+
+/** The records with the keys of one outer row. */
+export function primarySource(keys: Keys): Source<StoredRecord> {
+  return {
+    async *open(outer, run) {
+      const uuids = await run.evaluate((context) => uuidsOf(keys, outer, context));
+      for (let start = 0; start < uuids.length;) {
+        const records = await fetchPart(keys.collection, uuids, start, run);
+        start += records.length;
+        const found = records.filter((record) => record !== undefined);
+        run.counters.scannedIndex += found.length;
+        yield found;
+      }
+    },
+  };
+}
+
 /** A batch of uuids to fetch, each with its outer row. */
 interface LookupBatch {
   readonly outers: Row[];
@@ -129,7 +147,7 @@ function* questions(
 }
 
 /** The distinct uuids that a row looks up. Values that are invalid for the key attribute are ignored. */
-function uuidsOf(deps: PrimaryScanDeps, row: Row, context: EvaluationContext): readonly Uuid[] {
+function uuidsOf(deps: Keys, row: Row, context: EvaluationContext): readonly Uuid[] {
   const value = deps.value(row, context);
   if (deps.many) return isArray(value) ? settle(distinctUuids(deps, value, context), context) : [];
   const uuid = uuidOf(deps, value);
@@ -137,7 +155,7 @@ function uuidsOf(deps: PrimaryScanDeps, row: Row, context: EvaluationContext): r
 }
 
 function* distinctUuids(
-  deps: PrimaryScanDeps,
+  deps: Keys,
   values: readonly Value[],
   context: EvaluationContext,
 ): Steps<readonly Uuid[]> {
@@ -155,7 +173,7 @@ function* distinctUuids(
 const uuidUnits = 50;
 const uuidBytes = 80;
 
-function uuidOf({ attribute, collection }: PrimaryScanDeps, value: Value): Uuid | undefined {
+function uuidOf({ attribute, collection }: Keys, value: Value): Uuid | undefined {
   if (typeof value !== 'string') return undefined;
   if (attribute === '_key') return uuidOfKeyValue(collection, value);
   return attribute === '_id' ? uuidOfId(collection, value) : uuidOfUrn(collection, value);

@@ -74,6 +74,16 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   };
 }
 
+/** The records of a search whose scores do not matter. */
+export function matchScan(deps: SearchScanDeps): Source<StoredRecord> {
+  const hits = searchScan(deps);
+  return {
+    async *open(...given) {
+      for await (const batch of hits.open(...given)) yield batch.map(({ record }) => record);
+    },
+  };
+}
+
 async function* unranked(
   collection: CollectionInfo,
   isWanted: (record: StoredRecord) => boolean,

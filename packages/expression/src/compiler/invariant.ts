@@ -1,43 +1,52 @@
-import { isArray, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import { type Expression, hasArguments } from '../tree/expression.ts';
+import { hasPart } from '../tree/map-node.ts';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
 import type { CompileScope, EvaluationContext, Row } from '../runtime/contract.ts';
 import { isMovable } from './movable.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 
+/** Whether an expression depends on nothing but constants and the statement's parameters, whose names start with `@`. */
+export function usesOnlyParameters(node: Expression): boolean {
+  return !hasPart(node, (part) =>
+    part.type === 'Reference' ? !part.name.startsWith('@') : part.type === 'ExpansionItem',
+  );
+}
+
 /**
- * Compiles the array operand of a membership test, as in `person.city IN cities[*].name`. The array is usually the same
- * for many rows, in which case it and its hash index are reused.
+ * Compiles an expression whose value is usually the same for many rows, and is then reused: a call with parameters, or
+ * the array of a membership test, as in `person.city IN cities[*].name`, together with its hash index.
  */
-export function compileInvariantList(node: Expression, compiler: Compiler): Code {
+export function compileInvariant(node: Expression, compiler: Compiler): Code {
   const isMade = hasArguments(node) || node.type === 'Expansion';
   if (!isMade || !isMovable(node)) return compiler.compile(node);
   const registers = new Set<number>();
   if (compiler.itemRegister !== undefined) registers.add(compiler.itemRegister);
   const code = compiler.withScope(recording(compiler.scope, registers)).compile(node);
   if (code.constant !== undefined) return code;
-  return dynamicCode((row, context) => listFor(row, context, code, [...registers]));
+  const inputs = [...registers];
+  return dynamicCode((row, context) => valueFor(row, context, code, inputs));
 }
 
-function listFor(
+function valueFor(
   row: Row,
   context: EvaluationContext,
   code: Code,
   registers: readonly number[],
 ): Value {
-  const last = context.invariantLists.get(code);
+  const last = context.invariants.get(code);
   const isSame = last !== undefined && registers.every((at, i) => row[at] === last.inputs[i]);
   const known = isSame ? last.value : undefined;
   if (known !== undefined && context.replayLog === undefined) return known;
   const value = code.run(row, context);
-  // When a paused expression is evaluated again, it must repeat the same steps, so the array has been
-  // recomputed. Return the cached copy anyway, because its hash index is already built.
+  // When a paused expression is evaluated again, it must repeat the same steps, so the value has been
+  // recomputed. Return the cached copy anyway, because an array's hash index is already built.
   if (known !== undefined) return known;
-  if (isSame && isArray(value)) {
-    context.invariantLists.set(code, { inputs: last.inputs, value }, valueBytes(value));
-  } else if (!isSame) {
+  if (isSame) {
+    context.invariants.set(code, { inputs: last.inputs, value }, valueBytes(value));
+  } else {
     const inputs = registers.map((at) => row[at]!);
-    context.invariantLists.set(code, { inputs, value: undefined }, 0);
+    context.invariants.set(code, { inputs, value: undefined }, 0);
   }
   return value;
 }

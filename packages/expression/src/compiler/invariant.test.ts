@@ -1,6 +1,8 @@
 import { parseExpression } from '@themisdb/aql';
+import { resolveFunction, types } from '@themisdb/sql';
 import { expect, test } from 'vitest';
 import { compileExpression } from './compile.ts';
+import { immutableCall, type Expression } from '../tree/expression.ts';
 import type { EvaluationContext, Row } from '../runtime/contract.ts';
 import { testContext, testScope } from '../testing/evaluate.ts';
 
@@ -48,4 +50,22 @@ test('a list that differs between rows is made for each', () => {
   const evaluate = compileExpression(parseExpression('5 IN PUSH([a], b)'), scope);
   const rows = [1, 5, 5, 5, 2, 2, 2, 5].map((b) => evaluate([1, b], context));
   expect(rows).toEqual([false, true, true, true, false, false, false, true]);
+});
+
+test('a call of parameters is not repeated for each row', () => {
+  const { span } = parseExpression('1');
+  const hashOf = (name: string): Expression =>
+    immutableCall(resolveFunction('md5', [types.text]), [{ type: 'Reference', span, name }]);
+  const evaluate = compileExpression(
+    { type: 'Binary', span, operator: '==', left: hashOf('x'), right: hashOf('@1') },
+    testScope({ variables: { x: '', '@1': '' } }),
+  );
+  let work = 0;
+  const context = { ...testContext(), work: (units: number) => (work += units) < 0 };
+  const long = 'a'.repeat(100_000);
+  evaluate(['a', long], context);
+  const first = work;
+  for (let i = 0; i < 20; i++) evaluate(['a', long], context);
+  expect(work).toBeLessThan(3 * first);
+  expect(evaluate(['a', 'a'], context)).toBe(true);
 });

@@ -1,0 +1,83 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
+import { withSearchedTable } from '../testing/searched-table.ts';
+
+const shardCounts = byEffort([4], [1, 4], [1, 4]);
+const words = (text: string): string => `websearch_to_tsquery('english', «'${text}'»)`;
+
+const spellings = [
+  `SELECT id FROM posts, ${words('w5')} q WHERE words @@ q`,
+  `SELECT id FROM posts JOIN websearch_to_tsquery(«'w5'») q ON words @@ q`,
+  `SELECT id FROM posts_view, ${words('w5')} q WHERE words @@ q`,
+  `WITH s AS (SELECT ${words('w5')} q) SELECT id FROM posts, s WHERE words @@ q`,
+  `SELECT id FROM posts, query_of(«'w5'») q WHERE words @@ q`,
+  `SELECT id FROM posts, unnest(«'{w1,w2}'»::text[]) w WHERE words @@ to_tsquery('english', w)`,
+  `SELECT id FROM posts, lower(«'C4C'») q WHERE title LIKE '%' || q || '%'`,
+  `SELECT id FROM posts, ${words('the')} q WHERE words @@ q`,
+];
+
+const unions = [
+  `SELECT id FROM posts WHERE words @@ ${words('w1')} OR title ILIKE «'%C4CA%'»`,
+  `SELECT id FROM posts WHERE id IN («5», 6, 1000) OR (words @@ ${words('w5')} AND tag > 1)`,
+  `SELECT id FROM posts WHERE meta @> «'{"a": 99}'» OR ST_DWithin(location, ST_MakePoint(«1», 0), 3000)`,
+  `SELECT count(*) FROM posts WHERE words @@ ${words('w5')} OR words @@ NULL OR id = «7»`,
+  `SELECT * FROM aql('FOR p IN posts FILTER p.id == 3 || GEO_DISTANCE(p.location, [3, 0]) < @m RETURN p.id', «'{"m": 3000}'»)`,
+];
+
+test.each(shardCounts)('indexes serve a search however it is written, on %i shards', (shards) =>
+  withSearchedTable(shards, async ({ sql, search, underPolicy }) => {
+    await sql.rows(
+      `CREATE FUNCTION query_of(t text) RETURNS tsquery LANGUAGE sql STABLE RETURN websearch_to_tsquery('english', t)`,
+    );
+    const check = async (queries: readonly string[]): Promise<void> => {
+      for (const query of queries)
+        expect.soft((await search(query)).rowsRead, query).toBeLessThan(50);
+    };
+    await check([...spellings, ...unions]);
+    await sql.rows(
+      'BEGIN',
+      ...['posts', 'plain'].map(
+        (table) => `UPDATE ${table} SET body = 'w1' WHERE words @@ 'w5' AND id < 100 OR id = 7`,
+      ),
+    );
+    await check(unions);
+    await sql.rows('COMMIT');
+    await underPolicy();
+    await check([spellings[0]!, ...unions]);
+  }),
+);
+
+/** The SELECT statements in the code blocks of a page that search. */
+function searchesIn(page: string): string[] {
+  const text = readFileSync(join(import.meta.dirname, '../../../../docs', page), 'utf8');
+  return [...text.matchAll(/```sql\n(.*?)```/gs)]
+    .flatMap(([, block]) => block!.split(';'))
+    .filter((each) => /^\s*(SELECT|WITH)/.test(each) && /@@|<=>|<->|ST_DWithin/.test(each));
+}
+
+test('the searches in the documentation use their indexes with parameters', () =>
+  withSearchedTable(1, async ({ sql }) => {
+    await sql.rows(
+      'CREATE VIEW shops AS SELECT title AS name, location FROM posts',
+      'CREATE TABLE pages (title text) USING document',
+      'CREATE TABLE links () USING edge',
+      "CREATE VIEW passages AS SELECT id, 'a' AS page, title AS heading, body, embedding FROM posts",
+    );
+    const pages: Record<string, string[]> = {
+      'reference/sql-types.md': ['w5'],
+      'reference/sql-models.md': ['1', '0'],
+      'tutorial/answers.md': ['[1,1]', 'w5'],
+    };
+    for (const [page, params] of Object.entries(pages)) {
+      const searches = searchesIn(page);
+      expect(searches, page).not.toEqual([]);
+      for (const query of searches) {
+        const text = `EXPLAIN ${query.replace('7.1, 50.7', '$1, $2')}`;
+        const { rows, message } = await sql.outcome(text, params);
+        expect.soft(message ?? rows!.join('\n'), text).toMatch(/Search: /);
+        expect.soft(rows?.join('\n'), text).not.toMatch(/Seq Scan on posts/);
+      }
+    }
+  }));

@@ -6,7 +6,7 @@ import {
   type ValueObject,
   type Awaitable,
 } from '@themisdb/base';
-import { columnOfAttribute, stringifyJson, themisError, type Uuid } from '@themisdb/protocol';
+import { columnOfAttribute, themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import {
   columnPairsOf,
@@ -161,29 +161,37 @@ async function hasTarget(
 function tryDefer(transaction: Transaction, key: ForeignKey, end: End, row: StoredRecord): boolean {
   const { name, deferrable } = key.spec;
   if (deferrable === undefined) return false;
+  return transaction.constraints.tryDefer(
+    {
+      table: key.from,
+      name: name!,
+      deferrable,
+      referenced: key.to.name,
+      variant: end,
+      run: ({ after }) => mustBeResolved(transaction, key, end, after!),
+    },
+    { collection: key[end], after: row },
+  );
+}
+
+async function mustBeResolved(
+  transaction: Transaction,
+  key: ForeignKey,
+  end: End,
+  row: StoredRecord,
+): Promise<void> {
   const values = valuesAt(key, end, row);
   const own = new Map(columnsAt(key, end).map((column, i) => [column, values[i]!]));
   const [referring, target] =
     end === 'from' ? [own, matchOf(key, end, row)] : [matchOf(key, end, row), own];
-  const recheck = async (): Promise<void> => {
-    // A rewrite can have replaced either table by a copy.
-    const [from, to] = [key.from, key.to].map(
-      (each) => transaction.catalog.find(each.namespace, each.name) ?? each,
-    );
-    if (!values.includes(null) && (await targetExists(transaction, { ...key, to: to! }, target)))
-      return;
-    if ((await findMatching(transaction, from!, referring, 1)).length > 0)
-      throw namedViolation(key, end, Object.fromEntries(own));
-  };
-  return transaction.constraints.tryDefer({
-    table: key.from,
-    name: name!,
-    deferrable,
-    written: key[end],
-    referenced: key.to.name,
-    bytes: 800 + 2 * stringifyJson(values).length,
-    recheck,
-  });
+  // A rewrite can have replaced either table by a copy.
+  const [from, to] = [key.from, key.to].map(
+    (each) => transaction.catalog.find(each.namespace, each.name) ?? each,
+  );
+  if (!values.includes(null) && (await targetExists(transaction, { ...key, to: to! }, target)))
+    return;
+  if ((await findMatching(transaction, from!, referring, 1)).length > 0)
+    throw namedViolation(key, end, Object.fromEntries(own));
 }
 
 function missingTarget(key: ForeignKey, row: StoredRecord): Error {

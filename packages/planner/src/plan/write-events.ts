@@ -2,7 +2,6 @@ import { partitionTree, type Catalog, type CollectionInfo } from '@themisdb/cata
 import { referencesTo, runsCode, type WriteEvent } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
 import type { Pipeline, PlanNode, ModifyNode, UpsertNode } from './node.ts';
-import { nestedOf } from './variables.ts';
 import { eachNode } from './strategy.ts';
 
 /** The tables with triggers that a write to a table can reach, also by the actions of foreign keys. */
@@ -23,7 +22,7 @@ export function attributesOf(patch: Expression | undefined): string[] | undefine
 
 const events = { insert: 'insert', update: 'update', replace: 'update', remove: 'delete' } as const;
 
-function eventsOf(node: PlanNode): WriteEvent[] {
+function eventsOf(node: ModifyNode | UpsertNode): WriteEvent[] {
   if (node.type === 'modify') {
     const { collection, operation: own, document, options } = node;
     const {
@@ -37,7 +36,6 @@ function eventsOf(node: PlanNode): WriteEvent[] {
       columns,
     }));
   }
-  if (node.type !== 'upsert') return nestedOf(node).flat().flatMap(eventsOf);
   const { collection, modify } = node;
   const last = modify.at(-1);
   const columns = attributesOf(last?.type === 'return' ? last.value : undefined);
@@ -48,9 +46,13 @@ function eventsOf(node: PlanNode): WriteEvent[] {
   ];
 }
 
-/** The writes of a plan, in the order of their BEFORE STATEMENT triggers. */
+/** The writes of a plan, in the order of their BEFORE STATEMENT triggers. Those in WITH begin when they run. */
 export function writeEventsOf(root: Pipeline): readonly WriteEvent[] {
-  return root.flatMap(eventsOf);
+  return eachNode(root).flatMap((node) =>
+    node.type === 'modify' || node.type === 'upsert'
+      ? eventsOf(node).map((event) => ({ ...event, isAnnounced: node.options.isUncounted }))
+      : [],
+  );
 }
 
 /** What the operators of a plan must know about each other's effects. */

@@ -62,6 +62,7 @@ import type { AnyOperator, ColumnOperator, Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort } from './sort.ts';
 import { makeSubquery, type SubqueryDeps } from './subquery.ts';
+import { withStatementTriggers } from './writes/statement-writes.ts';
 import { makeUpsert } from './writes/upsert.ts';
 import { windowClause } from './grouping/window-clause.ts';
 import { makeWordCount } from './scans/word-count.ts';
@@ -196,11 +197,17 @@ class Lowering implements LoweringTools {
         ({ result } = lowered);
         if (lowered.operator !== undefined) operators.push(lowered.operator);
       } else {
-        const operator = this.#lower(node, consumed[i]!);
+        let operator = this.#lower(node, consumed[i]!);
+        if ((node.type === 'modify' || node.type === 'upsert') && this.#hasWritesInWith)
+          operator = withStatementTriggers(operator as Operator, writeEventsOf([node]));
         operators.push(this.#effects.isRowByRow && hasEffect(node) ? rowByRow(operator) : operator);
       }
     }
     return { operators, result };
+  }
+
+  get #hasWritesInWith(): boolean {
+    return this.#effects.writes.some(({ options }) => options.isUncounted === true);
   }
 
   compile(expression: Expression): Evaluate {

@@ -23,6 +23,11 @@ const trigger = (when: string, body: string): string =>
   CREATE OR REPLACE TRIGGER f ${when} EXECUTE FUNCTION f()`;
 const loop = (body: string): string =>
   `DO $$ DECLARE r record; BEGIN FOR r IN SELECT * FROM t LOOP ${body}; END LOOP; END $$`;
+const deferredTrigger = `CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO log VALUES (NEW.id, (NEW.n = OLD.n + 1 AND length(NEW.pad) = 4000)::int * NEW.n); RETURN NULL; END $$;
+  CREATE CONSTRAINT TRIGGER f AFTER UPDATE ON t INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION f()`;
+const deferredKey = `CREATE TABLE p (n int PRIMARY KEY); INSERT INTO p VALUES (0);
+  ALTER TABLE t ADD CONSTRAINT k FOREIGN KEY (n) REFERENCES p INITIALLY DEFERRED`;
 const update = 'UPDATE t SET n = n + 1';
 const repeated =
   '(SELECT least(g, 601 - g) AS id FROM generate_series(1, 600) g WHERE g <= 300 OR g = 400) s';
@@ -74,6 +79,23 @@ const cases: Record<string, readonly [statement: string, expected: string]> = {
   'a trigger that changes the row in progress': [
     `${trigger('BEFORE DELETE ON t FOR EACH ROW', `${update}; INSERT INTO t SELECT id + 1000 FROM t ON CONFLICT DO NOTHING; RETURN OLD`)}; DELETE FROM t WHERE id = 1`,
     'ERROR 27000',
+  ],
+  'a deferred trigger': [
+    `${deferredTrigger}; BEGIN; ${update}; SAVEPOINT s; ${update}; ROLLBACK TO s; ${update} WHERE id > 100; COMMIT`,
+    '300|500|500|125350',
+  ],
+  'a deferred trigger in a loop': [
+    `${deferredTrigger}; BEGIN; ${loop(`${update} WHERE id = r.id`)}; COMMIT`,
+    '300|300|300|45150',
+  ],
+  'a deferred trigger beside a constraint that becomes immediate': [
+    `${deferredTrigger}; ${deferredKey}; BEGIN; ${update}; INSERT INTO p VALUES (1); SET CONSTRAINTS k IMMEDIATE;
+    DELETE FROM log; SAVEPOINT s; SET CONSTRAINTS f IMMEDIATE; ROLLBACK TO s; COMMIT`,
+    '300|300|300|45150',
+  ],
+  'a deferred key that stays violated': [
+    `${deferredKey}; BEGIN; UPDATE t SET n = id; INSERT INTO p SELECT generate_series(2, 300); COMMIT`,
+    'ERROR 23503',
   ],
   'a cascade from one row': [
     `CREATE TABLE p AS SELECT DISTINCT n FROM t; ALTER TABLE p ADD UNIQUE (n); ALTER TABLE t ADD FOREIGN KEY (n) REFERENCES p (n) ON UPDATE CASCADE; UPDATE p SET n = n + 100; DROP TABLE p CASCADE`,

@@ -19,9 +19,9 @@ import {
   oidOfCollection,
   type StoredSql,
 } from '@themisdb/catalog';
+import { nameOf } from '@themisdb/database';
 import { sqlViolation } from '@themisdb/models';
 import { tableColumns, checkRowExpression } from '@themisdb/planner';
-import { valueBytes } from '@themisdb/expression';
 import type { ValueList } from '@themisdb/query';
 import { triggerArguments, types } from '@themisdb/sql';
 import {
@@ -250,18 +250,19 @@ export class Triggers implements StatementTriggers {
     const triggers = triggersFor(write, 'after', 'row');
     return triggers.length === 0
       ? triggers
-      : this.#runBefore(write, (session) => this.#select(session, triggers, changeOf(row)));
+      : this.#runBefore(write, (session) => this.#select(session, triggers, row));
   }
 
   *#select(
     session: CodeSession,
     triggers: readonly SqlTrigger[],
-    change: Change,
+    row: WrittenRow,
   ): Task<SqlTrigger[]> {
+    const change = changeOf(row);
     const due = [];
     for (const trigger of triggers) {
       const firing = { trigger, ...change };
-      if ((yield* this.#applies(session, firing)) && !this.#tryDefer(session, firing))
+      if ((yield* this.#applies(session, firing)) && !this.#tryDefer(session, trigger, row))
         due.push(hasTransitionTable(trigger) ? this.#inBatch(trigger, change.write) : trigger);
     }
     return due;
@@ -301,27 +302,21 @@ export class Triggers implements StatementTriggers {
     return tables;
   }
 
-  #tryDefer({ roles }: CodeSession, firing: Firing): boolean {
-    const {
-      trigger: { name, deferrable },
-      write,
-    } = firing;
+  #tryDefer({ roles }: CodeSession, trigger: SqlTrigger, row: WrittenRow): boolean {
+    const { name, deferrable } = trigger;
     if (deferrable === undefined) return false;
     const writer = roles.isServer ? roles.current : undefined;
-    const recheck = async (): Promise<void> =>
-      void (await this.#inSession(write.collection, (session) => {
+    const run = async (written: WrittenRow): Promise<void> =>
+      void (await this.#inSession(written.collection, (session) => {
+        const firing = { trigger, ...changeOf(written) };
         const fire = (): Awaitable<Value> => perform(this.#fire(session, firing, {}));
         return writer === undefined ? fire() : session.roles.as(writer, fire);
       }));
-    const isDeferred = this.#transaction.constraints.tryDefer({
-      table: write.collection,
-      written: write.collection,
-      name,
-      deferrable,
-      bytes: 200 + valueBytes(firing.old) + valueBytes(firing.new),
-      isTrigger: true,
-      recheck,
-    });
+    const variant = `trigger ${this.#caller.session === undefined} ${writer && nameOf(writer)}`;
+    const isDeferred = this.#transaction.constraints.tryDefer(
+      { table: row.collection, name, deferrable, isTrigger: true, variant, run },
+      row,
+    );
     if (isDeferred && writer === undefined) roles.mustNotBeRestricted('fire deferred trigger');
     return isDeferred;
   }

@@ -457,3 +457,42 @@ FETCH later;
 --> ERROR 34000
 ROLLBACK;
 --> ROLLBACK
+
+-- The statement triggers of a write in WITH fire when that write begins and ends.
+CREATE TABLE wa (id int PRIMARY KEY);
+--> CREATE TABLE
+CREATE TABLE wb (id int PRIMARY KEY);
+--> CREATE TABLE
+CREATE TABLE fired (n serial, name text);
+--> CREATE TABLE
+CREATE FUNCTION fire() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO fired (name) VALUES (concat_ws(' ', TG_TABLE_NAME, TG_NAME, TG_OP)); RETURN NEW; END $$;
+--> CREATE FUNCTION
+CREATE FUNCTION firings() RETURNS text LANGUAGE sql AS $$ WITH d AS (DELETE FROM fired RETURNING *) SELECT string_agg(name, ', ' ORDER BY n) FROM d $$;
+--> CREATE FUNCTION
+DO $$ DECLARE t text; BEGIN FOREACH t IN ARRAY '{wa,wb}'::text[] LOOP EXECUTE format('CREATE TRIGGER bs BEFORE INSERT OR UPDATE ON %1$s EXECUTE FUNCTION fire(); CREATE TRIGGER br BEFORE INSERT ON %1$s FOR EACH ROW EXECUTE FUNCTION fire(); CREATE TRIGGER ar AFTER INSERT ON %1$s FOR EACH ROW EXECUTE FUNCTION fire(); CREATE TRIGGER s AFTER INSERT OR UPDATE ON %1$s EXECUTE FUNCTION fire()', t); END LOOP; END $$;
+--> DO
+WITH w AS (INSERT INTO wa VALUES (1)) INSERT INTO wb VALUES (1);
+--> INSERT 0 1
+SELECT firings();
+--> SELECT 1 (firings 25)
+--> ["wb bs INSERT, wb br INSERT, wa bs INSERT, wa br INSERT, wb ar INSERT, wb s INSERT, wa ar INSERT, wa s INSERT"]
+WITH w AS (INSERT INTO wa VALUES (2)) INSERT INTO wb SELECT 2 WHERE false ON CONFLICT (id) DO UPDATE SET id = 0;
+--> INSERT 0 0
+SELECT firings();
+--> SELECT 1 (firings 25)
+--> ["wb bs INSERT, wb bs UPDATE, wa bs INSERT, wa br INSERT, wb s UPDATE, wb s INSERT, wa ar INSERT, wa s INSERT"]
+WITH w AS (UPDATE wa SET id = 0 WHERE false RETURNING id) INSERT INTO wb SELECT count(*) + 3 FROM w;
+--> INSERT 0 1
+SELECT firings();
+--> SELECT 1 (firings 25)
+--> ["wb bs INSERT, wa bs UPDATE, wb br INSERT, wa s UPDATE, wb ar INSERT, wb s INSERT"]
+WITH x AS (INSERT INTO wa VALUES (4)), y AS (INSERT INTO wb VALUES (4)) INSERT INTO wa VALUES (5);
+--> INSERT 0 1
+SELECT firings();
+--> SELECT 1 (firings 25)
+--> ["wa bs INSERT, wa br INSERT, wb bs INSERT, wb br INSERT, wa br INSERT, wa ar INSERT, wb ar INSERT, wb s INSERT, wa ar INSERT, wa s INSERT"]
+WITH x AS (UPDATE wa SET id = 0 WHERE false), y AS (INSERT INTO wb VALUES (6)) SELECT 1 LIMIT 0;
+--> SELECT 0 (?column? 23)
+SELECT firings();
+--> SELECT 1 (firings 25)
+--> ["wb bs INSERT, wb br INSERT, wa bs UPDATE, wb ar INSERT, wb s INSERT, wa s UPDATE"]

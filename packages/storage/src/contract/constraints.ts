@@ -1,4 +1,5 @@
 import type { CollectionInfo, Deferrable } from '@themisdb/catalog';
+import type { WrittenRow } from './rules.ts';
 
 /** A constraint of SQL, with the table that declares it. */
 export interface TableConstraint {
@@ -14,18 +15,15 @@ export interface ConstraintModes {
   readonly skipsForeignKeys?: boolean;
 }
 
-/** A violation of a deferrable constraint, which later writes of its transaction can still resolve. */
-export interface PendingViolation extends TableConstraint {
-  /** The table whose write has caused it. */
-  readonly written: CollectionInfo;
+/** The check of a deferrable constraint that a row has violated, or a constraint trigger. It waits for a row until the commit. */
+export interface DeferredAction extends TableConstraint {
   /** The name of the table to which a foreign key refers. */
   readonly referenced?: string;
-  /** Whether this is the event of a constraint trigger, which `recheck` fires. */
   readonly isTrigger?: boolean;
-  /** The approximate size in memory. */
-  readonly bytes: number;
-  /** Throws if the constraint is still violated. */
-  recheck(): Promise<void>;
+  /** Actions with the same table, name and variant must be equivalent, because spilled rows share one. */
+  readonly variant: string;
+  /** Fires the trigger, or throws if the constraint is still violated. */
+  run(row: WrittenRow): Promise<void>;
 }
 
 /** The deferred constraints of one transaction. */
@@ -34,8 +32,8 @@ export interface TransactionConstraints {
   readonly hasPending: boolean;
   /** Whether a pending violation involves a table, whose definition must then stay as it is. */
   involves(table: string): boolean;
-  /** Keeps a violation for later. Returns false if its constraint is not deferred at present. */
-  tryDefer(violation: PendingViolation): boolean;
+  /** Keeps a row for later. Returns false if its constraint is not deferred at present. */
+  tryDefer(action: DeferredAction, row: WrittenRow): boolean;
   /**
    * Checks the pending violations: `all`, as the commit does, or those whose constraint has become `immediate`.
    * In a pessimistic transaction, this must run as a statement.

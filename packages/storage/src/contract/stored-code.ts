@@ -27,6 +27,8 @@ export interface CodeCaller {
 export interface WriteEvent {
   /** Whether the action of a foreign key makes the write. */
   readonly isCascaded?: boolean | undefined;
+  /** Whether its writer calls `announce` when it starts. Otherwise it starts with its statement. */
+  readonly isAnnounced?: boolean | undefined;
   readonly collection: CollectionInfo;
   readonly event: TriggerEvent;
   /** The attributes that an update sets. Default: all. */
@@ -83,8 +85,10 @@ export interface StoredCodeHost {
 
 /** The stored code of a transaction, as its users see it. */
 export interface TransactionCode extends Pick<CodeRunner, 'call'> {
-  /** Notes the action of a foreign key, whose statement triggers fire even if it finds no row. */
+  /** Notes the action of a foreign key or a write in WITH, whose statement triggers fire even if it finds no row. */
   announce(write: WriteEvent): Awaitable<void>;
+  /** Notes the last row of a write, in a statement that has several. */
+  conclude(write: WriteEvent): void;
   /** Computes the default of a column for the running statement, in its stored form. */
   defaultOf(write: WriteEvent, column: string): Awaitable<Value>;
   /** Like `Transaction.spill`, between two statements of stored code. */

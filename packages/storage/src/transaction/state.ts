@@ -1,6 +1,7 @@
 import {
   assert,
   retentionNowMs,
+  thresholds,
   TimeSlice,
   type Lease,
   noItems,
@@ -133,6 +134,12 @@ export class TransactionState implements Commands {
 
   get violations(): PendingViolations | undefined {
     return this.#constraints?.pending;
+  }
+
+  /** Moves long queues of the statement and of deferred constraints to temporary files. Call it between two rows. */
+  spillQueues(): Promise<void> | undefined {
+    const share = thresholds.stagedShare / 2;
+    return this.statement?.spillQueues(share) ?? this.#constraints?.spillAbove(share);
   }
 
   /** Outside a statement, each write is a command. */
@@ -436,6 +443,7 @@ export class TransactionState implements Commands {
     this.context.views.release(this.view);
     if (this.layers !== undefined) this.#closeLayers(0);
     this.heldTables?.close?.();
+    this.#constraints?.close();
     this.code?.close();
     this.memory?.close();
   }

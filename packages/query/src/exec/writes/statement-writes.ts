@@ -3,7 +3,8 @@ import { duplicateKey } from '@themisdb/models';
 import { uuidOfKey } from '@themisdb/sharding';
 import { type CollectionInfo, partitionTree } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
-import type { Run } from '../operator.ts';
+import { runsCode, type WriteEvent } from '@themisdb/storage';
+import type { Operator, Run } from '../operator.ts';
 
 /**
  * Words a duplicate key as PostgreSQL does, and returns any other error unchanged.
@@ -53,4 +54,19 @@ export function affectedTwice(command: keyof typeof hints): Error {
   return sqlError('21000', `${command} command cannot affect row a second time`, {
     hint: hints[command],
   });
+}
+
+/** Places the statement triggers of one write among the others of an SQL statement, as PostgreSQL does. */
+export function withStatementTriggers(operator: Operator, all: readonly WriteEvent[]): Operator {
+  const writes = all.filter(({ collection }) => runsCode(collection));
+  if (writes.length === 0) return operator;
+  return {
+    nodeId: operator.nodeId,
+    async *open(input, run, origin) {
+      const { code } = run.transaction;
+      for (const write of writes) await code.announce(write);
+      yield* operator.open(input, run, origin);
+      for (const write of writes.toReversed()) code.conclude(write);
+    },
+  };
 }

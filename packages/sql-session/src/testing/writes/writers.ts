@@ -7,6 +7,7 @@ import {
   type EntityOperations,
 } from '@themisdb/database';
 import type { TestDatabase } from '@themisdb/database/testing';
+import { GraphqlEngine, runMutation } from '@themisdb/graphql';
 import type { RelationMessage, RowMessage } from '@themisdb/pgwire';
 import { parseJson, themisError } from '@themisdb/protocol';
 import { Applier } from '../../subscriber/applier.ts';
@@ -164,6 +165,22 @@ function imported(like: OtherWriter['like']): OtherWriter {
   };
 }
 
+function graphql(
+  like: OtherWriter['like'],
+  field: (row: (id: number) => string) => string,
+): OtherWriter {
+  return {
+    like,
+    async write({ open }, value) {
+      const row = (id: number): string =>
+        JSON.stringify(rowOf(id, value)).replaceAll(/"(\w+)":/g, '$1:');
+      const query = `mutation { ${field(row)} { __typename } }`;
+      const session = new Session(open, embeddedCaller('default', unrestricted));
+      await runMutation(session, await new GraphqlEngine().prepare(session, { query }));
+    },
+  };
+}
+
 function subscribed(like: OtherWriter['like'], type: RowMessage['type']): OtherWriter {
   return {
     like,
@@ -250,6 +267,24 @@ export const otherWriters: Readonly<Record<string, OtherWriter>> = {
     (row) => `UPSERT {id: 2} INSERT ${row(2)} UPDATE {} IN t`,
   ),
   'AQL REMOVE': aql('DELETE', () => "REMOVE '1' IN t"),
+  'a GraphQL insertion': graphql('INSERT', (row) => `insert_t(objects: [${row(2)}])`),
+  'a GraphQL insertion of several rows': graphql(
+    'INSERT of several rows',
+    (row) => `insert_t(objects: [{id: 2, v: "two"}, ${row(3)}])`,
+  ),
+  'a GraphQL insertion through the parent': graphql(
+    'INSERT through the parent',
+    (row) => `insert_t(objects: [${row(2)}])`,
+  ),
+  'a GraphQL update': {
+    ...graphql('UPDATE', (row) => `update_t(where: {id: {_eq: 1}}, _set: ${row(1)})`),
+    accepts: isGiven,
+  },
+  'a GraphQL update to another partition': {
+    ...graphql('UPDATE to another partition', (row) => `update_t(where: {}, _set: ${row(2)})`),
+    accepts: isGiven,
+  },
+  'a GraphQL deletion': graphql('DELETE', () => 'delete_t(where: {id: {_eq: 1}})'),
   'an import': imported('INSERT'),
   'an import through the parent': imported('INSERT through the parent'),
   'a subscribed insertion': subscribed('INSERT as a replica', 'insert'),

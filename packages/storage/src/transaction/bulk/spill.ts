@@ -35,7 +35,7 @@ export function isSpillDue(state: TransactionState): boolean {
 
 /** Implements `Transaction.spill`. */
 export function makeRoom(state: TransactionState): Promise<void> | undefined {
-  const spilling = state.statement?.spillQueues(thresholds.stagedShare / 2);
+  const spilling = state.spillQueues();
   if (!isSpillDue(state)) return spilling;
   return spilling === undefined ? spillLargest(state) : spilling.then(() => spillLargest(state));
 }

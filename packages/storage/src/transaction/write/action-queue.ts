@@ -1,10 +1,10 @@
-import { type Awaitable, ByteReader, utf8Decode } from '@themisdb/base';
+import { type Awaitable, ByteReader, type TimeSlice, utf8Decode } from '@themisdb/base';
 import { Sorter, entriesOfBlock } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import type { WrittenRow } from '../../contract/rules.ts';
-import type { TransactionState } from '../state.ts';
-import { type AnyRecord, BufferedRecord } from '../../format/record.ts';
+import type { TransactionContext } from '../context.ts';
+import { type AnyRecord, BufferedRecord, type VersionCell } from '../../format/record.ts';
 
 /** Work on a written row that waits for the end of its statement. Rows share their actions, so that they can be spilled. */
 export interface Action {
@@ -13,26 +13,34 @@ export interface Action {
   run(row: WrittenRow): Awaitable<void>;
 }
 
-export interface QueuedRow extends WrittenRow {
-  readonly action: Action;
-  /** See `StatementOptions.line`. */
+export interface QueuedRow<Kind = Action> extends WrittenRow {
+  readonly action: Kind;
+  /** A number for the owner of the queue, such as `StatementOptions.line`. */
   readonly line: number;
 }
 
-/** The rows that wait for an action, first in, first out. It is read once, and must be closed. */
-export class ActionQueue {
-  /** The newest rows, which follow the spilled ones. */
-  readonly rows: QueuedRow[] = [];
-  readonly #state: TransactionState;
-  #bytes = 0;
-  #spilled: { readonly sorter: Sorter; readonly shared: (Action | CollectionInfo)[] } | undefined;
+/** The transaction of a queue. */
+export interface QueueHost {
+  readonly context: Pick<TransactionContext, 'env'>;
+  readonly cell: VersionCell;
+  shareOf(writes: number, bytes: number, items: number): number;
+  timeSlice(): TimeSlice;
+}
 
-  constructor(state: TransactionState) {
+/** The rows that wait for an action, first in, first out. It must be closed. */
+export class ActionQueue<Kind = Action> {
+  /** The newest rows, which follow the spilled ones. */
+  readonly rows: QueuedRow<Kind>[] = [];
+  readonly #state: QueueHost;
+  #bytes = 0;
+  #spilled: { readonly sorter: Sorter; readonly shared: (Kind | CollectionInfo)[] } | undefined;
+
+  constructor(state: QueueHost) {
     this.#state = state;
   }
 
   /** @param overtaken The number of `rows` that follow this one. */
-  add(row: QueuedRow, overtaken = 0): void {
+  add(row: QueuedRow<Kind>, overtaken = 0): void {
     this.rows.splice(this.rows.length - overtaken, 0, row);
     this.#bytes += (row.before?.byteLength ?? 0) + (row.after?.byteLength ?? 0);
   }
@@ -48,7 +56,7 @@ export class ActionQueue {
       shared: [],
     });
     const { out } = sorter;
-    const refer = (item: Action | CollectionInfo): void => {
+    const refer = (item: Kind | CollectionInfo): void => {
       if (!shared.includes(item)) shared.push(item);
       out.u32(shared.indexOf(item));
     };
@@ -74,7 +82,7 @@ export class ActionQueue {
     return this.#spilled !== undefined;
   }
 
-  async *spilledRows(): AsyncIterable<readonly QueuedRow[]> {
+  async *spilledRows(): AsyncIterable<readonly QueuedRow<Kind>[]> {
     for await (const block of this.#spilled!.sorter.sorted())
       yield entriesOfBlock(block).map(({ value }) => this.#decode(new ByteReader(value)));
   }
@@ -84,7 +92,7 @@ export class ActionQueue {
     this.#spilled?.sorter.close().catch(() => undefined);
   }
 
-  #decode(input: ByteReader): QueuedRow {
+  #decode(input: ByteReader): QueuedRow<Kind> {
     const shared = <Item>(): Item => this.#spilled!.shared[input.u32()] as Item;
     const record = (): BufferedRecord | undefined => {
       const length = input.u32();

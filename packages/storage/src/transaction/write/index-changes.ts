@@ -4,6 +4,7 @@ import type { CollectionInfo, IndexInfo, SqlIndex } from '@themisdb/catalog';
 import type { EntryEncoder, RawEntry } from '../../index/entries.ts';
 import { keyText, ownerBytes, space, spaceOf, type KeyText } from '../../format/keys.ts';
 import { PendingEntry } from '../../commit/write-buffer.ts';
+import type { WrittenRow } from '../../contract/rules.ts';
 import type { TransactionState } from '../state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
 import { readRecord } from '../reader.ts';
@@ -204,14 +205,13 @@ function tryDeferClaim(
   const declared = table.state === 'hidden' ? undefined : deferrableOn(table, index);
   if (declared === undefined) return false;
   const { name, deferrable } = declared;
-  const recheck = (): Promise<void> => claimValue(state, table, uuid, declared);
-  const violation = { table, written: table, name, deferrable: deferrable!, bytes: 400, recheck };
-  if (state.constraints.tryDefer(violation)) return true;
+  const row = { collection: table, after: new BufferedRecord(table, uuid, body!, state.cell) };
+  const run = ({ collection, after }: WrittenRow): Promise<void> =>
+    claimValue(state, collection, after!.uuid, declared);
+  const action = { table, name, deferrable: deferrable!, variant: 'unique', run };
+  if (state.constraints.tryDefer(action, row)) return true;
   if (state.statement?.isQueueing !== true) return false;
-  const after = new BufferedRecord(table, uuid, body!, state.cell);
-  state.statement.check(declared, { collection: table, after }, (row) =>
-    claimValue(state, row.collection, row.after!.uuid, declared),
-  );
+  state.statement.check(declared, row, run);
   return true;
 }
 

@@ -82,9 +82,14 @@ export class StoredCode implements TransactionCode {
     return this.#state.statement!.begin(write);
   }
 
+  conclude(write: WriteEvent): void {
+    this.#state.statement!.end(write);
+  }
+
   makeRoom(): Promise<void> | undefined {
     // A statement that is in the middle of a row spills after it.
-    return this.#rowsInProgress === 0 && isSpillDue(this.#state) ? this.#spillLocked() : undefined;
+    if (this.#rowsInProgress > 0) return undefined;
+    return isSpillDue(this.#state) ? this.#spillLocked() : this.#state.spillQueues();
   }
 
   async #spillLocked(): Promise<void> {

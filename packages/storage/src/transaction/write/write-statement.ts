@@ -32,6 +32,8 @@ interface OpenWrite {
   write: WriteEvent;
   /** The number of actions that precede its AFTER STATEMENT triggers. Undefined once they have fired. */
   end: number | undefined;
+  /** Set once the write has had its last row, unless a cascade adds more. */
+  hasEnded?: true;
 }
 
 /** PostgreSQL checks foreign keys in triggers whose names begin like this, and fires the triggers of a row by name. */
@@ -159,9 +161,7 @@ export class WriteStatement {
 
   /** Notes a write for the statement triggers, and takes step 1 if it is the first of its kind. */
   begin({ collection, event, columns, isCascaded }: WriteEvent): Awaitable<void> {
-    const known = this.#writes.find(
-      ({ write }) => write.collection.id === collection.id && write.event === event,
-    );
+    const known = this.#find({ collection, event });
     const end = this.options.reportsRows === true ? Infinity : this.queued;
     if (known !== undefined) {
       if (known.write.columns !== columns) known.write = { ...known.write, columns };
@@ -170,6 +170,14 @@ export class WriteStatement {
     const write = { collection, event, columns, isCascaded };
     this.#writes = [...this.#writes, { write, end }];
     return this.withTriggers((triggers) => triggers.begin(write));
+  }
+
+  /** Notes that one of several writes has had its last row. Its AFTER STATEMENT triggers precede the actions of later rows. */
+  end(write: WriteEvent): void {
+    const known = this.#find(write)!;
+    known.end = this.queued;
+    known.hasEnded = true;
+    this.#writes = [known, ...this.#writes.filter((each) => each !== known)];
   }
 
   /** Queues the AFTER triggers of a row, around the checks that were queued since `queued` was `position`. */
@@ -201,7 +209,14 @@ export class WriteStatement {
   }
 
   *#beginAll(writes: readonly WriteEvent[]): Task<void> {
-    for (const write of writes.filter(hasTriggers)) yield* awaited(this.begin(write));
+    for (const write of writes)
+      if (hasTriggers(write) && write.isAnnounced !== true) yield* awaited(this.begin(write));
+  }
+
+  #find({ collection, event }: WriteEvent): OpenWrite | undefined {
+    return this.#writes.find(
+      ({ write }) => write.collection.id === collection.id && write.event === event,
+    );
   }
 
   #actionFor(key: object, action: Action): Action {
@@ -242,7 +257,9 @@ export class WriteStatement {
     this.#queue ??= this.#late?.queue;
     this.#late = undefined;
     this.#writes = this.#writes.toReversed();
-    for (const each of this.#writes) each.end = Math.max(each.end!, this.queued);
+    for (const each of this.#writes)
+      if (each.hasEnded !== true) each.end = Math.max(each.end!, this.queued);
+    if (this.#writes.length > 0 && this.#queue !== undefined) await this.#endWrites(this.#done);
     await this.#drain();
     if (this.#writes.length > 0) await this.#endWrites(Infinity);
   }
@@ -277,6 +294,7 @@ export class WriteStatement {
           : (this.options.refusal?.(shown, line) ?? shown);
       }
       this.#done++;
+      if (state.violations !== undefined) await state.spillQueues();
       if (this.#writes.length > 0) await this.#endWrites(this.#done);
       if (!action.isCheck && state.slice.isOver) await state.slice.pause();
     }

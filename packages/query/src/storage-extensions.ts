@@ -143,7 +143,7 @@ class RowContext implements EvaluationContext {
     this.#env = env;
   }
   get nowMs(): number {
-    return this.#origin.clock?.nowMs ?? this.#env!.clock.nowMs();
+    return this.#origin.clock?.nowMs ?? (this.#origin.startMs ??= this.#env!.clock.nowMs());
   }
   get timeZone(): string | undefined {
     return this.#origin.clock?.timeZone;

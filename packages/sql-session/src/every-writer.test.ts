@@ -116,6 +116,23 @@ test.each([1, 3])(
     }),
 );
 
+test('outside SQL too, now() is one time for all rows, columns and triggers of a transaction', () =>
+  withDatabase({}, async ({ open, database, env }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE TABLE t (a timestamptz DEFAULT now(), b timestamptz DEFAULT now(), c timestamptz);
+      CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(1); NEW.c := now(); RETURN NEW; END $$;
+      CREATE TRIGGER stamp BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION stamp()`);
+    await database.transaction(async (transaction) => {
+      await transaction.query('FOR i IN 1..2 INSERT {} INTO t').all();
+      await env.timers.sleep(1000);
+      await transaction.collection('t').insert({});
+    });
+    await database.collection('t').insert({});
+    expect(await sql.must('SELECT count(*) FROM t, unnest(ARRAY[a, b, c]) at GROUP BY at')).toBe(
+      '3, 9',
+    );
+  }));
+
 test('a statement with a large read set does not conflict with its own sequence', () =>
   withDatabase(
     { shards: 3, thresholds: { readKeysMax: 20, readRangesMax: 2 } },

@@ -126,12 +126,14 @@ export class SessionCodeRunner implements CodeRunner {
       (isAllowed(unrestricted, { permission: 'entity:write', namespace })
         ? unrestricted
         : unattended);
+    this.#origin.startMs ??= this.#engine.database.env.clock.nowMs();
     const session = new SqlSession(this.#engine, {
       namespace,
       principal,
       user: 'name' in principal ? principal.name : 'postgres',
       settings: request ? [] : [['statement_timeout', unattendedTimeout]],
       ...(request && { request }),
+      transactionStartMs: Math.floor(this.#origin.clock?.nowMs ?? this.#origin.startMs),
       onNotice() {},
     });
     session.block.joined = session.session.authorize(this.#transaction);

@@ -30,6 +30,8 @@ export interface SessionConnection {
 export interface SqlSessionOptions extends Owner {
   /** The name under which the client has logged in. */
   readonly user: string;
+  /** For a session that joins a transaction: the value of `now()`. */
+  readonly transactionStartMs?: number;
   /** The name under which the client knows the database, if it is an alias. */
   readonly databaseName?: string;
   /** The settings with which the session starts. */

@@ -162,6 +162,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
         ),
       this.memory,
     );
+    this.#startMs = options.transactionStartMs;
     this.block = new TransactionBlock(this);
     this.context = sessionContext(
       this,

@@ -496,3 +496,8 @@ WITH x AS (UPDATE wa SET id = 0 WHERE false), y AS (INSERT INTO wb VALUES (6)) S
 SELECT firings();
 --> SELECT 1 (firings 25)
 --> ["wb bs INSERT, wb br INSERT, wa bs UPDATE, wb ar INSERT, wb s INSERT, wa s UPDATE"]
+
+-- The cheap conditions of HAVING come before a call, as those of WHERE do.
+INSERT INTO fired (name) VALUES ('kept');
+SELECT id FROM wb GROUP BY id HAVING length(firings() || id) > 0 AND count(*) > 1;
+SELECT firings();

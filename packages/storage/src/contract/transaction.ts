@@ -606,8 +606,10 @@ export interface Writer {
 export interface WriteOrigin {
   /** Default: the server itself. */
   writer?: Writer | undefined;
-  /** Default: UTC and the current time. */
+  /** Default: UTC and `startMs`. */
   clock?: StatementClock | undefined;
+  /** The value of `now()` outside SQL. Its first use sets it, so that all rows and triggers of a transaction agree. */
+  startMs?: number;
 }
 
 export interface StatementOptions extends CodeCaller {

@@ -254,7 +254,7 @@ function emitCall(
     context,
   );
   const used = [...variablesOf(value)];
-  const isCondition = clause === 'WHERE' || clause === 'JOIN/ON';
+  const isCondition = clause === 'WHERE' || clause === 'JOIN/ON' || clause === 'HAVING';
   // Computed in advance, the value can be looked up in an index.
   const isFixed =
     isCondition &&

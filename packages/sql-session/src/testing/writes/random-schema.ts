@@ -163,7 +163,8 @@ function triggersOf({ name, parent, partitionKey }: Table, observes: Schema['obs
       'late',
       `AFTER ${any}`,
       `INITIALLY DEFERRED ${eachRow}`,
-      log(`NEW.id, total_${name}()`),
+      // Once it is immediate, it fires between the levels of a cascade, whose rows have no defined order.
+      log(parent === name ? 'NEW.id' : `NEW.id, total_${name}()`),
     ),
   ];
   if (parent !== name) {

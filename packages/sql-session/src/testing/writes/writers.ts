@@ -181,6 +181,9 @@ function graphql(
   };
 }
 
+const updateField = (row: (id: number) => string): string =>
+  `update_t(where: {id: {_eq: 1}}, _set: ${row(1).replace('id:1,', '')})`;
+
 function subscribed(like: OtherWriter['like'], type: RowMessage['type']): OtherWriter {
   return {
     like,
@@ -276,12 +279,9 @@ export const otherWriters: Readonly<Record<string, OtherWriter>> = {
     'INSERT through the parent',
     (row) => `insert_t(objects: [${row(2)}])`,
   ),
-  'a GraphQL update': {
-    ...graphql('UPDATE', (row) => `update_t(where: {id: {_eq: 1}}, _set: ${row(1)})`),
-    accepts: isGiven,
-  },
-  'a GraphQL update to another partition': {
-    ...graphql('UPDATE to another partition', (row) => `update_t(where: {}, _set: ${row(2)})`),
+  'a GraphQL update': { ...graphql('UPDATE', updateField), accepts: isGiven },
+  'a GraphQL update through the parent': {
+    ...graphql('UPDATE through the parent', updateField),
     accepts: isGiven,
   },
   'a GraphQL deletion': graphql('DELETE', () => 'delete_t(where: {id: {_eq: 1}})'),

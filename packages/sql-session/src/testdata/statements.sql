@@ -499,5 +499,9 @@ SELECT firings();
 
 -- The cheap conditions of HAVING come before a call, as those of WHERE do.
 INSERT INTO fired (name) VALUES ('kept');
+--> INSERT 0 1
 SELECT id FROM wb GROUP BY id HAVING length(firings() || id) > 0 AND count(*) > 1;
+--> SELECT 0 (id 23)
 SELECT firings();
+--> SELECT 1 (firings 25)
+--> ["kept"]

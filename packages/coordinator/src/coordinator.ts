@@ -1,4 +1,4 @@
-import { retry, type Env, type Value, type ValueObject } from '@themisdb/base';
+import { retry, type Env, type ValueObject } from '@themisdb/base';
 
 import { ShardMap } from '@themisdb/sharding';
 import {
@@ -38,10 +38,8 @@ import {
   type GraphInfo,
   type GraphOptions,
   type GraphSpec,
-  type IndexBuildProgress,
   type IndexInfo,
   type IndexSpec,
-  type IndexStatistics,
   mustBePrimary,
 } from '@themisdb/catalog';
 import {
@@ -75,7 +73,7 @@ import { Fragments, runOnShards } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
 import { SnapshotProvider } from './read/snapshot-provider.ts';
 import { SnapshotViews } from './read/snapshot-views.ts';
-import { sampleShards, Statistics } from './read/statistics.ts';
+import { Statistics } from './read/statistics.ts';
 import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
@@ -117,6 +115,7 @@ const backOffMs = { min: 20, max: 500 };
 export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
   readonly moves: RangeMoves;
+  readonly statistics: Statistics;
   readonly sequences: LeasedSequences;
   readonly watches: DistributedWatches;
   readonly storedCode: StoredCodeHost = { open: undefined };
@@ -124,7 +123,6 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
   readonly #replicas = new Map<number, ShardStore>();
-  readonly #statistics = new Statistics(this.#replicas);
   readonly #first: ShardStore;
   readonly #snapshots: SnapshotProvider;
   readonly #viewDeps: DistributedViewDeps;
@@ -152,6 +150,7 @@ export class Coordinator implements Store, ChangeFeed {
     const placement = (): Placement | undefined => this.placement;
     this.#options = options;
     this.sequences = new LeasedSequences(this, env.clock);
+    this.statistics = new Statistics({ env, shards, replicas: this.#replicas, first, snapshots });
     this.#viewDeps = {
       env,
       shards,
@@ -429,40 +428,6 @@ export class Coordinator implements Store, ChangeFeed {
     return splitRows(this.#context, collection, rows, (token) => map.shardOf(token));
   }
 
-  approximateWrites(collection: CollectionInfo): number {
-    return this.#statistics.writesOf(collection);
-  }
-
-  sample(collection: CollectionInfo, rows: number): ReturnType<Store['sample']> {
-    return this.#statistics.sampleOf(collection, rows);
-  }
-
-  lacksShardsOf(collection: CollectionInfo): boolean {
-    return this.#statistics.lacksShardsOf(collection, this.shardMap);
-  }
-
-  sampleAllShards(collection: CollectionInfo, rows: number): ReturnType<Store['sampleAllShards']> {
-    const owners = this.shardMap.shards.flatMap((id) => this.#shards.get(id) ?? []);
-    return sampleShards(this.#options.env, owners, collection, rows);
-  }
-
-  approximateCount(collection: CollectionInfo): number {
-    return this.#statistics.countOf(collection.id);
-  }
-
-  indexStatistics(index: IndexInfo): IndexStatistics {
-    return this.#statistics.ofIndex(index);
-  }
-
-  async indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress> {
-    const done = (await new BuildPositions(this.#first.context).get(index))?.done ?? 0;
-    return { done, total: Math.max(done, this.#statistics.countOf(index.collectionId)) };
-  }
-
-  estimateSearch(index: IndexInfo, query: Value): number | undefined {
-    return this.#statistics.hitsOf(index, query);
-  }
-
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
     const find = async (transaction: Transaction): Promise<IdempotencyRecord | undefined> =>
       transaction.findIdempotencyRecord(key);
@@ -625,7 +590,7 @@ export class Coordinator implements Store, ChangeFeed {
       commit: (step) => committer.commit(step),
       fillIndex: (index, onProgress) =>
         this.#indexBuilder.fill(index, (done) =>
-          onProgress?.(done, Math.max(done, this.#statistics.countOf(index.collectionId))),
+          onProgress?.(done, Math.max(done, this.statistics.countOf(index.collectionId))),
         ),
       indexLoaded: (index) => this.#indexLoaded(index),
     });
@@ -633,7 +598,7 @@ export class Coordinator implements Store, ChangeFeed {
 
   async #indexLoaded(index: IndexInfo): Promise<void> {
     await Promise.all(
-      this.#statistics.held.map((store) => store.context.searchIndexes.loaded(index)),
+      this.statistics.held.map((store) => store.context.searchIndexes.loaded(index)),
     );
   }
 

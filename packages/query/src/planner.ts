@@ -140,7 +140,7 @@ export class Planner {
     this.indexKinds = indexKinds;
     this.#clock = clock;
     this.#store = store;
-    this.samples = new Samples(store, clock);
+    this.samples = new Samples(store.statistics, clock);
     this.#limits = limits;
     this.#trees = trees;
     this.#cache = new LRUCache({
@@ -152,9 +152,9 @@ export class Planner {
       get shards() {
         return store.fragments.shards;
       },
-      approximateCount: (collection) => store.approximateCount(collection),
-      indexStatistics: (index) => store.indexStatistics(index),
-      estimateSearch: (index, query) => store.estimateSearch(index, query),
+      approximateCount: (collection) => store.statistics.approximateCount(collection),
+      indexStatistics: (index) => store.statistics.indexStatistics(index),
+      estimateSearch: (index, query) => store.statistics.estimateSearch(index, query),
       listLength: () => undefined,
     };
   }
@@ -322,8 +322,9 @@ export class Planner {
     const statistics: Statistics = {
       ...this.statistics,
       approximateCount: (collection) =>
-        (this.#store.lacksShardsOf(collection) ? findSample(collection)?.total : undefined) ??
-        this.statistics.approximateCount(collection),
+        (this.#store.statistics.lacksShardsOf(collection)
+          ? findSample(collection)?.total
+          : undefined) ?? this.statistics.approximateCount(collection),
       listLength(name) {
         const value = parameters.get(name);
         return isArray(value) ? value.length : undefined;
@@ -355,7 +356,7 @@ export class Planner {
     for (const collection of request.step === undefined ? scannedOnAllShards(plan) : [])
       if (
         collection.model !== 'timeseries' &&
-        this.#store.lacksShardsOf(collection) &&
+        this.#store.statistics.lacksShardsOf(collection) &&
         findSample(collection)?.total === undefined
       )
         unsampled.set(collection.use?.collection ?? collection, 'all');

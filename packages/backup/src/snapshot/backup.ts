@@ -410,7 +410,7 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
     ...(collection.colocatedIn !== undefined && { isColocated: true }),
     ...(collection.layout && { layout: collection.layout }),
     ...(collection.state === 'hidden' && { isHidden: true }),
-    count: store.approximateCount(collection),
+    count: store.statistics.approximateCount(collection),
   };
 }
 

@@ -54,7 +54,7 @@ test.each(seedsByEffort(1, 3, 5))(
       const parts = [...stores.values()].map((each) => each.indexStatistics(index!).entries);
       expect(Math.min(...parts)).toBeGreaterThan(0);
       const entries = parts.reduce((a, b) => a + b);
-      expect(store.indexStatistics(index!)).toMatchObject({
+      expect(store.statistics.indexStatistics(index!)).toMatchObject({
         entries,
         inMemory: { state: 'ready', entities: entries },
       });

@@ -16,7 +16,7 @@ test.each([1, 8])('the selectivity of an index is the same on %i shards', (shard
     // The second phase of the commit ends after its acknowledgement.
     await env.timers.sleep(1000);
     const [index] = store.catalog().find('default', 'c')!.indexes;
-    const { entries, selectivity } = store.indexStatistics(index!);
+    const { entries, selectivity } = store.statistics.indexStatistics(index!);
     expect(entries).toBe(1000);
     expect(selectivity).toBeCloseTo(0.05, 2);
   }),

@@ -1,33 +1,55 @@
 import { isThemisError, type Env, type Value } from '@themisdb/base';
-import { sizeOf, tokensEnd, type ShardMap } from '@themisdb/sharding';
+import { sizeOf, tokensEnd } from '@themisdb/sharding';
 import type {
   CollectionInfo,
   IndexInfo,
   IndexStatistics,
   InMemoryStatistics,
+  IndexBuildProgress,
 } from '@themisdb/catalog';
-import type { OwnedRanges, Shard, ShardSample, Store, StoredRecord } from '@themisdb/storage';
+import type {
+  OwnedRanges,
+  Shard,
+  ShardSample,
+  StoredRecord,
+  StoreStatistics,
+} from '@themisdb/storage';
 import {
   CommittedRecord,
   IndexStatisticsCache,
   sampleRecords,
+  BuildPositions,
   type ShardStore,
 } from '@themisdb/storage/internal';
+import type { SnapshotProvider } from './snapshot-provider.ts';
 
 const sampleWaitMsMax = 1000;
 const sampleShareMin = 2 ** -20;
 const sampleBytesMax = 4 * 1024 * 1024;
 const shardSampleBytesMin = 64 * 1024;
 
+type CountedSample = Awaited<ReturnType<StoreStatistics['sampleAllShards']>>;
+
+interface StatisticsDeps {
+  readonly env: Env;
+  readonly shards: ReadonlyMap<number, Shard>;
+  readonly replicas: ReadonlyMap<number, ShardStore>;
+  /** This node's replica of the catalog shard. */
+  readonly first: ShardStore;
+  readonly snapshots: SnapshotProvider;
+}
+
 /**
  * Estimates the statistics of the whole database from this node's replicas. That is possible because hashing
  * spreads entities evenly.
  */
-export class Statistics {
+export class Statistics implements StoreStatistics {
+  readonly #deps: StatisticsDeps;
   readonly #replicas: ReadonlyMap<number, ShardStore>;
 
-  constructor(replicas: ReadonlyMap<number, ShardStore>) {
-    this.#replicas = replicas;
+  constructor(deps: StatisticsDeps) {
+    this.#deps = deps;
+    this.#replicas = deps.replicas;
   }
 
   /** This node's replicas that hold data. */
@@ -43,14 +65,18 @@ export class Statistics {
     return this.#estimate(here);
   }
 
-  writesOf({ id }: CollectionInfo): number {
+  approximateCount({ id }: CollectionInfo): number {
+    return this.countOf(id);
+  }
+
+  approximateWrites({ id }: CollectionInfo): number {
     let here = 0;
     for (const { context } of this.#replicas.values()) here += context.statistics.replaced(id);
     return this.#estimate(here);
   }
 
   /** Each replica contributes in proportion to its size. */
-  async *sampleOf(collection: CollectionInfo, rows: number): AsyncGenerator<StoredRecord[], void> {
+  async *sample(collection: CollectionInfo, rows: number): AsyncGenerator<StoredRecord[], void> {
     const { held } = this;
     const sampled = { id: collection.id, hasShardKey: collection.shardKey !== undefined };
     const counts = held.map(({ context }) => context.counters.get(collection.id));
@@ -65,11 +91,23 @@ export class Statistics {
           yield batch.map(({ key, value }) => new CommittedRecord(collection, key, value));
   }
 
-  lacksShardsOf({ shardKey, colocatedIn }: CollectionInfo, { shards }: ShardMap): boolean {
+  lacksShardsOf({ shardKey, colocatedIn }: CollectionInfo): boolean {
+    const { shards } = this.#deps.snapshots.map;
     return shardKey !== undefined && colocatedIn === undefined && this.held.length < shards.length;
   }
 
-  ofIndex(index: IndexInfo): IndexStatistics {
+  sampleAllShards(collection: CollectionInfo, rows: number): Promise<CountedSample> {
+    const { env, shards, snapshots } = this.#deps;
+    const owners = snapshots.map.shards.flatMap((id) => shards.get(id) ?? []);
+    return sampleShards(env, owners, collection, rows);
+  }
+
+  async indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress> {
+    const done = (await new BuildPositions(this.#deps.first.context).get(index))?.done ?? 0;
+    return { done, total: Math.max(done, this.countOf(index.collectionId)) };
+  }
+
+  indexStatistics(index: IndexInfo): IndexStatistics {
     const contexts = this.held.map(({ context }) => context);
     const inMemoryParts = contexts.flatMap((each) => each.searchIndexes.statistics(index) ?? []);
     if (inMemoryParts.length > 0) {
@@ -86,7 +124,7 @@ export class Statistics {
   }
 
   /** Returns the expected number of hits of a search, or undefined if a replica cannot tell. */
-  hitsOf(index: IndexInfo, query: Value): number | undefined {
+  estimateSearch(index: IndexInfo, query: Value): number | undefined {
     const parts = this.held.map((store) => store.context.searchIndexes.estimate(index, query));
     const known = parts.filter((part) => part !== undefined);
     if (known.length < parts.length || known.length === 0) return undefined;
@@ -108,13 +146,13 @@ export class Statistics {
   }
 }
 
-/** Implements `Store.sampleAllShards`. The first round of calls counts, so that each shard can contribute its share in the second. */
-export async function sampleShards(
+/** The first round of calls counts, so that each shard can contribute its share in the second. */
+async function sampleShards(
   { timers }: Env,
   shards: readonly Shard[],
   collection: CollectionInfo,
   rowsMax: number,
-): ReturnType<Store['sampleAllShards']> {
+): Promise<CountedSample> {
   const nothing: ShardSample = { count: 0, entries: [] };
   const ask = (shard: Shard, rows: number, bytesMax: number): Promise<ShardSample> =>
     Promise.race([

@@ -38,7 +38,7 @@ const indexOf = (store: Store): IndexInfo | undefined => collectionOf(store).ind
 
 async function doneOf({ store }: LocalShards): Promise<number> {
   const index = indexOf(store);
-  return index === undefined ? 0 : (await store.indexBuildProgress(index)).done;
+  return index === undefined ? 0 : (await store.statistics.indexBuildProgress(index)).done;
 }
 
 test.each([1, 3])('a build resumes from its position after a crash, %i shards', async (shards) => {
@@ -56,7 +56,7 @@ test.each([1, 3])('a build resumes from its position after a crash, %i shards', 
     const opened = await open(env, engine.crash(env.prng), shards);
     const { store, stores } = opened;
     // A later position may have reached the log too.
-    const resumed = await store.indexBuildProgress(indexOf(store)!);
+    const resumed = await store.statistics.indexBuildProgress(indexOf(store)!);
     expect([resumed.done >= done, resumed.done < count, resumed.total]).toEqual([
       true,
       true,

@@ -80,7 +80,7 @@ export function describeCollection(
     count: visible.reader?.isFiltered(collection)
       ? 0
       : partitionLeaves(collection, visible).reduce(
-          (sum, leaf) => sum + store.approximateCount(leaf),
+          (sum, leaf) => sum + store.statistics.approximateCount(leaf),
           0,
         ),
     schemaVersion: publicVersionOf(collection),
@@ -128,7 +128,7 @@ export function describeIndex(
   const { entries, selectivity, inMemory } =
     visible.reader?.readsAllOf(collection) === false
       ? { entries: 0, selectivity: 1 }
-      : store.indexStatistics(index);
+      : store.statistics.indexStatistics(index);
   const { geoJson, analyzer, ...params } = index.params;
   const sqlName =
     collection.sql?.indexes?.find((each) => indexOfSql(each).name === name)?.name ?? name;

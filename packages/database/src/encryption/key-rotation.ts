@@ -98,7 +98,7 @@ export class KeyManager implements JobType<Rotation> {
       if (keyring?.state !== 'rewriting') return;
       // A pass skips the entities that a transaction has locked.
       if (pass > 1) await env.timers.sleep(500, signal);
-      const total = store.approximateCount(collection!);
+      const total = store.statistics.approximateCount(collection!);
       await this.#rewrite(collection!, keyring, (done) => {
         signal.throwIfAborted();
         report({ phase: pass === 0 ? 'encrypting' : 'verifying', done, total });

@@ -51,7 +51,7 @@ export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
           throw themisError('INDEX_NOT_FOUND', {
             message: `the index ${request.name} was dropped, or has refused a document`,
           });
-        report({ phase: 'indexing', ...(await store.indexBuildProgress(index)) });
+        report({ phase: 'indexing', ...(await store.statistics.indexBuildProgress(index)) });
         await env.timers.sleep(pollMs, signal);
       }
     },
@@ -90,11 +90,11 @@ export function migrations({
     async resume({ job: { request }, signal, report }) {
       while (isRunning(request)) {
         const copy = familyOf(request.originId).findLast(({ state }) => state === 'hidden');
-        const total = store.approximateCount(store.catalog().byId(request.id)!);
+        const total = store.statistics.approximateCount(store.catalog().byId(request.id)!);
         report(
           copy === undefined
             ? { phase: 'validating', done: 0 }
-            : { phase: 'copying', done: store.approximateCount(copy), total },
+            : { phase: 'copying', done: store.statistics.approximateCount(copy), total },
         );
         await env.timers.sleep(pollMs, signal);
       }

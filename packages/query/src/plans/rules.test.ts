@@ -133,7 +133,7 @@ describe('every rule', () => {
       await database.load('c', rows, [{ fields: ['n'] }]);
       const text = 'FOR a IN c FOR b IN c FILTER b.k == a.k && b.n > a.n RETURN b.n - a.n';
       for (const count of [400, 1e8]) {
-        database.store.approximateCount = () => count;
+        database.store.statistics.approximateCount = () => count;
         const run = await database.start(text);
         expect(await run.all()).toEqual(rows.slice(200).map(() => 200));
         expect(run.stats).toMatchObject({ scannedFull: 800, scannedIndex: 0, planCached: false });

@@ -22,11 +22,10 @@ test('a sample holds neither encrypted nor large values', () =>
       ...plain,
       encryption: { fields: { card: [] } },
     } as unknown as CollectionInfo;
-    const { entities, omitted } = await new Samples(database.store, database.env.clock).load(
-      collection,
-      'local',
-      () => undefined,
-    );
+    const { entities, omitted } = await new Samples(
+      database.store.statistics,
+      database.env.clock,
+    ).load(collection, 'local', () => undefined);
     expect(entities).toMatchObject([{ n: 1 }]);
     expect(JSON.stringify(entities)).not.toContain('SECRET');
     expect([...omitted]).toEqual(['card', 'text']);

@@ -149,7 +149,9 @@ test('a partial index holds only the rows of its predicate, and a unique one als
       'UPDATE t SET a = 0, b = 3 WHERE a = 3',
     );
     const { indexes } = open.store.catalog().find('default', 't')!;
-    expect(indexes.map((index) => open.store.indexStatistics(index).entries)).toEqual([5, 2]);
+    expect(indexes.map((index) => open.store.statistics.indexStatistics(index).entries)).toEqual([
+      5, 2,
+    ]);
     expect(await sql.rows('SELECT a FROM t WHERE b IS NULL ORDER BY a')).toEqual(['0', '1', '']);
     expect((await sql.outcome('UPDATE t SET b = 3 WHERE a = 1')).sqlstate).toBe('23505');
   }));

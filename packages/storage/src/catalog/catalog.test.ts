@@ -160,7 +160,7 @@ test('truncation empties a collection for transactions that begin later', () =>
     expect(await allOf(after.scan(c))).toEqual([]);
     expect(await allOf(after.scanIndex(c, indexes[0]!, { equal: [] }))).toEqual([]);
     after.rollback();
-    expect(store.approximateCount(c)).toBe(0);
+    expect(store.statistics.approximateCount(c)).toBe(0);
     await write(store, (t) => t.insert(c, doc({ n: 4 })));
     expect((await verify(store)).faults).toEqual([]);
   }));

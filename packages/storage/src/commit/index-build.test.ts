@@ -24,7 +24,7 @@ test('builds over existing data, reports its progress, and is idempotent', () =>
       expect(progress.at(-1)).toEqual([2500, 2500]);
       expect(index.state).toBe('ready');
       expect((await store.createIndex(made, { ...uniqueN, name: 'other' })).id).toBe(index.id);
-      expect(store.indexStatistics(index)).toEqual({ entries: 2500, selectivity: 1 });
+      expect(store.statistics.indexStatistics(index)).toEqual({ entries: 2500, selectivity: 1 });
       expect((await verify(store)).faults).toEqual([]);
       await expect(
         store.createIndex(made, { type: 'persistent', fields: ['m'], name: index.name }),

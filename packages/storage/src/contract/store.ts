@@ -167,24 +167,7 @@ export interface Store {
    */
   splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined;
 
-  /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
-  approximateCount(collection: CollectionInfo): number;
-  /** Returns a number that grows by about one for each entity that is updated or removed. */
-  approximateWrites(collection: CollectionInfo): number;
-  /** Reads a uniform random sample of about `rows` records from this node's replicas. It asks no other node. */
-  sample(collection: CollectionInfo, rows: number): AsyncIterable<readonly StoredRecord[]>;
-  /** Whether this node's replicas are not representative of a collection, because they lack some values of its shard key. */
-  lacksShardsOf(collection: CollectionInfo): boolean;
-  /** Counts and samples such a collection on all shards. It leaves out those that do not respond promptly. */
-  sampleAllShards(
-    collection: CollectionInfo,
-    rows: number,
-  ): Promise<{ readonly count: number; readonly records: readonly StoredRecord[] }>;
-  indexStatistics(index: IndexInfo): IndexStatistics;
-  /** The last saved progress of an index in state `building`. */
-  indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress>;
-  /** Estimates the number of hits in a search index. Returns undefined if there is no estimate. */
-  estimateSearch(index: IndexInfo, query: Value): number | undefined;
+  readonly statistics: StoreStatistics;
 
   findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined>;
 
@@ -325,4 +308,26 @@ export interface StoreStats {
   readonly transactionsOpen: number;
   readonly appliedIndex: number;
   readonly flushedIndex: number;
+}
+
+/** Estimates for the query planner and for monitoring. */
+export interface StoreStatistics {
+  /** Returns a cheap, possibly stale count of a collection's entities, for the query planner. */
+  approximateCount(collection: CollectionInfo): number;
+  /** Returns a number that grows by about one for each entity that is updated or removed. */
+  approximateWrites(collection: CollectionInfo): number;
+  /** Reads a uniform random sample of about `rows` records from this node's replicas. It asks no other node. */
+  sample(collection: CollectionInfo, rows: number): AsyncIterable<readonly StoredRecord[]>;
+  /** Whether this node's replicas are not representative of a collection, because they lack some values of its shard key. */
+  lacksShardsOf(collection: CollectionInfo): boolean;
+  /** Counts and samples such a collection on all shards. It leaves out those that do not respond promptly. */
+  sampleAllShards(
+    collection: CollectionInfo,
+    rows: number,
+  ): Promise<{ readonly count: number; readonly records: readonly StoredRecord[] }>;
+  indexStatistics(index: IndexInfo): IndexStatistics;
+  /** The last saved progress of an index in state `building`. */
+  indexBuildProgress(index: IndexInfo): Promise<IndexBuildProgress>;
+  /** Estimates the number of hits in a search index. Returns undefined if there is no estimate. */
+  estimateSearch(index: IndexInfo, query: Value): number | undefined;
 }

@@ -7,7 +7,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { encryptionOf, type CollectionInfo } from '@themisdb/catalog';
-import type { Store } from '@themisdb/storage';
+import type { StoreStatistics } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
 import type { Distribution } from './distribution.ts';
 
@@ -52,7 +52,7 @@ export type SampleScope = 'local' | 'all';
 
 /** Random samples of collections, from which the optimizer derives its statistics. They exist only in memory. */
 export class Samples {
-  readonly #store: Store;
+  readonly #statistics: StoreStatistics;
   readonly #clock: Clock;
   readonly #loading = {
     local: new Map<CollectionInfo, Promise<Sample>>(),
@@ -63,9 +63,9 @@ export class Samples {
     sizeCalculation: ({ bytes }) => Math.ceil(bytes) + 1000,
   });
 
-  constructor(store: Store, clock: Clock) {
+  constructor(statistics: StoreStatistics, clock: Clock) {
     this.#clock = clock;
-    this.#store = store;
+    this.#statistics = statistics;
   }
 
   /** Returns undefined if the sample has to be loaded. */
@@ -81,10 +81,10 @@ export class Samples {
   isCurrent({ collection, count, writes, expiresAtMs }: SampleStamp): boolean {
     if (expiresAtMs !== undefined && this.#clock.monotonicMs() >= expiresAtMs) return false;
     const changedMax = count * changedShareMax;
-    const growth = this.#store.approximateCount(collection) - count;
+    const growth = this.#statistics.approximateCount(collection) - count;
     return (
       Math.abs(growth) <= Math.max(changedMax, changedRowsMin) &&
-      this.#store.approximateWrites(collection) - writes <= Math.max(changedMax, writesMin)
+      this.#statistics.approximateWrites(collection) - writes <= Math.max(changedMax, writesMin)
     );
   }
 
@@ -114,11 +114,11 @@ export class Samples {
     scope: SampleScope,
     pause: () => Promise<void> | undefined,
   ): Promise<Sample> {
-    const store = this.#store;
+    const statistics = this.#statistics;
     const stamp = {
       collection,
-      count: store.approximateCount(collection),
-      writes: store.approximateWrites(collection),
+      count: statistics.approximateCount(collection),
+      writes: statistics.approximateWrites(collection),
       expiresAtMs: scope === 'all' ? this.#clock.monotonicMs() + allShardsAgeMsMax : undefined,
     };
     const omitted = new Set<string>();
@@ -130,10 +130,11 @@ export class Samples {
       for (let rows = sampleRows, isComplete = false; !isComplete && rows > 0; rows >>= 2) {
         let readBytes = 0;
         [entities, bytes, isComplete] = [[], 0, true];
-        const all = scope === 'all' ? await store.sampleAllShards(collection, rows) : undefined;
+        const all =
+          scope === 'all' ? await statistics.sampleAllShards(collection, rows) : undefined;
         total = all?.count;
         for await (const records of all?.records.map((each) => [each]) ??
-          store.sample(collection, rows)) {
+          statistics.sample(collection, rows)) {
           for (const record of records) {
             isComplete &&=
               (readBytes += record.byteLength) <= readBytesMax && bytes <= sampleBytesMax;

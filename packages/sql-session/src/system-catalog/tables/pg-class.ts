@@ -174,7 +174,7 @@ export function estimatedRows(
 ): number | undefined {
   return session.privileges.filtered(session.caller.principal, table)
     ? undefined
-    : session.database.store.approximateCount(table);
+    : session.database.store.statistics.approximateCount(table);
 }
 
 const anyClass = {

@@ -75,7 +75,7 @@ test.each(sampleByEffort([1, 2, 3, 4, 6], 1))(
       expect(index).toMatchObject({ type: 'near', state: 'ready' });
       await workOn(store, prng);
       const last = store.catalog().find('default', 'c')!;
-      expect(store.indexStatistics(last.indexes[0]!).inMemory?.state).toBe('ready');
+      expect(store.statistics.indexStatistics(last.indexes[0]!).inMemory?.state).toBe('ready');
       await store.close();
       await wal.close();
 
@@ -108,7 +108,7 @@ test('superseded versions are dropped, while older transactions still read them'
         for (let i = 0; i < 100; i++) await t.put(c, doc({ _key: String(i), n: i * to }));
       });
     await rewrite(1);
-    const before = store.indexStatistics(index).inMemory!.bytes;
+    const before = store.statistics.indexStatistics(index).inMemory!.bytes;
     const early = store.begin({ readOnly: true });
     for (let to = 2; to < 40; to++) {
       await rewrite(to);
@@ -118,9 +118,12 @@ test('superseded versions are dropped, while older transactions still read them'
     }
     early.rollback();
     for (let to = 1; to < 4; to++) await rewrite(to);
-    expect(store.indexStatistics(index).inMemory).toMatchObject({ state: 'ready', entities: 100 });
+    expect(store.statistics.indexStatistics(index).inMemory).toMatchObject({
+      state: 'ready',
+      entities: 100,
+    });
     // Without sealing, the 42 versions of each entity would take far more memory.
-    expect(store.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 5);
+    expect(store.statistics.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 5);
     await store.close();
     await wal.close();
   });

@@ -98,7 +98,7 @@ test.each(sampleByEffort([1, 2, 3, 4], 1))(
       const shown = (each: (typeof changes)[number]) => [each.operation, keyOf(each.document)];
       expect(ofRows.map(shown)).toEqual(ofDocuments.map(shown));
       for (const index of store.catalog().byId(byRows.id)!.indexes)
-        expect(store.indexStatistics(index).entries).toBeGreaterThan(0);
+        expect(store.statistics.indexStatistics(index).entries).toBeGreaterThan(0);
     }),
 );
 

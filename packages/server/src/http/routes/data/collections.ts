@@ -378,11 +378,11 @@ export const collectionRoutes: readonly Route[] = [
         if (index.state !== 'building' || ctx.session.catalog.reader?.isFiltered(collection))
           return described;
         // A search index reports the entities that it has loaded, because a text index has no backfill.
-        const { inMemory } = store.indexStatistics(index);
+        const { inMemory } = store.statistics.indexStatistics(index);
         const progress =
           inMemory !== undefined
             ? { done: inMemory.entities, total: Math.max(inMemory.entities, inMemory.expected) }
-            : await store.indexBuildProgress(index);
+            : await store.statistics.indexBuildProgress(index);
         return progress ? { ...described, progress } : described;
       });
       return json(200, { indexes: await Promise.all(indexes) });

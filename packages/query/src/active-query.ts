@@ -1,24 +1,8 @@
 import { Columns, fieldsOf, Values } from '@themisdb/columnar';
-import {
-  andThen,
-  Cancellation,
-  hasCode,
-  isThemisError,
-  thenReturn,
-  type Awaitable,
-  type Value,
-} from '@themisdb/base';
+import { andThen, isThemisError, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 import { adviceText, themisError, type QueryAdvice } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
-import {
-  retryOnConflict,
-  validatedError,
-  waitUntil,
-  type Savepoint,
-  type Store,
-  type Timestamp,
-  type Transaction,
-} from '@themisdb/storage';
+import type { Savepoint, Store, Timestamp, Transaction } from '@themisdb/storage';
 import {
   type QueryWarning,
   outlineOf,
@@ -49,19 +33,21 @@ import { finalRevisions } from './final-revisions.ts';
 import type { Prepared } from './planner.ts';
 import type { Row } from './exec/operator.ts';
 import { type ActiveQueryDeps, type QueryHost } from './query-host.ts';
+import { QueryRestarts } from './query-restarts.ts';
 
 const batchBytesMax = 8 * 2 ** 20;
 
-/** Implements `QueryRun`: manages a query's transaction, batches, conflict retries and cancellation. */
+/** Implements `QueryRun`: manages a query's transaction, batches and cancellation. See also `QueryRestarts`. */
 export class ActiveQuery implements QueryRun {
   readonly id: string;
   readonly modifies: boolean;
+  /** A restart replaces it. */
+  prepared: Prepared;
   readonly #host: QueryHost;
   readonly #deps: ActiveQueryDeps;
   readonly #link: ReturnType<QueryHost['running']['add']> | undefined;
   readonly #startedWallMs: number;
   readonly #onAbort: () => void = this.kill.bind(this);
-  #prepared: Prepared;
   #execution: Execution | undefined;
   #transaction: Transaction | undefined;
   #stream: AsyncIterableIterator<Value[]> | undefined;
@@ -73,12 +59,9 @@ export class ActiveQuery implements QueryRun {
   #killed = false;
   #busy = false;
   #rows = 0;
-  #conflictRetries = 0;
-  #blockers: readonly string[] | undefined;
-  #lockWaitMs = 0;
-  #joinsSubqueries = false;
+  /** Most queries neither restart nor wait. */
+  #restartsMade: QueryRestarts | undefined;
   readonly #volatileCallsAtStart: number | undefined;
-  #waiting: Cancellation | undefined;
   #endMs: number | undefined;
   #finalStats: QueryStats | undefined;
   /** The time for which the consumer has held earlier batches, and when it received the one that it holds now. */
@@ -91,7 +74,7 @@ export class ActiveQuery implements QueryRun {
     // The selection of a write with `commitEvery` stands for its batches.
     this.#link = deps.request.step?.type === 'write' ? undefined : host.running.add(this);
     this.id = deps.settings.name.id;
-    this.#prepared = deps.prepared;
+    this.prepared = deps.prepared;
     this.modifies = deps.prepared.plan.modifies;
     this.#deps = deps;
     this.#volatileCallsAtStart = deps.request.sql?.session?.volatileCalls;
@@ -118,11 +101,11 @@ export class ActiveQuery implements QueryRun {
   }
 
   #begin(): Awaitable<readonly Value[] | undefined> {
-    if (this.#prepared.ast.mode === 'explain')
-      return [explanationValue(explainPlan(this.#prepared, this.#host.statistics))];
+    if (this.prepared.ast.mode === 'explain')
+      return [explanationValue(explainPlan(this.prepared, this.#host.statistics))];
     if (this.modifies) return this.#runModification();
     const execution = this.#newExecution();
-    if (this.#deps.cached !== undefined || !isSingleRow(this.#prepared.program.chain, execution))
+    if (this.#deps.cached !== undefined || !isSingleRow(this.prepared.program.chain, execution))
       this.#stream = this.#deliver(execution);
     return undefined;
   }
@@ -181,16 +164,16 @@ export class ActiveQuery implements QueryRun {
   }
 
   get decisiveAttributes(): readonly string[] | undefined {
-    return decisiveAttributes(this.#prepared.plan.root);
+    return decisiveAttributes(this.prepared.plan.root);
   }
 
   get callsVolatileCode(): boolean {
-    const { definitions = [] } = this.#prepared.plan;
+    const { definitions = [] } = this.prepared.plan;
     return definitions.some(({ sql }) => sql?.routine?.volatility === 'volatile');
   }
 
   async *columns(): ReturnType<NonNullable<QueryRun['columns']>> {
-    const { chain, joinableSubqueries } = this.#prepared.program;
+    const { chain, joinableSubqueries } = this.prepared.program;
     // Only `batches` can start again, which a large subquery may demand.
     if (joinableSubqueries.length > 0) {
       for await (const rows of this.batches())
@@ -235,7 +218,7 @@ export class ActiveQuery implements QueryRun {
       documentLookups: counters?.documentLookups ?? 0,
       writesExecuted: counters?.writesExecuted ?? 0,
       writesIgnored: counters?.writesIgnored ?? 0,
-      conflictRetries: this.#conflictRetries,
+      conflictRetries: this.#restartsMade?.conflictRetries ?? 0,
       rowsReturned: this.#rows,
       executionTimeMs: this.#runtimeMs(),
       peakMemoryUsage: execution?.memory.peak ?? 0,
@@ -249,7 +232,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   get routingParameter(): RoutingParameter | undefined {
-    return this.modifies ? undefined : routingParameterOf(this.#prepared.plan);
+    return this.modifies ? undefined : routingParameterOf(this.prepared.plan);
   }
 
   get warnings(): readonly QueryWarning[] {
@@ -261,7 +244,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   get fullCount(): number | undefined {
-    const counts = this.#prepared.plan.root.some((node) => node.type === 'limit' && node.fullCount);
+    const counts = this.prepared.plan.root.some((node) => node.type === 'limit' && node.fullCount);
     if (!counts || this.#state !== 'finished') return undefined;
     return this.#execution?.counters.fullCount;
   }
@@ -270,7 +253,7 @@ export class ActiveQuery implements QueryRun {
     if (this.#profiler === undefined || this.#state !== 'finished') return undefined;
     const { planMs } = this.#deps;
     const executeMs = this.#runtimeMs() - planMs;
-    const explanation = explainPlan(this.#prepared, this.#host.statistics);
+    const explanation = explainPlan(this.prepared, this.#host.statistics);
     const profile = profileOf(explanation, this.#profiler, { planMs, executeMs });
     const advice = this.#advice();
     if (advice.length === 0) return profile;
@@ -280,7 +263,7 @@ export class ActiveQuery implements QueryRun {
 
   #advice(): QueryAdvice[] {
     const { scannedFull, scannedIndex } = this.stats;
-    return this.#host.advise(this.#prepared, scannedFull + scannedIndex);
+    return this.#host.advise(this.prepared, scannedFull + scannedIndex);
   }
 
   get commitTimestamp(): Timestamp | undefined {
@@ -291,11 +274,15 @@ export class ActiveQuery implements QueryRun {
     return this.#deps.request.signal?.reason;
   }
 
+  get killError(): Error | undefined {
+    return this.#killed ? killed(this.#abortReason) : undefined;
+  }
+
   kill(): void {
     if (this.#state !== 'running' || this.#commitTimestamp !== undefined) return;
     this.#killed = true;
     this.#execution?.kill(this.#abortReason);
-    this.#waiting?.abort(killed(this.#abortReason));
+    this.#restartsMade?.abortWaits(killed(this.#abortReason));
     // A running query notices the kill at its next periodic check. This query is idle and makes no
     // checks, so end it here.
     if (!this.#busy) this.#end('failed', killed(this.#abortReason));
@@ -312,6 +299,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   describe(): RunningQuery {
+    const blockers = this.#restartsMade?.blockers ?? [];
     const { request } = this.#deps;
     return {
       id: this.id,
@@ -324,8 +312,8 @@ export class ActiveQuery implements QueryRun {
       rows: this.#rows,
       // The selection of a write with `commitEvery` stands for the whole write.
       modifies: this.modifies || request.step !== undefined,
-      state: this.#killed ? 'killed' : this.#blockers?.length ? 'waiting' : 'running',
-      blockers: this.#blockers ?? [],
+      state: this.#killed ? 'killed' : blockers.length > 0 ? 'waiting' : 'running',
+      blockers,
       progress: this.#execution?.progress,
     };
   }
@@ -338,12 +326,8 @@ export class ActiveQuery implements QueryRun {
     );
   }
 
-  /** Plans again before a retry, because the schema may have changed. */
-  #replan(): void {
-    this.#prepared = this.#host.prepare({
-      ...this.#deps.request,
-      joinsSubqueries: this.#joinsSubqueries,
-    });
+  get #restarts(): QueryRestarts {
+    return (this.#restartsMade ??= new QueryRestarts(this, this.#host, this.#deps));
   }
 
   get sharedSpools(): QueryHost['spools'] {
@@ -357,7 +341,7 @@ export class ActiveQuery implements QueryRun {
 
   #newExecution(begin?: Store['begin']): Execution {
     const { settings, request } = this.#deps;
-    const prepared = this.#prepared;
+    const prepared = this.prepared;
     const transaction = this.#host.begin(request, prepared, begin);
     const { definitions, modifies } = prepared.plan;
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
@@ -392,11 +376,11 @@ export class ActiveQuery implements QueryRun {
 
   /** Streams the result values in the batches that the operators produce. */
   #values(execution: Execution): AsyncIterableIterator<Value[]> {
-    return openResults(this.#prepared.program.chain, this.#firstRow(), execution);
+    return openResults(this.prepared.program.chain, this.#firstRow(), execution);
   }
 
   #firstRow(): Row {
-    const { program, params } = this.#prepared;
+    const { program, params } = this.prepared;
     const row = program.layout.emptyRow();
     for (let i = 0; i < program.parameters.length; i++) {
       const { name, register } = program.parameters[i]!;
@@ -407,13 +391,13 @@ export class ActiveQuery implements QueryRun {
 
   /** Computes the whole result, and charges its memory. */
   #allValues(execution: Execution): Awaitable<Value[]> {
-    const { chain } = this.#prepared.program;
+    const { chain } = this.prepared.program;
     if (!isSingleRow(chain, execution)) return this.#collect(execution);
     return andThen(singleResult(this.#firstRow(), chain, execution), charged, execution);
   }
 
   #write(execution: Execution): Awaitable<Value[]> {
-    const { statement } = this.#prepared.program;
+    const { statement } = this.prepared.program;
     if (statement === undefined) return this.#allValues(execution);
     const work = this.#allValues.bind(this, execution);
     return execution.transaction.statement(Object.assign(codeCallerOf(execution), statement), work);
@@ -432,14 +416,16 @@ export class ActiveQuery implements QueryRun {
   #runModification(): Awaitable<readonly Value[]> {
     const { request } = this.#deps;
     // A write in SQL's WITH clause can precede the subquery that makes the statement start again.
-    const mayReplan = this.#prepared.program.joinableSubqueries.length > 0;
+    const mayReplan = this.prepared.program.joinableSubqueries.length > 0;
     const savepoint = mayReplan ? request.transaction?.savepoint() : undefined;
     this.#busy = true;
     let values: Awaitable<readonly Value[]>;
     try {
       // Retrying a caller's transaction is the caller's responsibility.
       values =
-        request.transaction === undefined ? this.#autocommit() : this.#write(this.#newExecution());
+        request.transaction === undefined
+          ? this.#restarts.autocommit(this.#modifyOnce.bind(this))
+          : this.#write(this.#newExecution());
     } catch (error) {
       return this.#modifyAgain(savepoint, error);
     }
@@ -453,7 +439,7 @@ export class ActiveQuery implements QueryRun {
   #endModification(savepoint: Savepoint | undefined, values: readonly Value[]): readonly Value[] {
     savepoint?.release();
     this.#busy = false;
-    this.#waiting?.end();
+    this.#restartsMade?.endWaits();
     return values;
   }
 
@@ -461,62 +447,8 @@ export class ActiveQuery implements QueryRun {
     if (error instanceof SubqueryTooLarge) savepoint?.rollback();
     this.#endModification(savepoint, []);
     if (!(error instanceof SubqueryTooLarge)) throw error;
-    this.#waiting = undefined;
-    this.#joinSubqueries();
+    this.#restarts.joinSubqueries(this.#transaction!);
     return this.#runModification();
-  }
-
-  #autocommit(): Promise<readonly Value[]> {
-    const { settings } = this.#deps;
-    const options = {
-      onLockWait: (blockers: readonly string[], waitedMs: number) => {
-        this.#blockers = blockers;
-        this.#lockWaitMs += waitedMs;
-        this.#deps.request.onLockWait?.(blockers, waitedMs);
-      },
-      attemptsMax: settings.conflictRetriesMax + 1,
-      signal: () => this.#timeout(),
-    };
-    return retryOnConflict(this.#host.store, options, (begin, attempt) => {
-      if (attempt > 1) {
-        this.#conflictRetries = attempt - 1;
-        this.#replan();
-      }
-      return this.#modifyOnce(begin);
-    });
-  }
-
-  #joinSubqueries(): void {
-    if (this.#deps.request.transaction === undefined) this.#transaction!.rollback();
-    this.#joinsSubqueries = true;
-    this.#replan();
-  }
-
-  /** Returns a signal that aborts waits for other transactions when the query is killed or times out. */
-  #timeout(): AbortSignal {
-    if (this.#waiting === undefined) {
-      const { env, deadlineMs, maxRuntimeMs } = this.#deps.settings;
-      const leftMs = deadlineMs - env.clock.monotonicMs();
-      this.#waiting = new Cancellation().after(env.timers, leftMs, () =>
-        themisError('QUERY_TIMEOUT', {
-          message: `The query timed out after ${maxRuntimeMs} ms while writing, which includes any waits for other transactions.`,
-          details: { maxRuntimeMs },
-        }),
-      );
-      if (this.#killed) this.#waiting.abort(killed(this.#abortReason));
-    }
-    return this.#waiting.signal;
-  }
-
-  async #waitFor(other: Promise<void>): Promise<void> {
-    const { scheduler, name } = this.#deps.settings;
-    scheduler.end();
-    try {
-      await waitUntil(() => this.#timeout())(other);
-    } finally {
-      this.#waiting?.end();
-    }
-    scheduler.begin(name);
   }
 
   async #modifyOnce(begin: Store['begin']): Promise<readonly Value[]> {
@@ -555,7 +487,7 @@ export class ActiveQuery implements QueryRun {
         try {
           const computed = this.#values(execution);
           const cached = this.#deps.cached?.batches(execution, computed, (flight) =>
-            this.#waitFor(flight),
+            this.#restarts.waitFor(flight),
           );
           for await (const batch of this.#withheld(cached ?? computed, execution, isStrict)) {
             this.#checkRows(this.#rows + pending.length + batch.length);
@@ -603,7 +535,7 @@ export class ActiveQuery implements QueryRun {
     execution: Execution,
     isStrict: boolean,
   ): AsyncIterable<Value[]> {
-    const { plan, program } = this.#prepared;
+    const { plan, program } = this.prepared;
     const subqueries = program.joinableSubqueries;
     if (!isStrict && (subqueries.length === 0 || this.#deps.settings.spill === undefined))
       return results;
@@ -631,24 +563,14 @@ export class ActiveQuery implements QueryRun {
   #ringRanges({ catalog }: Transaction): readonly TokenRange[] | undefined {
     const { namespace } = this.#deps.request;
     if (catalog.isColocated(namespace)) return [ringRangeOfPrefix(namespace)];
-    return readsOneValue(this.#prepared.plan.root) ? this.#execution!.ringRanges : undefined;
+    return readsOneValue(this.prepared.plan.root) ? this.#execution!.ringRanges : undefined;
   }
 
   /** Returns a new execution of a read-only query, or throws if the query must not start again. */
   async #restartAfter(thrown: unknown): Promise<Execution> {
-    if (thrown instanceof SubqueryTooLarge) {
-      this.#joinSubqueries();
-      return this.#newExecution();
-    }
-    const { request, settings } = this.#deps;
-    if (request.transaction !== undefined) throw thrown;
-    const error = await validatedError(this.#transaction!, thrown);
-    const mayRestart = this.#rows === 0 && this.#conflictRetries < settings.conflictRetriesMax;
-    if (!mayRestart || !hasCode(error, 'WRITE_CONFLICT')) throw error;
-    this.#transaction!.rollback();
-    const attempt = ++this.#conflictRetries + 1;
-    this.#replan();
-    return this.#newExecution((options) => this.#host.store.begin({ ...options, attempt }));
+    const hasDelivered = this.#rows > 0;
+    const begin = await this.#restarts.afterFailedRead(thrown, this.#transaction!, hasDelivered);
+    return this.#newExecution(begin);
   }
 
   async *#deliverResult(): AsyncIterableIterator<Value[]> {
@@ -692,7 +614,7 @@ export class ActiveQuery implements QueryRun {
 
   /** A cursor or a stream ends with the grants on which it rests. */
   #mustStillRead(): void {
-    const { reads, definitions = [] } = this.#prepared.plan;
+    const { reads, definitions = [] } = this.prepared.plan;
     this.#transaction!.guard?.mustStillRead([...reads, ...definitions]);
   }
 
@@ -700,7 +622,7 @@ export class ActiveQuery implements QueryRun {
     const { rowsMax } = this.#deps.settings;
     if (rows <= rowsMax) return;
     // The server's limit is meant for products and ranges, and must not keep a table from being exported.
-    if (!this.#deps.request.options?.maxRows && isPlainScan(this.#prepared.plan.root)) return;
+    if (!this.#deps.request.options?.maxRows && isPlainScan(this.prepared.plan.root)) return;
     throw themisError('QUERY_ROWS', {
       message: `The query has more than the ${rowsMax} rows allowed: filter more, limit, or raise maxRows.`,
       details: { maxRows: rowsMax },
@@ -718,20 +640,20 @@ export class ActiveQuery implements QueryRun {
     if (this.#link !== undefined) this.#host.running.remove(this.#link);
     const { resultCache } = (this.#finalStats = this.stats);
     if (resultCache !== undefined) this.#host.results.count(resultCache);
-    if (this.#prepared.ast.mode !== 'explain' && this.#deps.request.sql?.isPolicy !== true)
+    if (this.prepared.ast.mode !== 'explain' && this.#deps.request.sql?.isPolicy !== true)
       this.#host.onFinish?.(this.#finished(error));
   }
 
   #finished(thrown: unknown): FinishedQuery {
     const { request, startMs } = this.#deps;
-    const { ast, catalogVersion } = this.#prepared;
+    const { ast, catalogVersion } = this.prepared;
     const error = this.#state === 'failed' ? asQueryError(thrown) : undefined;
     return {
       request,
       ast,
       catalogVersion,
       durationMs: (this.#idleSinceMs ?? this.#endMs!) - startMs - this.#idleMs,
-      lockWaitMs: this.#lockWaitMs,
+      lockWaitMs: this.#restartsMade?.lockWaitMs ?? 0,
       errorCode: error === undefined ? undefined : isThemisError(error) ? error.code : 'INTERNAL',
       stats: this.stats,
       summarize: this.#summarize.bind(this),
@@ -740,7 +662,7 @@ export class ActiveQuery implements QueryRun {
 
   #summarize(): ReturnType<FinishedQuery['summarize']> {
     return {
-      plan: outlineOf(this.#prepared.plan, this.#host.statistics.shards),
+      plan: outlineOf(this.prepared.plan, this.#host.statistics.shards),
       advice: this.#advice(),
     };
   }

@@ -80,6 +80,9 @@ test.each(['t', 'renamed'])(
         'ALTER TABLE t RENAME g TO h',
         'ALTER TABLE t ADD g int DEFAULT 4',
         'CREATE INDEX ON t (g, h)',
+        'ALTER TABLE t RENAME TO interim',
+        'DELETE FROM interim WHERE id = 10',
+        'ALTER TABLE interim RENAME TO t',
       );
       const [parts, rows] = [await takeBackup(source, full), await rowsOf(source)];
       await sql.rows('DROP TABLE t');

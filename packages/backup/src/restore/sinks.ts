@@ -100,11 +100,9 @@ export class CollectionSink implements RowSink {
   /** Links a file if its keys are valid in the target. Otherwise the loader gives the records new keys and index entries. */
   async addRun({ indexId, isPlaced, file }: BackedUpRun, isLinkable: boolean): Promise<void> {
     const target = this.#target;
-    const { namespace, spec, isColocated = false } = this.#history.last;
+    const { namespace, isColocated = false } = this.#history.last;
     const keepsKeys =
-      namespace === target.namespace &&
-      spec.name === target.name &&
-      isColocated === (target.colocatedIn !== undefined);
+      namespace === target.namespace && isColocated === (target.colocatedIn !== undefined);
     if (
       !isLinkable ||
       !keepsKeys ||

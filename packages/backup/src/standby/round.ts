@@ -163,6 +163,15 @@ export class Round {
         (hasUsers || each.namespace !== systemNamespace)
       )
         await statement((schema) => schema.dropCollection(each));
+    // A name can have passed from one collection to another.
+    for (const { id, spec } of changed) {
+      const own = ids.has(id) ? catalog.byId(ids.get(id)!)! : undefined;
+      if (own === undefined || own.name === spec.name) continue;
+      const unnamed = { ...specOf(own), name: `renamed ${own.id}` };
+      await statement((schema) =>
+        schema.replayDefinition(own.id, unnamed, own.layout, own.indexes),
+      );
+    }
     const redefine = ({ id, spec, layout, indexes }: Selected): Promise<unknown> =>
       statement((schema) => {
         const own = schema.catalog().byId(ids.get(id)!)!;

@@ -344,9 +344,7 @@ export class SchemaTransaction implements TransactionSchema {
         .map((index) => index.id)
         .filter((index) => !info.indexes.some((kept) => kept.id === index));
       if (original === undefined && this.#staged.has(id)) published.push(id);
-      const isAltered =
-        original !== undefined && readsDifferently(original.info.layout, info.layout);
-      clearings.push({ entry, clear, change: isAltered ? 'alter' : undefined });
+      clearings.push({ entry, clear, change: original && eventOf(original.info, info) });
     }
     // The change feed lacks the staged rows, so its readers have to copy the whole collection.
     const step: SchemaStep = {
@@ -410,6 +408,7 @@ export class SchemaTransaction implements TransactionSchema {
     for (const entry of entriesOfStep(step)) {
       const isShared = await this.#sparesWriters(entry);
       const original = await this.#lock(entry, isShared);
+      await this.#lockName(entry);
       changes.set(entry.info.id, {
         entry,
         original,
@@ -468,7 +467,7 @@ export class SchemaTransaction implements TransactionSchema {
   }
 
   /**
-   * Whether a change of grants or of a comment does without the table lock. A sequence must go on committing its values, so that
+   * Whether an annotation (see `isAnnotation`) does without the table lock. A sequence must go on committing its values, so that
    * no rollback returns them. A role must not be able to hold off its REVOKE, so a slow writer that loses a privilege fails instead.
    */
   async #sparesWriters({ info, isDropped }: CatalogEntry): Promise<boolean> {
@@ -486,12 +485,20 @@ export class SchemaTransaction implements TransactionSchema {
     );
   }
 
-  /** Locks a table or a new name. Returns the committed entry that the change replaces, if any. */
-  async #lock(
-    { info, isDropped }: CatalogEntry,
-    isShared: boolean,
-  ): Promise<CatalogEntry | undefined> {
-    const { id, namespace, name } = info;
+  /** Locks the name that a collection takes when it is created or renamed. */
+  async #lockName({ info, isDropped }: CatalogEntry): Promise<void> {
+    const { id, namespace, name, state } = info;
+    if (isDropped || state === 'hidden' || this.catalog().find(namespace, name)?.id === id) return;
+    const seen = viewOf(this.#host.state.snapshot()).committedCatalog;
+    await this.#host.lockKey(namedKey(`name ${namespace}/${name}`), 'update');
+    await this.#deps.syncCatalog();
+    if (this.#deps.catalog().find(namespace, name)?.id !== seen.find(namespace, name)?.id)
+      throw restart('schema changed');
+  }
+
+  /** Locks a table, unless it is new. Returns the committed entry that the change replaces, if any. */
+  async #lock({ info }: CatalogEntry, isShared: boolean): Promise<CatalogEntry | undefined> {
+    const { id, namespace } = info;
     const seen = viewOf(this.#host.state.snapshot()).committedCatalog;
     const known = this.#changes.get(id) ?? this.#staged.get(id);
     if (known?.original !== undefined) {
@@ -504,25 +511,15 @@ export class SchemaTransaction implements TransactionSchema {
       return known.original;
     }
     const original = known === undefined ? seen.entry(id) : undefined;
-    if (original !== undefined) {
-      const { schemaCommitter, shards } = this.#deps;
-      if (this.#rechecked.size === 0) await schemaCommitter.mustBeAvailable(shards.keys());
-      if (isShared) await this.#host.lockKey(namedKey(`annotation ${id}`), 'update');
-      else if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
-    } else if (
-      isDropped ||
-      info.state === 'hidden' ||
-      this.catalog().find(namespace, name)?.id === id
-    )
-      return undefined;
-    else await this.#host.lockKey(namedKey(`name ${namespace}/${name}`), 'update');
+    if (original === undefined) return undefined;
+    const { schemaCommitter, shards } = this.#deps;
+    if (this.#rechecked.size === 0) await schemaCommitter.mustBeAvailable(shards.keys());
+    if (isShared) await this.#host.lockKey(namedKey(`annotation ${id}`), 'update');
+    else if (await this.#host.lockTable(id)) this.#rechecked.delete(id);
     await this.#deps.syncCatalog();
-    const stateIn = (catalog: CatalogView): number | undefined =>
-      original === undefined
-        ? catalog.find(namespace, name)?.id
-        : catalog.entry(id)?.info.schemaVersion;
-    if (stateIn(this.#deps.catalog()) !== stateIn(seen)) throw restart('schema changed');
-    if (original === undefined || this.#rechecked.has(id)) return original;
+    if (this.#deps.catalog().entry(id)?.info.schemaVersion !== original.info.schemaVersion)
+      throw restart('schema changed');
+    if (this.#rechecked.has(id)) return original;
     // A dependent object, such as a view, may have been committed before the lock was granted.
     this.#rechecked.add(id);
     const changed = this.#deps
@@ -616,26 +613,40 @@ function differ(catalog: CatalogView, collections: readonly CollectionInfo[]): b
   );
 }
 
+/** The event in the change feed for a new definition that has left the rows in place. */
+function eventOf(before: CollectionInfo, after: CollectionInfo): Clearing['change'] {
+  if (before.name !== after.name) return 'rename';
+  return readsDifferently(before.layout, after.layout) ? 'alter' : undefined;
+}
+
 function newIndexes(wanted: CollectionInfo, known: CollectionInfo): IndexInfo[] {
   return wanted.indexes.filter(({ id }) => !known.indexes.some((index) => index.id === id));
 }
 
-/** Whether two definitions differ in their grants or their comments, and in nothing else. */
+/** Whether two definitions differ in their grants, their comments or the name of a sequence, and in nothing else. */
 export function isAnnotation(before: CollectionInfo, after: CollectionInfo): boolean {
-  const agree = (part: (info: CollectionInfo) => object): boolean =>
-    isDeepEqual(part(before), part(after));
+  const isSequence = before.sql?.kind === 'sequence';
+  const annotationsOf = ({ access, name, sql }: CollectionInfo): unknown[] => [
+    access,
+    sql?.comment,
+    isSequence && name,
+  ];
+  const restOf = (info: CollectionInfo): object => ({
+    ...info,
+    access: undefined,
+    partOids: undefined,
+    schemaVersion: undefined,
+    publicVersion: undefined,
+    ...(isSequence && { name: undefined }),
+    sql: {
+      ...info.sql,
+      comment: undefined,
+      ...(isSequence && { name: undefined, schema: undefined }),
+    },
+  });
   return (
-    !agree(({ access, sql }) => [access, sql?.comment]) &&
-    agree(
-      ({
-        access: _access,
-        partOids: _oids,
-        schemaVersion: _version,
-        publicVersion: _public,
-        sql,
-        ...rest
-      }) => [rest, { ...sql, comment: undefined }],
-    )
+    !isDeepEqual(annotationsOf(before), annotationsOf(after)) &&
+    isDeepEqual(restOf(before), restOf(after))
   );
 }
 

@@ -506,7 +506,8 @@ export class Privileges {
     const { namespace, name } = collection;
     if (collection.access === undefined && !this.#catalog().has(namespace, withRowSecurity))
       return undefined;
-    const known = this.#catalog().find(namespace, name) ?? collection;
+    const known =
+      this.successorOf(collection) ?? this.#catalog().find(namespace, name) ?? collection;
     const table =
       known.id === collection.id && known.schemaVersion < collection.schemaVersion
         ? collection
@@ -521,7 +522,11 @@ export class Privileges {
     if (this.bypassesRowSecurity(principal)) return undefined;
     const isExempt =
       (table.access.forcesRowSecurity !== true || 'isUnforced' in principal) &&
-      this.isAllowed(principal, { permission: 'collection:manage', namespace, collection: name });
+      this.isAllowed(principal, {
+        permission: 'collection:manage',
+        namespace,
+        collection: table.name,
+      });
     return isExempt ? undefined : table;
   }
 

@@ -251,7 +251,7 @@ test('a migration that a restart interrupts is undone', () =>
   withDatabase({ shards: 3 }, async ({ env, database, open, files }) => {
     const table = await people(database, 2);
     const info = table.info();
-    await new TestSql(open).rows('BEGIN', 'ALTER TABLE people RENAME TO folk');
+    await new TestSql(open).rows('BEGIN', 'ALTER TABLE people ADD luck float8 DEFAULT random()');
     await open.close();
     const again = await openTestDatabase(env, { shards: 3, files });
     expect(again.database.collection('people').info().state).toBe('locked');

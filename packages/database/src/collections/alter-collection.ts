@@ -136,7 +136,7 @@ export class Alteration {
       foreignKeys.some(
         (key) =>
           (!key.isNotValid &&
-            !isKnownToHold(key, old, { keptColumns: kept, changedColumns: changed })) ||
+            !isKnownToHold(key, old, { spec, keptColumns: kept, changedColumns: changed })) ||
           (rewrites && key.references.collection === spec.name),
       ) ||
       (!rewrites && columns.some(({ name, notNull }) => notNull === true && !wasNotNull(name)))

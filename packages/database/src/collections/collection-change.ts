@@ -120,7 +120,8 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
   const added = (columns ?? []).filter((column) => !keptNames.has(column.name));
   const missingValues = missingValuesOf(added, sql?.missingValues);
   const rewrites =
-    name !== old.name ||
+    // Data keys and ciphertexts are bound to the name of their collection.
+    (name !== old.name && old.encryption !== undefined) ||
     alsoChanged.length + (conversions?.size ?? 0) > 0 ||
     missingValues.size < added.length ||
     changesRows(old, { kept, changed, missingValues });

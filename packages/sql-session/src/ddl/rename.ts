@@ -68,13 +68,10 @@ async function moveRelation(old: CollectionInfo, to: QualifiedName, ddl: Ddl): P
   await renameInCopies(old, to, ddl);
   if (old.sql === undefined) return void (await ddl.collections.alter(old.name, { name: stored }));
   await renameInPartitions(old, stored, ddl);
-  ddl.scope.sequences.follow(
+  await ddl.redefine(
     old,
-    await ddl.redefine(
-      old,
-      withStoredSql(old, (text) => withOwnTable(text, to.name)),
-      to,
-    ),
+    withStoredSql(old, (text) => withOwnTable(text, to.name)),
+    to,
   );
   for (const name of sequences)
     await move(

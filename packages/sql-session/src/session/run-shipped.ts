@@ -46,8 +46,8 @@ export async function runShipped(
 
   let draws = new Draws();
   const pack = (rows: readonly SqlRow[], reusable: readonly DrawnValue[] = []): Uint8Array => {
-    const { byName, last = null } = session.sequences.drawn;
-    return packValues([rows, [...byName], last, reusable]);
+    const { byOid, last = null } = session.sequences.drawn;
+    return packValues([rows, [...byOid], last, reusable]);
   };
   const attempt = async (transaction?: Transaction): Promise<ShippedResult> => {
     draws = new Draws(drawn);

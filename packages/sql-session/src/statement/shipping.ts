@@ -161,13 +161,13 @@ export async function startNearData(
   const { commandTag, error } = result;
   const [rows, current, last, drawnThere] = unpackValues(result.values) as [
     SqlRow[],
-    [string, Numeric][],
+    [number, Numeric][],
     Numeric | null,
     DrawnValue[],
   ];
   if (commandTag === undefined && error === undefined)
     return await startAgain(drawnThere.length > 0 ? drawnThere : drawn);
-  for (const [name, value] of current) sequences.drawn.byName.set(name, value);
+  for (const [oid, value] of current) sequences.drawn.byOid.set(oid, value);
   if (last !== null) sequences.drawn.last = last;
   if (error !== undefined) throw error;
   portal.start({ ...fixedRows(commandTag!, rows), isFinal: isWrite });

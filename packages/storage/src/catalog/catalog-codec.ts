@@ -21,6 +21,7 @@ export function encodeEntry({
   publishedAt,
   alteredAt,
   layoutChanges,
+  formerNames,
 }: CatalogEntry): Uint8Array {
   const { namespace, name, model, type, schemaVersion, indexes } = info;
   const stored: Record<string, Value> = { namespace, name, model, type, schemaVersion };
@@ -31,6 +32,7 @@ export function encodeEntry({
   if (publishedAt !== undefined) stored['publishedAt'] = formatTimestamp(publishedAt);
   if (alteredAt !== undefined) stored['alteredAt'] = formatTimestamp(alteredAt);
   if (layoutChanges !== undefined) stored['layoutChanges'] = plain(layoutChanges);
+  if (formerNames !== undefined) stored['formerNames'] = plain(formerNames);
   if (info.originId !== undefined) stored['originId'] = info.originId;
   if (info.publicVersion !== undefined) stored['publicVersion'] = info.publicVersion;
   if (info.state !== undefined) stored['state'] = info.state;
@@ -97,6 +99,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     publishedAt,
     alteredAt,
     layoutChanges,
+    formerNames: stored['formerNames'] as unknown as CatalogEntry['formerNames'],
   };
 }
 

@@ -30,10 +30,12 @@ export interface CatalogEntry {
    * replacement. Earlier changes to this collection only copied the rows.
    */
   readonly publishedAt?: Timestamp | undefined;
-  /** The last change of columns after which rows read differently, although their versions stayed. */
+  /** The last change of the name or the columns after which rows read differently, although their versions stayed. */
   readonly alteredAt?: Timestamp | undefined;
   /** The changes of columns that the change log may still span, oldest first. See `definitionAt`. */
   readonly layoutChanges?: readonly LayoutChange[] | undefined;
+  /** The earlier names that the change log may still span, oldest first, each with the version that ended it. */
+  readonly formerNames?: readonly { readonly name: string; readonly version: string }[] | undefined;
 }
 
 /** The difference from a table's layout to the one that it had before a version. */

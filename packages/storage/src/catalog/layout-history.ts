@@ -1,5 +1,5 @@
-// A change of columns writes no row, so an old version of a row can be read under any later layout. The change feed
-// must nevertheless show each row with the columns that it had when it was written.
+// A rename or a change of columns writes no row, so an old version of a row can be read under any later definition. The
+// change feed must nevertheless show each row with the collection name and the columns that it had when it was written.
 
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -7,25 +7,52 @@ import { formatTimestamp } from '../format/timestamp.ts';
 import type { CatalogEntry, LayoutChange } from './catalog.ts';
 import { readsDifferently } from './row-layout.ts';
 
-/** Adds the layout that `entry` replaces at `version` to its history, and forgets those that no retained change has. */
-export function withLayoutHistory(
+type Versions = Readonly<Record<'version' | 'trimmedVersion', Timestamp>>;
+
+/** Adds the name and the layout that `entry` replaces at `version` to its history, and forgets those that no retained change has. */
+export function withHistory(
   entry: CatalogEntry,
   before: CatalogEntry | undefined,
-  { version, trimmedVersion }: Readonly<Record<'version' | 'trimmedVersion', Timestamp>>,
+  versions: Versions,
 ): CatalogEntry {
-  const [old, next] = [before?.info.layout?.slots, entry.info.layout?.slots];
-  if (old === undefined || next === undefined) return entry;
+  if (before === undefined) return entry;
+  const trimmed = formatTimestamp(versions.trimmedVersion);
+  const names = (before.formerNames ?? []).filter((each) => each.version > trimmed);
+  // Nobody has seen the name of a hidden collection.
+  const isRenamed = before.info.name !== entry.info.name && before.info.state !== 'hidden';
+  if (isRenamed) names.push({ name: before.info.name, version: formatTimestamp(versions.version) });
+  const isAltered = isRenamed || readsDifferently(before.info.layout, entry.info.layout);
+  return {
+    ...entry,
+    alteredAt: isAltered ? versions.version : before.alteredAt,
+    formerNames: names.length > 0 ? names : undefined,
+    layoutChanges: layoutChangesAfter(entry, before, versions),
+  };
+}
+
+/** Returns the name that a collection had at a version. */
+export function nameAt({ info, formerNames }: CatalogEntry, version: Timestamp): string {
+  if (formerNames === undefined) return info.name;
+  const text = formatTimestamp(version);
+  return formerNames.find((each) => each.version > text)?.name ?? info.name;
+}
+
+function layoutChangesAfter(
+  entry: CatalogEntry,
+  before: CatalogEntry,
+  { version, trimmedVersion }: Versions,
+): CatalogEntry['layoutChanges'] {
+  const old = before.info.layout?.slots;
+  const next = entry.info.layout?.slots;
+  if (old === undefined || next === undefined) return undefined;
   const trimmed = formatTimestamp(trimmedVersion);
-  const changes = (before!.layoutChanges ?? []).filter((each) => each.version > trimmed);
+  const changes = (before.layoutChanges ?? []).filter((each) => each.version > trimmed);
   const slots = [...old.entries()].filter(([n, { name }]) => next[n]?.name !== name);
-  const primaryKey = before!.info.sql?.primaryKey;
+  const primaryKey = before.info.sql?.primaryKey;
   const losesKey = primaryKey !== undefined && entry.info.sql?.primaryKey === undefined;
   if (slots.length > 0 || next.length !== old.length || losesKey)
     changes.push({ version: formatTimestamp(version), slotCount: old.length, slots, primaryKey });
-  const alteredAt = readsDifferently(before!.info.layout, entry.info.layout)
-    ? version
-    : before!.alteredAt;
-  return { ...entry, alteredAt, layoutChanges: changes.length > 0 ? changes : undefined };
+  return changes.length > 0 ? changes : undefined;
 }
 
 const definitionsBefore = new WeakMap<LayoutChange, CollectionInfo>();

@@ -19,7 +19,6 @@
 // M3. A migration publishes only if all its definitions have the versions that it wrote, so it cannot commit
 //     after another leader has released its locks.
 
-import { assert } from '@themisdb/base';
 import { themisError, retryError } from '@themisdb/protocol';
 import {
   type CollectionInfo,
@@ -178,13 +177,19 @@ export class Migrations {
 
   async #defineInPlace(collection: CollectionInfo, migration: Migration): Promise<CollectionInfo> {
     const { spec, indexes } = migration;
-    assert(
-      spec.name === collection.name,
-      'the ids of entities depend on the name of their collection',
-    );
-    const { schema, columns, foreignKeys, retention, sql, shardKey } = spec;
+    const { name, schema, columns, foreignKeys, retention, sql, shardKey } = spec;
     const layout = nextLayout(collection.layout, columns, migration);
-    const next = { ...collection, schema, columns, foreignKeys, retention, sql, shardKey, layout };
+    const next = {
+      ...collection,
+      name,
+      schema,
+      columns,
+      foreignKeys,
+      retention,
+      sql,
+      shardKey,
+      layout,
+    };
     const kept = collection.indexes.flatMap((index) => {
       const renamed =
         migration.keptIndexes === undefined ? index : migration.keptIndexes.get(index.id);
@@ -332,27 +337,31 @@ export class Migrations {
 export function isKnownToHold(
   key: ForeignKeySpec,
   old: CollectionInfo,
-  { keptColumns, changedColumns }: Pick<Migration, 'keptColumns' | 'changedColumns'>,
+  { spec, keptColumns, changedColumns }: Pick<Migration, 'spec' | 'keptColumns' | 'changedColumns'>,
 ): boolean {
-  const textOf = (each: ForeignKeySpec, rename: (column: string) => string | undefined): string => {
-    const isOwn = each.references.collection === old.name;
+  const textOf = (
+    each: ForeignKeySpec,
+    ownName: string,
+    rename: (column: string) => string | undefined,
+  ): string => {
+    const isOwn = each.references.collection === ownName;
     const pairs = columnPairsOf(each).map(({ column, references }) => [
       rename(column),
       isOwn && references !== '_key' ? rename(references) : references,
     ]);
     return JSON.stringify([
-      each.references.collection,
+      isOwn || each.references.collection,
       pairs,
       each.isMatchFull,
       each.includesShardKey,
     ]);
   };
-  const wanted = textOf(key, (column) => column);
+  const wanted = textOf(key, spec.name, (column) => column);
   const renamed = (column: string): string | undefined =>
     changedColumns.has(column) ? undefined : keptColumns.get(column);
   return (
     old.foreignKeys?.some(
-      (each) => (!each.isNotValid || key.isNotValid) && textOf(each, renamed) === wanted,
+      (each) => (!each.isNotValid || key.isNotValid) && textOf(each, old.name, renamed) === wanted,
     ) === true
   );
 }

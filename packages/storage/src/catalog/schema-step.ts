@@ -76,7 +76,7 @@ const kind = {
   transaction: 6,
   forgotten: 7,
 } as const;
-const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite', 'alter'];
+const changes: readonly ChangeOperation[] = ['truncate', 'drop', 'rewrite', 'alter', 'rename'];
 /**
  * Denotes the whole collection in an encoded list of index ids. No index has this id, because ids start
  * at 1.
@@ -199,9 +199,12 @@ export function clearingsOf(step: SchemaStep): readonly Clearing[] {
 
 /** Returns the entries of a step in the change log. */
 export function changesOfStep(step: SchemaStep): ChangeRecord[] {
-  const erasures = clearingsOf(step).flatMap(({ entry, change: operation }) =>
-    operation === undefined ? [] : [{ operation, collectionId: entry.info.id }],
-  );
+  const erasures = clearingsOf(step).flatMap(({ entry, change }) => {
+    if (change === undefined) return [];
+    // The followers of the new name need an event too.
+    const operations = change === 'rename' ? ([change, 'rewrite'] as const) : [change];
+    return operations.map((operation) => ({ operation, collectionId: entry.info.id }));
+  });
   const logged = mapEntries(step, withoutKeys);
   return [...erasures, { operation: 'define', collectionId: 0, detail: encodeStep(logged) }];
 }

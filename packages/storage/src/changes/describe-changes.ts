@@ -12,7 +12,7 @@ import { CommittedRecord } from '../format/record.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
 import { rangeOf } from '../format/keys.ts';
 import { decodeBlock } from '../series/block.ts';
-import { definitionAt } from '../catalog/layout-history.ts';
+import { definitionAt, nameAt } from '../catalog/layout-history.ts';
 
 /** A change that matches a request's filter. */
 export interface FoundChange {
@@ -66,8 +66,11 @@ export function findChange(
   const { isForBackup = false } = request;
   if (!(isForBackup ? isBackedUp(entry, operation) : isInFeed(entry, operation, at.timestamp)))
     return undefined;
-  const info = request.usesLatestColumns === true ? entry.info : definitionAt(entry, at.timestamp);
-  const { namespace, name, model } = info;
+  const shape = request.usesLatestColumns === true ? entry.info : definitionAt(entry, at.timestamp);
+  // A `rename` is the last event under the old name.
+  const name = nameAt(entry, operation === 'rename' ? at.timestamp - 1n : at.timestamp);
+  const info = name === shape.name ? shape : { ...shape, name };
+  const { namespace, model } = info;
   if (request.namespace !== undefined && request.namespace !== namespace) return undefined;
   const parents = isForBackup ? noParents : parentsOf(entry.info, catalog);
   if (
@@ -98,7 +101,7 @@ export function findChange(
       block: request.omitsDocuments === true && !isErased(detail) ? undefined : detail,
     };
   }
-  const shared = { ...place, operation };
+  const shared = { ...place, operation: operation === 'rename' ? 'rewrite' : operation };
   if (uuid === undefined) return { change: shared, collection: info };
   const urn = formatUrn({ model, namespace, collection: name, uuid });
   const lacksKey = isErased(detail);

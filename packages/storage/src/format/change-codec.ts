@@ -5,7 +5,8 @@ import type { Change } from '../contract/store.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
 
-export type ChangeOperation = Change['operation'];
+/** The change feed shows a `rename` as a `rewrite` under the collection's old name. */
+export type ChangeOperation = Change['operation'] | 'rename';
 
 /** A change as stored in the change space. The document is read separately, at the change's version. */
 export interface ChangeRecord {
@@ -66,6 +67,7 @@ const operations: readonly ChangeRecord['operation'][] = [
   'alter',
   'load',
   'event',
+  'rename',
 ];
 const backupOperations: ReadonlySet<string> = new Set(['define', 'points']);
 const extrasMark = 0xff;

@@ -33,7 +33,7 @@ import type { CommitTimestamps } from '../commit/effects-writer.ts';
 import type { Locks } from '../commit/validation.ts';
 import type { ParticipantContext } from './context.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
-import { withLayoutHistory } from '../catalog/layout-history.ts';
+import { withHistory } from '../catalog/layout-history.ts';
 import { deleteRows, droppedRowsKeptMs, forgetEntries } from '../mvcc/dropped-rows.ts';
 
 /** Turns a change of the catalog into a log command of one shard, and names the keys that it locks. */
@@ -53,7 +53,7 @@ export class SchemaWriter {
   ): Omit<BuiltCommand, 'command'> {
     const versions = { ...this.#context.retained.current, version: at.version };
     const step = mapEntries(withKeysDestroyed(stepAt(given, at.version), base), (entry) =>
-      withLayoutHistory(entry, base.entry(entry.info.id), versions),
+      withHistory(entry, base.entry(entry.info.id), versions),
     );
     const written = this.#putDefinitions(command, step);
     const cleared = this.#clearData(command, clearingsOf(step));

@@ -47,7 +47,7 @@ interface Lease {
   checkedMs: number;
 }
 
-/** A sequence that was renamed or dropped meanwhile makes the statement run again, on the new catalog. */
+/** A sequence that was dropped meanwhile makes the statement run again, on the new catalog. */
 function currentIn(catalog: Catalog, { id }: CollectionInfo): CollectionInfo {
   const sequence = catalog.byId(id);
   if (sequence !== undefined) return sequence;

@@ -50,6 +50,8 @@ test.each([
   ['t DROP n', '* FROM t WHERE id = 2', '2|S2|0.50'],
   ['t DROP s, ADD s text', 'count(s) FROM t', '0'],
   ['t DROP id CASCADE', '* FROM t WHERE n = 2', '2|S2|0.50'],
+  ['t RENAME TO u', 'u._id, n FROM u JOIN child ON id = child.t', 'u/2|2'],
+  ['child RENAME TO kid', '* FROM kid WHERE t = 2', '2'],
   ['t RENAME n TO m', 'id FROM t WHERE m = 3', '3'],
   ['t RENAME s TO name', "id FROM t WHERE lower(name) = 's3'", '3'],
   ['t RENAME id TO key', 'n FROM t JOIN child ON key = child.t', '2'],

@@ -465,7 +465,7 @@ defineAwaited<[number]>(
   async ([oid], catalog) => {
     const sequence = mustWritableSequence(oid, catalog);
     const value = await scopeOf(catalog).sequences.next(sequence);
-    drawnIn(catalog).byName.set(sequence.name, (drawnIn(catalog).last = value));
+    drawnIn(catalog).byOid.set(sequence.oid, (drawnIn(catalog).last = value));
     return value;
   },
   { needs: 'shipped state' },
@@ -482,7 +482,7 @@ defineAwaited<[number, Numeric, boolean?]>(
         `setval: value ${value} is out of bounds for sequence "${catalog.relations.relation(oid)!.name}" (${min}..${max})`,
       );
     await scopeOf(catalog).sequences.set(sequence, BigInt(value), isCalled);
-    if (isCalled) drawnIn(catalog).byName.set(sequence.name, value);
+    if (isCalled) drawnIn(catalog).byOid.set(sequence.oid, value);
     return value;
   },
   { needs: 'session' },
@@ -510,7 +510,7 @@ define<[number]>(
   '(regclass) → int8',
   ([oid], catalog) => {
     const relation = catalog.relations.relation(oid);
-    const value = relation && drawnIn(catalog).byName.get(relation.collection.name);
+    const value = relation && drawnIn(catalog).byOid.get(relation.collection.oid);
     if (value === undefined)
       throw sqlError(
         '55000',

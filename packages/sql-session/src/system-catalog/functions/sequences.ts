@@ -28,8 +28,8 @@ export interface SequenceUser {
 
 /** Other sessions cannot see a sequence that a transaction has changed, so its state is kept here until the commit. */
 export class SessionSequences {
-  /** The results of `currval`, by the name of the sequence, and of `lastval`. */
-  readonly drawn: { readonly byName: Map<string, Numeric>; last?: Numeric } = { byName: new Map() };
+  /** The results of `currval`, by the oid of the sequence, and of `lastval`. */
+  readonly drawn: { readonly byOid: Map<number, Numeric>; last?: Numeric } = { byOid: new Map() };
   /** Surrounds each draw of a statement that may be shipped, or has been. */
   aroundDraw:
     ((sequence: CollectionInfo, draw: () => Awaitable<Numeric>) => Awaitable<Numeric>) | undefined;
@@ -88,13 +88,6 @@ export class SessionSequences {
   restart(sequence: CollectionInfo, next: bigint): Promise<void> {
     assert(this.#isPrivate(sequence), 'a restart comes with a new definition');
     return this.set(sequence, next);
-  }
-
-  /** Follows a sequence that the transaction has renamed, and which is therefore a new collection. */
-  follow(old: CollectionInfo, renamed: CollectionInfo): void {
-    const [state, drawn] = [this.#private.get(old.id), this.drawn.byName.get(old.name)];
-    if (state !== undefined) this.#private.set(renamed.id, state);
-    if (drawn !== undefined) this.drawn.byName.set(renamed.name, drawn);
   }
 
   /** Writes the private states, just before the commit. */

@@ -232,8 +232,8 @@ export interface CollectionUse {
   readonly isResolved?: boolean | undefined;
   /** Whether the statement writes only rows that it has read for the same purpose. */
   readonly isPrefiltered?: boolean | undefined;
-  /** The columns to which the statement assigns, by the letter of the privilege. */
-  readonly assigned?: Readonly<Record<string, ReadonlySet<string>>> | undefined;
+  /** The attributes that the statement reads, inserts and updates, by the letter of the privilege. */
+  readonly attributes?: Readonly<Record<string, ReadonlySet<string>>> | undefined;
 }
 
 /** The restrictions of the principal for whom a catalog was filtered. */

@@ -74,11 +74,23 @@ export interface PolicyFrame {
 const revealing = ({ access }: CollectionInfo, privileges: string): string =>
   access === undefined ? privileges : `${privileges}r`;
 
-/** A patch can have the attributes that identify its entity. */
-const attributesIn = (documents: readonly ValueObject[], privilege: string): string[] =>
-  documents
-    .flatMap((each) => Object.keys(each))
-    .filter((name) => privilege !== 'w' || !['_key', '_id', '_rev'].includes(name));
+/** The attributes on which an operation needs a privilege, or undefined if it needs the privilege on the whole table. */
+function attributesFor(
+  privilege: string,
+  { use }: CollectionInfo,
+  documents: readonly ValueObject[] | undefined,
+): Iterable<string> | undefined {
+  // Only a plan of SQL confines itself to some attributes of the rows that it reads.
+  if (privilege === 'r') return use?.attributes?.['r'];
+  if (documents === undefined) return undefined;
+  return (
+    use?.attributes?.[privilege] ??
+    documents
+      .flatMap((each) => Object.keys(each))
+      // A patch can have the attributes that identify its entity.
+      .filter((name) => privilege !== 'w' || !['_key', '_id', '_rev'].includes(name))
+  );
+}
 
 const isDefiner = (principal: Principal): boolean =>
   'definerIn' in principal && principal.definerIn !== undefined;
@@ -135,10 +147,13 @@ export class AuthorizedTransaction
       isAllowed(principal, { permission: 'entity:read', namespace, collection: name });
     for (const object of objects) {
       const current = now.successorOf(object);
-      if (current === undefined || !mayRead(before, object)) continue;
+      if (current === undefined) continue;
+      const readsTable = mayRead(before, object);
+      if (!readsTable && !before.hasOnColumns(principal, object, 'r')) continue;
       const policies = now.policiesOn(principal, current);
       if (
-        mayRead(now, current) &&
+        (mayRead(now, current) ||
+          (!readsTable && now.keepsAll(principal, before.successorOf(object)!, current))) &&
         (policies === undefined ||
           equalValues(
             policies as unknown as Value,
@@ -189,8 +204,7 @@ export class AuthorizedTransaction
         privileges.isAllowed(withResolved(principal, [named.oid]), request)
       )
         continue;
-      const columns =
-        named.access && given && (use?.assigned?.[privilege] ?? attributesIn(given, privilege));
+      const columns = named.access && attributesFor(privilege, collection, given);
       if (columns === undefined || !privileges.hasOnColumns(principal, named, privilege, columns))
         throw denial(
           principal,
@@ -478,7 +492,7 @@ export class AuthorizedTransaction
 
   beginLoad(collection: CollectionInfo, options?: LoadOptions): RowLoader {
     const loader =
-      this.#check(collection, 'a', collection.use?.assigned && noItems)?.beginLoad(options) ??
+      this.#check(collection, 'a', collection.use?.attributes && noItems)?.beginLoad(options) ??
       this.inner.beginLoad(entryOf(collection), options);
     const finish = loader.finish.bind(loader);
     loader.finish = () => this.#redacted(collection, () => finish());

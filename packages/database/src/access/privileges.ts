@@ -358,7 +358,7 @@ export class Privileges {
     if (object?.access === undefined) return false;
     if (permission === 'collection:manage')
       return this.rolesOf(principal).includes(object.access.owner ?? '');
-    // Owning an object or writing one of its columns is enough to see it.
+    // Owning an object or having a privilege on one of its columns is enough to see it.
     const options =
       permission === 'collection:read'
         ? this.granted(principal, object, 'grantable') +
@@ -424,7 +424,13 @@ export class Privileges {
     return (
       granted.length > 0 &&
       [...names].every((name) => granted.some(({ column }) => column === ids.get(name))) &&
-      this.isWithinLimits(principal, { permission: 'entity:write', namespace, collection }) &&
+      Array.from(privileges).some((each) =>
+        this.isWithinLimits(principal, {
+          permission: permissionFor(each, 'r'),
+          namespace,
+          collection,
+        }),
+      ) &&
       this.maySee(principal, current)
     );
   }

@@ -294,6 +294,7 @@ export class BindContext {
   programClock: Expression | undefined;
   /** In the body of a `Program`: the context of its call, against whose limits the body counts. */
   caller: BindContext | undefined;
+  readonly #attributesRead = new Map<string, Set<string>>();
   #nextId = 1;
   #queries = 0;
   #expanded = 0;
@@ -320,11 +321,32 @@ export class BindContext {
     const { reader } = this.schema.catalog;
     if (reader === undefined) return collection;
     const isResolved = this.schema.catalog.byId(collection.id) === undefined;
-    if (privileges === 'r' && reader.role === undefined && !isResolved) return collection;
+    const read = this.attributesRead(collection);
+    if (privileges === 'r' && reader.role === undefined && !isResolved && read === undefined)
+      return collection;
+    const attributes = read && { r: read };
     return {
       ...collection,
-      use: { collection, privileges, role: reader.role, isPrefiltered, isResolved },
+      use: { collection, privileges, role: reader.role, isPrefiltered, isResolved, attributes },
     };
+  }
+
+  /**
+   * The attributes of a table that the statement reads with the present role's privileges, if a grant can depend on them.
+   * The set grows during binding; see column-reads.ts.
+   */
+  attributesRead({ id, access }: CollectionInfo): Set<string> | undefined {
+    const { reader } = this.schema.catalog;
+    if (
+      reader === undefined ||
+      access?.grants?.some(
+        ({ column, privileges }) => column !== undefined && privileges.includes('r'),
+      ) !== true
+    )
+      return undefined;
+    const key = `${id} ${reader.role ?? ''}`;
+    if (!this.#attributesRead.has(key)) this.#attributesRead.set(key, new Set());
+    return this.#attributesRead.get(key);
   }
 
   /** Notes the use of a parameter, and returns its type if that is known. @throws 42P02 */

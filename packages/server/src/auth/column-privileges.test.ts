@@ -39,10 +39,43 @@ test.each<Call>([
   expect((await ann.http(...call)).text).toContain('PERMISSION_DENIED');
 });
 
-test.each([
-  'SELECT (name) ON profiles TO ann',
-  'ALL (name) ON profiles TO ann',
-  'UPDATE (name) ON profiles TO ann WITH GRANT OPTION',
-])('GRANT %s is refused', (rest) =>
-  expect(root.sql(`GRANT ${rest}`)).rejects.toMatchObject({ code: '0A000' }),
-);
+test('a column privilege with GRANT OPTION is refused', () =>
+  expect(
+    root.sql('GRANT UPDATE (name) ON profiles TO ann WITH GRANT OPTION'),
+  ).rejects.toMatchObject({ code: '0A000' }));
+
+await root.sql(`CREATE TABLE staff (id int PRIMARY KEY, name text CHECK (name <> ''), pay text UNIQUE);
+  CREATE INDEX ON staff USING gin (to_tsvector('english', pay));
+  INSERT INTO staff SELECT i, 'name' || i, 'secret' || i FROM generate_series(1, 3) i;
+  GRANT SELECT (id, name), UPDATE (name), DELETE ON staff TO ann`);
+const sql = (query: string): Call => ['POST /query/sql', { query }];
+
+test('SELECT on columns applies to SQL over HTTP', async () => {
+  expect((await ann.http(...sql('SELECT name FROM staff WHERE id = 1'))).text).toContain('name1');
+});
+
+test.each<Call | [route: string]>([
+  sql('SELECT pay FROM staff'),
+  sql("UPDATE staff SET name = '' WHERE id = 1"),
+  sql("SELECT * FROM aql('FOR s IN staff RETURN s')"),
+  aql('FOR s IN staff RETURN s'),
+  aql('RETURN DOCUMENT("staff/1")'),
+  aql('UPDATE "1" WITH { name: "x" } IN staff RETURN OLD'),
+  aql('REMOVE "1" IN staff RETURN OLD'),
+  ['GET /entity/staff/1'],
+  ['PATCH /entity/staff/1?return_old=true', { name: 'x' }],
+  ['DELETE /entity/staff/1?return_old=true'],
+  ['GET /collections/staff/entities'],
+  ['POST /search/fulltext', { collection: 'staff', fields: ['pay'], query: 'x' }],
+  ['POST /graphql', { query: '{ staff { pay } }' }],
+])('a role with some columns gets no other through %s %j', async (route, body?) => {
+  const { text } = await ann.http(route, body);
+  expect(text).toMatch(/PERMISSION_DENIED|42501|_VIOLATION/);
+  expect(text).not.toContain('secret');
+});
+
+test('nor through the change feed or the statistics', async () => {
+  expect((await ann.http('GET /changefeed?collection=staff')).text).not.toContain('secret');
+  expect((await ann.http('GET /collections/staff')).text).not.toContain('secret');
+  expect((await ann.http(...sql('SELECT * FROM pg_stats'))).text).not.toContain('secret');
+});

@@ -66,11 +66,11 @@ export class CopyFrom {
   async run(): Promise<number> {
     const { block, collection, columns } = this.#deps;
     const hasDefaults = this.#omitted.every(({ spec }) => spec?.sql?.needsSession !== true);
-    const assigned = { a: new Set(columns.map(({ attribute }) => attribute)) };
+    const attributes = { a: new Set(columns.map(({ attribute }) => attribute)) };
     const usedIn = ({ guard }: Transaction): CollectionInfo =>
       guard === undefined
         ? collection
-        : { ...collection, use: { collection, privileges: 'a', assigned } };
+        : { ...collection, use: { collection, privileges: 'a', attributes } };
     // This also checks the permissions, before the client sends anything.
     const canLoad = await block.run((transaction) =>
       transaction.canLoad(usedIn(transaction), hasDefaults),

@@ -113,3 +113,194 @@ ALTER TABLE p DROP title, ADD title text;
 --> ALTER TABLE
 DROP ROLE column_writer;
 --> DROP ROLE
+CREATE ROLE column_reader;
+--> CREATE ROLE
+CREATE TABLE staff (id int PRIMARY KEY, name text, pay int UNIQUE, code int UNIQUE);
+--> CREATE TABLE
+INSERT INTO staff VALUES (1, 'a', 10, 1), (2, 'b', 20, 2);
+--> INSERT 0 2
+CREATE TABLE pays (id int, name text, pay int) PARTITION BY LIST (pay);
+--> CREATE TABLE
+CREATE TABLE low PARTITION OF pays FOR VALUES IN (10);
+--> CREATE TABLE
+CREATE TABLE high (pay int, name text, id int);
+--> CREATE TABLE
+ALTER TABLE pays ATTACH PARTITION high DEFAULT;
+--> ALTER TABLE
+INSERT INTO pays SELECT id, name, pay FROM staff;
+--> INSERT 0 2
+CREATE VIEW own_names WITH (security_invoker) AS SELECT name FROM staff;
+--> CREATE VIEW
+CREATE VIEW own_pay WITH (security_invoker) AS SELECT name FROM staff WHERE pay > 10;
+--> CREATE VIEW
+CREATE VIEW lent AS SELECT sum(pay) FROM staff;
+--> CREATE VIEW
+CREATE FUNCTION pay_of(int) RETURNS int LANGUAGE sql STABLE RETURN (SELECT pay FROM staff WHERE id = $1);
+--> CREATE FUNCTION
+CREATE FUNCTION everyone() RETURNS SETOF staff LANGUAGE sql STABLE AS 'SELECT * FROM staff';
+--> CREATE FUNCTION
+GRANT SELECT (id), ALL (name), INSERT (id), REFERENCES (code), DELETE ON staff TO column_reader;
+--> ERROR 42601
+GRANT SELECT (name) ON pays TO column_reader;
+--> GRANT
+GRANT SELECT ON own_names, own_pay, lent TO column_reader;
+--> GRANT
+GRANT CREATE ON SCHEMA public TO column_reader;
+--> GRANT
+SELECT attname, split_part(attacl::text, '/', 1) FROM pg_attribute WHERE attrelid = 'staff'::regclass AND attacl IS NOT NULL;
+--> SELECT 0 (attname 19, split_part 25)
+SELECT column_name::text, privilege_type::text FROM information_schema.column_privileges WHERE table_name = 'staff' AND grantee = 'column_reader';
+--> SELECT 0 (column_name 25, privilege_type 25)
+SET ROLE column_reader;
+--> SET
+SELECT id, name FROM staff;
+--> ERROR 42501
+SELECT name FROM staff WHERE id = 1 FOR UPDATE;
+--> ERROR 42501
+SELECT count(*) FROM staff;
+--> ERROR 42501
+SELECT a.name, b.id FROM staff a LEFT JOIN staff b ON a.id = b.id + 1;
+--> ERROR 42501
+SELECT pay FROM staff;
+--> ERROR 42501
+SELECT pay FROM staff WHERE id = 1;
+--> ERROR 42501
+SELECT * FROM staff;
+--> ERROR 42501
+SELECT staff FROM staff;
+--> ERROR 42501
+SELECT to_jsonb(s) ->> 'name' FROM staff s;
+--> ERROR 42501
+SELECT count(s.*) FROM staff s;
+--> ERROR 42501
+SELECT c FROM staff s (a, b, c);
+--> ERROR 42501
+SELECT name FROM staff WHERE pay = 10;
+--> ERROR 42501
+SELECT name FROM staff ORDER BY pay;
+--> ERROR 42501
+SELECT max(pay) FROM staff;
+--> ERROR 42501
+SELECT pay FROM staff GROUP BY id;
+--> ERROR 42501
+SELECT rank() OVER (ORDER BY pay) FROM staff;
+--> ERROR 42501
+SELECT name FROM staff JOIN (VALUES (10)) v (pay) USING (pay);
+--> ERROR 42501
+SELECT name FROM staff NATURAL JOIN (VALUES (10)) v (pay);
+--> ERROR 42501
+SELECT s.pay FROM (VALUES (1)) v (k) LEFT JOIN staff s ON s.id = k;
+--> ERROR 42501
+SELECT (SELECT pay) FROM staff;
+--> ERROR 42501
+SELECT name FROM (SELECT * FROM staff) s;
+--> ERROR 42501
+SELECT 10 IN (SELECT pay FROM staff);
+--> ERROR 42501
+WITH s AS (SELECT pay FROM staff) TABLE s;
+--> ERROR 42501
+EXPLAIN SELECT pay FROM staff;
+--> ERROR 42501
+CREATE TABLE stolen AS SELECT pay FROM staff;
+--> ERROR 42501
+SELECT pay_of(1);
+--> ERROR 42501
+SELECT name FROM everyone();
+--> ERROR 42501
+TABLE own_names;
+--> ERROR 42501
+TABLE own_pay;
+--> ERROR 42501
+SELECT name, sum FROM staff, lent;
+--> ERROR 42501
+SELECT name FROM pays;
+--> SELECT 2 (name 25)
+--> ["a"]
+--> ["b"]
+SELECT name FROM pays WHERE pay = 10;
+--> ERROR 42501
+SELECT tableoid::regclass FROM pays;
+--> ERROR 42501
+SELECT name FROM low;
+--> ERROR 42501
+UPDATE staff SET name = name || 'x' WHERE id = 1 RETURNING name;
+--> ERROR 42501
+UPDATE staff SET name = pay;
+--> ERROR 42501
+UPDATE staff SET name = 'y' WHERE pay = 10;
+--> ERROR 42501
+UPDATE staff SET name = 'y' RETURNING *;
+--> ERROR 42501
+DELETE FROM staff WHERE id = 1 RETURNING pay;
+--> ERROR 42501
+DELETE FROM staff USING (VALUES (10)) v (n) WHERE pay = n;
+--> ERROR 42501
+INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = staff.name || excluded.name RETURNING name;
+--> ERROR 42501
+INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = staff.pay;
+--> ERROR 42501
+INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = 'd' WHERE staff.pay = 10;
+--> ERROR 42501
+INSERT INTO staff VALUES (3, 'c') ON CONFLICT (pay) DO NOTHING;
+--> ERROR 42501
+INSERT INTO staff VALUES (1, 'c') ON CONFLICT DO NOTHING;
+--> ERROR 42501
+INSERT INTO staff VALUES (3, 'c') RETURNING pay;
+--> ERROR 42501
+MERGE INTO staff USING (VALUES (2)) v (k) ON id = k WHEN MATCHED THEN UPDATE SET name = 'm';
+--> ERROR 42501
+MERGE INTO staff USING (VALUES (2)) v (k) ON id = k WHEN MATCHED THEN UPDATE SET name = pay;
+--> ERROR 42501
+MERGE INTO staff USING (VALUES (2)) v (k) ON id = k WHEN MATCHED AND pay = 20 THEN DELETE;
+--> ERROR 42501
+CREATE TABLE by_code (code int REFERENCES staff (code));
+--> ERROR 42501
+CREATE TABLE by_pay (pay int REFERENCES staff (pay));
+--> ERROR 42501
+CREATE TABLE by_id (id int REFERENCES staff);
+--> ERROR 42501
+SELECT has_table_privilege('staff', 'SELECT'), has_any_column_privilege('staff', 'SELECT'), has_column_privilege('staff', 'pay', 'SELECT'), has_column_privilege('staff', 'code', 'REFERENCES');
+--> SELECT 1 (has_table_privilege 16, has_any_column_privilege 16, has_column_privilege 16, has_column_privilege 16)
+--> ["f","f","f","f"]
+RESET ROLE;
+--> RESET
+ALTER TABLE staff RENAME name TO title;
+--> ALTER TABLE
+ALTER TABLE staff RENAME pay TO name;
+--> ALTER TABLE
+ALTER TABLE staff RENAME TO crew;
+--> ALTER TABLE
+ALTER TABLE crew ENABLE ROW LEVEL SECURITY;
+--> ALTER TABLE
+CREATE POLICY well_paid ON crew USING (name > 10);
+--> CREATE POLICY
+SET ROLE column_reader;
+--> SET
+SELECT title FROM crew;
+--> ERROR 42501
+SELECT name FROM crew;
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+REVOKE SELECT (title) ON crew FROM column_reader;
+--> REVOKE
+SET ROLE column_reader;
+--> SET
+SELECT title FROM crew;
+--> ERROR 42501
+SELECT id FROM crew;
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+REVOKE SELECT ON crew FROM column_reader;
+--> REVOKE
+SET ROLE column_reader;
+--> SET
+SELECT count(*) FROM crew;
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+DROP OWNED BY column_reader;
+--> DROP OWNED
+DROP ROLE column_reader;
+--> DROP ROLE

@@ -46,6 +46,7 @@ import {
 } from '../expressions/typed.ts';
 import { startOfCalls } from '../../plan/write-events.ts';
 import { storedStatement, printStored } from '../stored/print-stored.ts';
+import { withRecordedReads } from '../column-reads.ts';
 import { noteUse } from '../resolutions.ts';
 
 /** The place of an item in a FROM clause. */
@@ -346,7 +347,7 @@ function fromEntry(collection: CollectionInfo, range: pg.RangeVar, context: Bind
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
     scanTable(row, used, context),
-    tableOver(collection, variable(row), name, context.schema),
+    withRecordedReads(tableOver(collection, variable(row), name, context.schema), context),
     alias,
   );
 }
@@ -364,7 +365,11 @@ function fromPartitions(
       [partition],
       context,
     );
-    return { guard, table, nodes: scanTable(row, partition, context) };
+    return {
+      guard,
+      table: withRecordedReads(table, context),
+      nodes: scanTable(row, partition, context),
+    };
   });
   const { nodes, table } = parts[0]!;
   if (parts.length === 1) return relationOf(nodes, table, range.alias);

@@ -94,7 +94,7 @@ function chooseArbiters(
       `constraint "${infer.conname}" for table "${sqlNameOf(target.collection)}" does not exist`,
     );
   }
-  const site = target.site('ON CONFLICT', [], relationOf([], target.table('#'), undefined));
+  const site = target.site('ON CONFLICT', [], relationOf([], target.unreadTable('#'), undefined));
   const keys = nodesAs(infer.indexElems, 'IndexElem').map(
     ({ name, expr }) => expr ?? columnNode(name!),
   );

@@ -31,6 +31,7 @@ import {
   type Scope,
   type Site,
 } from '../context.ts';
+import { withRecordedReads } from '../column-reads.ts';
 import { leavesOf, withPartitionColumns } from '../partitions.ts';
 import { Scope as NameScope, type Names, type Table } from '../scope.ts';
 import {
@@ -89,12 +90,14 @@ export class Target {
       context.schema.catalog.reader === undefined || verb === 'MERGE'
         ? this.collection
         : context.using(this.collection, privilegesOfWrite(statement, verb), verb !== 'INSERT');
+    const read = context.attributesRead(this.collection);
+    const attributes = { ...this.assigned, ...(read && { r: read }) };
     this.written =
       context.schema.catalog.reader === undefined
         ? written
         : {
             ...written,
-            use: { collection: this.collection, ...written.use, assigned: this.assigned },
+            use: { collection: this.collection, ...written.use, attributes },
           };
     this.partitions = this.collection.sql?.partitioning && leavesOf(this.written, context);
     this.range = relation!;
@@ -108,6 +111,11 @@ export class Target {
   }
 
   table(row: string, name: string = this.#name): Table {
+    return withRecordedReads(this.unreadTable(row, name), this.context);
+  }
+
+  /** The table for expressions that are only compared with those of its indexes, and never evaluated. */
+  unreadTable(row: string, name: string = this.#name): Table {
     const table = tableOver(this.collection, variable(row), name, this.context.schema);
     this.context.schema.resolutions?.noteRange(
       this.range.location,

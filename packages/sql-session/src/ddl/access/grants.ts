@@ -156,6 +156,8 @@ function applied(
   }, grants);
 }
 
+const columnPrivileges = ['select', 'insert', 'update', 'references'];
+
 /** Carries out a statement for the object as a whole, and for each column that it names. */
 async function grantOnParts(
   object: CollectionInfo,
@@ -167,7 +169,11 @@ async function grantOnParts(
     return await grantOn(object, statement, ddl);
   const ids = columnIdsOf(object.layout);
   for (const { priv_name: name = 'all', cols } of named) {
-    const single = { ...statement, privileges: [{ AccessPriv: { priv_name: name } }] };
+    const names = name === 'all' ? columnPrivileges : [name];
+    const single = {
+      ...statement,
+      privileges: names.map((each) => ({ AccessPriv: { priv_name: each } })),
+    };
     const grantOnCurrent = (column?: number): Promise<void> =>
       grantOn(ddl.session.schema.catalog().byId(object.id)!, single, ddl, column);
     if (cols === undefined) await grantOnCurrent();
@@ -184,17 +190,12 @@ async function grantOnParts(
 }
 
 function mustApplyToColumns(name: string, table: CollectionInfo, statement: pg.GrantStmt): void {
-  if (!['insert', 'update', 'select', 'references', 'all'].includes(name))
+  if (name !== 'all' && !columnPrivileges.includes(name))
     throw sqlError('0LP01', `invalid privilege type ${name.toUpperCase()} for column`);
   if (table.layout === undefined || table.sql?.view !== undefined)
     throw unsupported(
       'a column privilege on a view or a collection without declared columns',
       'Use a table.',
-    );
-  if (name !== 'insert' && name !== 'update')
-    throw unsupported(
-      `the column privilege ${name.toUpperCase()}`,
-      'Columns can have INSERT and UPDATE. To hide a column, grant SELECT on a view without it.',
     );
   if (statement.grant_option === true)
     throw unsupported(

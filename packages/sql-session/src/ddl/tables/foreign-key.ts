@@ -51,13 +51,18 @@ export function foreignKeyOf(
     const kind = isTemporary(draft.schema) ? 'temporary' : 'permanent';
     throw sqlError('42P16', `constraints on ${kind} tables may reference only ${kind} tables`);
   }
-  if (
-    other !== undefined &&
-    !draft.ddl.session.privileges.has(draft.ddl.session.caller.principal, other, 'x')
-  )
-    throw sqlError('42501', `permission denied for table ${pktable!.relname}`, {
-      hint: 'A foreign key needs the privilege REFERENCES.',
-    });
+  const mustBeGranted = (attributes: readonly string[]): void => {
+    const { privileges, caller } = draft.ddl.session;
+    if (
+      other !== undefined &&
+      !privileges.has(caller.principal, other, 'x') &&
+      !privileges.hasOnColumns(caller.principal, other, 'x', attributes)
+    )
+      throw sqlError('42501', `permission denied for table ${pktable!.relname}`, {
+        hint: 'A foreign key needs the privilege REFERENCES on the table or on the referenced columns.',
+      });
+  };
+  mustBeGranted([]);
   const target = other ?? own;
   if (target.sql?.partitioning !== undefined)
     throw unsupported(
@@ -92,6 +97,7 @@ export function foreignKeyOf(
     throw invalid('foreign key referenced-columns list must not contain duplicates');
   if (referenced === undefined)
     throw sqlError('42704', `there is no primary key for referenced table "${targetName}"`);
+  mustBeGranted(referenced);
   if (referenced.length !== columns.length)
     throw invalid('number of referencing and referenced columns for foreign key disagree');
   const deleteSets =

@@ -11,7 +11,6 @@ import {
   type RoleEdit,
   type SqlRole,
   systemNamespace,
-  nextRoleOid,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Authenticator } from './authenticator.ts';
@@ -130,7 +129,7 @@ export class Users {
         throw themisError('USER_EXISTS', { message: `there is a user ${name}` });
       }
       mustKnowRoles(change, grants);
-      const record = { ...account, oid: nextRoleOid(change.users()) };
+      const record = { ...account, oid: change.snapshot().nextUserOid };
       await change.put(record);
       return record;
     });
@@ -198,18 +197,20 @@ export class Users {
     return this.#changeFor(
       { principal, namespace, permission: 'access:manage' },
       async (change) => {
-        const { sqlRoles: before, isOpen } = change.snapshot();
+        const { sqlRoles: before, isOpen, nextUserOid } = change.snapshot();
         const after = new Map(before);
-        edit(after);
+        edit(after, nextUserOid);
         for (const name of new Set([...before.keys(), ...after.keys()])) {
           const role = after.get(name);
           if (role === before.get(name)) continue;
+          // A role that was dropped and created again keeps no password, grant or key.
+          const old = change.user(name)?.oid === role?.oid ? change.user(name) : undefined;
           if (role === undefined) await change.remove(mustUser(change, name));
-          else await change.put(await this.#recordOf(role, change.user(name), isOpen));
-          if (role === undefined || role.password !== undefined)
+          else await change.put(await this.#recordOf(role, old, isOpen));
+          if (old === undefined || role!.password !== undefined)
             await removeTokens(
               change,
-              (token) => token.user === name && (role === undefined || token.kind !== 'key'),
+              (token) => token.user === name && (old === undefined || token.kind !== 'key'),
             );
         }
       },

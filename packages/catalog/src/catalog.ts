@@ -176,6 +176,8 @@ export interface CollectionInfo {
   readonly id: number;
   /** A truncation or a rewrite replaces a collection by one with a new id. This is the id of the first. */
   readonly originId?: number | undefined;
+  /** The id of the first collection of its namespace, which may be gone. See `namespaceIdOf`. */
+  readonly namespaceId?: number | undefined;
   /** The identity of the object in SQL. Unlike the ids, it is the same in a copy of the namespace. */
   readonly oid: number;
   readonly partOids?: CollectionSpec['partOids'];

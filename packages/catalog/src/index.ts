@@ -115,6 +115,7 @@ export { CatalogIndex, type CatalogChange, type CatalogKey } from './catalog.ts'
 export {
   byOid,
   byOwnedOid,
+  namespaceIdOf,
   ownersOfSequence,
   sequenceNamesOf,
   withServerKeys,

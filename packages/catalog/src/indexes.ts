@@ -20,6 +20,20 @@ export const temporaryObjects: CatalogIndex = CatalogIndex.where(({ name }) => i
 
 export const bySchema: CatalogIndex = new CatalogIndex((entry) => [sqlSchemaOf(entry)]);
 
+const byNamespaceId = new CatalogIndex(({ namespaceId }) =>
+  namespaceId === undefined ? undefined : [namespaceId],
+);
+
+/**
+ * Tells a namespace from all others, including dropped ones of the same name. A namespace has no record of its own, so each new
+ * collection takes the id from the existing ones. Undefined if there are none, and for the default namespace, which always exists.
+ */
+export function namespaceIdOf(catalog: Catalog, namespace: string): number | undefined {
+  // Two transactions can each have created a first collection.
+  const ids = catalog.keys(namespace, byNamespaceId) as readonly number[];
+  return ids.length === 0 ? undefined : Math.min(...ids);
+}
+
 const byForeignKeyTarget = new CatalogIndex(({ foreignKeys }) =>
   foreignKeys?.map(({ references }) => references.collection),
 );

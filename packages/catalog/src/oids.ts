@@ -45,6 +45,7 @@ export type PartKind =
   | 'default'
   | 'trigger'
   | 'policy'
+  | 'extension'
   | 'publication'
   | 'membership'
   | 'default grants';
@@ -96,6 +97,7 @@ export function partsOf(entry: CollectionInfo): Part[] {
     ...foreignKeys.map((_, position) => foreignKeyPart(entry, position)),
     ...named('trigger', sql?.triggers),
     ...named('policy', access?.policies),
+    ...named('extension', sql?.database?.extensions),
     ...(sql?.database?.publications ?? []).map(({ id }): Part => `publication:${id}`),
     ...(access?.publications ?? []).map((id): Part => `membership:${id}`),
     ...(access?.defaults ?? []).map(({ kind, owner }): Part => `default grants:${kind} ${owner}`),
@@ -115,5 +117,6 @@ export function oidsOf({ oid, partOids = {}, sql }: CollectionInfo): number[] {
     ),
     ...Object.values<number>(partOids),
     ...(sql?.enum?.labelOids ?? []),
+    ...(sql?.database?.subscriptions ?? []).map(({ id }) => id),
   ];
 }

@@ -78,7 +78,14 @@ export interface SecretRecord {
   readonly secret: string;
 }
 
-export type AuthRecord = SecretRecord | RoleRecord | UserRecord | TokenRecord | RevocationRecord;
+/** Keeps the oid of a removed user from being used again. It is stored under the key `counter`. */
+export interface CounterRecord {
+  readonly type: 'counter';
+  readonly nextUserOid: number;
+}
+
+export type AuthRecord =
+  SecretRecord | CounterRecord | RoleRecord | UserRecord | TokenRecord | RevocationRecord;
 
 export function isFullAdmin({ role, namespaces, collections }: Grant): boolean {
   return role === 'admin' && collections === undefined && namespaces.includes(allNamespaces);

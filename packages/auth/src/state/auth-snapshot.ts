@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import {
+  nextRoleOid,
   type AccessRequest,
   allNamespaces,
   backgroundWorker,
@@ -66,6 +67,7 @@ export class AuthSnapshot {
   /** Whether access is unrestricted, because the server has neither users nor certificates. */
   readonly isOpen: boolean;
   readonly sqlRoles: SqlRoles;
+  readonly nextUserOid: number;
   readonly #secret: string | undefined;
 
   constructor(
@@ -76,16 +78,19 @@ export class AuthSnapshot {
       revocations,
       roles = [],
       secret,
+      oidMin,
     }: {
       readonly users: readonly UserRecord[];
       readonly tokens: readonly TokenRecord[];
       readonly revocations: readonly RevocationRecord[];
       readonly roles?: readonly RoleRecord[];
       readonly secret?: string | undefined;
+      readonly oidMin?: number | undefined;
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
     this.sqlRoles = new Map(users.map((user) => [user.name, sqlRoleOf(user)]));
+    this.nextUserOid = nextRoleOid(users, oidMin);
     this.#secret = secret;
     this.roles = new Map<string, Role>([
       ...Object.entries(builtIn),

@@ -108,6 +108,7 @@ export class AuthStore {
       tokens: records.filter(isToken),
       roles: records.filter(isRole),
       secret: records.find((one) => one.type === 'secret')?.secret,
+      oidMin: records.find((one) => one.type === 'counter')?.nextUserOid,
       revocations: records.filter(isRevocation),
     });
   }
@@ -145,8 +146,10 @@ export class AuthStore {
             await transaction.remove(collection, homeKey(keyOf(record)));
         },
       });
+      if (records.some((each) => isUser(each) && !after.has(keyOf(each))))
+        await put({ type: 'counter', nextUserOid: this.#snapshotOf(records).nextUserOid });
       const staysOpen = [...records, ...after.values()].every(
-        (each) => isUser(each) && each.leavesOpen,
+        (each) => each.type === 'counter' || (isUser(each) && each.leavesOpen),
       );
       if (!this.#isSecured && !staysOpen) mustHaveAdmin([...after.values()]);
       await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
@@ -186,7 +189,8 @@ function isRevocation(record: AuthRecord): record is RevocationRecord {
 function keyOf(record: AuthRecord): string {
   switch (record.type) {
     case 'secret':
-      return 'secret';
+    case 'counter':
+      return record.type;
     case 'user':
       return `user:${record.name}`;
     case 'role':

@@ -25,13 +25,15 @@ export interface SqlRole {
 
 export type SqlRoles = ReadonlyMap<string, SqlRole>;
 
-/** Edits a copy of all roles. It can be called more than once. */
-export type RoleEdit = (roles: Map<string, SqlRole>) => void;
+/** Edits a copy of all roles. It can be called more than once. `oidMin` is that of `RoleDirectory`. */
+export type RoleEdit = (roles: Map<string, SqlRole>, oidMin: number) => void;
 
 /** The users of a server. */
 export interface RoleDirectory {
   /** Every change yields a new map. */
   roles(): SqlRoles;
+  /** An oid above those of all present and dropped roles. */
+  oidMin(): number;
   /** Whether a principal's credential is still valid, and does not rule out a request, as a restricted API key can. */
   readonly isWithinLimits: Authorizer;
   /** Resolves when `roles` has the changes that other nodes have made. */
@@ -44,6 +46,7 @@ const none: SqlRoles = new Map();
 
 export const noRoles: RoleDirectory = {
   roles: () => none,
+  oidMin: () => oidRanges.role.first,
   isWithinLimits: () => false,
   catchUp: () => Promise.resolve(),
   change: () =>
@@ -67,8 +70,11 @@ export function membershipsOf(
   return found;
 }
 
-export function nextRoleOid(roles: Iterable<Pick<SqlRole, 'oid'>>): number {
-  let next: number = oidRanges.role.first;
+export function nextRoleOid(
+  roles: Iterable<Pick<SqlRole, 'oid'>>,
+  oidMin: number = oidRanges.role.first,
+): number {
+  let next = oidMin;
   for (const { oid } of roles) next = Math.max(next, oid + 1);
   return next;
 }

@@ -7,6 +7,7 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
     id: _id,
     layout: _layout,
     originId: _originId,
+    namespaceId: _namespaceId,
     namespace: _namespace,
     colocatedIn: _colocatedIn,
     indexes: _indexes,

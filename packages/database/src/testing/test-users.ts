@@ -1,6 +1,6 @@
 import { embeddedCaller, type Caller } from '../access/caller.ts';
 import type { Authorizer, Permission } from '../access/permission.ts';
-import type { RoleDirectory, SqlRoles } from '../access/role-directory.ts';
+import { nextRoleOid, type RoleDirectory, type SqlRoles } from '../access/role-directory.ts';
 import type { OpenDatabase } from '../session/open-database.ts';
 import { Session } from '../session/session.ts';
 
@@ -28,13 +28,16 @@ export function sessionWithout(
 
 export function rolesInMemory(): RoleDirectory {
   let roles: SqlRoles = new Map();
+  let oidMin = nextRoleOid([]);
   return {
     roles: () => roles,
+    oidMin: () => oidMin,
     isWithinLimits: () => true,
     catchUp: () => Promise.resolve(),
     change(_, edit) {
       const next = new Map(roles);
-      edit(next);
+      edit(next, oidMin);
+      oidMin = nextRoleOid(next.values(), oidMin);
       roles = next;
       return Promise.resolve();
     },

@@ -20,6 +20,7 @@ export function withRoles(data: NodeData): { database: OpenDatabase; access: Aut
     isAllowed: (principal, request) => access.isAllowed(trusted(principal), request),
     roles: {
       roles: () => access.snapshot.sqlRoles,
+      oidMin: () => access.snapshot.nextUserOid,
       isWithinLimits: (principal, request) =>
         access.snapshot.isWithinLimits(trusted(principal), request),
       catchUp: () => access.refresh(),

@@ -564,6 +564,7 @@ function makeServices(
     isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
     roles: {
       roles: () => access.snapshot.sqlRoles,
+      oidMin: () => access.snapshot.nextUserOid,
       isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
       catchUp: () => access.catchUp(),
       change: (caller, edit) => users.changeRoles(caller, edit),

@@ -87,7 +87,7 @@ export class WalSender {
     const { session, databaseName } = this.#sql;
     if (command === 'identify_system')
       return {
-        systemid: String(databaseOid(databaseName)),
+        systemid: String(databaseOid(session.database.store.catalog(), session.namespace)),
         timeline: '1',
         xlogpos: formatLsn(await currentLsn(session.database)),
         dbname: databaseName,

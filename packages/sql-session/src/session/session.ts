@@ -31,6 +31,7 @@ import {
   type SqlErrorFacts,
 } from '@themisdb/sql';
 import type { LockWait, LockWaitListener, Transaction } from '@themisdb/storage';
+import { databaseOid } from '../system-catalog/names/oids.ts';
 import type { CopyChannel } from '../copy/copy.ts';
 import { Listener } from '../notify/listener.ts';
 import { CallStack, type CodeSession } from '../routines/call-stack.ts';
@@ -168,7 +169,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       this,
       () => (this.#startMs ??= Math.floor(database.env.clock.nowMs())),
     );
-    this.counters = engine.counters.of(namespace);
+    this.counters = engine.counters.of(namespace, databaseOid(database.store.catalog(), namespace));
     if (connection === undefined) return;
     engine.sessions.add(this);
     this.counters.sessions++;

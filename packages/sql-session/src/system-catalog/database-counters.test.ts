@@ -37,3 +37,28 @@ test('the other queries of monitoring tools find their rows', () =>
       FROM pg_stat_bgwriter, pg_stat_archiver, pg_stat_wal, pg_stat_database_conflicts WHERE datname = current_database()`;
     expect(await new TestConnection(open).query(query)).toBe('0|0|0|0|10');
   }));
+
+test('a database that is created again starts with new counters', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const commits = "SELECT xact_commit FROM pg_stat_database WHERE datname = 'other'";
+    await sql.must('CREATE DATABASE other');
+    const other = new TestConnection(open, undefined, 'other');
+    await other.must('SELECT 1');
+    expect(await sql.query(commits)).toBe('1');
+    other.session.close();
+    await sql.must('DROP DATABASE other');
+    await sql.must('CREATE DATABASE other');
+    expect(await sql.query(commits)).toBe('0');
+  }));
+
+test('a namespace keeps its oid when its first collection is dropped', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const query = "SELECT oid FROM pg_database WHERE datname = 'implied'";
+    const first = await open.store.createCollection('implied', { name: 'a' });
+    const oid = await sql.query(query);
+    await open.store.createCollection('implied', { name: 'b' });
+    await open.store.dropCollection(first);
+    expect(await sql.query(query)).toBe(oid);
+  }));

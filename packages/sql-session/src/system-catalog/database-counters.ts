@@ -19,7 +19,7 @@ export const counterNames = [
   'temp_bytes',
 ] as const;
 
-export type DatabaseCounters = { readonly namespace: string } & Record<
+export type DatabaseCounters = { readonly namespace: string; readonly oid: number } & Record<
   (typeof counterNames)[number],
   number
 >;
@@ -28,17 +28,18 @@ export type DatabaseCounters = { readonly namespace: string } & Record<
 const databasesMax = 10_000;
 
 export class CountersByDatabase {
-  readonly #all = new LRUCache<string, DatabaseCounters>({
+  readonly #all = new LRUCache<number, DatabaseCounters>({
     maxSize: databasesMax,
     sizeCalculation: () => 1,
   });
 
-  of(namespace: string): DatabaseCounters {
-    let counters = this.#all.get(namespace);
+  /** @param oid Tells the database from an earlier one of the same name. */
+  of(namespace: string, oid: number): DatabaseCounters {
+    let counters = this.#all.get(oid);
     if (counters === undefined) {
       const zeros = Object.fromEntries(counterNames.map((name) => [name, 0]));
-      counters = { ...zeros, namespace } as DatabaseCounters;
-      this.#all.set(namespace, counters);
+      counters = { ...zeros, namespace, oid } as DatabaseCounters;
+      this.#all.set(oid, counters);
     }
     return counters;
   }

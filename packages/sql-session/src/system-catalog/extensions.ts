@@ -160,7 +160,11 @@ export function installedExtensions({
   ];
 }
 
-/** pg_dump leaves out an extension with a low oid. */
-export function extensionOid(name: string): number {
-  return name === 'plpgsql' ? 13_561 : oidOfName(name);
+/** pg_dump leaves out an extension with a low oid. One that is used without CREATE EXTENSION has no record. */
+export function extensionOid(
+  name: string,
+  { relations }: { readonly relations: Relations },
+): number {
+  if (name === 'plpgsql') return 13_561;
+  return relations.databaseEntry?.partOids?.[`extension:${name}`] ?? oidOfName(name);
 }

@@ -157,7 +157,7 @@ async function slotRows({
       slot_name: slot.name,
       plugin: 'pgoutput',
       slot_type: 'logical',
-      datoid: databaseOid(name),
+      datoid: databaseOid(database.store.catalog(), slot.namespace),
       database: name,
       temporary: false,
       active: pid !== undefined,
@@ -215,7 +215,7 @@ export const replicationRows: Readonly<Record<string, RowSource>> = {
   pg_subscription: (catalog) =>
     (catalog.database.subscriptions ?? []).map((each) => ({
       oid: each.id,
-      subdbid: databaseOid(scopeOf(catalog).databaseName),
+      subdbid: databaseOid(catalog.whole, catalog.session.namespace),
       subskiplsn: each.skippedLsn ?? '0/0',
       subname: each.name,
       subowner: superuserOid,

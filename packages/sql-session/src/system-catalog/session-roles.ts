@@ -339,7 +339,7 @@ export class SessionRoles implements SettingsGuard {
     const [roles, edits] = [new Map(this.all), [...(this.#pending?.edits ?? []), edit]];
     if (edits.length > editsMax)
       throw sqlError('54000', `a transaction can change roles ${editsMax} times`);
-    edit(roles);
+    edit(roles, this.#shared.directory.oidMin());
     this.#pending = { edits, roles };
   }
 
@@ -352,8 +352,8 @@ export class SessionRoles implements SettingsGuard {
     const [{ edits }, login] = [this.#pending!, this.#login];
     return this.#shared.directory.change(
       { principal: 'login' in login ? login.login : login, namespace: this.#namespace },
-      (roles) => {
-        for (const edit of edits) edit(roles);
+      (roles, oidMin) => {
+        for (const edit of edits) edit(roles, oidMin);
       },
     );
   }

@@ -34,6 +34,7 @@ export function encodeEntry({
   if (layoutChanges !== undefined) stored['layoutChanges'] = plain(layoutChanges);
   if (formerNames !== undefined) stored['formerNames'] = plain(formerNames);
   if (info.originId !== undefined) stored['originId'] = info.originId;
+  if (info.namespaceId !== undefined) stored['namespaceId'] = info.namespaceId;
   if (info.publicVersion !== undefined) stored['publicVersion'] = info.publicVersion;
   if (info.state !== undefined) stored['state'] = info.state;
   stored['indexes'] = indexes.map(indexToValue);
@@ -85,6 +86,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     state: stored['state'] as CollectionInfo['state'],
     oid: stored['oid'] as number,
     partOids: stored['partOids'] as CollectionInfo['partOids'],
+    namespaceId: stored['namespaceId'] as number | undefined,
     originId: stored['originId'] as number | undefined,
   };
   const historyStart = BigInt(`0x${stored['historyStart'] as string}`);

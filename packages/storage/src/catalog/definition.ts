@@ -2,6 +2,7 @@ import { equalValues, objectFrom } from '@themisdb/base';
 import {
   attributeOfColumn,
   uuidNamespaceOf,
+  defaultNamespace,
   isModel,
   isName,
   models,
@@ -21,6 +22,7 @@ import {
   publicVersionOf,
   databaseEntryName,
   catalogSchemaOid,
+  namespaceIdOf,
   oidOffsets,
 } from '@themisdb/catalog';
 import type { IdSource } from '../contract/id-source.ts';
@@ -60,6 +62,8 @@ export async function defineCollection(
     id,
     oid,
     partOids: spec.partOids,
+    namespaceId:
+      namespace === defaultNamespace ? undefined : (namespaceIdOf(deps.catalog(), namespace) ?? id),
     namespace,
     name: spec.name,
     model,

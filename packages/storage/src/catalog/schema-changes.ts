@@ -116,13 +116,19 @@ export class SchemaChanges {
       const infos: CollectionInfo[] = [];
       for (const { namespace, spec, layout, indexes: specs } of wanted) {
         const info = await this.#define(namespace, spec);
+        const { namespaceId } = infos.find((each) => each.namespace === namespace) ?? info;
         const first = await ids.take('index', specs.length);
         const indexes = specs.map((index, n): IndexInfo => ({
           ...defineIndex(indexKinds, index, { id: first + n, collectionId: info.id }, info),
           state: 'ready',
         }));
         infos.push(
-          await withPartOids(this.#deps, { ...info, layout: layout ?? info.layout, indexes }),
+          await withPartOids(this.#deps, {
+            ...info,
+            namespaceId,
+            layout: layout ?? info.layout,
+            indexes,
+          }),
         );
       }
       const [entry, ...related] = infos.map((info) => ({

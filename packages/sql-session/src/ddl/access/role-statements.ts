@@ -179,9 +179,9 @@ export function createRole(
     listed(options, 'addroleto', ddl),
     listed(options, 'rolemembers', ddl),
   ];
-  edit(ddl, (roles) => {
+  edit(ddl, (roles, oidMin) => {
     mustBeNew(roles, name, ddl);
-    roles.set(name, { ...role, oid: nextRoleOid(roles.values()) });
+    roles.set(name, { ...role, oid: nextRoleOid(roles.values(), oidMin) });
     for (const group of groups) setMembers(roles, group, [name], true);
     setMembers(roles, name, members, true);
   });

@@ -17,7 +17,6 @@ import {
   type SubscriptionSource,
 } from '../../replication/records.ts';
 import { mustBeSlotName } from '../../replication/slots.ts';
-import { oidOfName } from '../../system-catalog/names/oids.ts';
 import { allSubscriptions, detachedSubscription } from '../../system-catalog/publications.ts';
 import { changeDatabase } from '../databases/database-statements.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
@@ -216,7 +215,7 @@ async function create(
     throw sqlError('53400', `a cluster can have at most ${subscriptionsMax} subscriptions`, {
       hint: 'One subscription can follow several publications.',
     });
-  const id = oidOfName(`subscription ${ddl.session.database.env.random.u32()}`);
+  const id = await ddl.takeOids({ schema: 'pg_catalog', name: '' }, 1);
   await save(
     {
       id,

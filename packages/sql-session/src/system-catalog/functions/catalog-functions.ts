@@ -208,7 +208,7 @@ function identify([table, oid, number]: Address, catalog: SessionCatalog): Ident
     case 'pg_extension':
       return plain(
         'extension',
-        installedExtensions(catalog).find(({ name }) => extensionOid(name) === oid)?.name,
+        installedExtensions(catalog).find(({ name }) => extensionOid(name, catalog) === oid)?.name,
       );
     case 'pg_database':
       return plain('database', visibleDatabases(catalog).find((each) => each.oid === oid)?.name);

@@ -178,7 +178,7 @@ export function definePrivilegeFunctions(): void {
       const namespace =
         typeof database === 'string'
           ? namespaceOfDatabase(database)
-          : whole.namespaces().find((each) => databaseOid(each) === database);
+          : whole.namespaces().find((each) => databaseOid(whole, each) === database);
       return schemaEntryOf(whole, namespace ?? session.namespace, 'pg_catalog');
     }),
   );

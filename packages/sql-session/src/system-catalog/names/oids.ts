@@ -1,5 +1,6 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
-import { catalogSchemaOid, oidRanges } from '@themisdb/catalog';
+import { catalogSchemaOid, namespaceIdOf, oidRanges, type Catalog } from '@themisdb/catalog';
+import { defaultNamespace } from '@themisdb/protocol';
 
 export const ownerOid = 10;
 
@@ -21,8 +22,17 @@ export function fixedSchemaOid(name: string): number {
   return builtInSchemas.get(name) ?? oidOfName(name);
 }
 
-export function databaseOid(name: string): number {
-  return 2 ** 31 + (crc32c(utf8Encode(name)) >>> 1);
+/** The databases that PostgreSQL creates itself. Here, `postgres` is a second name for the default namespace. */
+export const builtInDatabaseOids: Readonly<Record<string, number>> = {
+  template1: 1,
+  template0: 4,
+  postgres: 5,
+};
+
+/** A namespace without collections has nothing in which to store an oid. */
+export function databaseOid(catalog: Catalog, namespace: string): number {
+  const id = namespace === defaultNamespace ? 0 : namespaceIdOf(catalog, namespace);
+  return id === undefined ? oidOfName(`database ${namespace}`) : 2 ** 31 + id;
 }
 
 const fixedCollations: ReadonlyMap<string, number> = new Map([

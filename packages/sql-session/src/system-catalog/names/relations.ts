@@ -2,6 +2,7 @@
 
 import type { Value } from '@themisdb/base';
 import {
+  databaseEntryName,
   collectionNameOf,
   isTemporary,
   sqlNameOf,
@@ -211,6 +212,10 @@ export class Relations {
 
   get all(): readonly Relation[] {
     return this.memo('all', () => this.#relationsAmong(this.#whole.collections(this.#namespace)));
+  }
+
+  get databaseEntry(): CollectionInfo | undefined {
+    return this.#whole.find(this.#namespace, databaseEntryName);
   }
 
   /** The collections that stand for schemas, enum types and functions. */

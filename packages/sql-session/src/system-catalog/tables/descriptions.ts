@@ -70,6 +70,6 @@ function findDescriptions(relations: Relations, only?: Relation): Map<number, De
   add('pg_namespace', fixedSchemaOid('pg_catalog'), 'system catalog schema');
   const database = schemas.find(({ sql }) => sql!.database)?.sql!.database ?? {};
   for (const { name, comment } of installedExtensions({ database, relations }))
-    add('pg_extension', extensionOid(name), comment);
+    add('pg_extension', extensionOid(name, { relations }), comment);
   return all;
 }

@@ -270,7 +270,7 @@ export const dependencyRows: Readonly<Record<string, RowSource>> = {
     }
     for (const { name, schema } of installedExtensions(catalog))
       if (schema !== 'pg_catalog')
-        yield* dependencies(['pg_extension', extensionOid(name)], 'n', [
+        yield* dependencies(['pg_extension', extensionOid(name, catalog)], 'n', [
           'pg_namespace',
           catalog.relations.schemaOid(schema),
         ]);

@@ -29,7 +29,8 @@ export function lockRows(sessions: Iterable<LockOwner>, namespace: string): Syst
   return [...sessions]
     .filter(({ session }) => session.namespace === namespace)
     .flatMap(({ session, backendPid: pid, block: { locks }, advisoryLocks }) => {
-      const common = { database: databaseOid(namespace), pid, fastpath: false };
+      const database = databaseOid(session.database.store.catalog(), namespace);
+      const common = { database, pid, fastpath: false };
       const tables =
         locks === undefined ? [] : session.database.store.catalog().collections(namespace);
       const onTables = tables.flatMap((collection) =>

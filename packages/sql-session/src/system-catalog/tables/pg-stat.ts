@@ -14,7 +14,7 @@ const waitEvents = {
   'advisory lock': 'advisory',
 } as const;
 
-function activityRows({ statement, userName }: SessionCatalog): SystemRow[] {
+function activityRows({ statement, userName, whole }: SessionCatalog): SystemRow[] {
   const time = (text: string | undefined): Value =>
     text === undefined ? null : types.timestamptz.input(text, statement!.scope.context);
   return (statement!.figures?.sessions ?? []).map((each) => {
@@ -25,7 +25,7 @@ function activityRows({ statement, userName }: SessionCatalog): SystemRow[] {
           ? []
           : ['Client', 'ClientRead'];
     return {
-      datid: databaseOid(each.namespace),
+      datid: databaseOid(whole, each.namespace),
       datname:
         each.namespace === statement!.scope.session.namespace
           ? statement!.scope.databaseName
@@ -48,10 +48,10 @@ function activityRows({ statement, userName }: SessionCatalog): SystemRow[] {
   });
 }
 
-function statementRows({ statement }: SessionCatalog): SystemRow[] {
+function statementRows({ statement, whole }: SessionCatalog): SystemRow[] {
   return (statement!.figures?.statements ?? []).map((each) => ({
     userid: ownerOid,
-    dbid: databaseOid(each.namespace),
+    dbid: databaseOid(whole, each.namespace),
     toplevel: true,
     queryid: fromInteger(BigInt.asIntN(64, BigInt(`0x${each.fingerprint}`))),
     query: each.statement,
@@ -77,6 +77,7 @@ function databaseRows(catalog: SessionCatalog): SystemRow[] {
   const { figures, scope } = catalog.statement!;
   const totals = new Map<string, Record<string, number>>();
   for (const counters of figures?.counters ?? []) {
+    if (counters.oid !== databaseOid(catalog.whole, counters.namespace)) continue;
     // The default database has two names, and counts under the one that this session uses.
     const name =
       counters.namespace === scope.session.namespace

@@ -13,7 +13,13 @@ import { nameOfCollation } from '@themisdb/planner';
 import { amountOf } from '../../settings/setting-definitions.ts';
 import { builtInTemplates, databaseOf } from '../databases.ts';
 import { availableExtensions, extensionOid, installedExtensions } from '../extensions.ts';
-import { databaseOid, ownerOid, tablespaceOid, fixedSchemaOid } from '../names/oids.ts';
+import {
+  builtInDatabaseOids,
+  databaseOid,
+  ownerOid,
+  tablespaceOid,
+  fixedSchemaOid,
+} from '../names/oids.ts';
 import { aclOf, ownerOidOf } from './access-rows.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import type { RowSource, SystemRow } from './system-row.ts';
@@ -35,7 +41,7 @@ export function visibleDatabases({
       (name, i) => ({
         ...databaseOf(whole, namespace),
         name,
-        oid: databaseOid(i === 0 ? namespace : name),
+        oid: i === 0 ? databaseOid(whole, namespace) : builtInDatabaseOids[name]!,
       }),
     ),
   );
@@ -43,7 +49,7 @@ export function visibleDatabases({
     ...stored,
     ...builtInTemplates.map((name) => ({
       name,
-      oid: databaseOid(name),
+      oid: builtInDatabaseOids[name]!,
       isTemplate: true,
       refusesConnections: true,
     })),
@@ -116,7 +122,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
     }),
   pg_extension: (catalog) =>
     installedExtensions(catalog).map(({ name, schema }) => ({
-      oid: extensionOid(name),
+      oid: extensionOid(name, catalog),
       extname: name,
       extversion: availableExtensions.get(name)!.version,
       extowner: ownerOid,

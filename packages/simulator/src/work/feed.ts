@@ -81,15 +81,15 @@ export class Feed implements Workload {
       const isLater = before === undefined || change.timestamp >= before.timestamp;
       const isOther = change.token !== before?.token;
       this.#world.violations.check(isLater && isOther, 'changes in order', () => describe(change));
-      const { uuid, previousVersion, operation } = change;
-      if (uuid !== undefined) {
+      const { urn, previousVersion, operation } = change;
+      if (urn !== undefined) {
         this.#world.violations.check(
-          versions.get(uuid) === previousVersion,
+          versions.get(urn) === previousVersion,
           'changes name what they supersede',
-          () => `${describe(change)} supersedes ${previousVersion}, not ${versions.get(uuid)}`,
+          () => `${describe(change)} supersedes ${previousVersion}, not ${versions.get(urn)}`,
         );
-        if (operation === 'remove') versions.delete(uuid);
-        else versions.set(uuid, change.timestamp);
+        if (operation === 'remove') versions.delete(urn);
+        else versions.set(urn, change.timestamp);
       }
       before = change;
     }

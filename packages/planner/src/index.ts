@@ -69,6 +69,7 @@ export {
   type PlanNode,
   type PointsAccess,
   type ReturnNode,
+  type IndexFilter,
   type ScanNode,
   type SearchAccess,
   type UnionAccess,
@@ -97,6 +98,7 @@ export {
   scannedOnAllShards,
   eachNode,
 } from './plan/strategy.ts';
+export { compileForPlanning } from './optimizer/statistics/evaluate.ts';
 export { shortestPaths, Usage } from './plan/usage.ts';
 export { expressionsOf, nestedOf, variablesOf, variablesOfPipeline } from './plan/variables.ts';
 export {

@@ -63,6 +63,7 @@ export { omittedBound } from './functions/array-shapes.ts';
 export type { KeyQuery } from './functions/gin.ts';
 export { lexemeOfToken, repeatsMax, snowballStemmer } from './text-search/configurations.ts';
 export { clausesOfQuery, positionalTestOf } from './text-search/match.ts';
+export { positionalRankOf, type RankCall } from './text-search/rank.ts';
 export { textTokens } from './text-search/tokens.ts';
 export {
   eachLexeme,

@@ -69,6 +69,7 @@ export { looksLikeSeconds, timeOf as pointTime } from './series/check-points.ts'
 export { isRetention, oldestKept } from './series/retention.ts';
 export { positionOf } from './series/points.ts';
 export { addPoints, addTotals, emptyTotals, counterIncrease } from './series/totals.ts';
+export { ProjectedRecord } from './index/segments/projected-record.ts';
 export { PointRecord, type SeriesOfPoints } from './series/point-record.ts';
 export { decodeOwned, encodeOwned, withoutRange, wholeRing } from './format/owned-ranges.ts';
 

@@ -185,13 +185,22 @@ const outcome: c.Codec<Outcome> = {
 };
 const searchRequest = c.via<SearchRequest, Value>(
   c.value,
-  ({ query, wanted, among, where = [] }) =>
-    objectFrom({ query, wanted: wanted ?? null, among: among ? [...among] : null, where }),
+  ({ query, wanted, among, where = [], filters = [], projection = null }) =>
+    objectFrom({
+      query,
+      wanted: wanted ?? null,
+      among: among ? [...among] : null,
+      where,
+      filters: filters.map((filter) => objectFrom({ ...filter })),
+      projection,
+    }),
   (given) => {
-    const { query, wanted, among, where } = given as ValueObject;
+    const { query, wanted, among, where, filters, projection } = given as ValueObject;
     return {
       query: query!,
       where: where as SearchRequest['where'],
+      filters: filters as unknown as SearchRequest['filters'],
+      projection: (projection ?? undefined) as SearchRequest['projection'],
       wanted: (wanted as number | null) ?? undefined,
       among: among === null ? undefined : new Set(among as readonly Uuid[]),
     };
@@ -335,9 +344,24 @@ export const chunks: {
   readonly run: c.Codec<FragmentOutput>;
 } = {
   scan: entries,
-  search: c.list(
-    c.struct<Omit<RecordHit, 'local'>>({ key: c.bytes, value: c.bytes, score: c.float }),
-  ),
+  search: c.list<RecordHit>({
+    write(out, hit) {
+      c.flag.write(out, 'values' in hit);
+      c.float.write(out, hit.score);
+      if ('values' in hit) c.value.write(out, [hit.uuid, hit.values]);
+      else {
+        c.bytes.write(out, hit.key);
+        c.bytes.write(out, hit.value);
+      }
+    },
+    read(from) {
+      const isProjected = c.flag.read(from);
+      const score = c.float.read(from);
+      if (!isProjected) return { score, key: c.bytes.read(from), value: c.bytes.read(from) };
+      const [uuid, values] = c.value.read(from) as readonly [Uuid, readonly Value[]];
+      return { uuid, score, values };
+    },
+  }),
   measure: c.list(c.float),
   run: {
     write(out, output) {

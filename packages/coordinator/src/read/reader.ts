@@ -9,6 +9,7 @@ import {
   type SearchRequest,
   type ShardSnapshot,
   type SlotSet,
+  ProjectedRecord,
   type RecordHit,
 } from '@themisdb/storage';
 import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
@@ -64,20 +65,21 @@ export class DistributedReader implements IndexReader {
     const collection = view.catalog.byId(index.collectionId)!;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
-    // The shards cannot filter by columns that this transaction has changed.
+    // The shards cannot filter by or return columns that this transaction has changed.
     const isAltered = readsDifferently(
       distributed.committedCatalog.byId(collection.id)?.layout,
       collection.layout,
     );
-    const where = isAltered ? undefined : given.where;
-    const request = { query, among, where, wanted: given.wanted && given.wanted + changed.length };
+    const { where, filters, projection } = given;
+    const wanted = given.wanted && given.wanted + changed.length;
+    const request = { query, among, wanted, ...(!isAltered && { where, filters, projection }) };
     const bestFirst: (a: RankedHit, b: RankedHit) => number = hitOrder(this.#deps, collection);
     const own = this.#scored(index, request, changed).sort(bestFirst);
     const found = this.#requests(snapshot, collection, ringRanges, request).map(([state, part]) =>
       state.search(index.id, part),
     );
     const ranked = (hits: readonly RecordHit[]): RankedHit[] =>
-      rankedHits(hits, collection).filter(({ uuid }) => !isChanged.has(uuid));
+      rankedHits(hits, collection, given).filter(({ uuid }) => !isChanged.has(uuid));
     try {
       if (found.length === 1 && own.length === 0)
         for await (const hits of found[0]!) yield ranked(hits);
@@ -203,8 +205,17 @@ async function* mapped<From, To>(
   for await (const item of items) yield change(item);
 }
 
-function rankedHits(hits: readonly RecordHit[], collection: CollectionInfo): RankedHit[] {
-  return hits.map(({ key, value, score, local }) => {
+function rankedHits(
+  hits: readonly RecordHit[],
+  collection: CollectionInfo,
+  { projection }: SearchRequest,
+): RankedHit[] {
+  return hits.map((hit) => {
+    if ('values' in hit) {
+      const { uuid, score, values } = hit;
+      return { uuid, score, record: new ProjectedRecord(uuid, projection!, values) };
+    }
+    const { key, value, score, local } = hit;
     const virtual = onShard(key, virtualShard);
     const record = new CommittedRecord(collection, virtual, value);
     return { uuid: local?.uuid ?? record.uuid, score, record };

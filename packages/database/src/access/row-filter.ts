@@ -254,7 +254,9 @@ export class RowFilter {
     index: IndexInfo,
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
-    for await (const hits of this.#inner.search(this.#table, index, request)) {
+    // The policies need whole records, and no expression of the query may see a hidden row.
+    const whole = { ...request, filters: undefined, projection: undefined };
+    for await (const hits of this.#inner.search(this.#table, index, whole)) {
       const visible = hits.length === 0 ? [] : await this.#masked(hits.map(({ record }) => record));
       yield hits.filter((_, i) => visible[i]);
     }

@@ -1,11 +1,12 @@
 // The analyzers by which a text index serves SQL's `@@`. Their terms are the lexemes of a tsvector.
-import type { Value } from '@themisdb/base';
+import { assert, type Value } from '@themisdb/base';
 import {
   clausesOfQuery,
   documentText,
   eachLexeme,
   lexemeOfToken,
   occurrenceAt,
+  positionalRankOf,
   positionalTestOf,
   positionMax,
   positionOf,
@@ -13,6 +14,7 @@ import {
   textTokens,
   utcContext,
   weightOf,
+  type RankCall,
 } from '@themisdb/sql';
 import type { Token, Tokenizer, TokenStream } from './analyzer.ts';
 import type { Pattern, PatternLeaf } from './leaf.ts';
@@ -77,6 +79,23 @@ export function patternOfQuery(query: string, { hasWeights }: Tokenizer): Patter
         : !lists.some(isTruncated) && !test.holds(lists),
   };
   return { leaves: [...leaves, failures], needed };
+}
+
+/** A rank that depends only on the positions of some terms. */
+export interface TermRank {
+  readonly terms: readonly string[];
+  of(positions: readonly (readonly number[])[]): number;
+}
+
+/** `ts_rank` or `ts_rank_cd`. The planner has made sure that the positions suffice. */
+export function termRankOf(call: RankCall, { hasWeights }: Tokenizer): TermRank {
+  const rank = positionalRankOf(call);
+  assert(rank !== undefined, 'the rank can be computed from positions');
+  const occurrencesOf = (positions: readonly number[]): number[] =>
+    hasWeights === true
+      ? positions.map((at) => occurrenceAt(at >> 2, at & 3))
+      : [...new Set(positions.slice(0, repeatsMax).map((at) => occurrenceAt(at)))];
+  return { terms: rank.lexemes, of: (positions) => rank.of(positions.map(occurrencesOf)) };
 }
 
 /** Matches the values that have the lexemes which a tsquery requires. */

@@ -172,7 +172,7 @@ function nodeText(node: PlanNode): string {
       return `WINDOW ${calls.join(', ')}`;
     }
     case 'materialize':
-      return `decode ${node.variable}`;
+      return `${node.collection === undefined ? 'decode' : 'fetch'} ${node.variable}`;
     case 'count':
       return `LET ${node.variable} = ${countText(node)}`;
     case 'sort': {
@@ -246,9 +246,9 @@ function scanText(node: ScanNode): string {
   if (node.filters.length > 0) parts.push(`filter ${node.filters.map(show).join(' && ')}`);
   if (node.limit !== undefined) parts.push(`limit ${show(node.limit)}`);
   const { document, projections } = node.output;
-  if (document === 'none' || document === 'record') {
+  if (document !== 'early' && document !== 'late') {
     const names = projections.map(({ steps }) => steps.join('.'));
-    if (document === 'record') names.push('the rest later');
+    if (document !== 'none') names.push('the rest later');
     parts.push(names.length === 0 ? 'reading nothing' : `reading ${names.join(', ')}`);
   }
   return parts.join(', ');

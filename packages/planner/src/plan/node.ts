@@ -118,9 +118,9 @@ export interface GatherNode extends NodeBase {
 export interface ScanOutput {
   /**
    * When the whole document is decoded: never, before the filters (`early`), after them (`late`), or in a later
-   * MaterializeNode (`record`).
+   * MaterializeNode. That node receives the encoded `record`, or fetches it by its `uuid`.
    */
-  readonly document: 'none' | 'early' | 'late' | 'record';
+  readonly document: 'none' | 'early' | 'late' | 'record' | 'uuid';
   /** These attributes go into registers of their own. */
   readonly projections: readonly Projection[];
 }
@@ -228,6 +228,12 @@ export interface SearchAccess {
   readonly rows?: number | undefined;
   /** The filters that the index can evaluate (`SearchRequest.where`). */
   readonly where?: Expression | undefined;
+  /** Other filters, which the index can test on its columns (`SearchRequest.filters`). */
+  readonly filters?: readonly IndexFilter[] | undefined;
+  /** Filters on the distance. Once a hit fails one of them, so do all later hits. */
+  readonly bounds?: readonly Expression[] | undefined;
+  /** Whether the index may return the projected attributes from its columns, instead of records. */
+  readonly covering?: boolean | undefined;
   /**
    * A scan of another index that finds every row that can pass the filters. The search can be restricted
    * to those rows.
@@ -235,6 +241,12 @@ export interface SearchAccess {
   readonly within?: SearchLimits | undefined;
   /** The description in EXPLAIN, such as "nearest to @q by cosine". */
   readonly text: string;
+}
+
+export interface IndexFilter {
+  readonly condition: Expression;
+  /** See `SearchFilter`. */
+  readonly isSelective: boolean;
 }
 
 /** The candidate set that a search is restricted to if too many hits fail the filters. */
@@ -343,6 +355,8 @@ export interface LookupNode extends NodeBase {
 export interface MaterializeNode extends NodeBase {
   readonly type: 'materialize';
   readonly variable: string;
+  /** Set if the scan produced uuids instead, whose records are fetched from this collection. */
+  readonly collection?: CollectionInfo | undefined;
 }
 
 /**

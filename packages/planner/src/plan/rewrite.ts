@@ -145,6 +145,8 @@ function mapAccess(access: Access, change: Change): Access {
         query: change(access.query),
         wanted: access.wanted && change(access.wanted),
         where: access.where && change(access.where),
+        filters: access.filters?.map((each) => ({ ...each, condition: change(each.condition) })),
+        bounds: access.bounds?.map(change),
         within: access.within && {
           ...access.within,
           access: mapAccess(access.within.access, change) as IndexAccess,

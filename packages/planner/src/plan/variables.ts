@@ -121,6 +121,8 @@ function accessExpressions(access: Access): readonly Expression[] {
       return [
         access.query,
         ...(access.where === undefined ? [] : [access.where]),
+        ...(access.filters ?? []).map(({ condition }) => condition),
+        ...(access.bounds ?? []),
         ...(access.wanted === undefined ? [] : [access.wanted]),
         ...(access.within === undefined ? [] : accessExpressions(access.within.access)),
       ];

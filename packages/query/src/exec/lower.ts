@@ -56,7 +56,7 @@ import { makeLimit } from './limit.ts';
 import { makeLookup } from './scans/lookup.ts';
 import { type LoweringTools, lowerScan, readAheadRowsOf, recordOf } from './scans/lower-scan.ts';
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
-import { makeMaterialize } from './scans/materialize.ts';
+import { makeFetch, makeMaterialize } from './scans/materialize.ts';
 import { isPlainTarget, makeModify } from './writes/modify.ts';
 import type { AnyOperator, ColumnOperator, Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
@@ -342,7 +342,10 @@ class Lowering implements LoweringTools {
         });
       case 'materialize': {
         const record = layout.declare(recordOf(node.variable));
-        return makeMaterialize(node.id, record, layout.declare(node.variable));
+        const document = layout.declare(node.variable);
+        return node.collection === undefined
+          ? makeMaterialize(node.id, record, document)
+          : makeFetch(node.id, node.collection, record, document);
       }
       case 'count':
         return this.#lowerCount(node);

@@ -10,11 +10,13 @@ export interface SearchedTable extends CountingSql {
    * Expects a query to return the same rows as it does without indexes. Returns the counts of its worst form.
    */
   readonly search: Search;
+  /** Like `search`, after the indexes have loaded the columns that the query uses. */
+  readonly searchAgain: Search;
   /** Continues as a role to which a policy shows four of every seven rows. */
   readonly underPolicy: () => Promise<void>;
 }
 
-export const postCount = 400;
+const postCount = 400;
 
 const columns = `id int PRIMARY KEY, tag int, title text, body text, meta jsonb, embedding vector(2), location geography,
   words tsvector GENERATED ALWAYS AS (setweight(to_tsvector('english', title), 'A') || to_tsvector('english', body)) STORED`;
@@ -63,6 +65,11 @@ export function withSearchedTable(
         recordsFetched: worstOf('recordsFetched'),
       };
     };
+    const searchAgain: Search = async (query) => {
+      await search(query);
+      await test.env.timers.sleep(100);
+      return await search(query);
+    };
     const underPolicy = async (): Promise<void> => {
       await sql.rows(
         'CREATE ROLE reader',
@@ -74,6 +81,6 @@ export function withSearchedTable(
         'SET ROLE reader',
       );
     };
-    await body({ ...test, search, underPolicy });
+    await body({ ...test, search, searchAgain, underPolicy });
   });
 }

@@ -1,6 +1,6 @@
 /** `ts_rank` and `ts_rank_cd`. Applications compare ranks with thresholds, so each step rounds as in PostgreSQL. */
 import { compareStrings, isArray } from '@themisdb/base';
-import { spend } from '../budget.ts';
+import { spend, utcContext } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import type { List } from '../types/containers.ts';
@@ -14,7 +14,7 @@ import {
   type Lexemes,
   type Occurrence,
 } from '../types/tsvector.ts';
-import { acceptsWeight, holds, lexemesFor, occurrencesOf, termsOf } from './match.ts';
+import { acceptsWeight, holds, lexemesFor, occurrencesOf, positivePart, termsOf } from './match.ts';
 
 const { fround } = Math;
 
@@ -156,6 +156,17 @@ export function rankOf(
   const [weights, query] = [checkedWeights(given), treeOfQuery(text)];
   if (query === undefined || vector === '') return 0;
   const lexemes = flags === 0 ? lexemesFor(query, vector) : lexemesOf(vector);
+  return rankOfLexemes(usesCovers, query, lexemes, weights, flags, context);
+}
+
+function rankOfLexemes(
+  usesCovers: boolean,
+  query: QueryNode,
+  lexemes: Lexemes,
+  weights: readonly number[],
+  flags: number,
+  context: SqlContext,
+): number {
   const ranking = {
     query,
     lexemes,
@@ -181,4 +192,55 @@ export function rankOf(
   for (const [bit, divisor] of divisors.entries())
     if ((flags >> bit) & 1) rank = rounded(rank / divisor);
   return fround(flags & 32 ? rank / rounded(rank + 1) : rank);
+}
+
+/** A call of `ts_rank` or `ts_rank_cd`, without its vector. */
+export type RankCall = readonly [
+  usesCovers: boolean,
+  weights: List | null,
+  query: string,
+  normalization: number,
+];
+
+/** Computes the rank of a vector that matches the query, from the postings of an index. */
+export interface PositionalRank {
+  readonly lexemes: readonly string[];
+  /** Takes the occurrences of each lexeme. A lexeme without positions has the occurrence 0. */
+  of(occurrences: readonly (readonly Occurrence[])[]): number;
+}
+
+/** The rank of one row cannot pause, and compares all pairs of occurrences. */
+const positionalTermsMax = 12;
+
+/** Returns undefined if the rank depends on more than the occurrences of the query's lexemes, or if the call fails. */
+export function positionalRankOf([usesCovers, given, text, flags]: RankCall):
+  PositionalRank | undefined {
+  const query = treeOfQuery(text);
+  const terms = termsOf(query);
+  const isValid = (weight: unknown): boolean =>
+    typeof weight === 'number' && weight > 0 && weight <= 1;
+  if (
+    query === undefined ||
+    positivePart(query) === undefined ||
+    terms.length > positionalTermsMax ||
+    terms.some(({ isPrefix }) => isPrefix) ||
+    (flags & ~(4 | 32)) !== 0 ||
+    (given !== null && (given.length !== 4 || !given.every(isValid)))
+  )
+    return undefined;
+  const weights = checkedWeights(given ?? undefined);
+  const names = [...new Set(terms.map(({ lexeme }) => lexeme))].sort(compareStrings);
+  return {
+    lexemes: names,
+    of(occurrences) {
+      const lexemes: Lexemes = new Map();
+      for (const [i, found] of occurrences.entries())
+        if (found.length > 0)
+          lexemes.set(
+            names[i]!,
+            found.filter((each) => each !== 0),
+          );
+      return rankOfLexemes(usesCovers, query, lexemes, weights, flags, utcContext);
+    },
+  };
 }

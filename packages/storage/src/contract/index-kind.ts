@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { IndexInfo, IndexSpec, IndexDefinition } from '@themisdb/catalog';
-import type { SegmentKind } from './search-index.ts';
+import type { FilterTest, SegmentKind } from './search-index.ts';
 
 /**
  * One kind of index, selected by `type` in a declaration. The available kinds are passed to
@@ -40,6 +40,8 @@ export interface IndexKind {
    */
   precompute?(index: IndexInfo): ((document: Value) => Iterable<void> | undefined) | undefined;
   readonly segments?: SegmentKind;
+  /** Compiles a `SearchFilter`. Without it, searches ignore such filters. */
+  compileFilter?(condition: Value): FilterTest;
   /**
    * Returns a pure function that is called before each write, and throws if the index cannot hold the
    * document. Defining it slows down bulk imports.

@@ -161,7 +161,26 @@ export interface SearchRequest {
   readonly ringRanges?: readonly TokenRange[] | undefined;
   /** Filters that the index may apply. The caller must still apply them to the hits. */
   readonly where?: readonly Comparison[] | undefined;
+  /** Like `where`, for conditions of any form. */
+  readonly filters?: readonly SearchFilter[] | undefined;
+  /** The only attributes that the caller reads. A hit may then have a `ProjectedRecord`. */
+  readonly projection?: readonly (readonly string[])[] | undefined;
 }
+
+/** A pure condition on some attributes, as plain data. */
+export interface SearchFilter {
+  readonly paths: readonly (readonly string[])[];
+  /** The input of `IndexKind.compileFilter`. */
+  readonly condition: Value;
+  /** Whether so few entities pass that it is faster to test all of them first than to test the hits. */
+  readonly isSelective: boolean;
+}
+
+/**
+ * Takes the values of a filter's attributes for some entities, and tells for each whether it may pass. It returns within
+ * a few milliseconds, and never throws.
+ */
+export type FilterTest = (rows: readonly Value[][]) => readonly boolean[];
 
 /**
  * A comparison of an attribute with a value, under AQL semantics. The attribute is given as a list of

@@ -1,5 +1,6 @@
 import type { Awaitable, Value } from '@themisdb/base';
 import type { KvBlock, PackedRun, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
+import type { Uuid } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
@@ -314,8 +315,17 @@ export interface FragmentRequest {
 }
 
 /** A record that a search found. */
-export interface RecordHit extends KvEntry {
+export type RecordHit = WholeHit | ProjectedHit;
+
+interface WholeHit extends KvEntry {
   readonly score: number;
   /** The same record. Only a shard on this node provides it. */
   readonly local?: SearchHit['record'];
+}
+
+interface ProjectedHit {
+  readonly uuid: Uuid;
+  readonly score: number;
+  /** The attributes of `SearchRequest.projection`. */
+  readonly values: readonly Value[];
 }

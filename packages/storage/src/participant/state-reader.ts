@@ -28,6 +28,7 @@ import {
   space,
   uuidOffsetInRecordKey,
 } from '../format/keys.ts';
+import { ProjectedRecord } from '../index/segments/projected-record.ts';
 import { CommittedRecord } from '../format/record.ts';
 import type { EntityChange } from '../index/segments/index-reader.ts';
 import { mergeScan } from '../commit/merge-scan.ts';
@@ -181,6 +182,8 @@ export class StateReader implements ShardSnapshot {
     );
     for await (const hits of found)
       yield hits.map(({ record, score }) => {
+        if (record instanceof ProjectedRecord)
+          return { uuid: record.uuid, score, values: record.values };
         const { recordKey: key, envelope: value } = record as CommittedRecord;
         return { key, value, score, local: record };
       });

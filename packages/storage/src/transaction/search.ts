@@ -60,7 +60,11 @@ async function ownWrites(
   const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
   state.reads?.addRange(whole);
   const own = (visible ?? state.writeBuffer).records.slice(whole.gte, whole.lt);
-  const buffered = own.map(({ parts: { uuid }, committed, after }) => ({ uuid, committed, after }));
+  const buffered = own.map((pending) => ({
+    uuid: pending.parts.uuid,
+    committed: pending.committed,
+    after: pending.afterIn(collection),
+  }));
   const layers =
     (visible ?? state).layers?.filter(({ collectionId }) => collectionId === collection.id) ?? [];
   if (layers.length === 0) return buffered;

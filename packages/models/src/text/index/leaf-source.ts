@@ -37,13 +37,13 @@ export function* leafPostings(
   }
 }
 
-interface Positioned {
+export interface Positioned {
   readonly cursors: readonly PostingCursor[];
   /** Returns the positions of the words of each test in a document. Its calls must have ascending slots. */
   positionsIn(slot: number): number[][];
 }
 
-function* positioned(
+export function* positioned(
   tests: readonly TermTest[],
   text: InvertedText,
   end: number,

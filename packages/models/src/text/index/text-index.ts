@@ -13,6 +13,9 @@ import type {
   StoredRecord,
 } from '@themisdb/storage';
 import { runToCompletion, type Meter, type Steps } from '../../contract/meter.ts';
+import type { RankCall } from '@themisdb/sql';
+import type { Analyzer } from '../analyzer.ts';
+import { termRankOf } from '../postgres-tokenizers.ts';
 import { analyzerOf, defaultTextAnalyzer } from '../analyzers.ts';
 import { countsOf, scoreTexts, type SearchedText } from '../score-text.ts';
 import { IndexedText } from './indexed-text.ts';
@@ -95,21 +98,23 @@ class Slices implements Meter {
 class TextSegment implements SegmentIndex {
   readonly texts: readonly InvertedText[];
   protected readonly index: IndexInfo;
+  readonly #analyzer: Analyzer;
   readonly #patterns: PreparedPatterns;
 
   constructor(index: IndexInfo, texts: readonly InvertedText[]) {
     this.index = index;
     this.texts = texts;
-    const analyzer = analyzerOf(index.params['analyzer']!);
-    this.#patterns = new PreparedPatterns((path) => this.#textOf(path), analyzer);
+    this.#analyzer = analyzerOf(index.params['analyzer']!);
+    this.#patterns = new PreparedPatterns((path) => this.#textOf(path), this.#analyzer);
   }
 
   search(request: SearchRequest, visible: SlotSet): IndexSearch {
     const query = request.query as unknown as TextQuery;
-    const search = new TextSearch(this.#patterns, query, visible, new Slices());
+    const rank = query.rank && termRankOf(query.rank.call, this.#analyzer.tokens);
+    const search = new TextSearch(this.#patterns, query, visible, new Slices(), rank);
     const indexQueued = (): Iterable<void> => this.indexQueued(visible.end);
     return {
-      isUnordered: query.score === undefined,
+      isUnordered: (query.score ?? rank) === undefined,
       *hits(scoreMin) {
         yield* indexQueued();
         yield* search.hits(request.wanted, scoreMin);
@@ -152,9 +157,18 @@ class TextSegment implements SegmentIndex {
     });
   }
 
+  #rankOf(text: Value, call: RankCall): number {
+    const { tokens } = this.#analyzer;
+    const rank = termRankOf(call, tokens);
+    const positions = new Map(rank.terms.map((term): [string, number[]] => [term, []]));
+    for (const token of tokens(tokens.textOf!(text)))
+      if (typeof token !== 'number') positions.get(token.term)?.push(token.position);
+    return rank.of([...positions.values()]);
+  }
+
   protected *scoreOf(
     record: StoredRecord,
-    { condition, score }: TextQuery,
+    { condition, score, rank }: TextQuery,
   ): Steps<number | undefined> {
     const analyzer = this.index.params['analyzer']!;
     const meter = new Slices();
@@ -179,6 +193,7 @@ class TextSegment implements SegmentIndex {
       return (yield* scoreTexts(searched, scoringOf(['bm25']), meter)).isMatch;
     };
     if (!(yield* isMatch(condition))) return undefined;
+    if (rank !== undefined) return this.#rankOf(record.read({ steps: rank.path }), rank.call);
     if (score === undefined) return 0;
     const searched = score.terms.map((each) => ({ ...each, ...textOf(each) }));
     return (yield* scoreTexts(searched, scoringOf(score.by), meter)).score;

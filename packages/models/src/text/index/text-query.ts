@@ -1,11 +1,14 @@
 import type { Value } from '@themisdb/base';
+import type { RankCall } from '@themisdb/sql';
 import { bm25, tfidf, type Scoring } from '../score.ts';
 
 /** A text index query, which the planner builds as plain data. */
 export interface TextQuery {
   readonly condition: TextCondition;
-  /** If omitted, hits are returned in any order. */
+  /** Without a score or a rank, hits are returned in any order. */
   readonly score?: TextScore;
+  /** The rank of PostgreSQL, of an attribute that the condition searches. */
+  readonly rank?: { readonly path: readonly string[]; readonly call: RankCall };
 }
 
 export type TextCondition =

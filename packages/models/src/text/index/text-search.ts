@@ -2,8 +2,10 @@ import { equalValues } from '@themisdb/base';
 import type { Pause, Reads, SlotHit, SlotSet } from '@themisdb/storage';
 import type { Meter } from '../../contract/meter.ts';
 import { isWanted, type PatternLeaf } from '../leaf.ts';
+import type { TermRank } from '../postgres-tokenizers.ts';
 import type { Scorer } from '../score.ts';
 import { scorersOf } from '../score-text.ts';
+import { exactly } from '../term-test.ts';
 import { BestHits, type HitOrder } from './best-hits.ts';
 import {
   AllSlotsCursor,
@@ -13,6 +15,7 @@ import {
   MinMatchCursor,
   type Cursor,
 } from './cursor.ts';
+import { positioned } from './leaf-source.ts';
 import { PostingCursor, type PostingList } from './posting-list.ts';
 import type { PreparedPattern, PreparedPatterns } from './prepared-patterns.ts';
 import {
@@ -45,9 +48,17 @@ export class TextSearch {
   readonly #query: TextQuery;
   readonly #visible: SlotSet;
   readonly #meter: Meter;
+  readonly #rank: TermRank | undefined;
   readonly #prepared = new Map<AttributePattern, PreparedPattern>();
 
-  constructor(patterns: PreparedPatterns, query: TextQuery, visible: SlotSet, meter: Meter) {
+  constructor(
+    patterns: PreparedPatterns,
+    query: TextQuery,
+    visible: SlotSet,
+    meter: Meter,
+    rank?: TermRank,
+  ) {
+    this.#rank = rank;
     this.#patterns = patterns;
     this.#query = query;
     this.#visible = visible;
@@ -59,7 +70,7 @@ export class TextSearch {
     wanted: number | undefined,
     scoreMin: number = -Infinity,
   ): Iterable<readonly SlotHit[] | Pause> {
-    return this.#query.score === undefined
+    return (this.#query.score ?? this.#rank) === undefined
       ? this.#unsorted()
       : this.#bestFirst(Math.max(wanted ?? hitsDefault, 1), scoreMin);
   }
@@ -122,9 +133,12 @@ export class TextSearch {
         (last.slot < 0 ? score < last.score : order(last, { slot, score }) < 0));
     const best = new BestHits(max, order, floor);
     yield* this.#prepare();
-    const words = this.#wordsOnly();
-    if (words === undefined) yield* this.#searchAll(best, accepts);
-    else yield* searchWindows(words, best, accepts, this.#meter);
+    if (this.#rank !== undefined) yield* this.#rankAll(this.#rank, best, accepts);
+    else {
+      const words = this.#wordsOnly();
+      if (words === undefined) yield* this.#searchAll(best, accepts);
+      else yield* searchWindows(words, best, accepts, this.#meter);
+    }
     this.#prepared.clear();
     return best.sorted();
   }
@@ -177,6 +191,29 @@ export class TextSearch {
       if (this.#meter.work(2 + scored.length)) yield;
       const score = scoreOf(scored, slot);
       if (score >= best.scoreMin && accepts(slot, score)) best.add({ slot, score });
+    }
+  }
+
+  *#rankAll(
+    rank: TermRank,
+    best: BestHits,
+    accepts: (slot: number, score: number) => boolean,
+  ): Reads<void> {
+    const { condition } = this.#query;
+    const { end } = this.#visible;
+    const ranked = patternsIn(condition).find(({ path }) =>
+      equalValues(path, this.#query.rank!.path),
+    );
+    const { text } = this.#prepared.get(ranked!)!;
+    const tests = rank.terms.map((term) => exactly([term]));
+    const { positionsIn } = yield* positioned(tests, text, end, this.#meter);
+    for (const found = this.#open(condition); found.slot < end; found.seek(found.slot + 1)) {
+      const { slot } = found;
+      const positions = positionsIn(slot);
+      const score = rank.of(positions);
+      if (score >= best.scoreMin && accepts(slot, score)) best.add({ slot, score });
+      const count = positions.reduce((sum, { length }) => sum + length, 0);
+      if (this.#meter.work(100 + 4 * count * count)) yield;
     }
   }
 

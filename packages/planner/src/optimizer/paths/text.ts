@@ -4,6 +4,7 @@ import type { Expression } from '../../plan/expression.ts';
 import { sameExpression } from '../../plan/show.ts';
 import type {
   CountNode,
+  IndexFilter,
   LetNode,
   Pipeline,
   PlanNode,
@@ -13,6 +14,9 @@ import type {
 import { resolveVariable } from '../../plan/rewrite.ts';
 import type { RuleContext } from '../rule.ts';
 import { estimateSearch } from '../search/estimate-search.ts';
+import { canTestOnColumns } from '../search/index-columns.ts';
+import { rankCallOf } from '../search/rank-call.ts';
+import { sortedValueOf } from '../../plan/nearness.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
 import {
   conditionAcross,
@@ -37,7 +41,10 @@ export function textPaths(request: PathRequest, found: readonly AccessPath[]): A
     const conditions = filters.map((filter) => textConditionOf(filter, scan, index, context));
     const served = conditions.filter((each) => each !== undefined);
     if (served.length === 0) return [];
-    const access = searchFor(scan, index, served, context);
+    const access = {
+      ...searchFor(scan, index, served, context),
+      filters: filtersFor(request, index),
+    };
     const covered = filters.filter((_, i) => conditions[i]?.isExact === true);
     const { rows, cost } = estimateAccess(access, scan, context.statistics);
     return [
@@ -55,7 +62,17 @@ export function textPaths(request: PathRequest, found: readonly AccessPath[]): A
   const best = cheapest([...paths, ...found]);
   const filtered = paths.find((path) => path === best);
   if (filtered === undefined && best !== undefined && best.totalCost < fewRowsCost) return paths;
-  return [...paths, ...rankedPaths(request, filtered)];
+  return [
+    ...paths,
+    ...rankedPaths(request, filtered),
+    ...(filtered ? byRank(request, filtered) : []),
+  ];
+}
+
+function filtersFor({ scan, filters }: PathRequest, index: IndexInfo): IndexFilter[] {
+  return filters
+    .filter((filter) => canTestOnColumns(filter, scan, index))
+    .map((condition) => ({ condition, isSelective: false }));
 }
 
 /** Below this cost, scoring the rows of another index is no slower than filtering the top hits of the text index. */
@@ -93,10 +110,8 @@ function searchFor(
  * Serves `SORT FULLTEXT(d.text, words) DESC LIMIT n` with a top-k search, and likewise a sort by BM25(). If the query
  * also stores the FULLTEXT() score in a variable, the index supplies that identical value.
  */
-function rankedPaths(
-  { scan, order, later, context }: PathRequest,
-  filtered: AccessPath | undefined,
-): AccessPath[] {
+function rankedPaths(request: PathRequest, filtered: AccessPath | undefined): AccessPath[] {
+  const { scan, order, later, context } = request;
   const key = order?.limit && order.keys[0];
   const score = key?.expression;
   if (key?.descending !== true || key.isNullLargest || !isScore(score!)) return [];
@@ -120,7 +135,12 @@ function rankedPaths(
       : estimateAccess(search, scan, context.statistics).rows;
   return [
     {
-      access: { ...search, wanted: order!.limit, score: named?.variable },
+      access: {
+        ...search,
+        wanted: order!.limit,
+        score: named?.variable,
+        filters: filtersFor(request, search.index),
+      },
       covered: filtered?.covered ?? [],
       sorted: 1,
       rows,
@@ -132,6 +152,31 @@ function rankedPaths(
         nodes
           .filter(({ id }) => id !== counts!.id && id !== named?.id)
           .flatMap((node) => (node.id === scan.id ? [counts!, node] : [node])),
+    },
+  ];
+}
+
+/** Serves `WHERE vector @@ query ORDER BY ts_rank(vector, query) DESC LIMIT n` from the positions in the index. */
+function byRank(request: PathRequest, filtered: AccessPath): AccessPath[] {
+  const { order, later } = request;
+  const key = order?.limit && order.keys[0];
+  if (key?.descending !== true) return [];
+  const search = filtered.access as SearchAccess;
+  const rank = rankCallOf(sortedValueOf(key.expression, later), request, search.index);
+  if (rank === undefined) return [];
+  const query = patternExpression(rank.span, { condition: conditionOf(search), rank });
+  return [
+    {
+      ...filtered,
+      access: {
+        ...search,
+        query,
+        wanted: order!.limit,
+        text: `${search.text}, best first by rank`,
+      },
+      sorted: 1,
+      totalCost: costs.search + filtered.rows * costs.rankedHit,
+      uses: [...filtered.uses, 'use-text-index-for-sort'],
     },
   ];
 }

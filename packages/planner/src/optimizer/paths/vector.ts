@@ -1,6 +1,8 @@
 import { isArray } from '@themisdb/base';
 import { vectorIndex } from '@themisdb/models';
-import { literalValue } from '@themisdb/expression';
+import type { IndexInfo } from '@themisdb/catalog';
+import { isMovable, literalValue, operandsOf } from '@themisdb/expression';
+import { builtIn } from '@themisdb/sql';
 import type { Expression, Property } from '../../plan/expression.ts';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import {
@@ -9,13 +11,20 @@ import {
   vectorDistanceCallOf,
   type VectorDistanceCall,
 } from '../../plan/nearness.ts';
-import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
-import { resolveVariable } from '../../plan/rewrite.ts';
+import type { IndexFilter, Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
+import { resolveVariable, substitute } from '../../plan/rewrite.ts';
 import { list, literal } from '../../plan/search/search-term.ts';
 import { sameExpression, show } from '../../plan/show.ts';
 import { operatorOf } from '../condition.ts';
 import { costs } from '../cost-factors.ts';
-import { cheapest, isKnown, type AccessPath, type PathRequest } from './access-path.ts';
+import { canTestOnColumns } from '../search/index-columns.ts';
+import {
+  cheapest,
+  isKnown,
+  type AccessPath,
+  type OrderKey,
+  type PathRequest,
+} from './access-path.ts';
 
 /**
  * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a search of a vector index, which delivers rows in the
@@ -55,6 +64,8 @@ export function vectorPaths(request: PathRequest, found: readonly AccessPath[]):
         wanted: order!.limit,
         within,
         where: comparisonsOf(request),
+        filters: otherFiltersOf(request, access.index),
+        bounds: boundsOf(key, request),
         acceptsAnyTarget: isSql,
       },
       covered: [],
@@ -67,6 +78,52 @@ export function vectorPaths(request: PathRequest, found: readonly AccessPath[]):
     },
   ];
 }
+
+/** The filters that the index can test, and that are more than one of its comparisons. */
+function otherFiltersOf(request: PathRequest, index: IndexInfo): IndexFilter[] {
+  const { scan, filters, context } = request;
+  return filters
+    .filter(
+      (filter) =>
+        canTestOnColumns(filter, scan, index) &&
+        comparisonsOf({ ...request, filters: [filter] }) === undefined,
+    )
+    .map((condition) => ({
+      condition,
+      isSelective: context.estimator.selectivity([condition], scan.variable) < narrowShare,
+    }));
+}
+
+/** The filters that only hits up to some distance pass, such as `distance < 0.2` and `1 - distance >= 0.8`. */
+function boundsOf(key: OrderKey, request: PathRequest): Expression[] {
+  const { filters, later } = request;
+  const sorted = sortedValueOf(key.expression, later);
+  const isFixed = (value: Expression): boolean => isMovable(value) && isKnown(value, request);
+  /** 1 if a value grows from hit to hit, -1 if it falls, and otherwise 0. */
+  const trendOf = (given: Expression): number => {
+    const value = sortedValueOf(given, later);
+    if (sameExpression(value, sorted)) return key.descending ? -1 : 1;
+    const [minuend, subtrahend] =
+      value.type === 'Binary' && value.operator === '-'
+        ? [value.left, value.right]
+        : operandsOf(value, subtraction);
+    return subtrahend !== undefined && isFixed(minuend!) ? -trendOf(subtrahend) : 0;
+  };
+  const isBound = (filter: Expression): boolean => {
+    if (filter.type !== 'Binary' || !/^[<>]=?$/.test(filter.operator)) return false;
+    const { left, operator, right } = filter;
+    const [less, greater] = operator.startsWith('<') ? [left, right] : [right, left];
+    return (trendOf(less) > 0 && isFixed(greater)) || (trendOf(greater) < 0 && isFixed(less));
+  };
+  const lets = later.filter((node) => node.type === 'let');
+  return [...filters, ...later.flatMap((node) => (node.type === 'filter' ? [node.condition] : []))]
+    .filter(isBound)
+    .map((filter) =>
+      lets.reduceRight((all, { variable, value }) => substitute(all, variable, value), filter),
+    );
+}
+
+const subtraction = builtIn('-(float8, float8)');
 
 /** Converts filters that compare an attribute with a value known before the search to `Comparison`s. */
 function comparisonsOf({ scan, filters, context }: PathRequest): Expression | undefined {

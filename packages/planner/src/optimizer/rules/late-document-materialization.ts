@@ -1,11 +1,14 @@
-import type { PlanNode, ScanNode } from '../../plan/node.ts';
-import type { Rule } from '../rule.ts';
-import { shortestPaths, Usage } from '../../plan/usage.ts';
+import type { PlanNode, ScanNode, SortNode } from '../../plan/node.ts';
+import { hasNoEffects } from '../joins/join-graph.ts';
+import type { Rule, RuleContext } from '../rule.ts';
+import { canBeColumns } from '../search/index-columns.ts';
+import { PathSet, shortestPaths, Usage } from '../../plan/usage.ts';
 import { earlyUsage, projections } from './reduce-extraction-to-projection.ts';
 import { limitAfter } from './sort-limit.ts';
 
 /**
  * Defers decoding documents until after a SORT with LIMIT, if only the clauses after the LIMIT need whole documents.
+ * The records of a search are not even fetched until then, if the index can supply the sort keys.
  */
 export const lateDocumentMaterialization: Rule = {
   name: 'late-document-materialization',
@@ -17,16 +20,26 @@ export const lateDocumentMaterialization: Rule = {
     const after = pipeline.slice(limit + 1);
     const decoded: PlanNode[] = [];
     const rewritten = before.map((node, i): PlanNode => {
-      if (node.type !== 'scan' || !canWait(node)) return node;
-      const between = Usage.of(node.variable, before.slice(i + 1));
-      if (i > sort || between.whole || !Usage.of(node.variable, after).whole) return node;
-      decoded.push({ type: 'materialize', id: context.id(), variable: node.variable });
-      const early = shortestPaths(earlyUsage(node).paths);
-      const output = {
-        document: 'record',
-        projections: projections(early, between.paths),
-      } as const;
-      return { ...node, output };
+      if (node.type !== 'scan' || i > sort) return node;
+      if (!canWait(node) && !hasManyHits(node, pipeline[sort] as SortNode, context)) return node;
+      const { variable } = node;
+      const between = Usage.of(variable, before.slice(i + 1));
+      const later = Usage.of(variable, after);
+      if (between.whole) return node;
+      const needed = projections(shortestPaths(earlyUsage(node).paths), between.paths);
+      const paths = needed.map(({ steps }) => steps);
+      const known = new PathSet(paths);
+      const isFetched =
+        node.access.type === 'search' &&
+        hasManyHits(node, pipeline[sort] as SortNode, context) &&
+        canBeColumns(paths, node, node.access.index) &&
+        (later.whole || !later.paths.every((path) => known.hasPrefixOf(path))) &&
+        // A later fetch must find the same records.
+        pipeline.every(hasNoEffects);
+      if (!isFetched && !(canWait(node) && later.whole)) return node;
+      const collection = isFetched ? node.collection : undefined;
+      decoded.push({ type: 'materialize', id: context.id(), variable, collection });
+      return { ...node, output: { document: isFetched ? 'uuid' : 'record', projections: needed } };
     });
     return decoded.length === 0 ? pipeline : [...rewritten, ...decoded, ...after];
   },
@@ -34,4 +47,15 @@ export const lateDocumentMaterialization: Rule = {
 
 function canWait({ output, access }: ScanNode): boolean {
   return output.document === 'late' && access.type !== 'hash';
+}
+
+function hasManyHits(
+  { access, output }: ScanNode,
+  { top }: SortNode,
+  context: RuleContext,
+): boolean {
+  if (access.type !== 'search' || access.wanted !== undefined || output.document === 'early')
+    return false;
+  const kept = context.parameters.peek(top!);
+  return typeof kept === 'number' && (access.rows ?? 0) > 2 * kept;
 }

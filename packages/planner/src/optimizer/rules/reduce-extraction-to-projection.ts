@@ -29,6 +29,7 @@ function outputOf(node: ScanNode, rest: Pipeline): ScanOutput {
 export function earlyUsage(node: ScanNode): Usage {
   const usage = new Usage(node.variable);
   for (const filter of node.filters) usage.add(filter);
+  if (node.access.type === 'search') for (const bound of node.access.bounds ?? []) usage.add(bound);
   if (node.access.type === 'points')
     for (const filter of node.access.seriesFilters) usage.add(filter);
   if (node.access.type === 'hash') {

@@ -39,6 +39,7 @@ import {
 } from './search-scan.ts';
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 import { routedSource } from './routed-source.ts';
+import { lowerSearchFilter } from './search-filter.ts';
 import { unionScan } from './union-scan.ts';
 import { makeAdaptiveJoin } from '../joins/adaptive-join.ts';
 import type { Calculation } from '../vectors/calculation.ts';
@@ -229,10 +230,16 @@ function sourceOf(
     const deps = searchParts(node, access, lowering);
     const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
     const wantsAll = access.wanted === undefined && node.limit === undefined;
-    return (fields) =>
-      wantsAll && fields.length === 0
-        ? { source: matchCount(deps), reader: { early() {}, late() {} } }
-        : { source: searchScan(deps), reader: hitReader(recordReader(fields), score) };
+    const projection =
+      access.covering === true ? node.output.projections.map(({ steps }) => steps) : undefined;
+    return (fields) => {
+      if (wantsAll && fields.length === 0)
+        return { source: matchCount(deps), reader: { early() {}, late() {} } };
+      const reader = recordReader(fields);
+      const test = lowering.test(access.bounds ?? []);
+      const source = searchScan({ ...deps, projection, bounds: test && { test, reader } });
+      return { source, reader: hitReader(reader, score) };
+    };
   }
   if (access.type === 'points') return pointsOf(node, access, lowering);
   const deps = indexParts(node, access, lowering);
@@ -282,6 +289,9 @@ function searchParts(
     query: lowering.compile(access.query),
     wanted: lowering.maybe(access.wanted),
     where: lowering.maybe(access.where),
+    filters: (access.filters ?? []).map((filter) =>
+      lowerSearchFilter(filter, node.variable, (part) => lowering.compile(part)),
+    ),
     acceptsAnyTarget: access.acceptsAnyTarget === true,
     rest: access.rest === true,
     within: access.within && {
@@ -457,7 +467,7 @@ function lookupOf(
   });
 }
 
-/** The internal variable name for the register that holds a scan's encoded records. */
+/** The internal variable name for the register that holds a scan's encoded records, or their uuids. */
 export function recordOf(variable: string): string {
   return `${variable}\u0000record`;
 }
@@ -472,9 +482,9 @@ function declareFields(node: ScanNode, lowering: LoweringTools): Field[] {
     steps,
     early,
   }));
-  if (document === 'record') {
+  if (document === 'record' || document === 'uuid') {
     const register = layout.declare(recordOf(node.variable));
-    fields.push({ register, steps: [], early: false, asRecord: true });
+    fields.push({ register, steps: [], early: false, deferred: document });
   } else if (document !== 'none') {
     const register = layout.declare(node.variable);
     fields.push({ register, steps: [], early: document === 'early' });

@@ -1,7 +1,10 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import { assert, type Value, type ValueObject } from '@themisdb/base';
+import type { Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import type { EvaluationContext } from '@themisdb/expression';
 import type { Batches, Operator, Run } from '../operator.ts';
+import { fetchPart } from './fetch-records.ts';
 
 /** Late materialization: decodes documents that have been passed along as encoded records. */
 export function makeMaterialize(nodeId: number, record: number, document: number): Operator {
@@ -19,6 +22,35 @@ async function* decodeRows(input: Batches, record: number, document: number, run
     run.memory.takeTransient();
     yield batch;
   }
+}
+
+/** Late materialization of a search: fetches the documents whose uuids have been passed along. */
+export function makeFetch(
+  nodeId: number,
+  collection: CollectionInfo,
+  uuid: number,
+  document: number,
+): Operator {
+  return {
+    nodeId,
+    async *open(input, run) {
+      for await (const batch of input) {
+        const uuids = batch.map((row) => row[uuid] as Uuid);
+        for (let start = 0; start < batch.length;) {
+          const records = await fetchPart(collection, uuids, start, run);
+          const rows = batch.slice(start, start + records.length);
+          start += records.length;
+          run.counters.documentLookups += records.length;
+          for (const [i, record] of records.entries()) {
+            assert(record !== undefined, 'the hits of a search are in its snapshot');
+            rows[i]![document] = chargedDocument(record, run.context);
+          }
+          run.memory.takeTransient();
+          yield rows;
+        }
+      }
+    },
+  };
 }
 
 /** Decodes a record, and charges its memory first. */

@@ -13,8 +13,8 @@ export interface Field {
   /** The attribute path, which is empty for the whole document. */
   readonly steps: readonly string[];
   readonly early: boolean;
-  /** If set, the register receives the encoded record instead of the document, for late materialization. */
-  readonly asRecord?: boolean;
+  /** If set, the register receives the encoded record or its uuid instead of the document, for late materialization. */
+  readonly deferred?: 'record' | 'uuid';
 }
 
 /**
@@ -46,12 +46,11 @@ function readFields(fields: readonly Field[]): Read<StoredRecord> {
   }
   const whole = fields.find((field) => field.steps.length === 0);
   if (whole !== undefined) {
-    const { register, asRecord } = whole;
-    reads.push(
-      asRecord === true
-        ? (record, row) => void (row[register] = recordValue(record))
-        : (record, row) => void (row[register] = record.document()),
-    );
+    const { register, deferred } = whole;
+    if (deferred === 'record')
+      reads.push((record, row) => void (row[register] = recordValue(record)));
+    else if (deferred === 'uuid') reads.push((record, row) => void (row[register] = record.uuid));
+    else reads.push((record, row) => void (row[register] = record.document()));
   }
   return together(reads);
 }

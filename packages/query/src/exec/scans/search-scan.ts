@@ -1,11 +1,19 @@
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
 import { isMeasurable } from '@themisdb/models';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { IndexEntry, SearchHit, SearchRequest, StoredRecord } from '@themisdb/storage';
+import {
+  ProjectedRecord,
+  type IndexEntry,
+  type SearchHit,
+  type SearchRequest,
+  type StoredRecord,
+} from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
-import type { Run } from '../operator.ts';
+import type { Test } from '../filter.ts';
+import type { Row, Run } from '../operator.ts';
 import type { Reader, Source } from './scan.ts';
+import type { FilterCode } from './search-filter.ts';
 
 export interface SearchScanDeps {
   readonly collection: CollectionInfo;
@@ -13,6 +21,11 @@ export interface SearchScanDeps {
   readonly query: Evaluate;
   readonly wanted: Evaluate | undefined;
   readonly where: Evaluate | undefined;
+  readonly filters: readonly FilterCode[];
+  /** See `SearchRequest`. */
+  readonly projection?: SearchRequest['projection'];
+  /** Tests the bounds of `SearchAccess` on the fields that the reader supplies. */
+  readonly bounds?: { readonly test: Test; readonly reader: Reader<StoredRecord> } | undefined;
   /** Whether the records that do not match the search are also returned, after all hits. */
   readonly rest: boolean;
   /** See `SearchAccess`. */
@@ -41,6 +54,8 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
           query: query(outer, context),
           wanted: typeof count === 'number' ? count : undefined,
           where: where?.(outer, context) as SearchRequest['where'],
+          filters: deps.filters.map((filter) => filter(outer, context)),
+          projection: deps.projection,
         };
       });
       if (deps.acceptsAnyTarget && !isMeasurable(request.query, index)) {
@@ -57,6 +72,7 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
         for await (const hits of searchHits(deps, request, run)) {
           if (isKept) for (const { record } of hits) seen.add(record.uuid);
           yield hits;
+          if (await isOutOfBounds(hits.at(-1)!, deps, outer, run)) return;
           isNarrow = within !== undefined && seen.size >= enough;
           if (isNarrow) break;
         }
@@ -67,11 +83,26 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
           seen,
           run,
         );
-        yield* searchHits(deps, { ...request, among }, run);
+        for await (const hits of searchHits(deps, { ...request, among }, run)) {
+          yield hits;
+          if (await isOutOfBounds(hits.at(-1)!, deps, outer, run)) return;
+        }
       }
       if (rest) yield* unranked(collection, ({ uuid }) => !seen.has(uuid), request, run);
     },
   };
+}
+
+function isOutOfBounds(
+  { record }: SearchHit,
+  { bounds }: SearchScanDeps,
+  outer: Row,
+  run: Run,
+): Awaitable<boolean> {
+  if (bounds === undefined) return false;
+  const row = outer.slice();
+  bounds.reader.early(record, row);
+  return run.evaluate((context) => !bounds.test(row, context));
 }
 
 /** The records of a search whose scores do not matter. */
@@ -143,7 +174,8 @@ export async function* searchHits(
   const { transaction, counters } = run;
   for await (const hits of transaction.search(collection, index, request)) {
     counters.scannedIndex += hits.length;
-    counters.documentLookups += hits.length;
+    for (const { record } of hits)
+      if (!(record instanceof ProjectedRecord)) counters.documentLookups++;
     if (hits.length > 0) yield hits;
     if (run.checkpoint()) await run.pause();
   }

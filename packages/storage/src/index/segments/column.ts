@@ -5,15 +5,33 @@ import type { StoredRecord } from '../../contract/transaction.ts';
 import { grown } from '../memory/slot-table.ts';
 import { CommittedRecord } from '../../format/record.ts';
 
-/**
- * Holds one attribute of every indexed entity version (slot) as a numeric code, so that a search can apply a
- * filter without reading records. The filter may let non-matching slots through, but never drops a matching
- * one.
- */
-export class Column {
+/** Holds one attribute of every indexed entity version (slot), so that a search does not have to read records. */
+export abstract class Column {
   isLoaded = false;
-  /** The definition in which `#path` names the attribute. A table's column may be renamed later. */
+  /** The definition in which the path names the attribute. A table's column may be renamed later. */
   readonly #collection: CollectionInfo;
+
+  constructor(collection: CollectionInfo) {
+    this.#collection = collection;
+  }
+
+  abstract get bytes(): number;
+  protected abstract store(slot: number, record: StoredRecord): void;
+
+  put(slot: number, record: CommittedRecord): void {
+    const isSame = record.collection.layout === this.#collection.layout;
+    this.store(
+      slot,
+      isSame ? record : new CommittedRecord(this.#collection, record.recordKey, record.envelope),
+    );
+  }
+}
+
+/**
+ * Has a numeric code for each slot, on which comparisons are fast. They may let non-matching slots through, but never
+ * drop a matching one.
+ */
+export class ComparedColumn extends Column {
   readonly #path: AttributePath;
   readonly #ofElements: boolean;
   /**
@@ -28,7 +46,7 @@ export class Column {
     ofElements: boolean,
     slots: number,
   ) {
-    this.#collection = collection;
+    super(collection);
     this.#ofElements = ofElements;
     this.#path = { steps };
     this.#codes = new Float64Array(slots).fill(NaN);
@@ -38,11 +56,7 @@ export class Column {
     return this.#codes.byteLength;
   }
 
-  put(slot: number, given: CommittedRecord): void {
-    const isSame = given.collection.layout === this.#collection.layout;
-    const record = isSame
-      ? given
-      : new CommittedRecord(this.#collection, given.recordKey, given.envelope);
+  protected store(slot: number, record: StoredRecord): void {
     if (slot >= this.#codes.length)
       this.#codes = grown(this.#codes, new Float64Array(2 * slot + 1));
     const value = record.read(this.#path);

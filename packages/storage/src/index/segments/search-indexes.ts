@@ -15,6 +15,7 @@ import {
   CatalogIndex,
 } from '@themisdb/catalog';
 import type { CatalogView } from '../../catalog/catalog.ts';
+import type { IndexKind } from '../../contract/index-kind.ts';
 import type { IndexKinds } from '../../catalog/index-kinds.ts';
 import { closingError } from '../../contract/errors.ts';
 import { setU53 } from '../../format/codec/integers.ts';
@@ -282,6 +283,10 @@ export class SearchIndexes implements MemoryHolder {
   /** Optional caches are built only while half of the memory budget stays free. */
   canSpare(bytes: number): boolean {
     return this.bytes + bytes <= this.#deps.memory.bytesFor(this) / 2;
+  }
+
+  kindOf(index: IndexInfo): IndexKind {
+    return this.#deps.indexKinds.of(index);
   }
 
   async close(): Promise<void> {

@@ -14,7 +14,7 @@ export interface Segment {
   /** Bounds of the rounded versions of the entities. */
   readonly versionMin: number;
   readonly versionMax: number;
-  /** The attributes that searches have filtered by. They are a cache, and may be dropped at any time. */
+  /** The attributes that searches have filtered by or returned. They are a cache, and may be dropped at any time. */
   readonly columns: Map<string, Column>;
   /** Returns the slots that the snapshot at log index `at` can see, unless they are in `deletions`. */
   visibleAt(at: number, deletions: Deletions): SlotSet;

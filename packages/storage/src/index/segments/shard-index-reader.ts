@@ -16,6 +16,7 @@ import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { TransactionView } from '../../mvcc/read-views.ts';
 import type { ShardState } from '../../mvcc/shard-state.ts';
+import { ColumnSearch } from './column-search.ts';
 import { filterSlots } from './filter-slots.ts';
 import { hitOrder } from './hit-order.ts';
 import type { EntityChange, IndexReader } from './index-reader.ts';
@@ -28,6 +29,7 @@ import {
   type SegmentHit,
   type SegmentSearch,
 } from './merge-hits.ts';
+import { ProjectedRecord } from './projected-record.ts';
 import type { SearchIndexes } from './search-indexes.ts';
 import type { SegmentedIndex } from './segmented-index.ts';
 import { without } from './slot-sets.ts';
@@ -57,13 +59,16 @@ export class ShardIndexReader implements IndexReader {
     request: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
-    const { searchIndexes } = this.#context;
+    const { searchIndexes, views } = this.#context;
     if (!searchIndexes.find(index).isLoaded) for await (const _ of this.#loading(index)) yield [];
     const segmented = searchIndexes.find(index);
     const collection = view.catalog.byId(index.collectionId)!;
     const pin = segmented.pin(view.index);
     try {
-      const asked = { view, collection, segmented, layout: pin.layout };
+      const canSpare = searchIndexes.canSpare.bind(searchIndexes);
+      const columnDeps = { views, collection, index: segmented, canSpare };
+      const columns = new ColumnSearch(columnDeps, searchIndexes.kindOf(index), request);
+      const asked = { view, collection, segmented, layout: pin.layout, columnDeps, columns };
       for (const step of this.#search(asked, request, changes)) {
         if (step instanceof Promise) await step;
         else yield step ?? [];
@@ -149,10 +154,13 @@ export class ShardIndexReader implements IndexReader {
         continue;
       }
       for (const { portion, worst } of portionsOf(step, wanted)) {
-        yield* readOwners([...portion, worst]);
+        const passing = yield* asked.columns.filter(portion);
+        yield* readOwners([...passing, worst]);
         const committed =
-          isChanged.size === 0 ? portion : portion.filter((hit) => !isChanged.has(uuidOf(hit)));
-        const hits = yield* withRecords(asked, search, committed);
+          isChanged.size === 0 ? passing : passing.filter((hit) => !isChanged.has(uuidOf(hit)));
+        const hits = yield* request.projection === undefined || search.isApproximate === true
+          ? withRecords(asked, search, committed)
+          : withProjection(asked, search, committed, request.projection);
         if (held.length === 0 && search.isApproximate !== true) yield hits;
         else {
           held = [...held, ...hits].sort(bestFirst);
@@ -169,22 +177,17 @@ export class ShardIndexReader implements IndexReader {
 
   /** Prepares the search of each segment, restricted to the slots that can pass the request's filters. */
   *#prepare(
-    { view, collection, segmented, layout }: Asked,
+    { view, collection, layout, columnDeps, columns }: Asked,
     request: SearchRequest,
   ): Reads<SegmentSearch[]> {
-    const { views, searchIndexes } = this.#context;
     const { among, where = [] } = request;
     const owners = among && Array.from(among, (uuid) => this.#ownerOf(collection, uuid));
-    const canSpare = (bytes: number): boolean => searchIndexes.canSpare(bytes);
-    const columns: ColumnDeps = { views, collection, index: segmented, canSpare };
     const searches: SegmentSearch[] = [];
     for (const { segment, visible } of withEntities(yield* segmentsAt(layout, view.index))) {
       const slots = owners && (yield* segment.slotsOf(owners, view.index));
       const few = slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
-      const search = segment.index.search(
-        request,
-        filterSlots(columns, { segment, visible }, where, few),
-      );
+      const compared = filterSlots(columnDeps, { segment, visible }, where, few);
+      const search = segment.index.search(request, yield* columns.candidates(segment, compared));
       searches.push({ segment, search });
     }
     return searches;
@@ -224,6 +227,8 @@ interface Asked {
   readonly collection: CollectionInfo;
   readonly segmented: SegmentedIndex;
   readonly layout: Layout;
+  readonly columnDeps: ColumnDeps;
+  readonly columns: ColumnSearch;
 }
 
 /** Leaves out empty segments. One segment always remains, because it validates the request. */
@@ -265,6 +270,28 @@ function* withRecords(
     });
   });
   return hits;
+}
+
+/** Reads only the records of the hits whose attributes are not all in columns. */
+function* withProjection(
+  asked: Asked,
+  search: IndexSearch,
+  found: readonly SegmentHit[],
+  paths: NonNullable<SearchRequest['projection']>,
+): Reads<HitWithUuid[]> {
+  const projected = asked.columns.project(found);
+  const others = yield* withRecords(
+    asked,
+    search,
+    found.filter((_, i) => projected[i] === undefined),
+  );
+  let next = 0;
+  return found.map((hit, i) => {
+    const values = projected[i];
+    if (values === undefined) return others[next++]!;
+    const uuid = uuidOf(hit);
+    return { uuid, score: hit.score, record: new ProjectedRecord(uuid, paths, values) };
+  });
 }
 
 interface Portion {

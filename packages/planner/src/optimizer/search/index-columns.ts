@@ -1,0 +1,41 @@
+// A search index can keep columns of short scalar values, with which it filters and returns hits without their records.
+
+import type { IndexInfo } from '@themisdb/catalog';
+import { isMovable, needsSession } from '@themisdb/expression';
+import { sameSteps } from '../../plan/attribute-access.ts';
+import type { Expression } from '../../plan/expression.ts';
+import type { ScanNode } from '../../plan/node.ts';
+import { Usage } from '../../plan/usage.ts';
+
+const columnsMax = 8;
+/** These are not stored, and a rename changes some of them. */
+const derivedAttributes = ['_id', '_rev', '_urn'];
+
+/** Whether attributes suit columns. Indexed texts and vectors are too large, and the shards cannot decrypt. */
+export function canBeColumns(
+  paths: readonly (readonly string[])[],
+  { collection }: ScanNode,
+  index: IndexInfo,
+): boolean {
+  return (
+    collection.encryption === undefined &&
+    paths.length <= columnsMax &&
+    paths.every(
+      (path) =>
+        !derivedAttributes.includes(path[0]!) &&
+        !index.paths.some(({ steps }) => sameSteps(steps, path)),
+    )
+  );
+}
+
+export function canTestOnColumns(filter: Expression, scan: ScanNode, index: IndexInfo): boolean {
+  const usage = new Usage(scan.variable);
+  usage.add(filter);
+  return (
+    !usage.whole &&
+    usage.paths.length > 0 &&
+    canBeColumns(usage.paths, scan, index) &&
+    isMovable(filter) &&
+    !needsSession(filter)
+  );
+}

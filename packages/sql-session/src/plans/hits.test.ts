@@ -1,0 +1,98 @@
+import { expect, test } from 'vitest';
+import { Prng } from '@themisdb/base';
+import { byEffort } from '@themisdb/testing/effort';
+import { withSearchedTable } from '../testing/searched-table.ts';
+
+const from = "FROM posts, websearch_to_tsquery('english', «'x0'») q WHERE words @@ q";
+const nearest = "ORDER BY embedding <=> «'[1,200]'» LIMIT 10";
+
+/** Each query with the number of records that it may fetch. */
+const queries: Readonly<Record<string, number>> = {
+  [`SELECT count(*) ${from}`]: 0,
+  [`SELECT tag, count(*), sum(id), max(title) ${from} GROUP BY 1`]: 0,
+  [`SELECT count(*) ${from} AND tag + id % 3 < «4»`]: 0,
+  [`SELECT * ${from} ORDER BY title DESC LIMIT «10»`]: 10,
+  [`SELECT meta ${from} AND id % «40» = 1`]: 10,
+  [`SELECT ts_rank(words, q) ${from} ORDER BY 1 DESC LIMIT 10`]: 50,
+  [`SELECT bm25(words, q) ${from} AND id % 20 = «4» ORDER BY 1 DESC LIMIT 10`]: 20,
+  [`SELECT id FROM posts WHERE embedding <=> '[1,200]' < «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
+  [`SELECT id FROM posts WHERE 1 - (embedding <=> '[1,200]') >= «0.9999» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
+  [`SELECT id FROM posts WHERE embedding <=> '[1,200]' > «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
+  [`SELECT id FROM posts WHERE reverse(title) LIKE «'a%'» ${nearest}`]: 50,
+  [`SELECT id FROM posts WHERE body LIKE «'%nothing'» ${nearest}`]: 0,
+  [`SELECT * FROM aql('FOR p IN posts FILTER p.id % 30 == @n LET s = APPROX_NEAR_COSINE(p.embedding, [1, 200])
+    FILTER s > 0.9 SORT s DESC LIMIT 10 RETURN p.id', «'{"n": 3}'»)`]: 20,
+};
+
+test.each(byEffort([4], [1, 4]))(
+  'a search fetches only the records that it needs, on %i shards',
+  (shards) =>
+    withSearchedTable(shards, async ({ sql, search, searchAgain, underPolicy }) => {
+      for (const [query, recordsMax] of Object.entries(queries)) {
+        const { recordsFetched, rowsScanned } = await searchAgain(query);
+        expect.soft(recordsFetched, query).toBeLessThanOrEqual(recordsMax);
+        expect.soft(rowsScanned, query).toBe(0);
+      }
+      const inBoth = (...texts: string[]): Promise<unknown> =>
+        sql.rows(...texts.flatMap((text) => [text, text.replace('posts', 'plain')]));
+      const compare = async (): Promise<void> => {
+        for (const query of Object.keys(queries).slice(1, byEffort(6, Infinity)))
+          await search(query);
+      };
+      await inBoth(
+        "UPDATE posts SET tag = NULL, title = repeat('za', 150) || id WHERE id % 90 = 1",
+      );
+      await sql.rows('BEGIN');
+      await inBoth(
+        "UPDATE posts SET tag = 2, body = repeat('x0 ', 300) WHERE id % 100 = 4",
+        'DELETE FROM posts WHERE id = 9',
+      );
+      await compare();
+      await inBoth(
+        'ALTER TABLE posts RENAME tag TO old_tag',
+        'ALTER TABLE posts ADD tag int DEFAULT 2',
+      );
+      await search(`SELECT tag, old_tag, count(*) ${from} AND tag = 2 GROUP BY 1, 2`);
+      await sql.rows('ROLLBACK');
+      await underPolicy();
+      await compare();
+    }),
+);
+
+test('a filter that fails on the columns of an index is still an error', () =>
+  withSearchedTable(1, async ({ sql, searchAgain }) => {
+    const query = (id: number): string => `SELECT id ${from} AND 1 / (id - «${id}») = 1`;
+    await searchAgain(query(1000));
+    const { message } = await sql.outcome(query(3).replace(/[«»]/g, ''));
+    expect(message).toBe('division by zero');
+  }));
+
+test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
+  withSearchedTable(2, async ({ sql, search }) => {
+    const prng = new Prng(1);
+    const word = (): string => prng.pick(['cat', 'dog', 'fox', 'the']);
+    const text = (): string => Array.from({ length: prng.between(1, 8) }, word).join(' ');
+    const query = (depth: number): string =>
+      depth === 0
+        ? word() + prng.pick(['', '', '', ':A', ':*'])
+        : `(${query(depth - 1)} ${prng.pick(['&', '|', '<->', '& !'])} ${query(prng.pick([0, depth - 1]))})`;
+    const rows = Array.from({ length: 60 }, (_, i) => `(${i}, '${text()}', '${text()}')`);
+    const vectors = ['words', "to_tsvector('english', body)"];
+    for (const table of ['posts', 'plain'])
+      await sql.rows(
+        `INSERT INTO ${table} (id, title, body) SELECT -i, a, b
+          FROM (VALUES ${rows.join()}, (60, '', repeat('cat ', 300) || 'dog')) r (i, a, b)`,
+      );
+    await sql.rows(`CREATE INDEX ON posts USING gin (${vectors[1]})`);
+    const random = Array.from({ length: byEffort(3, 60, 600) }, () => query(prng.between(0, 2)));
+    for (const given of ['cat | dog', 'cat & dog', ...random])
+      for (const vector of vectors) {
+        const weights = prng.pick(['', "'{0.5, 0.1, 0.1, 0.3}', "]);
+        const flags = prng.pick(random.includes(given) ? ['', ', 1', ', 36'] : ['']);
+        const rank = `${prng.pick(['ts_rank', 'ts_rank_cd'])}(${weights}${vector}, q${flags})`;
+        const { recordsFetched } = await search(
+          `SELECT ${rank} FROM posts, to_tsquery('english', «'${given}'») q WHERE ${vector} @@ q ORDER BY 1 DESC LIMIT 5`,
+        );
+        if (!random.includes(given)) expect.soft(recordsFetched, rank).toBeLessThanOrEqual(10);
+      }
+  }));

@@ -72,6 +72,7 @@ export {
   type IndexFilter,
   type ScanNode,
   type SearchAccess,
+  type SeriesEnd,
   type UnionAccess,
   type SubqueryNode,
   type WindowNode,

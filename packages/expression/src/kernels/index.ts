@@ -46,6 +46,7 @@ import {
   intervalFieldKernel,
   intervalKeyKernel,
   inZone,
+  pointTimeKernel,
   shiftKernel,
   timestampDifferenceKernel,
   toDateKernel,
@@ -53,6 +54,7 @@ import {
   truncateKernel,
   zoneKernel,
 } from './times.ts';
+import { loadPointTime } from '../functions/point-times.ts';
 
 /** Finds the kernel of an operation. Its operands are the `childrenOf` the node. */
 export function kernelOf(node: Expression): Kernel | undefined {
@@ -208,6 +210,7 @@ define('extract date_part', 'text, date', (name) => extractKernel(name, 'date'))
 define('+ -', 'date, int4', shiftKernel);
 define('-', 'date, date', () => dateDifferenceKernel);
 define('extract date_part', 'text, interval', intervalFieldKernel);
+register([loadPointTime], pointTimeKernel);
 register([sortKeyRoutine(types.interval)], intervalKeyKernel);
 
 /** The routines that compute with the local time of an instant. */

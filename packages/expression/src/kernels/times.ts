@@ -147,6 +147,28 @@ function lengthOf(interval: Value | undefined): number {
     : Number.NaN;
 }
 
+/** Converts the milliseconds of points, which come in ascending order, to timestamps. */
+export const pointTimeKernel: Kernel = ([times]) => {
+  if (!(times instanceof Numbers) || times.kind !== 'number') return undefined;
+  const { data } = times;
+  const out = new Float64Array(data.length);
+  let dayStartMs = 0;
+  let midnight = timestampOf(unixEpoch, 0);
+  for (let i = 0; i < out.length; i++) {
+    const ms = data[i]!;
+    if (!Number.isInteger(ms)) return undefined;
+    if (ms < dayStartMs || ms >= dayStartMs + millisPerDay) {
+      dayStartMs = Math.floor(ms / millisPerDay) * millisPerDay;
+      midnight = timeAt(unixEpoch, 1000 * dayStartMs);
+      if (Number.isNaN(midnight)) return undefined;
+    }
+    out[i] = midnight + 1000 * (ms - dayStartMs);
+  }
+  return new Numbers(out, 'timestamp');
+};
+
+const unixEpoch = (1970 << 9) | (1 << 5) | 1;
+
 export const truncateKernel: Kernel = ([field, times]) =>
   mapTimes(times, truncations.get(sharedValueOf(field)), 'timestamp');
 export const toDateKernel: Kernel = ([times]) => mapTimes(times, (date) => date, 'date');

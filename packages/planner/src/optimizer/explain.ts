@@ -320,8 +320,7 @@ function pointsText(
     const sign = { lower: '>', upper: '<', equal: '==' }[kind];
     words.push(`time ${sign}${inclusive && kind !== 'equal' ? '=' : ''} ${show(value)}`);
   }
-  if (ends !== undefined)
-    words.push(`${ends.latest ? 'latest' : 'earliest'} ${show(ends.count)} of each`);
+  if (ends !== undefined) words.push(`${ends.sides.join(' and ')} ${show(ends.count)} of each`);
   return words.join(', ');
 }
 

@@ -270,9 +270,11 @@ export interface PointsAccess {
   /** Conditions on tags only, evaluated once per series. */
   readonly seriesFilters: readonly Expression[];
   readonly times: readonly TimeBound[];
-  /** Limits each series to its earliest or latest `count` points. */
-  readonly ends: { readonly count: Expression; readonly latest: boolean } | undefined;
+  /** Limits each series to `count` points at these ends. A point that is at both ends comes twice. */
+  readonly ends: { readonly count: Expression; readonly sides: readonly SeriesEnd[] } | undefined;
 }
+
+export type SeriesEnd = 'earliest' | 'latest';
 
 export interface TimeBound extends RangeBound {
   readonly kind: 'lower' | 'upper' | 'equal';

@@ -43,7 +43,9 @@ export function pointsPaths(request: PathRequest): AccessPath[] {
     others.length === 0 && path?.variable === scan.variable && path.steps.join() === 'time';
   const keepsAll = covered.length === filters.length && later.every(({ type }) => type === 'let');
   return [
-    ...(isByTime && keepsAll ? [pathOf({ count: order!.limit!, latest: key!.descending })] : []),
+    ...(isByTime && keepsAll
+      ? [pathOf({ count: order!.limit!, sides: [key!.descending ? 'latest' : 'earliest'] })]
+      : []),
     pathOf(undefined),
   ];
 }

@@ -18,6 +18,7 @@ import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
 import { optimizeTraversals } from './optimize-traversals.ts';
 import { pushIntoDerived } from './push-into-derived.ts';
+import { readEndsOfSeries } from './read-ends-of-series.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
 import { reduceTraversals } from './reduce-traversals.ts';
@@ -59,6 +60,7 @@ export const normalizations: readonly Rule[] = [
 /** The rules that reduce the work of the chosen plan. */
 export const refinements: readonly Rule[] = [
   countWordsByIndex,
+  readEndsOfSeries,
   routeByShardKey,
   sortLimit,
   fuseFilters,

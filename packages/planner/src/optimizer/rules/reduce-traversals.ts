@@ -111,7 +111,8 @@ function isPlain(node: TraversalNode): boolean {
   );
 }
 
-function isIdempotent({ function: name, extreme }: PlanAggregate): boolean {
+/** Whether an aggregate ignores duplicates and their order. */
+export function isIdempotent({ function: name, extreme }: PlanAggregate): boolean {
   return extreme !== undefined || /^(MIN|MAX|COUNT_(DISTINCT|UNIQUE)|SORTED_UNIQUE)$/.test(name);
 }
 

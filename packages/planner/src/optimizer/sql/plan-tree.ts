@@ -294,6 +294,9 @@ class TreeBuilder {
             'Index Name': index,
             'Series Cond': this.#text.all(access.seriesFilters),
             'Time Cond': this.#text.all(times),
+            'Points per Series':
+              access.ends &&
+              `${access.ends.sides.join(' and ')} ${this.#text.of(access.ends.count)}`,
           },
         ];
       }

@@ -27,7 +27,7 @@ import { entryScan, recordScan, type IndexScanDeps } from './index-scan.ts';
 import { kindScan } from './kind-scan.ts';
 import type { Layout } from '../layout.ts';
 import type { AnyOperator, ColumnOperator, Operator } from '../operator.ts';
-import { pointsScan } from './points-scan.ts';
+import { makePointColumnScan, pointsScan, type PointsScanDeps } from './points-scan.ts';
 import { makePrimaryScan, primarySource } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
 import {
@@ -95,8 +95,23 @@ export function lowerScan(
     const test = lowering.test(node.filters);
     return makePrimaryScan(node.id, { collection, attribute, value, many, reader, test, lock });
   }
+  if (access.type === 'points' && readsPointColumns(node, access)) {
+    const partsFor = pointsParts(node, access, lowering);
+    const fields = declareFields(node, lowering);
+    const conditions = node.filters.map((filter) => lowering.calculate(filter));
+    return makePointColumnScan(node.id, partsFor(fields), fields, conditions);
+  }
   const open = routedSourceOf(node, access, lowering);
   return scanOf(node, open, declareFields(node, lowering), lowering);
+}
+
+function readsPointColumns(node: ScanNode, { ends }: PointsAccess): boolean {
+  const { output, limit, firstRows, isFirstMatch } = node;
+  return (
+    output.document === 'none' &&
+    isFirstMatch !== true &&
+    (limit ?? firstRows ?? ends ?? routeOf(node)) === undefined
+  );
 }
 
 /** Uses the column cache for a scan of everything. One that may end early fills no segment. */
@@ -241,7 +256,13 @@ function sourceOf(
       return { source, reader: hitReader(reader, score) };
     };
   }
-  if (access.type === 'points') return pointsOf(node, access, lowering);
+  if (access.type === 'points') {
+    const partsFor = pointsParts(node, access, lowering);
+    return (fields) => {
+      const deps = partsFor(fields);
+      return { source: pointsScan(deps), reader: deps.reader };
+    };
+  }
   const deps = indexParts(node, access, lowering);
   if (!access.covering) {
     return (fields) => ({ source: recordScan(deps), reader: recordReader(fields) });
@@ -301,11 +322,11 @@ function searchParts(
   };
 }
 
-function pointsOf(
+function pointsParts(
   node: ScanNode,
   access: PointsAccess,
   lowering: LoweringTools,
-): (fields: readonly Field[]) => Reading {
+): (fields: readonly Field[]) => PointsScanDeps {
   const series =
     access.series.type === 'full'
       ? fullScan(node.collection)
@@ -317,13 +338,13 @@ function pointsOf(
   }));
   const ends = access.ends && {
     count: lowering.compile(access.ends.count),
-    latest: access.ends.latest,
+    sides: access.ends.sides,
   };
   return (fields) => {
     const reader = recordReader(fields);
     const test = lowering.test(access.seriesFilters);
     const { collection } = node;
-    return { source: pointsScan({ collection, series, reader, test, times, ends }), reader };
+    return { collection, series, reader, test, times, ends };
   };
 }
 

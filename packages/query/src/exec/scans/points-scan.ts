@@ -1,17 +1,24 @@
-import { isNumber, typeRank, type Value } from '@themisdb/base';
+import { isNumber, thresholds, typeRank, type Value } from '@themisdb/base';
+import { Columns, Constant, Numbers, type Vector } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
 import {
   looksLikeSeconds,
   PointRecord,
   type PointRange,
+  type Points,
+  type ScanRequest,
   type SeriesOfPoints,
   type StoredRecord,
 } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Evaluate } from '@themisdb/expression';
-import type { Test } from '../filter.ts';
+import { sameSteps, type SeriesEnd } from '@themisdb/planner';
+import { attributeAt } from '../attribute-path.ts';
+import { asRows } from '../batches.ts';
+import { filterBatch, type Conditions, type Test } from '../filter.ts';
 import { limitValue } from '../limit.ts';
-import type { Row, Run } from '../operator.ts';
+import type { ColumnOperator, Row, Run } from '../operator.ts';
+import type { Field } from './read-record.ts';
 import type { Reader, Source } from './scan.ts';
 
 export interface PointsScanDeps {
@@ -23,8 +30,8 @@ export interface PointsScanDeps {
   /** Evaluated once per series, on its tags. */
   readonly test: Test | undefined;
   readonly times: readonly TimeBoundCode[];
-  /** Limits each series to its earliest or latest `count` points. */
-  readonly ends: { readonly count: Evaluate; readonly latest: boolean } | undefined;
+  /** See `PointsAccess`. */
+  readonly ends: { readonly count: Evaluate; readonly sides: readonly SeriesEnd[] } | undefined;
 }
 
 export interface TimeBoundCode {
@@ -33,43 +40,101 @@ export interface TimeBoundCode {
   readonly inclusive: boolean;
 }
 
+/** Consecutive points of one series. */
+interface SeriesPart extends Points {
+  readonly series: SeriesOfPoints;
+}
+
 /** Scans a time series collection, and produces its points as records, one series after another. */
 export function pointsScan(deps: PointsScanDeps): Source<StoredRecord> {
   return {
     async *open(outer, run, limit, ringRanges) {
-      mustNotReadPastSnapshot(deps.collection, run);
-      const range = await rangeOf(deps.times, outer, run);
-      if (range.from! > range.to!) return;
-      const { ends } = deps;
-      const most =
-        ends === undefined ? undefined : await limitValue(ends.count, { row: outer }, run);
-      const wanted = Math.min(limit ?? Infinity, most ?? Infinity);
-      const reverse = ends?.latest === true;
-      let left = limit ?? Infinity;
-      for await (const records of deps.series.open(outer, run, undefined, ringRanges)) {
-        for (const record of records) {
-          const series = seriesOf(record);
-          if (!(await passes(series, deps, outer, run))) continue;
-          const request = { ...range, reverse };
-          for await (const rows of rowsOf(series, request, Math.min(wanted, left), deps, run)) {
-            left -= rows.length;
-            yield rows;
-          }
-          if (left <= 0) return;
-        }
+      for await (const { series, times, values } of partsOf(deps, outer, run, {
+        limit,
+        ringRanges,
+      })) {
+        const rows = new Array<StoredRecord>(times.length);
+        for (let i = 0; i < rows.length; i++)
+          rows[i] = new PointRecord(series, times[i]!, values[i]!);
+        yield rows;
       }
     },
   };
 }
 
+const columnRowsMax = 16_384;
+
+/** Like `pointsScan`, but passes the decoded arrays on as columns. A tag is a constant. */
+export function makePointColumnScan(
+  nodeId: number,
+  deps: PointsScanDeps,
+  fields: readonly Field[],
+  conditions: Conditions,
+): ColumnOperator {
+  const registers = fields.map(({ register }) => register);
+  return {
+    nodeId,
+    columns: 'makes',
+    async *open(input, run) {
+      for await (const outers of asRows(input, run))
+        for (const outer of outers)
+          for await (const part of partsOf(deps, outer, run, {})) {
+            const vectors = fields.map(({ steps }) => columnOf(part, steps));
+            for (let start = 0; start < part.times.length; start += columnRowsMax) {
+              const end = Math.min(part.times.length, start + columnRowsMax);
+              const slices = vectors.map((vector) => vector.slice(start, end));
+              const batch = Columns.of([outer], end - start).with(registers, slices);
+              const isSmall = batch.length < thresholds.columnRowsMin;
+              yield* filterBatch(isSmall ? batch.rows() : batch, conditions, run);
+            }
+          }
+    },
+  };
+}
+
+function columnOf({ series, times, values }: SeriesPart, steps: readonly string[]): Vector {
+  if (sameSteps(steps, ['time'])) return new Numbers(times);
+  if (sameSteps(steps, ['value'])) return new Numbers(values);
+  return new Constant(attributeAt(series.tags, steps), times.length);
+}
+
+async function* partsOf(
+  deps: PointsScanDeps,
+  outer: Row,
+  run: Run,
+  { limit, ringRanges }: ScanRequest,
+): AsyncGenerator<SeriesPart, void> {
+  mustNotReadPastSnapshot(deps.collection, run);
+  const range = await rangeOf(deps.times, outer, run);
+  if (range.from! > range.to!) return;
+  const { ends } = deps;
+  const most = ends === undefined ? Infinity : await limitValue(ends.count, { row: outer }, run);
+  let left = limit ?? Infinity;
+  for await (const records of deps.series.open(outer, run, undefined, ringRanges)) {
+    for (const record of records) {
+      const series = seriesOf(record);
+      if (!(await passes(series, deps, outer, run))) continue;
+      for (const side of ends?.sides ?? ['earliest']) {
+        const request = { ...range, reverse: side === 'latest' };
+        for await (const part of partsOfSeries(series, request, Math.min(most, left), deps, run)) {
+          left -= part.times.length;
+          yield part;
+        }
+      }
+      if (left <= 0) return;
+      if (run.checkpoint()) await run.pause();
+    }
+  }
+}
+
 /** Reads the points of one series in the scan direction. */
-async function* rowsOf(
+async function* partsOfSeries(
   series: SeriesOfPoints,
   range: PointRange,
   wanted: number,
   { collection }: PointsScanDeps,
   run: Run,
-): AsyncGenerator<readonly StoredRecord[], void> {
+): AsyncGenerator<SeriesPart, void> {
   let left = wanted;
   if (left <= 0) return;
   for await (const { times, values } of run.transaction.readPoints(
@@ -79,11 +144,12 @@ async function* rowsOf(
   )) {
     const count = Math.min(left, times.length);
     const start = range.reverse === true ? times.length - count : 0;
-    const rows = new Array<StoredRecord>(count);
-    for (let i = 0; i < count; i++)
-      rows[i] = new PointRecord(series, times[start + i]!, values[start + i]!);
     run.counters.scannedFull += count;
-    yield rows;
+    yield {
+      series,
+      times: times.subarray(start, start + count),
+      values: values.subarray(start, start + count),
+    };
     left -= count;
     if (left === 0) return;
     if (run.checkpoint()) await run.pause();

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
+import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
+
+const before = "time < «'1970-01-01 09:00Z'»";
+
+const atEnds = [
+  'SELECT DISTINCT host FROM cpu',
+  'SELECT count(DISTINCT host) FROM cpu',
+  `SELECT DISTINCT ON (host) host, time, value FROM cpu WHERE ${before} ORDER BY host, time DESC`,
+  'SELECT DISTINCT ON (tags) tags, value FROM cpu ORDER BY tags, time',
+  "SELECT host, first(value, time), last(value, time), max(time) FROM cpu WHERE core <> «'c1'» GROUP BY 1",
+  'SELECT * FROM (SELECT host, value, row_number() OVER (PARTITION BY host ORDER BY time DESC) n FROM cpu) s WHERE n <= 3',
+];
+
+const others = [
+  'SELECT DISTINCT ON (host) host, time FROM cpu WHERE value < «50» ORDER BY host, time DESC',
+  'SELECT DISTINCT ON (host) host, time FROM cpu ORDER BY host, value DESC, time',
+  'SELECT DISTINCT ON (value) value, time FROM cpu ORDER BY value, time',
+  'SELECT host, last(value, time), count(*) FROM cpu GROUP BY 1',
+  'SELECT host, last(time, value + extract(epoch FROM time) / 1e6), max(value) FROM cpu GROUP BY 1',
+  'SELECT host, last(value, time) FILTER (WHERE value < 50), max(time) FILTER (WHERE value < 50) FROM cpu GROUP BY 1',
+  "SELECT time_bucket('1 day', time), last(value, time) FROM cpu GROUP BY 1",
+  `SELECT time_bucket(«'1 hour'», time), host, avg(value) FROM cpu WHERE ${before} AND value > 3 GROUP BY 1, 2`,
+];
+
+test.each(byEffort([4], [1, 4]))(
+  'a time series reads only the points that matter, on %i shards',
+  (shards) =>
+    withCountingSql(shards, async ({ sql, measure }) => {
+      await sql.rows(
+        'CREATE TABLE cpu () USING timeseries',
+        `INSERT INTO cpu (time, value, host, core)
+        SELECT to_timestamp(g * 400.007), abs(g * 37 % 101), 'h' || abs(g % 3), 'c' || abs(g % 2) FROM generate_series(-300, 300) g`,
+        'CREATE TABLE plain AS SELECT time, value, tags, host::text, core::text FROM cpu',
+      );
+      for (const query of [...atEnds, ...others]) {
+        const expected = await measure(withLiterals(query).replace('cpu', 'plain'));
+        expect.soft(expected.result, query).toMatch(/^SELECT [1-9]/);
+        for (const [text, params] of new Map([[withLiterals(query), []], withParameters(query)])) {
+          const { result, rowsRead } = await measure(text, params);
+          expect.soft(result, text).toBe(expected.result);
+          if (atEnds.includes(query)) expect.soft(rowsRead, text).toBeLessThanOrEqual(24);
+        }
+      }
+      // Only an expression over columns counts the values that no kernel has computed.
+      const valuesWithoutKernel = async (key: string): Promise<number> => {
+        const plan = await sql.rows(
+          `EXPLAIN ANALYZE SELECT ${key}, host, avg(value) FROM cpu GROUP BY 1, 2`,
+        );
+        return Number(/without Kernel: (\d+)/.exec(plan.join())?.[1] ?? 0);
+      };
+      expect(await valuesWithoutKernel('md5(time::text)')).toBeGreaterThan(500);
+      expect(await valuesWithoutKernel("time_bucket('1 hour', time)")).toBeLessThan(50);
+    }),
+);

@@ -93,7 +93,8 @@ pub fn uuid_of_key(namespace: &str, key: &str) -> Uuid {
     })
 }
 
-/// Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed 0.
+/// Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed 0, and with
+/// bit 31 set.
 pub fn token_of_uuid(uuid: &str) -> u64 {
-    xxhash_rust::xxh64::xxh64(uuid.as_bytes(), 0)
+    xxhash_rust::xxh64::xxh64(uuid.as_bytes(), 0) | (1 << 31)
 }

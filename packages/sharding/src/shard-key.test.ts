@@ -8,6 +8,7 @@ import {
   tokenOfShardKey,
   uuidOfKey,
 } from './shard-key.ts';
+import { tokensPerBlock } from './shard-map.ts';
 import { loadTokenHash } from './token.ts';
 
 const hash = await loadTokenHash();
@@ -47,7 +48,7 @@ test('all keys with one prefix lie in its ring range, in every collection', () =
       }
   expect(ringRangeOfPrefix('abc')).toEqual({
     start: 0x44bc2cf5_00000000n,
-    end: 0x44bc2cf6_00000000n,
+    end: 0x44bc2cf5_80000000n,
   });
   expect(tokenOfShardKey('a:b')).toBe(ringRangeOfPrefix('a%3Ab').start);
   expect(ringRangesOfPrefixes(['a', 'abc', 'a'])).toEqual(['abc', 'a'].map(ringRangeOfPrefix));
@@ -56,4 +57,14 @@ test('all keys with one prefix lie in its ring range, in every collection', () =
 test('a version 8 uuid in a collection without a shard key is hashed like any other', () => {
   const uuid = uuidOfKey(placed('shop'), 'abc:1');
   expect(tokenOf({}, uuid)).toBe(hash(uuid));
+});
+
+test('the range of a tenant has all of its entities, and no entity of a collection without a shard key', () => {
+  const { start, end } = ringRangeOfPrefix('acme');
+  for (let n = 0; n < 100; n++) {
+    const uuid = uuidOfKey(placed('shop'), `acme:${n}`);
+    for (const placement of [placed('shop'), { colocatedIn: 'acme' }])
+      expect(tokenOf(placement, uuid)).toSatisfy((token: bigint) => token >= start && token < end);
+    expect(tokenOf({}, uuid) % tokensPerBlock).toBeGreaterThanOrEqual(end - start);
+  }
 });

@@ -1,7 +1,7 @@
 import { utf8Encode, type Value } from '@themisdb/base';
 import { uuidOfPlainKey, uuidV5, type Uuid } from '@themisdb/protocol';
-import { tokensPerValue, valueBoundary, type TokenRange } from './shard-map.ts';
-import { tokenOfText } from './token.ts';
+import { tokensPerValue, valueBoundary, type ShardMap, type TokenRange } from './shard-map.ts';
+import { hashOfText, tokenOfText } from './token.ts';
 
 /**
  * The part of a collection's definition that determines where its entities lie on the token ring.
@@ -9,7 +9,7 @@ import { tokenOfText } from './token.ts';
  * Entities with the same shard key value must be stored together, and must be found from `collection/_key` or
  * from their URN without a lookup. The shard key value is therefore the **prefix** of the `_key`, as `acme`
  * is in `acme:42`. The entity's uuid and its ring token (its position on the ring) both begin with the upper
- * 32 bits of xxh64(prefix). Each shard key value thus corresponds to one range of 2^32 ring tokens, which is
+ * 32 bits of xxh64(prefix). Each shard key value thus corresponds to one range of 2^31 ring tokens, which is
  * the same in every collection.
  *
  * In a co-located namespace, the upper 32 bits of the ring token come from the hash of the namespace's name
@@ -60,7 +60,7 @@ export function prefixOfId(id: string): string {
 
 /** Returns the range of the hash ring that holds all entities whose keys have this shard key prefix. */
 export function ringRangeOfPrefix(prefix: string): TokenRange {
-  const start = valueBoundary(tokenOfText(prefix));
+  const start = valueBoundary(hashOfText(prefix));
   return { start, end: start + tokensPerValue };
 }
 
@@ -81,7 +81,7 @@ export function tokenOfShardKey(value: string | number): bigint {
 /** Returns the uuid of a `_key`. */
 export function uuidOfKey({ uuidNamespace, shardKey }: EntityPlacement, key: string): Uuid {
   if (shardKey === undefined) return uuidOfPlainKey(uuidNamespace, key);
-  const high = (tokenOfText(prefixOfKey(key)) >> 32n).toString(16).padStart(8, '0');
+  const high = (hashOfText(prefixOfKey(key)) >> 32n).toString(16).padStart(8, '0');
   const named = uuidV5(uuidNamespace, key);
   return `${high}${named.slice(8, 14)}8${named.slice(15)}` as Uuid;
 }
@@ -91,8 +91,23 @@ export function tokenOf(
   { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,
   uuid: string,
 ): bigint {
-  const hash = tokenOfText(uuid);
-  if (colocatedIn !== undefined) return tokenOfShardKey(colocatedIn) | BigInt.asUintN(32, hash);
-  if (shardKey === undefined) return hash;
-  return (BigInt(`0x${uuid.slice(0, 8)}`) << 32n) | BigInt.asUintN(32, hash);
+  if (colocatedIn !== undefined)
+    return tokenInTenant(tokenOfShardKey(colocatedIn), hashOfText(uuid));
+  if (shardKey === undefined) return tokenOfText(uuid);
+  return tokenInTenant(BigInt(`0x${uuid.slice(0, 8)}`) << 32n, hashOfText(uuid));
+}
+
+/** Maps a hash into the range of the tenant that has the ring token `near`. */
+export function tokenInTenant(near: bigint, hash: bigint): bigint {
+  return valueBoundary(near) | (BigInt.asUintN(32, hash) >> 1n);
+}
+
+/** Whether a shard can hold records or index entries of a collection. */
+export function mayHold(
+  map: ShardMap,
+  shard: number,
+  { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,
+): boolean {
+  if (colocatedIn !== undefined) return map.shardOf(tokenOfShardKey(colocatedIn)) === shard;
+  return shardKey !== undefined || !map.hasOnlyTenants(shard);
 }

@@ -6,7 +6,7 @@ import {
   ShardMap,
   tokensEnd,
   type OwnedRange,
-  tokensPerValue,
+  tokensPerBlock,
   valueBoundary,
 } from './shard-map.ts';
 
@@ -61,7 +61,7 @@ test.each([1, 2, 3, 4, 5, 7, 8, 12, 1000])('%i equal arcs cover the ring once', 
   expect(shards).toEqual(Array.from({ length: count }, (_, n) => n + 1));
   const sizes = ranges.map(({ start, end }) => end - start);
   const fair = valueBoundary(tokensEnd / BigInt(count));
-  for (const size of sizes) expect([fair, fair + tokensPerValue]).toContain(size);
+  for (const size of sizes) expect([fair, fair + tokensPerBlock]).toContain(size);
 });
 
 const half = 2n ** 63n;

@@ -1,19 +1,22 @@
 import { assert } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { tokenText } from './token.ts';
+import { spreadBit, tokenText } from './token.ts';
 
 /** The size of the token ring, and the exclusive end of the last range. */
 export const tokensEnd: bigint = 2n ** 64n;
 
+/** The ring consists of blocks of this size. The lower half of each is the range of a tenant; see `spreadBit`. */
+export const tokensPerBlock: bigint = 2n * spreadBit;
+
 /** The number of ring tokens that belong to one value of a shard key. */
-export const tokensPerValue: bigint = 2n ** 32n;
+export const tokensPerValue: bigint = spreadBit;
 
 /**
  * Rounds a ring token down to a boundary at which a range can be split without separating entities with
  * the same shard key value.
  */
 export function valueBoundary(token: bigint): bigint {
-  return token - (token % tokensPerValue);
+  return token - (token % tokensPerBlock);
 }
 
 /** The ring tokens from `start` (inclusive) to `end` (exclusive). */
@@ -78,6 +81,13 @@ export class ShardMap {
     }
     return this.#byShard.get(shard) ?? [];
   }
+
+  /** Whether a shard owns nothing but the ranges of tenants. */
+  hasOnlyTenants(shard: number): boolean {
+    return this.rangesOf(shard).every(
+      ({ start, end }) => end <= valueBoundary(start) + tokensPerValue,
+    );
+  }
 }
 
 /** The number of tokens in these ranges. */
@@ -92,7 +102,7 @@ export function shardName(shard: number): string {
 
 /**
  * Returns a map that divides the ring evenly among shards 1 to `count`. Each shard gets one range, and
- * the sizes differ by at most `tokensPerValue`.
+ * the sizes differ by at most `tokensPerBlock`.
  */
 export function equalArcs(count: number): ShardMap {
   assert(Number.isSafeInteger(count) && count >= 1, () => `${count} is not a number of shards`);

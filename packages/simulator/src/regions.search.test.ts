@@ -1,5 +1,6 @@
 import type { PlacementRequest } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
+import { SqlConnection } from './sql/connection.ts';
 import { RegionCluster, regions } from './testing/region-cluster.ts';
 import { increment } from './testing/sql-cluster.ts';
 import type { SimServer } from './world/sim-server.ts';
@@ -200,6 +201,88 @@ test('a namespace that survives a region is scanned and followed without the sha
     await client.collection('notes').put('b', {});
     expect(await client.query('FOR n IN notes RETURN n').all()).toHaveLength(2);
     expect((await client.readChanges({ after: next, waitMs: 0 })).changes).toHaveLength(1);
+  }));
+
+test('tables without a shard key are scanned, followed and backed up without the region of a tenant', () =>
+  withRegions(async (cluster) => {
+    const [home] = cluster.in('us') as [SimServer];
+    const client = cluster.clientAt(home);
+    const sql = await cluster.sqlAt(home);
+    const rowsOf = async (text: string) => (await sql.query(text)).rows.join(' ');
+    const backUp = async (query = '') => {
+      const response = await home.serve({
+        method: 'GET',
+        path: `/api/admin/backup${query}`,
+        headers: {},
+      });
+      return response.text();
+    };
+    await cluster.place({ default: true, home: 'us', survive: 'region' });
+    await cluster.place({ namespace, home: 'us', survive: 'region' });
+    await sql.query(`CREATE TABLE a (id int PRIMARY KEY, n int, s text UNIQUE); CREATE INDEX ON a (n);
+      INSERT INTO a SELECT i, i % 10, i FROM generate_series(1, 100) i; CREATE PUBLICATION p FOR TABLE a`);
+    await sql.query('NOTIFY c');
+    await sql.query("SELECT pg_create_logical_replication_slot('s', 'pgoutput')");
+    const { next } = await client.readChanges({ after: 'now', waitMs: 0 });
+    const { to } = JSON.parse((await backUp()).split('\n')[0]!).$backup;
+    await cluster.place({ shard_key: 7, home: 'eu' });
+    for (const server of cluster.in('eu')) server.stop('power failure');
+    await cluster.sleep(8000);
+
+    await sql.query("INSERT INTO a VALUES (101, 1, 'during the outage')");
+    for (const level of ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE']) {
+      await sql.query(`BEGIN ISOLATION LEVEL ${level}; LOCK a IN ACCESS SHARE MODE`);
+      expect(await rowsOf('SELECT count(*) FROM a')).toBe('101');
+      expect(await rowsOf('SELECT n, sum(id) FROM a GROUP BY n ORDER BY n LIMIT 1')).toBe('0,550');
+      expect(await rowsOf('SELECT id FROM a WHERE n = 0 ORDER BY id LIMIT 2')).toBe('10 20');
+      expect(await rowsOf('SELECT sum(b.id) FROM a JOIN a b ON b.id = a.n')).toBe('451');
+      expect((await sql.query('SELECT * FROM a')).rows).toHaveLength(101);
+      await sql.query("UPDATE a SET s = s || 'x' WHERE s LIKE '99%'");
+      await sql.query('COMMIT');
+    }
+    expect(
+      await client
+        .query('FOR x IN a FOR y IN a FILTER y.id == x.n COLLECT AGGREGATE s = SUM(y.id) RETURN s')
+        .all(),
+    ).toEqual([451]);
+    expect((await client.readChanges({ after: next, waitMs: 0 })).changes).toHaveLength(4);
+
+    const slot = new SqlConnection(cluster, home, 'subscriber');
+    let sent = '';
+    slot.onCopyData = (bytes) => void (sent += Buffer.from(bytes).toString());
+    await slot.logIn({ replication: 'database' });
+    const streaming = slot.query(
+      "START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '1', publication_names 'p')",
+    );
+    await Promise.race([streaming, cluster.sleep(3000)]);
+    slot.close();
+    expect(sent).toContain('during the outage');
+
+    for (const query of ['', `?after=${to}`])
+      expect(await backUp(query)).toMatch(/during the outage[^]*\$end/);
+  }));
+
+test('without the region of a tenant, only reads of a table with a shard key fail, and the feed of another misses nothing', () =>
+  withRegions(async (cluster) => {
+    const [home] = cluster.in('us') as [SimServer];
+    const client = cluster.clientAt(home);
+    const sql = await cluster.sqlAt(home);
+    const feed = (after: string, collection = 'a') =>
+      client.readChanges({ after, collection, limit: 1, waitMs: 0 });
+    // The tenant gets the lower shard number, so its changes come first in a transaction.
+    await cluster.place({ shard_key: 7, home: 'eu' });
+    await cluster.place({ default: true, home: 'us', survive: 'region' });
+    await sql.query(`CREATE TABLE a (id int PRIMARY KEY);
+      CREATE TABLE b (tenant int, id int, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant)`);
+    const start = await feed('now');
+    await sql.query('INSERT INTO a VALUES (1), (2); INSERT INTO b VALUES (7, 1), (7, 2)');
+    const first = await feed(start.next);
+    for (const server of cluster.in('eu')) server.stop('power failure');
+    await cluster.sleep(8000);
+    expect((await feed(first.next)).changes).toHaveLength(1);
+    await expect(feed(start.next, 'b')).rejects.toMatchObject({ code: 'NO_LEADER' });
+    for (const from of ['b', 'a JOIN b ON b.id = a.id'])
+      await expect(sql.query(`SELECT count(*) FROM ${from}`)).rejects.toThrow(/leader/);
   }));
 
 test('with --only, a tenant moves during writes and a failover, and its marker is in no file of another region', () =>

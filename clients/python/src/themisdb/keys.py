@@ -77,10 +77,10 @@ def _parse_error(text: str, index: int, why: str) -> InvalidUrn:
 
 def token_of_uuid(text: str) -> int:
     """Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed
-    0.
+    0, and with bit 31 set.
     """
     data = text.encode()
-    return _xxh64(data)
+    return _xxh64(data) | 1 << 31
 
 
 _P1, _P2, _P3 = 0x9E3779B185EBCA87, 0xC2B2AE3D27D4EB4F, 0x165667B19E3779F9

@@ -303,7 +303,7 @@ async function* runFilesOf(
 /** Returns the token of a version that names its history. Damage to the change log must not prevent a full backup. */
 async function withHistory(store: ChangeFeed, version: ResumeToken): Promise<ResumeToken> {
   try {
-    return (await store.readChanges({ after: 'now', upTo: version, limit: 1 })).next;
+    return (await store.readChanges({ after: 'now', upTo: version, limit: 1, needs })).next;
   } catch (error) {
     if (hasCode(error, 'DATA_CORRUPT')) return version;
     throw error;
@@ -343,12 +343,14 @@ function catalogOf({ catalog }: Transaction): CatalogView {
 /** A promoted cluster keeps the address of its old primary in this system collection, until that is read-only. */
 export const fencingCollection = 'fencing';
 
-/** The role of a cluster, its slots and its credentials for other servers do not pass to a copy. */
+/** The role of a cluster, its slots, its notifications and its credentials for other servers do not pass to a copy. */
 function isBackedUp(namespace: string, name: string): boolean {
   return namespace === systemNamespace
-    ? ![...readOnlyRoles, fencingCollection, 'replication'].includes(name)
+    ? ![...readOnlyRoles, fencingCollection, 'replication', 'notifications'].includes(name)
     : !isTemporary(name);
 }
+
+const needs = ({ namespace, name }: CollectionInfo): boolean => isBackedUp(namespace, name);
 
 /** Whether a standby copies a collection. Of the system's, it needs only the users. */
 export function isFollowed({
@@ -536,6 +538,7 @@ async function* pagesOf(
       after,
       limit: changesPerRead,
       isForBackup: true,
+      needs,
     });
     const changes = page.changes.filter(
       ({ uuid, namespace, collection }) => uuid !== undefined && isBackedUp(namespace, collection),

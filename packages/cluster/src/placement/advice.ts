@@ -1,4 +1,4 @@
-import { shardName, sizeOf, tokensEnd, tokensPerValue, type ShardMap } from '@themisdb/sharding';
+import { shardName, sizeOf, tokensEnd, tokensPerBlock, type ShardMap } from '@themisdb/sharding';
 import type { ClusterState } from '../state/cluster-state.ts';
 
 export interface Suggestion {
@@ -96,7 +96,7 @@ export function splitForSize({
   const isDivisible = ([id, size]: readonly [number, number]): boolean =>
     shardRules[id] === undefined
       ? size >= shardBytesMax * spreadShare && tokensOf(id) >= largeTokensMin
-      : size > shardBytesMax && tokensOf(id) > tokensPerValue;
+      : size > shardBytesMax && tokensOf(id) > tokensPerBlock;
   const [largest] = [...bytes].filter(isDivisible).sort(([, a], [, b]) => b - a);
   if (largest === undefined) return undefined;
   const isSpread = nodes > replicas;

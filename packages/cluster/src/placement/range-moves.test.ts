@@ -1,4 +1,4 @@
-import { equalArcs, sizeOf, tokensEnd, ShardMap, tokensPerValue } from '@themisdb/sharding';
+import { equalArcs, sizeOf, tokensEnd, ShardMap, tokensPerBlock } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
 import { movesFor, movesToEven, movesToMerge, movesToSplit } from './range-moves.ts';
 
@@ -69,13 +69,13 @@ test('rebalancing and splitting divide no value of a shard key', () => {
   const moves = [...movesToEven(map, [1, 2, 3, 4, 5, 6, 7]), ...movesToSplit(map, 1, 4)];
   expect(moves.length).toBeGreaterThan(4);
   for (const { range } of moves)
-    expect([range.start % tokensPerValue, range.end % tokensPerValue]).toEqual([0n, 0n]);
+    expect([range.start % tokensPerBlock, range.end % tokensPerBlock]).toEqual([0n, 0n]);
 });
 
 test('a rebalance gives nothing to a first shard that has only the system range, and leaves that range there', () => {
   const map = new ShardMap([
-    { start: 0n, end: tokensPerValue, shard: 1, epoch: 1 },
-    { start: tokensPerValue, end: tokensEnd, shard: 2, epoch: 1 },
+    { start: 0n, end: tokensPerBlock, shard: 1, epoch: 1 },
+    { start: tokensPerBlock, end: tokensEnd, shard: 2, epoch: 1 },
   ]);
   const moves = movesFor({ type: 'rebalance' }, { map, shards: 3, sparesFirst: false });
   expect(moves.map(({ from, to }) => [from, to])).toEqual([[2, 3]]);

@@ -5,7 +5,6 @@ import {
   type DefinitionChange,
   type ShardSnapshot,
   type Timestamp,
-  wholeRing,
   type EventSource,
 } from '@themisdb/storage';
 import {
@@ -19,6 +18,7 @@ import {
   loadedChanges,
   metaName,
   sizeOfLoad,
+  type CatalogEntry,
   type CatalogView,
   type ChangeRecord,
   type FoundChange,
@@ -27,13 +27,17 @@ import {
   pageNumberOf,
   Forgotten,
 } from '@themisdb/storage/internal';
-import { ringRangeOfPrefix } from '@themisdb/sharding';
+import { mayHold } from '@themisdb/sharding';
 import { viewOf } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
-import { tokenOfVersion, versionOfToken, type VersionPosition } from './version-position.ts';
+import {
+  firstOrdinalOf,
+  tokenOfVersion,
+  versionOfToken,
+  type VersionPosition,
+} from './version-position.ts';
 import { HistoryDigest, otherHistory } from './history-digest.ts';
 import { highest } from '../read/snapshot-provider.ts';
-import { ownersOf } from '../read/shard-states.ts';
 
 /** The maximum number of changes that one read examines, including those that its filter skips. */
 const changesExaminedMax = 10_000;
@@ -163,6 +167,7 @@ export async function readDistributedChanges(
         return page(true);
       }
       if (version !== current.version) current = { version, n: -1, history: digest?.text };
+      current = { ...current, n: firstOrdinalOf(shard) - 1 };
       digest?.add(shard, version);
       if (events !== undefined) {
         if (version === after.version) continue;
@@ -202,20 +207,24 @@ export async function readDistributedChanges(
  */
 async function mustNotNeedAbsentShards(
   view: DistributedView,
-  { namespace }: ChangesRequest,
+  { namespace, collection, needs }: ChangesRequest,
   after: VersionPosition,
 ): Promise<void> {
   const { map, states, outages } = view.fixed!;
   if (outages.size === 0) return;
-  const isColocated =
-    namespace !== undefined &&
-    [...view.catalog.content.entries].every(
-      ({ info }) => info.namespace !== namespace || info.colocatedIn === namespace,
-    );
-  const owners = ownersOf(map, isColocated ? [ringRangeOfPrefix(namespace)] : wholeRing);
+  // A change is also reported under the name of a parent, and under the definition of its time.
+  const mayHaveName = ({ info, alteredAt = -1n }: CatalogEntry): boolean =>
+    info.name === (collection ?? info.name) ||
+    info.sql?.partitionOf !== undefined ||
+    alteredAt >= after.version;
+  const wanted = [...view.catalog.content.entries]
+    .filter(mayHaveName)
+    .map(({ info }) => info)
+    .filter((info) => info.namespace === (namespace ?? info.namespace) && needs?.(info) !== false);
+  const holders = map.shards.filter((shard) => wanted.some((info) => mayHold(map, shard, info)));
   // Shard 1 has the schema changes.
-  for (const shard of [1, ...owners]) if (outages.has(shard)) throw outages.get(shard)!;
-  for (const shard of owners) {
+  for (const shard of [1, ...holders]) if (outages.has(shard)) throw outages.get(shard)!;
+  for (const shard of holders) {
     const [moved] = await states.get(shard)!.get([new KeySpace(shard).meta(metaName.lastTransfer)]);
     if (moved !== undefined && viewOf(moved).getBigUint64(0) > after.version)
       throw outages.values().next().value!;

@@ -13,6 +13,11 @@ export interface VersionPosition {
   readonly history?: string | undefined;
 }
 
+/** Each shard numbers its own changes, so that a position does not depend on which other shards were read. */
+export function firstOrdinalOf(shard: number): number {
+  return (shard - 1) * 1e11;
+}
+
 /**
  * Formats a resume token, such as `01a1f915cd1b0001.3-7c04e2b1`. The ordinal is omitted at the end of a
  * transaction.

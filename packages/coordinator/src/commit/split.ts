@@ -29,7 +29,7 @@ import {
   type ChangeRecord,
 } from '@themisdb/storage/internal';
 import type { DistributedView } from '../read/distributed-view.ts';
-import { listsOf, partsOf } from '../read/shard-reads.ts';
+import { collectionOfKey, listsOf, partsOf } from '../read/shard-reads.ts';
 
 interface Draft extends ShardWriteSet {
   reads: { readonly keys: KeyText[]; readonly ranges: TextRange[] } | undefined;
@@ -215,7 +215,9 @@ function addReads(
       readsAt(shard).keys.push(textOnShard(text, shard));
     },
     (range) => {
-      for (const { shard, ...part } of partsOf(fixed.map, range)) readsAt(shard).ranges.push(part);
+      const holders = view.holdersOf(fixed.map, collectionOfKey(view.catalog, keyBytes(range.gte)));
+      for (const { shard, ...part } of partsOf(fixed.map, range))
+        if (holders.includes(shard)) readsAt(shard).ranges.push(part);
     },
   );
 }

@@ -11,7 +11,7 @@ import {
 } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError, retryReasonOf } from '@themisdb/protocol';
-import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
+import { mayHold, ringRangeOfPrefix, type ShardMap, type TokenRange } from '@themisdb/sharding';
 import {
   emptyWriteSet,
   wholeRing,
@@ -304,6 +304,18 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return namespace === undefined ? wholeRing : [ringRangeOfPrefix(namespace)];
   }
 
+  /** Returns the owners of `ringRanges` that can hold data of a collection, in ring order. */
+  holdersOf(
+    map: ShardMap,
+    collectionId: number | undefined,
+    ringRanges: readonly TokenRange[] = this.ringOf(collectionId),
+  ): readonly number[] {
+    const owners = ownersOf(map, ringRanges);
+    if (collectionId === undefined || map.shards.length === 1) return owners;
+    const info = this.catalog.entry(collectionId)?.info;
+    return info === undefined ? owners : owners.filter((shard) => mayHold(map, shard, info));
+  }
+
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
   get(keys: readonly Uint8Array[]): Awaitable<Values> {
     for (const key of keys) this.useKey(key);
@@ -337,7 +349,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       try {
         const states = this.fixed ?? (await this.#coverLazily(ringRanges, read));
         if (read !== undefined && this.#recordsFixedReads)
-          for (const shard of ownersOf(states.map, ringRanges))
+          for (const shard of this.holdersOf(states.map, this.useKey(read.gte), ringRanges))
             this.#recordRange(shard, read, ringRanges);
         return states;
       } catch (error) {

@@ -84,7 +84,8 @@ async function* scanShards(
   let left = options.limit ?? Infinity;
   if (left <= 0) return;
   const byToken = ringRangeOf(gte, lt);
-  const ring = view.ringOf(view.useKey(gte));
+  const id = view.useKey(gte);
+  const ring = view.ringOf(id);
   const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
   if (wanted.length === 0) return;
   const states = view.sole ?? (await view.cover(wanted, range));
@@ -95,10 +96,12 @@ async function* scanShards(
       ? read(shards[0]!, range)
       : byToken === undefined
         ? merged(
-            shardsToMerge(states, gte, wanted).map((shard) => read(shard, range)),
+            shardsToMerge(states, gte, view.holdersOf(states.map, id, wanted)).map((shard) =>
+              read(shard, range),
+            ),
             options,
           )
-        : concatenated(states, wanted, range, options, read);
+        : concatenated(states, view.holdersOf(states.map, id, wanted), range, options, read);
   try {
     for await (const batch of batches) {
       if (batch.length === 0) continue;
@@ -155,7 +158,7 @@ export async function scanRegion(
   const view = viewOf(given.snapshot());
   const states = await coverCollection(view, id);
   const wanted = ownersOf(states.map, ringRanges ?? view.ringOf(id));
-  const shards = ownersOf(states.map, view.ringOf(id)).filter((shard) => wanted.includes(shard));
+  const shards = view.holdersOf(states.map, id).filter((shard) => wanted.includes(shard));
   return shards.map(async function* (shard) {
     const [state, range] = [states.at(shard), rangeOf(onShard(region, shard))];
     const isWhole = ringRanges === undefined || coversRanges(ringRanges, state.owned);
@@ -176,7 +179,7 @@ async function getEverywhere(
 ): Promise<(readonly [shard: number, value: Uint8Array | undefined])[]> {
   const id = idAtEnd(key);
   const states = await coverCollection(view, id);
-  const reads = ownersOf(states.map, view.ringOf(id)).map(async (shard) => {
+  const reads = view.holdersOf(states.map, id).map(async (shard) => {
     const [value] = await states.at(shard).get([onShard(key, shard)]);
     return [shard, value] as const;
   });
@@ -210,7 +213,7 @@ export async function scanColumns(
 ): Promise<AsyncIterable<ColumnRows> | 'remote' | undefined> {
   const view = viewOf(given.snapshot());
   const states = await coverCollection(view, ownerOf(gte));
-  const owners = new Set(ownersOf(states.map, view.ringOf(ownerOf(gte))));
+  const owners = new Set(view.holdersOf(states.map, ownerOf(gte)));
   if ([...owners].some((shard) => states.at(shard).scanColumns === undefined)) return 'remote';
   const scans: AsyncIterable<ColumnRows>[] = [];
   try {
@@ -235,12 +238,11 @@ export async function scanColumns(
  * longer own any data, because they keep their earlier changes. The feed has checked that it needs no absent shard.
  */
 function shardsToMerge(
-  { map, states }: ShardStates,
+  { states }: ShardStates,
   gte: Uint8Array,
-  ringRanges: readonly TokenRange[],
+  holders: readonly number[],
 ): readonly number[] {
-  if (spaceOf(gte) === space.change) return [...states.keys()];
-  return ownersOf(map, ringRanges);
+  return spaceOf(gte) === space.change ? [...states.keys()] : holders;
 }
 
 /**
@@ -263,12 +265,12 @@ function merged(
  */
 async function* concatenated(
   states: ShardStates,
-  ringRanges: readonly TokenRange[],
+  holders: readonly number[],
   { gte, lt }: KeyRange,
   options: ShardScanOptions,
   read: ReadShard,
 ): AsyncGenerator<KvEntry[]> {
-  const owners = new Set(ownersOf(states.map, ringRanges));
+  const owners = new Set(holders);
   const parts = partsOfRange(states.map, gte, lt).filter(({ shard }) => owners.has(shard));
   if (options.reverse === true) parts.reverse();
   const sources = parts.map(async function* ({ shard, ...range }) {

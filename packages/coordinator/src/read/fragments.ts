@@ -10,7 +10,7 @@
 // Nothing is persisted. If a node fails or loses a snapshot, the query fails with WRITE_CONFLICT and is retried.
 //
 // Invariants:
-// F1. Every shard that owns data is scanned by exactly one node.
+// F1. Every shard that can hold data of the collection is scanned by exactly one node.
 // F2. All nodes read the same snapshot, with the definitions under which the query was planned.
 import type { Value } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
@@ -22,12 +22,11 @@ import {
   type FragmentRunner,
   type NodeRows,
   type Transaction,
-  wholeRing,
 } from '@themisdb/storage';
 import { schemaChanged, type CatalogView, type FragmentHost } from '@themisdb/storage/internal';
 import { viewOf } from './distributed-view.ts';
 import { coverCollection, recovering } from './engine.ts';
-import { ownersOf, ShardStates } from './shard-states.ts';
+import { ShardStates } from './shard-states.ts';
 import { mapOfStates } from './snapshot-provider.ts';
 
 export interface FragmentsDeps {
@@ -62,9 +61,10 @@ export class Fragments implements FragmentHost {
       throw themisError('NOT_IMPLEMENTED', { message: 'this node does not run queries' });
     const deps = this.#deps;
     const { collections, scanned, states } = request;
+    const outages = absentFrom(deps.map(), states);
     const all =
       collections.length > 1
-        ? new ShardStates(mapOfStates(deps.map(), states, new Map()), states)
+        ? new ShardStates(mapOfStates(deps.map(), states, outages), states, outages)
         : undefined;
     const catalog =
       all === undefined || isPlannedWith(request, shardCatalog)
@@ -87,6 +87,21 @@ export class Fragments implements FragmentHost {
 }
 
 /** Checks invariant F2 for the definitions. */
+/** The shards that the snapshot left out. The coordinating node has checked that the fragment needs none of them. */
+function absentFrom({ shards }: ShardMap, states: FragmentRequest['states']): Map<number, Error> {
+  return new Map(
+    shards
+      .filter((shard) => !states.has(shard))
+      .map((shard) => [
+        shard,
+        themisError('NO_LEADER', {
+          message: `${shardName(shard)} has no leader`,
+          details: { shard },
+        }),
+      ]),
+  );
+}
+
 function isPlannedWith({ collections, schema }: FragmentRequest, catalog: CatalogView): boolean {
   return collections.every((id) => catalog.byId(id)?.schemaVersion === schema.get(id));
 }
@@ -102,9 +117,12 @@ export async function runOnShards(
 ): Promise<readonly NodeRows[]> {
   const view = viewOf(snapshot);
   const states = await coverCollection(view, collections[0]!);
-  for (const joined of collections.slice(1)) await coverCollection(view, joined);
+  for (const joined of collections.slice(1)) {
+    await coverCollection(view, joined);
+    for (const shard of view.holdersOf(states.map, joined)) states.at(shard);
+  }
   const byNode = new Map<number | undefined, { shard: number; position: number }[]>();
-  ownersOf(states.map, wholeRing).forEach((shard, position) => {
+  view.holdersOf(states.map, collections[0]).forEach((shard, position) => {
     const { node } = states.at(shard);
     if (!byNode.has(node)) byNode.set(node, []);
     byNode.get(node)!.push({ shard, position });

@@ -26,11 +26,11 @@ import {
   type KeySpace,
   type TransactionView,
 } from '@themisdb/storage/internal';
-import { tokenOf, prefixOfId, ringRangesOfPrefixes, type TokenRange } from '@themisdb/sharding';
+import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
 import { viewOf } from './distributed-view.ts';
 import { coverCollection } from './engine.ts';
-import { type ShardStates, ownersOf } from './shard-states.ts';
+import type { ShardStates } from './shard-states.ts';
 
 export interface DistributedReaderDeps {
   readonly indexKinds: IndexKinds;
@@ -75,7 +75,8 @@ export class DistributedReader implements IndexReader {
     const request = { query, among, wanted, ...(!isAltered && { where, filters, projection }) };
     const bestFirst: (a: RankedHit, b: RankedHit) => number = hitOrder(this.#deps, collection);
     const own = this.#scored(index, request, changed).sort(bestFirst);
-    const found = this.#requests(snapshot, collection, ringRanges, request).map(([state, part]) =>
+    const holders = distributed.holdersOf(snapshot.map, collection.id, ringRanges);
+    const found = this.#requests(snapshot, collection, holders, request).map(([state, part]) =>
       state.search(index.id, part),
     );
     const ranked = (hits: readonly RecordHit[]): RankedHit[] =>
@@ -100,14 +101,14 @@ export class DistributedReader implements IndexReader {
     query: Value,
     changes: readonly EntityChange[],
   ): AsyncGenerator<void, readonly number[], void> {
-    const ring = viewOf(view.snapshot()).ringOf(index.collectionId);
-    const snapshot = await coverCollection(viewOf(view.snapshot()), index.collectionId, ring);
+    const distributed = viewOf(view.snapshot());
+    const snapshot = await coverCollection(distributed, index.collectionId);
     const totals: number[] = [];
     const add = (numbers: readonly number[], sign: number): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
-    let open = ownersOf(snapshot.map, ring).map((shard) =>
-      snapshot.at(shard).measure(index.id, query),
-    );
+    let open = distributed
+      .holdersOf(snapshot.map, index.collectionId)
+      .map((shard) => snapshot.at(shard).measure(index.id, query));
     try {
       while (open.length > 0) {
         const steps = await Promise.all(open.map((each) => each.next()));
@@ -131,14 +132,15 @@ export class DistributedReader implements IndexReader {
     collectionId: number,
     request: EdgeRequest,
   ): Promise<EdgeLists> {
+    const distributed = viewOf(view.snapshot());
     const ringRanges = determinesPrefix(view.catalog.byId(collectionId)!, request.end)
       ? ringRangesOfPrefixes(request.vertices.map(prefixOfId))
-      : viewOf(view.snapshot()).ringOf(collectionId);
-    const snapshot = await coverCollection(viewOf(view.snapshot()), collectionId, ringRanges);
+      : distributed.ringOf(collectionId);
+    const snapshot = await coverCollection(distributed, collectionId, ringRanges);
     const responses = await Promise.all(
-      ownersOf(snapshot.map, ringRanges).map(async (shard) =>
-        snapshot.at(shard).edges(collectionId, request),
-      ),
+      distributed
+        .holdersOf(snapshot.map, collectionId, ringRanges)
+        .map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
     );
     return request.vertices.map((_, i) => {
       const parts = responses.map((lists) => lists[i]);
@@ -150,11 +152,10 @@ export class DistributedReader implements IndexReader {
   #requests(
     snapshot: ShardStates,
     collection: CollectionInfo,
-    ringRanges: readonly TokenRange[],
+    holders: readonly number[],
     request: SearchRequest,
   ): readonly (readonly [ShardSnapshot, SearchRequest])[] {
-    if (request.among === undefined)
-      return ownersOf(snapshot.map, ringRanges).map((shard) => [snapshot.at(shard), request]);
+    if (request.among === undefined) return holders.map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();
     for (const uuid of request.among) {
       const shard = snapshot.map.shardOf(tokenOf(collection, uuid));

@@ -220,9 +220,11 @@ export interface ChangesRequest {
   readonly limit: number;
   readonly namespace?: string | undefined;
   readonly collection?: string | undefined;
+  /** The caller ignores the collections for which this is false, so a shard that holds only those may be unavailable. */
+  readonly needs?: ((collection: CollectionInfo) => boolean) | undefined;
   /**
    * For a reader that wants only the entities at one ring token. If `shard` still owns it, no other log is read.
-   * Positions within a transaction depend on that, so pass a new `shard` only after a page without `hasMore`.
+   * Pass a new `shard` only after a page without `hasMore`.
    */
   readonly near?: { readonly token: bigint; readonly shard: number | undefined };
   /** Whether to leave out the changed documents, which saves reading them. */

@@ -1,12 +1,12 @@
 import { assert, latin1Decode, pooledBytes, prefixEnd } from '@themisdb/base';
 import { writeUuid, type Uuid } from '@themisdb/protocol';
 import type { KvRange } from '@themisdb/kv';
-import { tokenOfBytes } from '@themisdb/sharding';
+import { hashOfBytes, tokenInTenant, tokenOfBytes } from '@themisdb/sharding';
 import { getU32, getU53, getU64, setU32, setU53, setU64 } from './codec/integers.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 
 /**
- * The key layout of data format 8. Every key starts with `[shard u32][space u8]`. Integers are
+ * The key layout of data format 9. Every key starts with `[shard u32][space u8]`. Integers are
  * big-endian, so byte order equals numeric order. "Token" means ring token.
  *
  * | Space | Key after the prefix | Value |
@@ -100,7 +100,7 @@ export const metaName = {
   sharedCommit: 't',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
   ownedRanges: 'o',
-  /** The version at which those ranges last changed. */
+  /** The version at which the shard last took over a range. */
   lastTransfer: 'O',
   /**
    * `x` + name: a cluster metadata record (`log/metadata-records.ts`). The key `x` alone holds the time
@@ -213,8 +213,10 @@ export class KeySpace {
    */
   claimOfTuple(entryKey: Uint8Array, end: number, near?: bigint): Uint8Array {
     const key = this.#placed(entryKey, end);
-    setU64(key, ownedPrefixBytes, tokenOfBytes(key.subarray(claimPrefixBytes)));
-    if (near !== undefined) setU32(key, ownedPrefixBytes, Number(near >> 32n));
+    const tuple = key.subarray(claimPrefixBytes);
+    const token =
+      near === undefined ? tokenOfBytes(tuple) : tokenInTenant(near, hashOfBytes(tuple));
+    setU64(key, ownedPrefixBytes, token);
     return key;
   }
 

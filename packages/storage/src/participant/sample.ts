@@ -1,5 +1,5 @@
 import type { KvEntry } from '@themisdb/kv';
-import { tokensEnd, tokensPerValue, valueBoundary } from '@themisdb/sharding';
+import { tokensEnd, tokensPerValue } from '@themisdb/sharding';
 import { decodeCount } from '../format/counters.ts';
 import { metaName, space } from '../format/keys.ts';
 import { keysInRingRange, tokenOfKey } from '../format/ring-keys.ts';
@@ -48,7 +48,7 @@ export async function* sampleRecords(
       yield batch.filter(({ key }) => isSampled(key));
       const last = batch.at(-1)?.key;
       if (last === undefined || isSampled(last)) continue;
-      start = valueBoundary(tokenOfKey(last)!) + tokensPerValue;
+      start = (tokenOfKey(last)! / tokensPerValue + 1n) * tokensPerValue;
       // If values have few, small records, a seek for each would take longer than reading them all.
       const isDense =
         tokenOfKey(batch[0]!.key)! < start - tokensPerValue &&

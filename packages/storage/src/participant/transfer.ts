@@ -26,6 +26,7 @@ import {
   readOwned,
   readTransferKind,
   writeTransferKind,
+  hasToken,
 } from '../format/owned-ranges.ts';
 import { listInheritedHistory, listMovedHistory } from '../mvcc/moved-history.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
@@ -278,7 +279,8 @@ export function buildTransfer(
     keys.meta(metaName.ownedRanges),
     encodeOwnership({ owned: after, moved: range, addsOwner, split }),
   );
-  command.put(keys.meta(metaName.lastTransfer), timestampBytes(version));
+  if (hasToken(after, range.start))
+    command.put(keys.meta(metaName.lastTransfer), timestampBytes(version));
   return {
     written: [{ text: keyText(keys.meta(metaName.ownedRanges)) }],
     ranges: writtenBy(keys, catalog, transfer),

@@ -1,8 +1,15 @@
 import { utf8Decode } from '@themisdb/base';
 import { writeUuid, writeUuidOfKey, writeUuidText } from '@themisdb/protocol';
-import { tokenOf, tokenOfBytes, tokenOfShardKey, uuidOfKey } from '@themisdb/sharding';
+import {
+  hashOfBytes,
+  tokenInTenant,
+  tokenOf,
+  tokenOfBytes,
+  tokenOfShardKey,
+  uuidOfKey,
+} from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { setU32, setU64 } from '../../format/codec/integers.ts';
+import { setU64 } from '../../format/codec/integers.ts';
 import { tokenBytes } from '../../format/keys.ts';
 
 const uuidText = new Uint8Array(36);
@@ -24,11 +31,12 @@ export function ownerWriter(collection: CollectionInfo): OwnerWriter {
       setU64(target, at, tokenOf(collection, uuid));
       writeUuid(uuid, target, at + tokenBytes);
     };
-  const high = colocatedIn === undefined ? undefined : Number(tokenOfShardKey(colocatedIn) >> 32n);
+  const tenant = colocatedIn === undefined ? undefined : tokenOfShardKey(colocatedIn);
   return (key, start, end, target, at) => {
     writeUuidOfKey(uuidNamespace, key, start, end, target, at + tokenBytes);
     writeUuidText(target, at + tokenBytes, uuidText, 0);
-    setU64(target, at, tokenOfBytes(uuidText));
-    if (high !== undefined) setU32(target, at, high);
+    const token =
+      tenant === undefined ? tokenOfBytes(uuidText) : tokenInTenant(tenant, hashOfBytes(uuidText));
+    setU64(target, at, token);
   };
 }

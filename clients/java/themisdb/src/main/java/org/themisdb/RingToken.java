@@ -14,7 +14,10 @@ public final class RingToken {
 
   private RingToken() {}
 
-  /** Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed 0. */
+  /**
+   * Returns an entity's ring token: the unsigned XXH64 hash of its UUID string, with seed 0, and
+   * with bit 31 set.
+   */
   public static long ofUuid(String uuid) {
     ByteBuffer data =
         ByteBuffer.wrap(uuid.getBytes(StandardCharsets.UTF_8)).order(ByteOrder.LITTLE_ENDIAN);
@@ -31,7 +34,7 @@ public final class RingToken {
     }
     hash = (hash ^ (hash >>> 33)) * P2;
     hash = (hash ^ (hash >>> 29)) * P3;
-    return hash ^ (hash >>> 32);
+    return (hash ^ (hash >>> 32)) | (1L << 31);
   }
 
   private static long stripes(ByteBuffer data) {

@@ -606,7 +606,7 @@ export class ActiveQuery implements QueryRun {
     const { settings } = this.#deps;
     if (!settings.isDeadlineRenewed || this.#deps.request.step !== undefined) return;
     if (this.#runtimeMs() > settings.maxRuntimeMs && this.#host.store.isDiskThreatened === true)
-      throw themisError('DISK_FULL', {
+      throw themisError('QUERY_TIMEOUT', {
         message: `The query was ended after ${Math.round(this.#runtimeMs())} ms, because the disk is filling up and its snapshot keeps space from being freed: stop the writes, or enlarge the disk.`,
       });
     settings.deadlineMs = settings.env.clock.monotonicMs() + settings.maxRuntimeMs;

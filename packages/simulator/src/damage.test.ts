@@ -44,6 +44,29 @@ test('a query that meets damage on another node gets its result, and no node sto
       expect([damage, repairs > 0]).toEqual([[], id === leader.id]);
   }));
 
+test('a paced scrub repairs a cold file without any request', () => {
+  const settings = { 'store.scrubEveryMs': 20_000, 'store.scrubBytesPerSecond': 5000 };
+  return withSqlCluster({ settings }, async ({ cluster, leader, followers, connect }) => {
+    const cold = followers[0]!;
+    const status = async () => {
+      const { nodes } = await cluster
+        .client()
+        .request<IncidentsBody>('GET', '/api/admin/incidents');
+      return nodes.find(({ id }) => id === cold.id);
+    };
+    await load(await connect(leader));
+    await cluster.sleep(1000);
+    damageRow(cold, 7);
+    expect(await status()).toMatchObject({ is_scrubbing: false, repairs: 0 });
+    while (!(await status())!.is_scrubbing) await cluster.sleep(1000);
+    await cluster.sleep(3000);
+    expect(await status()).toMatchObject({ is_scrubbing: true });
+    await cluster.sleep(15_000);
+    const { is_scrubbing, damage, repairs } = (await status())!;
+    expect([is_scrubbing, damage, repairs > 0]).toEqual([false, [], true]);
+  });
+});
+
 test.each(Array.from({ length: byEffort(1, 3, 30) }, (_, n) => n + 1))(
   'nothing is lost under load while each row has one readable copy, seed %i',
   (seed) =>

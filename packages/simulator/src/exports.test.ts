@@ -1,3 +1,4 @@
+import { Coordinator } from '@themisdb/coordinator';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { withSqlCluster } from './testing/sql-cluster.ts';
 import { SimRequest } from './world/sim-request.ts';
@@ -38,6 +39,30 @@ test('a dump and an export outlast the limits while they make progress, and end 
     }
     await cluster.sleep(2000);
     await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
+  }));
+
+test('a dump and an export that have outlasted the limits end when the disk is filling up', () =>
+  withSqlCluster({ nodes: 1, settings }, async ({ cluster, leader, connect }) => {
+    const sql = await connect(leader);
+    await sql.query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 3100) i');
+    await sql.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY');
+    const isThreatened = vi.spyOn(Coordinator.prototype, 'isDiskThreatened', 'get');
+    onTestFinished(() => isThreatened.mockRestore());
+    const cursor = cluster.client().query('FOR d IN t RETURN d.id', {}, { batchSize: 500 });
+    const pages = cursor.pages()[Symbol.asyncIterator]();
+    for (let page = 0; page < 3; page++) {
+      await pages.next();
+      await sql.query('COPY t TO STDOUT');
+      await cluster.sleep(1500);
+    }
+    isThreatened.mockReturnValue(true);
+    await sql.query('COPY t TO STDOUT');
+    await cluster.sleep(10);
+    await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
+    const rest = async (): Promise<void> => {
+      while ((await pages.next()).done !== true);
+    };
+    await expect(rest()).rejects.toThrow('the disk is filling up');
   }));
 
 test('a streamed read outlasts the request timeout on every node, unless the request has its own', () =>

@@ -34,3 +34,22 @@ test('as the disk fills up, new data is refused first, then removals, and a drop
     await reserve.close();
   });
 });
+
+test('the reserve is threatened only while little space is left and it is shrinking', async () => {
+  const env = makeSimEnv(1);
+  const { disk, timers } = env;
+  await env.scheduler.run(async () => {
+    disk.setCapacity(64 * MiB);
+    const reserve = new DiskReserve(env, { total_bytes: 64 * MiB, free_bytes: 64 * MiB });
+    await reserve.start(() => Promise.resolve(0));
+    const isThreatenedWith = async (freeMiB: number, afterMs: number): Promise<boolean> => {
+      disk.setCapacity(disk.usedBytes() + freeMiB * MiB);
+      await timers.sleep(afterMs);
+      return reserve.isThreatened;
+    };
+    expect(await isThreatenedWith(50, 3000)).toBe(false);
+    expect(await isThreatenedWith(20, 3000)).toBe(true);
+    expect(await isThreatenedWith(20, 61_000)).toBe(false);
+    await reserve.close();
+  });
+});

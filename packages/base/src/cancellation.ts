@@ -53,7 +53,15 @@ export class Cancellation implements Abortable {
   abort(reason?: unknown): void {
     if (this.aborted) return;
     (this.#controller ??= new AbortController()).abort(reason);
-    for (const listener of this.#listeners) listener();
+    // A listener that throws must not keep the others waiting.
+    const errors: unknown[] = [];
+    for (const listener of this.#listeners)
+      try {
+        listener();
+      } catch (error) {
+        errors.push(error);
+      }
+    if (errors.length > 0) throw errors[0];
   }
 
   /** Aborts when `source` does, with the same reason. Aborts immediately if `source` already has. */

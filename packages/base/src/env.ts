@@ -19,6 +19,8 @@ export interface Env {
   readonly temporaryCipher?: Cipher | undefined;
   /** Present if the server owns its process. */
   readonly heap?: Heap | undefined;
+  /** Logs and counts a bug for which no caller waits. Without it, `BugBoundary` throws the error again. */
+  readonly reportBug?: ((error: unknown) => void) | undefined;
   /** Absent unless tracing is configured. */
   readonly tracer?: Tracer | undefined;
   /** Read it with `mayUse`. */

@@ -1,5 +1,6 @@
 export * from './assert.ts';
 export * from './awaitable.ts';
+export * from './bug-boundary.ts';
 export * from './byte-reader.ts';
 export * from './byte-writer.ts';
 export * from './bytes.ts';

@@ -56,9 +56,24 @@ test("a mistake ends only its request, while another client's transactions all s
     await careless.query('ROLLBACK');
     expect((await server.send('POST', '/query/sql', { json: { query } })).code).toBe('INTERNAL');
   }
+  for (const [name, next] of Object.entries({
+    timer: 'SET statement_timeout = 10; SELECT pg_sleep(1000)',
+    event: "SELECT 'the event'",
+    rejection: 'SELECT pg_sleep(1000)',
+  })) {
+    const owner = await connectSql(port);
+    owner.on('error', () => undefined);
+    await owner.query('SET application_name = careless; LISTEN news');
+    await owner.query(`${increment}; SELECT pg_advisory_lock(1), planted('${name}')`);
+    const outcome = outcomeOf(owner.query(next));
+    if (name === 'rejection') await careless.query('NOTIFY news');
+    expect(await outcome, name).not.toBe('ok');
+    // This waits until the locks of the failed connection are free.
+    await careless.query(`${increment}; SELECT pg_advisory_xact_lock(1); ROLLBACK`);
+  }
   const slice = "split_part(repeat('x', 20) || ',' || repeat('y', 9000000) || g, ',', 1)";
   for (const [text, outcome] of Object.entries({
-    "SELECT planted('callback'), planted('rejection')": 'ok',
+    "SELECT planted('unowned')": 'ok',
     "DO $$BEGIN PERFORM set_config('role', 'a' || repeat('😀', 50), true); EXCEPTION WHEN OTHERS THEN PERFORM FROM t WHERE s = SQLERRM; END$$":
       'ok',
     [String.raw`SELECT 'a' || repeat(U&'\0301\0316', 500000) < 'a' COLLATE "en-x-icu"`]: '54000',
@@ -72,8 +87,8 @@ test("a mistake ends only its request, while another client's transactions all s
   load.isOver = true;
   await loading;
   expect((await other.query("SELECT n FROM t WHERE s = '1'")).rows).toEqual([{ n: load.commits }]);
-  expect((await server.send('GET', '/metrics')).text).toContain('\nthemis_bugs_total 6\n');
-  expect(server.log().filter(({ error }) => error?.includes('planted'))).toHaveLength(6);
+  expect((await server.send('GET', '/metrics')).text).toContain('\nthemis_bugs_total 8\n');
+  expect(server.log().filter(({ error }) => error?.includes('planted'))).toHaveLength(8);
   await outcomeOf(careless.query("SELECT planted('shared timer')"));
   expect(await server.ended).toBe(bugExitCode);
 });

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { tryTimestamp, type Transaction } from '@themisdb/storage';
 import type { OpenDatabase } from '@themisdb/database';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
@@ -139,7 +140,9 @@ export class ShardPieces {
     this.#snapshot = undefined;
     snapshot?.expiry?.cancel();
     for (const id of this.#pieces.keys()) this.#end(id);
-    void Promise.allSettled(running).then(() => snapshot?.transaction.rollback());
+    Promise.allSettled(running)
+      .then(() => snapshot?.transaction.rollback())
+      .catch(failShared);
   }
 
   #start({ header, encryption, shard, ringRanges, ...request }: PieceRequest): Piece {

@@ -96,7 +96,8 @@ export async function takeFull(
     return await writer.commit(snapshot.head, files, source);
   } finally {
     cancellation.end();
-    void tellLeaders('close');
+    // A leader that misses this closes its snapshot when it has been idle.
+    tellLeaders('close').catch(() => undefined);
     snapshot.close();
   }
 }

@@ -1,5 +1,6 @@
 import {
   isThemisError,
+  BugBoundary,
   retentionNowMs,
   type Env,
   type ThemisError,
@@ -21,7 +22,7 @@ const expiring = CatalogIndex.where(({ indexes }) =>
 
 export interface ExpiryDeps {
   readonly store: Store;
-  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'reportBug'>;
   /** Whether this node removes expired entities. It does no harm if two nodes do so for a while. */
   isLeading(): boolean;
 }
@@ -58,8 +59,9 @@ export class Expiry {
 
   #poll(delayMs: number): void {
     if (this.#isClosed) return;
-    this.#timer = this.#deps.env.timers.after(delayMs, () => {
-      void this.#expireAll().then((isBehind) => this.#poll(isBehind ? 0 : pollMs));
+    const boundary = new BugBoundary(this.#deps.env, () => this.#poll(pollMs));
+    this.#timer = boundary.after(delayMs, () => {
+      boundary.adopt(this.#expireAll().then((isBehind) => this.#poll(isBehind ? 0 : pollMs)));
     });
   }
 

@@ -171,7 +171,8 @@ function operationsIn(session: Session, runSql: SqlRunner | undefined): Database
         }),
       ),
     sql(...args) {
-      if (!hasSql) void session.inTurn(materialize);
+      // If the transaction has ended, the statement reports that.
+      if (!hasSql) session.inTurn(materialize).catch(() => undefined);
       hasSql = true;
       return startSql(runSql, session, ...args);
     },

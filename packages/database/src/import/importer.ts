@@ -3,6 +3,7 @@ import {
   hasCode,
   isObject,
   isThemisError,
+  BugBoundary,
   ThemisError,
   type Env,
   type Lease,
@@ -63,7 +64,7 @@ export type OnDuplicate = 'error' | 'ignore' | 'replace' | 'update';
 
 export interface ImporterOptions {
   readonly store: Store;
-  readonly env: Pick<Env, 'timers' | 'random'>;
+  readonly env: Pick<Env, 'timers' | 'random' | 'reportBug'>;
   readonly collection: CollectionInfo;
   /** Wraps a transaction with the caller's permission checks. */
   readonly authorize: Session['authorize'];
@@ -268,7 +269,11 @@ export class Importer implements NdjsonSink {
       (this.#total('inputBytes') >= sizes.max ||
         this.#total('bytes') >= Math.min(2 * sizes.max, (memory?.quota.leaseMax ?? Infinity) / 8));
     if (isFull || sizes === undefined) this.#start();
-    else this.#gathering ??= env.timers.after(gatherMs, () => this.#start());
+    else
+      this.#gathering ??= new BugBoundary(env, (error) => this.#failNextWait(error)).after(
+        gatherMs,
+        () => this.#start(),
+      );
     while (this.#inFlight.length >= (isFull ? 2 : inFlightMax)) await this.#inFlight.shift();
   }
 
@@ -418,6 +423,13 @@ export class Importer implements NdjsonSink {
     const mayLoad = unfinished === undefined && firstLine >= this.#loadsFrom && inputBytes > 0;
     const collection = this.#collectionIn(store.catalog());
     return mayLoad ? store.loadSizes(collection) : undefined;
+  }
+
+  /** Fails the import like a failed write, which also prevents all later writes. */
+  #failNextWait(error: Error): void {
+    const failed = Promise.reject(error);
+    failed.catch(() => undefined);
+    this.#inFlight.push(failed);
   }
 
   /** Starts to write the batches that are waiting. */

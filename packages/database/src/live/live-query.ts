@@ -2,6 +2,7 @@ import {
   Cancellation,
   hasCode,
   isThemisError,
+  BugBoundary,
   retry,
   type Lease,
   type TimerHandle,
@@ -130,6 +131,11 @@ export class LiveQuery implements Rerun {
     this.#memory.close();
   }
 
+  /** After a bug in a callback, it ends the subscriptions. */
+  get boundary(): BugBoundary {
+    return new BugBoundary(this.#host.database.env, (error) => this.fail(error));
+  }
+
   fail(error: unknown): void {
     for (const subscriber of this.#subscribers.keys()) subscriber.fail(error);
   }
@@ -142,9 +148,9 @@ export class LiveQuery implements Rerun {
   async run(): Promise<void> {
     if (this.isClosed) return;
     const { database, limits, stats } = this.#host;
-    const { clock, timers } = database.env;
+    const { clock } = database.env;
     const startMs = clock.monotonicMs();
-    const cancellation = new Cancellation().after(timers, limits.liveTimeoutMs, () =>
+    const cancellation = new Cancellation().after(this.boundary, limits.liveTimeoutMs, () =>
       timedOut(limits.liveTimeoutMs),
     );
     this.#cancellation = cancellation;
@@ -181,7 +187,7 @@ export class LiveQuery implements Rerun {
     const delayMs = this.#notBeforeMs - env.clock.monotonicMs();
     this.#state = 'due';
     if (delayMs < 1) queue.add(this);
-    else this.#timer = env.timers.after(delayMs, () => queue.add(this));
+    else this.#timer = this.boundary.after(delayMs, () => queue.add(this));
   }
 
   #recover(error: unknown): void {

@@ -1,10 +1,12 @@
-import type { Env } from '@themisdb/base';
+import { failShared } from '@themisdb/base/shared-state';
+import type { Env, BugBoundary } from '@themisdb/base';
 
 export interface Rerun {
   readonly user: string;
   /** The expected duration. */
   readonly costMs: number;
-  /** Never rejects. */
+  readonly boundary: BugBoundary;
+  /** Rejects only after a bug. */
   run(): Promise<void>;
 }
 
@@ -45,7 +47,7 @@ export class RerunQueue {
     const lane = this.#lanes.get(name) ?? { waiting: new Set(), running: 0 };
     this.#lanes.set(name, lane);
     lane.waiting.add(rerun);
-    void this.#drain();
+    this.#drain().catch(failShared);
   }
 
   async #drain(): Promise<void> {
@@ -72,7 +74,7 @@ export class RerunQueue {
       // The lane moves to the end, where this loop reaches it again.
       this.#lanes.delete(name);
       this.#lanes.set(name, lane);
-      void this.#run(name, lane, next);
+      this.#run(name, lane, next).catch(failShared);
       if (++started === startsPerTurn) break;
     }
     return started > 0;
@@ -83,11 +85,11 @@ export class RerunQueue {
     const startMs = clock.monotonicMs();
     lane.waiting.delete(rerun);
     lane.running++;
-    await rerun.run();
+    await rerun.run().catch((error: unknown) => rerun.boundary.fail(error));
     if (name === undefined)
       await timers.sleep(clock.monotonicMs() - startMs, this.#closing).catch(() => undefined);
     lane.running--;
-    if (lane.waiting.size > 0) void this.#drain();
+    if (lane.waiting.size > 0) this.#drain().catch(failShared);
     else if (lane.running === 0) this.#lanes.delete(name);
   }
 }

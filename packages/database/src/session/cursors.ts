@@ -171,7 +171,7 @@ export class Cursors {
   #startIdleTimer(cursor: Cursor): void {
     const { env, idleMs, onFailure } = this.#options;
     cursor.timer = env.timers.after(idleMs, () => {
-      if (!cursor.isBusy) void this.#close(cursor).catch(onFailure);
+      if (!cursor.isBusy) this.#close(cursor).catch(onFailure);
     });
   }
 

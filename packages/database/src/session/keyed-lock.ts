@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { ShortLivedMap, type Awaitable } from '@themisdb/base';
 
 /** A caller that can stop waiting, for example at its deadline. */
@@ -44,7 +45,7 @@ async function waitInQueue(
   try {
     await waiter.wait(turn);
   } catch (error) {
-    void turn.then(release);
+    turn.then(release).catch(failShared);
     throw error;
   }
   return release;

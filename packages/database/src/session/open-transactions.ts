@@ -1,6 +1,7 @@
 import {
   hasCode,
   isThemisError,
+  BugBoundary,
   Quota,
   type Env,
   type Lease,
@@ -23,7 +24,7 @@ import type { Waiter } from './keyed-lock.ts';
 import { abortedTransaction, type ClientTransaction } from './client-transaction.ts';
 
 export interface OpenTransactionsOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'reportBug'>;
   readonly store: Store;
   readonly openMax: number;
   /** The working memory, to which open transactions are charged. */
@@ -348,19 +349,20 @@ export class OpenTransactions {
   }
 
   #startIdleTimer(entry: Entry): void {
-    const { clock, timers } = this.#options.env;
-    const now = clock.monotonicMs();
+    const { env } = this.#options;
+    const now = env.clock.monotonicMs();
     entry.expiresMs = Math.min(now + entry.idleMs, entry.deadlineMs);
-    entry.timer = timers.after(Math.max(0, entry.expiresMs - now), () => {
+    const boundary = new BugBoundary(env, () => this.#end(entry, 'expired'));
+    entry.timer = boundary.after(Math.max(0, entry.expiresMs - now), () => {
       if (entry.users === 0) this.#end(entry, 'expired');
     });
   }
 
   #end(entry: Entry, state: EndedState): void {
-    if (entry.state !== 'open') return;
+    if (entry.live === undefined) return;
     entry.state = state;
     entry.timer?.cancel();
-    const live = entry.live!;
+    const live = entry.live;
     if (state !== 'committed') live.rollback();
     entry.sql?.close();
     entry.sql = undefined;

@@ -57,8 +57,7 @@ export class Connections {
         tracer: undefined,
         stopping: this.#stopping.signal,
         stopNow: this.#stopping.signal,
-        // The connection has been closed, together with its session.
-        onBrokenInvariant() {},
+        onBrokenInvariant: (error) => lifetime.onFault(error),
         onBug() {},
       },
       logIn: (wire, client, user) => this.#logIn(wire, client, user).then(() => unrestricted),

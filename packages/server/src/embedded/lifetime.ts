@@ -16,6 +16,8 @@ const hourMs = 3_600_000;
 export class Lifetime {
   /** Called with the error of a timer. */
   onFault: (error: unknown) => void = () => undefined;
+  /** Called with a bug that has ended only a statement or a connection. */
+  onBug: (error: unknown) => void = () => undefined;
   /** Called with the error of a call. It can throw a better one. */
   onError: (error: unknown) => void = () => undefined;
   readonly #timers = new Set<TimerHandle>();
@@ -28,6 +30,7 @@ export class Lifetime {
     const { timers } = env;
     return {
       ...env,
+      reportBug: (error) => this.onBug(error),
       clock: { ...env.clock, nowMs: realNowMs },
       timers: {
         ...timers,

@@ -23,6 +23,7 @@ import { engineOf, imageOf } from './image.ts';
 import { Lifetime } from './lifetime.ts';
 import { withRoles } from './roles.ts';
 import type { EmbeddedDatabase, InMemoryOptions } from './types.ts';
+import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
 
 /**
  * Opens the database in the folder `path` for use within this process, creating it if necessary.
@@ -129,7 +130,10 @@ async function assemble(
   // A call that `close` has interrupted says so.
   lifetime.onError = (error) => {
     if (hasCode(error, 'STORE_FAILED', 'QUERY_KILLED')) database.mustBeOpen();
+    if (brokenInvariant(error) !== undefined) lifetime.onFault(error);
   };
+  lifetime.onBug = (error) =>
+    failedInBackground(env.log, error, { onBug() {}, onBrokenInvariant: lifetime.onFault });
   lifetime.onFault = (error) => {
     // The outcome of a write is now uncertain.
     lifetime.onError = () => undefined;

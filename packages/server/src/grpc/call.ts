@@ -29,7 +29,7 @@ export interface Peer {
   readonly onLogin: (() => void) | undefined;
   readonly principal: Principal | undefined;
   readonly address: string;
-  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'reportBug'>;
   readonly limits: ServerConfig['limits'];
   /** The bytes of the large messages that the server is holding. */
   readonly largeMessages: Quota;

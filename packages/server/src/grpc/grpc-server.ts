@@ -10,6 +10,7 @@ import { Call, type Peer } from './call.ts';
 import { callRoute } from './route-request.ts';
 import { methodsByPath } from './services.ts';
 import { statusOf, type Status } from './status.ts';
+import { guardConnection } from '../env/guard-events.ts';
 
 export interface GrpcServerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -78,20 +79,24 @@ export class GrpcServer implements Http2Service {
     };
     this.#sessions.set(session, socket);
     socket.once('close', () => this.#sessions.delete(session));
+    guardConnection(peer.env, session);
     session.on('error', () => socket.destroy());
     session
       .on('timeout', () => running === 0 && close(constants.NGHTTP2_NO_ERROR))
       .setTimeout(idleMs);
     session.on('stream', (stream, headers) => {
+      const boundary = guardConnection(peer.env, stream);
       const call = new Call(peer, stream, headers);
       // A reset frees its stream at once, so HTTP/2's own limit does not bound the work (CVE-2023-44487).
       if (running + resets > 2 * streamsMax) return close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
       running++;
-      void this.#serve(call).then((status) => {
-        running--;
-        if (status === 'OK') resets = Math.max(0, resets - 1);
-        else if (!stream.headersSent) resets++;
-      });
+      boundary.adopt(
+        this.#serve(call).then((status) => {
+          running--;
+          if (status === 'OK') resets = Math.max(0, resets - 1);
+          else if (!stream.headersSent) resets++;
+        }),
+      );
     });
     if (this.#isDraining) session.close();
   }

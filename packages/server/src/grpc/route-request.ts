@@ -7,6 +7,7 @@ import { admitChunk, type BodyLimits } from '../http/transport/body.ts';
 import { eventStreamType, jsonType, ndjsonType } from '../http/transport/media-type.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import type { Call } from './call.ts';
+import { connectionBoundary } from '../env/guard-events.ts';
 
 export interface RouteOptions {
   readonly body?: Uint8Array | AsyncIterable<Uint8Array> | undefined;
@@ -56,7 +57,9 @@ export async function callRoute(
     request.headers['x-request-timeout'] = String(timeoutMs);
   const timer =
     timeoutMs !== undefined && isEndless
-      ? call.peer.env.timers.after(timeoutMs, () => request.fail(requestTimeout()))
+      ? connectionBoundary(call.peer.env, call.stream).after(timeoutMs, () =>
+          request.fail(requestTimeout()),
+        )
       : undefined;
   await call.peer.handle(request);
   timer?.cancel();

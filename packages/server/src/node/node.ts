@@ -245,6 +245,7 @@ export class DatabaseNode {
       log: tracer?.withTraceIds(recentLog) ?? recentLog,
       tracer,
       clusterVersion,
+      reportBug: (error: unknown): void => failedInBackground(env.log, error, bugs),
     };
     const metrics = new ServerMetrics();
     const bugs: BugHandlers = {

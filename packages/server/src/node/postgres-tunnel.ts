@@ -30,7 +30,7 @@ export async function openTunnel(
   duplex: ShardChannel['duplex'],
 ): Promise<void> {
   const { socket } = client;
-  const wire = new Wire(socket, env.timers, config.limits.receiveTimeoutMs);
+  const wire = new Wire(socket, env, config.limits.receiveTimeoutMs);
   const timer = env.timers.after(loginTimeoutMs, () => socket.destroy());
   const conversation = new Conversation();
   const closeIfStopping = (): void => {
@@ -71,11 +71,14 @@ export async function openTunnel(
       .on('error', () => socket.destroy())
       .on('end', () => wire.close());
     responses.pipe(socket, { end: false });
-    responses.on('data', (chunk: Uint8Array) => {
-      conversation.fromServer(chunk);
-      if (conversation.hasLoggedIn) client.onLogin?.();
-      closeIfStopping();
-    });
+    responses.on(
+      'data',
+      wire.boundary.guard((chunk: Uint8Array) => {
+        conversation.fromServer(chunk);
+        if (conversation.hasLoggedIn) client.onLogin?.();
+        closeIfStopping();
+      }),
+    );
     stopping.addEventListener('abort', closeIfStopping, { signal: gone.signal });
   } catch (error) {
     if (!isThemisError(error))

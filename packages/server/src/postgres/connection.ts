@@ -117,7 +117,7 @@ export class Connection implements Batch<SqlServices> {
         backendPid: key.processId,
         address,
         terminate: (error) => wire.close(error),
-        notified: () => void this.#pushNotifications(),
+        notified: () => wire.boundary.adopt(this.#pushNotifications()),
         ...routing,
       },
       ...hooks,
@@ -415,8 +415,7 @@ export class Connection implements Batch<SqlServices> {
 
   /** A client that stalls must not keep its locks for longer than an idle one. */
   #awaitCopyData(signal: Abortable): Promise<Frame | undefined> {
-    const { env, config } = this.services;
-    const timer = env.timers.after(config.limits.transactionIdleMs, () =>
+    const timer = this.#wire.boundary.after(this.services.config.limits.transactionIdleMs, () =>
       this.session.abort(
         sqlError(
           '25P03',

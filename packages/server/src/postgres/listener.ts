@@ -46,7 +46,7 @@ export class PostgresListener {
     tls: Pick<PostgresSocket, 'startTls' | 'onLogin'> = {},
   ): void {
     const { env, config } = this.#services;
-    const wire = new Wire(socket, env.timers, config.limits.receiveTimeoutMs);
+    const wire = new Wire(socket, env, config.limits.receiveTimeoutMs);
     const serving = this.#serve(wire, client, tls)
       .catch((error: unknown) => {
         wire.close(error);
@@ -65,7 +65,7 @@ export class PostgresListener {
     client: ClientFacts,
     tls: Pick<PostgresSocket, 'startTls' | 'onLogin'>,
   ): Promise<void> {
-    const timer = this.#services.env.timers.after(loginTimeoutMs, () =>
+    const timer = wire.boundary.after(loginTimeoutMs, () =>
       wire.close(sqlError('57014', 'canceling authentication due to timeout')),
     );
     let login: Login;

@@ -5,6 +5,7 @@ import { ByteWriter } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import type { CopyData, RemoteConnection } from '@themisdb/sql-session';
 import type { Client, ClientConfig } from 'pg';
+import { guardEvents } from '../env/guard-events.ts';
 
 /** Reading pauses while this much waits to be processed. */
 const bufferedBytesMax = 256 * 1024;
@@ -87,15 +88,7 @@ export async function connectToPostgres(
 
 /** The library throws in its socket handlers for some messages, such as a request for Kerberos. That must fail only the connection. */
 function failOnThrow(socket: Duplex): void {
-  const emit = socket.emit.bind(socket);
-  socket.emit = (event: string, ...given: unknown[]): boolean => {
-    try {
-      return emit(event, ...given);
-    } catch (error) {
-      socket.destroy(error as Error);
-      return true;
-    }
-  };
+  guardEvents(socket, (error) => socket.destroy(error as Error));
 }
 
 class Remote implements RemoteConnection {

@@ -1,10 +1,11 @@
 import type { Duplex } from 'node:stream';
 import {
+  BugBoundary,
   throwIfAborted,
   type Abortable,
   type Lease,
+  type BoundaryEnv,
   type TimerHandle,
-  type Timers,
 } from '@themisdb/base';
 import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
 import { memoryExhausted } from '@themisdb/protocol';
@@ -29,9 +30,11 @@ export class Wire {
   memory: Lease | undefined;
   /** Awaited before a long message is received. Its result is called when the next message is awaited. */
   takeTurn: ((bytes: number) => Promise<() => void>) | undefined;
+  /** After a bug in a callback, it closes the connection. */
+  readonly boundary: BugBoundary;
   #endTurn: (() => void) | undefined;
+  readonly #onData: (chunk: Uint8Array) => void;
   readonly #socket: Duplex;
-  readonly #timers: Pick<Timers, 'after'>;
   readonly #stallMs: number;
   #wake: (() => void) | undefined;
   #probeTimer: TimerHandle | undefined;
@@ -41,14 +44,19 @@ export class Wire {
   #chargedBytes = 0;
 
   /** @param stallMs How long the client may pause in the middle of a message, or leave a response unread. */
-  constructor(socket: Duplex, timers: Pick<Timers, 'after'>, stallMs: number) {
+  constructor(socket: Duplex, env: BoundaryEnv, stallMs: number) {
     this.#socket = socket;
-    this.#timers = timers;
+    this.boundary = new BugBoundary(env, (error) => {
+      this.close(error);
+      this.onGone();
+    });
+    this.#onData = this.boundary.guard(this.#receive);
+    const onEnd = this.boundary.guard(this.#end);
     this.#stallMs = stallMs;
     socket
-      .on('data', this.#receive)
-      .on('end', this.#end)
-      .on('close', this.#end)
+      .on('data', this.#onData)
+      .on('end', onEnd)
+      .on('close', onEnd)
       .on('drain', this.#resume)
       .on('error', () => undefined);
     socket.resume();
@@ -70,7 +78,7 @@ export class Wire {
    */
   #scheduleProbe(): void {
     this.#probeTimer?.cancel();
-    this.#probeTimer = this.#timers.after(probeMs[this.probe ?? 'pipeline'], () => {
+    this.#probeTimer = this.boundary.after(probeMs[this.probe ?? 'pipeline'], () => {
       if (this.isClosed || this.probe === undefined || !this.#socket.isPaused()) return;
       if (this.probe === 'pipeline') this.out.parameterStatus('server_encoding', 'UTF8');
       else
@@ -87,7 +95,7 @@ export class Wire {
     this.#hasEnded = true;
     if (this.reader.buffered === 0 || this.#socket.destroyed) this.onGone();
     else {
-      const timer = this.#timers.after(lingerMs, () => this.#socket.destroy());
+      const timer = this.boundary.after(lingerMs, () => this.#socket.destroy());
       this.#socket.once('close', () => timer.cancel());
     }
     this.#resume();
@@ -111,7 +119,7 @@ export class Wire {
   };
 
   #withStallLimit(event: Promise<void>): Promise<void> {
-    const timer = this.#timers.after(this.#stallMs, () => this.#socket.destroy());
+    const timer = this.boundary.after(this.#stallMs, () => this.#socket.destroy());
     return event.then(() => timer.cancel());
   }
 
@@ -198,7 +206,7 @@ export class Wire {
 
   /** Stops reading, so that TLS can take over the socket. */
   detach(): void {
-    this.#socket.pause().off('data', this.#receive);
+    this.#socket.pause().off('data', this.#onData);
   }
 
   /** Closes the connection, after reporting `error` as fatal. */
@@ -208,7 +216,7 @@ export class Wire {
     const socket = this.#socket;
     if (!socket.destroyed) {
       // Unread data would make the kernel reset the connection, and the client might miss the error.
-      const timer = this.#timers.after(lingerMs, () => socket.destroy());
+      const timer = this.boundary.after(lingerMs, () => socket.destroy());
       socket
         .end(this.out.take())
         .once('close', () => timer.cancel())

@@ -45,7 +45,7 @@ export async function startInThisProcess(
   const [front] = fronts;
   node.serveAt(front.url);
   const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;
-  // Shared state marks the errors of its timers and background work, so any other belongs to a request.
+  // Shared state marks the errors of its background work, so the process can survive any other that has no `BugBoundary`.
   if (watchdog) process.on('uncaughtException', node.reportFailure);
   return {
     url: front.url,

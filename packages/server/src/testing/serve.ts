@@ -2,9 +2,11 @@
 // flags as JSON. It prints its URL and its log to standard output, and shuts down cleanly on SIGTERM.
 // Writing a document with `broken` fails an assertion of shared state; one with `endless` blocks the
 // event loop. The SQL function `planted` has the bugs that must end only their request.
+import type { SqlSession } from '@themisdb/sql-session';
+import { FrameReader } from '@themisdb/pgwire';
 import { builtIns } from '@themisdb/sql';
 import { assert as assertShared } from '@themisdb/base/shared-state';
-import { assert } from '@themisdb/base';
+import { assert, Cancellation } from '@themisdb/base';
 import { collectionRules } from '@themisdb/models';
 import type { RulesFactory } from '@themisdb/storage';
 import { makeConfig } from '../config/config.ts';
@@ -12,6 +14,7 @@ import { makeJsonLog } from '../env/index.ts';
 import { startServer } from '../server.ts';
 import { exitIfTesting } from '../node/bug-exit.ts';
 import { nodeTimers } from '../env/node-timers.ts';
+import { Connection } from '../postgres/connection.ts';
 
 const [folder, flags] = process.argv.slice(2);
 assert(
@@ -34,11 +37,34 @@ const rules: RulesFactory = (collection, catalog) => [
 const fail = (): never => {
   throw new TypeError('planted');
 };
+/** Makes the next call of a method fail, if the method's object and arguments pass a test. */
+function failOnce<Type extends object>(
+  prototype: Type,
+  name: keyof Type,
+  isChosen: (object: Type, argument: unknown) => boolean,
+): void {
+  const original = prototype[name] as (...args: unknown[]) => unknown;
+  prototype[name] = function (this: Type, ...args: unknown[]): unknown {
+    if (!isChosen(this, args[0])) return original.apply(this, args);
+    prototype[name] = original as never;
+    return fail();
+  } as never;
+}
+const isCareless = (session: SqlSession): boolean =>
+  session.setting('application_name') === 'careless';
 const bugs: Readonly<Record<string, () => unknown>> = {
   assertion: () => assert(false, 'planted'),
   exception: fail,
-  callback: () => setImmediate(fail),
-  rejection: () => Promise.resolve().then(fail),
+  // These fail in the timer of a statement, in the listener of a socket, and while a notification is pushed.
+  timer: () =>
+    failOnce(Cancellation.prototype, 'abort', (_, reason) =>
+      String(reason).includes('statement timeout'),
+    ),
+  event: () =>
+    failOnce(FrameReader.prototype, 'push', (_, chunk) => String(chunk).includes('the event')),
+  rejection: () =>
+    failOnce(Connection.prototype, 'reauthorize', ({ session }) => isCareless(session)),
+  unowned: () => setImmediate(fail),
   'shared timer': () => nodeTimers.after(0, fail),
 };
 builtIns().define<[string]>(

@@ -14,7 +14,7 @@
  * N2. A listener misses nothing that commits after `listen` has resolved, unless it is ended with an error.
  * N3. No sender waits for a listener.
  */
-import { hasCode, isThemisError, objectFrom, utf8Encode } from '@themisdb/base';
+import { hasCode, isThemisError, objectFrom, BugBoundary, utf8Encode } from '@themisdb/base';
 import {
   ensureSystemCollection,
   mustBeAllowed,
@@ -193,7 +193,7 @@ class Follower {
     const position = await store.changesEnd(snapshot).finally(() => snapshot.rollback());
     if (this.#position === undefined) {
       this.#position = position;
-      void this.#follow();
+      new BugBoundary(this.#database.env, (error) => this.#abort(error)).adopt(this.#follow());
     }
     return readTimestamp;
   }
@@ -201,6 +201,14 @@ class Follower {
   catchUp(): Promise<void> {
     this.#wake?.();
     return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  /** Fails all listeners. A later one starts to follow again. */
+  #abort(error: Error): void {
+    this.#position = undefined;
+    this.#held = [];
+    for (const resolve of this.#waiting.splice(0)) resolve();
+    for (const each of this.subscribers) each.fail(error);
   }
 
   async #follow(): Promise<void> {

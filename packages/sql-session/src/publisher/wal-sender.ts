@@ -283,7 +283,7 @@ class Stream {
       mustReplicate(this.#sql.session);
       if (++this.#silentTicks > ticksMax)
         throw sqlError('08006', 'terminating walsender process due to replication timeout');
-      void this.#keepAlive(this.#silentTicks > ticksMax / 2);
+      this.#sql.boundary.adopt(this.#keepAlive(this.#silentTicks > ticksMax / 2));
       await renew();
     }
   }

@@ -10,6 +10,7 @@ import {
   Cancellation,
   isThemisError,
   orElse,
+  BugBoundary,
   repeatWhile,
   settle,
   throwIfAborted,
@@ -105,6 +106,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly monitor: Monitor;
   readonly counters: DatabaseCounters;
   readonly executor: Executor;
+  /** After a bug in a callback, it rolls back and closes the connection. */
+  readonly boundary: BugBoundary;
   copyChannel: CopyChannel | undefined;
   beforeCall: StatementScope['beforeCall'];
   volatileCalls = 0;
@@ -129,6 +132,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { connection } = options;
     this.engine = engine;
     this.#options = options;
+    this.boundary = new BugBoundary(database.env, (error) => this.terminate(error));
     this.executor = new Executor(this, options.beforeStatement, connection?.ship);
     this.backendPid = connection?.backendPid ?? 0;
     this.temporarySchema =
@@ -353,7 +357,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const timeoutMs = this.parameters.timeoutMs('statement_timeout');
     this.#timeout?.cancel();
     if (timeoutMs !== undefined)
-      this.#timeout = this.engine.database.env.timers.after(timeoutMs, () =>
+      this.#timeout = this.boundary.after(timeoutMs, () =>
         this.cancel(sqlError('57014', 'canceling statement due to statement timeout')),
       );
   }

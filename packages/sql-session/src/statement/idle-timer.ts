@@ -1,15 +1,17 @@
-import type { Env, TimerHandle } from '@themisdb/base';
+import type { Clock, BugBoundary, TimerHandle } from '@themisdb/base';
 
 /** A deadline that moves with every statement. The timer is replaced only when it fires, or would fire too late. */
 export class IdleTimer {
-  readonly #env: Pick<Env, 'clock' | 'timers'>;
+  readonly #clock: Clock;
+  readonly #boundary: BugBoundary;
   readonly #onExpiry: () => void;
   #deadlineMs = Infinity;
   #timer: TimerHandle | undefined;
   #firesMs = Infinity;
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, onExpiry: () => void) {
-    this.#env = env;
+  constructor(clock: Clock, boundary: BugBoundary, onExpiry: () => void) {
+    this.#clock = clock;
+    this.#boundary = boundary;
     this.#onExpiry = onExpiry;
   }
 
@@ -20,10 +22,9 @@ export class IdleTimer {
   }
 
   #schedule(deadlineMs: number): void {
-    const { clock, timers } = this.#env;
     this.#timer?.cancel();
     this.#firesMs = deadlineMs;
-    this.#timer = timers.after(Math.max(0, deadlineMs - clock.monotonicMs()), () => {
+    this.#timer = this.#boundary.after(Math.max(0, deadlineMs - this.#clock.monotonicMs()), () => {
       this.#firesMs = Infinity;
       if (this.#deadlineMs <= deadlineMs) this.#onExpiry();
       else this.set(this.#deadlineMs);

@@ -2,11 +2,12 @@ import {
   andThen,
   assert,
   hasCode,
+  isThemisError,
   thenReturn,
+  toHex,
   type Awaitable,
   type Lease,
-  isThemisError,
-  toHex,
+  type BugBoundary,
 } from '@themisdb/base';
 import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
 import { isTemporary } from '@themisdb/catalog';
@@ -75,6 +76,7 @@ export interface BlockOwner extends SqlScope {
   readonly catalog: SessionCatalog;
   readonly memory: SessionMemory;
   readonly portals: PortalRegistry;
+  readonly boundary: BugBoundary;
 }
 
 /**
@@ -102,7 +104,9 @@ export class TransactionBlock implements ConstraintModes {
 
   constructor(owner: BlockOwner) {
     this.#owner = owner;
-    this.#idle = new IdleTimer(owner.session.database.env, () => this.abort(expired()));
+    this.#idle = new IdleTimer(owner.session.database.env.clock, owner.boundary, () =>
+      this.abort(expired()),
+    );
   }
 
   get rowIds(): RowIds {

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { thresholds, type Value } from '@themisdb/base';
 import {
   Coded,
@@ -88,7 +89,7 @@ export class BatchFile {
   /** Removes the file in the background. */
   close(): void {
     this.#index.release();
-    void this.#file.remove();
+    this.#file.remove().catch(failShared);
   }
 
   async #append(batch: Columns, blocks: Block[], rowBytes: number): Promise<void> {

@@ -1,3 +1,4 @@
+import { failShared } from '@themisdb/base/shared-state';
 import { hasCode, type DiskFile, type Holder, type Lease, type Quota } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { SpillFiles, SpillOptions } from '../../contract/query-engine.ts';
@@ -85,7 +86,7 @@ export class QueryFiles {
 
   /** Removes the files in the background. */
   close(): void {
-    void this.removeAll();
+    this.removeAll().catch(failShared);
   }
 
   async removeAll(): Promise<void> {

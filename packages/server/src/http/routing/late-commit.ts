@@ -9,7 +9,7 @@ const graceMs = 100;
  * there is no quorum or the disk does not accept writes.
  */
 export class CommitTimeout {
-  readonly #timers: Timers;
+  readonly #timers: Pick<Timers, 'after'>;
   #isAwaited = false;
   /** Whether the timer is running, and ends at the deadline of the request. */
   #isAtDeadline = false;
@@ -18,7 +18,7 @@ export class CommitTimeout {
   #givenUp: Error | undefined;
   #describe: Describe = (error) => error;
 
-  constructor(timers: Timers) {
+  constructor(timers: Pick<Timers, 'after'>) {
     this.#timers = timers;
   }
 

@@ -251,7 +251,7 @@ export class Listener {
       return undefined;
     }
     const stallMs = config.limits.receiveTimeoutMs;
-    const after = env.timers.after.bind(env.timers);
+    const after = ctx.boundary.after.bind(ctx.boundary);
     const { principal } = ctx;
     // A stream of events reports the expiry itself.
     const expiry =

@@ -3,6 +3,7 @@ import {
   andThen,
   Cancellation,
   hasCode,
+  BugBoundary,
   type Awaitable,
   type InvariantError,
   type Lease,
@@ -93,6 +94,7 @@ export class RequestContext implements Caller, ClientRequest {
   #isStreaming = false;
   #hasEnded = false;
   #commit: CommitTimeout | undefined;
+  #boundary: BugBoundary | undefined;
   #idempotency: IdempotencyKey | undefined;
   #memory: Lease | undefined;
   #streamSlot: Lease | undefined;
@@ -352,7 +354,17 @@ export class RequestContext implements Caller, ClientRequest {
   }
 
   get #commitTimeout(): CommitTimeout {
-    return (this.#commit ??= new CommitTimeout(this.services.env.timers));
+    return (this.#commit ??= new CommitTimeout(this.boundary));
+  }
+
+  /** After a bug in a callback, it ends the request as if the client had left, because a commit may be under way. */
+  get boundary(): BugBoundary {
+    return (this.#boundary ??= new BugBoundary(this.services.env, (error) => {
+      this.transport.abort();
+      this.#untilOver?.abort(error);
+      this.#untilLeft?.abort(error);
+      this.#commit?.giveUp(commitTimedOut());
+    }));
   }
 
   /** Aborts when the client disconnects, the deadline passes, or the shutdown grace period ends. */
@@ -362,16 +374,16 @@ export class RequestContext implements Caller, ClientRequest {
 
   get cancellation(): Cancellation {
     if (this.#untilOver !== undefined) return this.#untilOver;
-    const { env, stopNow } = this.services;
+    const { stopNow } = this.services;
     const untilOver = (this.#untilOver = new Cancellation());
     const watch = (): void => {
       if (!this.#hasEnded)
-        this.#untilGone(untilOver).after(env.timers, this.remainingMs(), requestTimeout);
+        this.#untilGone(untilOver).after(this.boundary, this.remainingMs(), requestTimeout);
     };
     const isOver = stopNow.aborted || this.denied !== undefined || this.isClientGone;
     if (isOver || this.remainingMs() <= unwatchedMs) watch();
     else {
-      const timer = env.timers.after(unwatchedMs, watch);
+      const timer = this.boundary.after(unwatchedMs, watch);
       untilOver.onEnd(() => timer.cancel());
     }
     return untilOver;
@@ -383,9 +395,9 @@ export class RequestContext implements Caller, ClientRequest {
   }
 
   #untilGone(cancellation: Cancellation): Cancellation {
-    const gone = (): void => {
+    const gone = this.boundary.guard(() => {
       if (!this.transport.isSent) cancellation.abort(clientGone());
-    };
+    });
     this.transport.onClose(gone);
     cancellation.onEnd(() => this.transport.offClose(gone)).follow(this.services.stopNow);
     if (this.denied !== undefined) cancellation.abort(this.denied);

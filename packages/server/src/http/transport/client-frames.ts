@@ -15,10 +15,11 @@ import { refuseConnection } from './malformed.ts';
 import { FrameTransport, type FrameClient, type BufferedBytes } from './frame-transport.ts';
 import { FrameIntake } from './frame-intake.ts';
 import { WebSockets } from './web-sockets.ts';
+import { connectionBoundary } from '../../env/guard-events.ts';
 
 export interface ClientFramesOptions {
   readonly onLogin: (socket: Socket) => void;
-  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'reportBug'>;
   readonly handle: (transport: RequestTransport) => Promise<void>;
 }
 
@@ -69,7 +70,8 @@ export class ClientFrames {
         Object.entries(request.headers).filter(([name]) => !handshakeHeaders.includes(name)),
       );
       const address = socket.remoteAddress ?? '';
-      void this.#open(socket, rest, { principal: principalOf(socket), address, headers });
+      const client = { principal: principalOf(socket), address, headers };
+      connectionBoundary(this.#options.env, socket).adopt(this.#open(socket, rest, client));
     });
   }
 
@@ -92,7 +94,8 @@ export class ClientFrames {
     socket.setNoDelay(true);
     const connection = new SocketConnection(socket);
     const opening = new FrameTransport(whoAmIRequest, handshakeContext, client, this.#buffered);
-    void handle(opening).then(() => opening.release());
+    const boundary = connectionBoundary(env, socket);
+    boundary.adopt(handle(opening).then(() => opening.release()));
     const { status, body } = decodeResponse(await opening.response);
     const isAnonymous = status === 200 && callerTypeOf(body) === 'anonymous';
     if (isAnonymous || status !== 200) {
@@ -101,18 +104,20 @@ export class ClientFrames {
     this.#options.onLogin(socket);
     socket.write(switching);
     if (rest.length > 0) socket.unshift(rest);
+    const fail = (error: unknown): void => boundary.fail(error);
     let channel: ShardChannel;
     const intake = new FrameIntake(env.timers);
     const request: CallHandler = (frame, context) => {
       const transport = new FrameTransport(frame, context, client, this.#buffered);
       const over = (): void => {
         transport.release();
-        if (this.#isClosing) void env.timers.yield().then(() => this.#closeIfIdle(channel));
+        if (this.#isClosing)
+          boundary.adopt(env.timers.yield().then(() => this.#closeIfIdle(channel)));
       };
       intake.admit((hasWaited) => {
         const isCancelled = hasWaited && context.signal.aborted;
         if (isCancelled) over();
-        else void handle(transport).then(over);
+        else handle(transport).then(over, fail);
       });
       return transport.response;
     };

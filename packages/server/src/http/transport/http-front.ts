@@ -2,7 +2,7 @@ import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'nod
 import { createServer as createTlsServer } from 'node:https';
 import { Server as NetServer, type AddressInfo, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { Quota, type Env } from '@themisdb/base';
+import { Quota, type Env, type BoundaryEnv } from '@themisdb/base';
 import { nameOf, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
@@ -19,6 +19,7 @@ import { refuseMalformed } from './malformed.ts';
 import { Pipelines } from './pipelines.ts';
 import { peerOf, postgresAlpn, SharedPort } from './shared-port.ts';
 import type { LoginBudget } from './login-budget.ts';
+import { connectionBoundary, guardConnection } from '../../env/guard-events.ts';
 
 const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;
@@ -86,7 +87,7 @@ export class HttpFront {
   /** Starts listening. Rejects with CONFIG_INVALID if the port is in use. */
   static async open(
     config: ServerConfig,
-    env: Pick<Env, 'clock' | 'timers' | 'log'>,
+    env: Pick<Env, 'clock' | 'timers' | 'log' | 'reportBug'>,
     handlers: FrontHandlers,
     certificates?: CertificateFolder,
   ): Promise<HttpFront> {
@@ -102,6 +103,7 @@ export class HttpFront {
       keepAliveTimeout: keepAliveTimeoutMs,
       connectionsCheckingInterval: 5000,
     });
+    guardConnections(server, env);
     const loginOf = chargeUntilLogin(server, logins);
     const files = new StaticFiles();
     const policy = new BrowserPolicy(config);
@@ -117,8 +119,15 @@ export class HttpFront {
       transport.onLogin = onLogin;
       pipelines.enter(request, response, () => void handle(transport));
     };
+    const guardedTake: typeof take = (request, response) => {
+      try {
+        take(request, response);
+      } catch (error) {
+        connectionBoundary(env, request.socket).fail(error);
+      }
+    };
     // A client that waits for "100 Continue" gets it when a route begins to read the body.
-    server.on('request', take).on('checkContinue', take);
+    server.on('request', guardedTake).on('checkContinue', guardedTake);
     server.on('clientError', (error, socket: Socket) => {
       if (pipelines.isResponding(socket)) socket.destroy();
       else refuseMalformed(error, socket, env.timers);
@@ -258,6 +267,18 @@ function bind(server: Server, config: ServerConfig): Promise<void> {
     });
     server.listen(config.port, config.host, () => resolve());
   });
+}
+
+/** Makes a bug in a listener of a socket end only that connection. */
+function guardConnections(server: Server, env: BoundaryEnv): void {
+  // These events fire again for the same socket whenever a protocol upgrade is declined.
+  const guarded = new WeakSet<Socket>();
+  const guard = (socket: Socket): void => {
+    if (!guarded.has(socket)) guardConnection(env, socket);
+    guarded.add(socket);
+  };
+  server.on('connection', guard);
+  if ('setSecureContext' in server) server.on('secureConnection', guard);
 }
 
 /**

@@ -11,6 +11,8 @@ import { envOf } from '../../node/storage/open.ts';
 import type { StartOptions } from '../running-server.ts';
 import { once, type RunningServer, type StopOptions } from '../running-server.ts';
 import { RouterNode } from './router-node.ts';
+import { exitForBug, exitIfTesting } from '../../node/bug-exit.ts';
+import { failedInBackground } from '../../requests/broken-invariant.ts';
 
 /** Starts a node whose only role is `router`. It has no data folder and is not a cluster member. */
 export async function startRouter(
@@ -19,7 +21,11 @@ export async function startRouter(
 ): Promise<RunningServer> {
   const { cluster } = config;
   const log = options.log ?? makeJsonLog({ level: config.logLevel });
-  const env = envOf(config.data, { engine: 'memory', env: options.env, log });
+  const { onBug = exitIfTesting, onBrokenInvariant = exitForBug } = options;
+  const env = {
+    ...envOf(config.data, { engine: 'memory', env: options.env, log }),
+    reportBug: (error: unknown) => failedInBackground(log, error, { onBug, onBrokenInvariant }),
+  };
   const certificates = CertificateFolder.of(config, env);
   const nodes = await ClusterNodes.open({
     env,

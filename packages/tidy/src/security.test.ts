@@ -60,3 +60,23 @@ test('each field for a password is masked, and known to password managers', () =
     all.match(/autoComplete="\w+-password"/g)!.length,
   );
 });
+
+test('the page on security names every outgoing connection', () => {
+  const destinations: Record<string, string> = {
+    's3-client.ts': '`backup.target`',
+    'node-network.ts': 'other nodes',
+    'tls-network.ts': 'other nodes',
+    'remote-connection.ts': 'publishers',
+    'replication.ts': 'its primary',
+    'otlp-tracer.ts': '`tracing.url`',
+    'audit-forwarder.ts': '`audit.url`',
+    'oidc-verifier.ts': 'OIDC issuer',
+    'postgres-metadata.ts': 'metadata store',
+  };
+  const connecting = using(server, /await fetch\(|import\('pg'\)|OTLPTraceExporter\(| connect\(\{/);
+  expect(connecting.sort()).toEqual(Object.keys(destinations).sort());
+  const page = read('docs/explanation/security.md');
+  const [paragraph] = /^A node opens connections[^]*?\n\n/m.exec(page)!;
+  for (const name of Object.values(destinations)) expect(paragraph).toContain(name);
+  expect(page).toContain("passwords of publishers, and a standby's API key");
+});

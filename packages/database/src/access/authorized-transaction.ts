@@ -213,6 +213,8 @@ export class AuthorizedTransaction
         );
     }
     if (wanted.includes('r')) mustHaveHeld(principal, named, privileges);
+    if (usual !== 'r' && (wanted.includes('a') || wanted.includes('w')))
+      mustExecuteRules(this.principal, entryOf(collection), privileges);
     // A policy, a view or a function would decide by the memberships of the past.
     const isHistory = !this.inner.indexesReadable;
     if (
@@ -615,6 +617,19 @@ export class AuthorizedTransaction
 /** Returns the underlying storage transaction, without permission checks or decryption. */
 export function withoutAuthorization(transaction: Transaction): Transaction {
   return transaction instanceof AuthorizedTransaction ? transaction.inner : transaction;
+}
+
+/** As in PostgreSQL, a writer needs EXECUTE on the functions of a table's checks, indexes and generated columns. */
+function mustExecuteRules(
+  principal: Principal,
+  table: CollectionInfo,
+  privileges: Privileges,
+): void {
+  const routine = privileges.deniedRoutineOf(principal, table)?.sql?.routine;
+  if (routine !== undefined)
+    throw themisError('PERMISSION_DENIED', {
+      message: `permission denied for function ${routine.name}`,
+    });
 }
 
 /** A snapshot can have columns or rows that were dropped before a grant. Reading those needs the privilege of that time. */

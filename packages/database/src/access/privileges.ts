@@ -8,21 +8,24 @@
  * Decisions rest on the newest catalog, also for a transaction that reads an older snapshot.
  */
 import {
+  byOid,
+  CatalogIndex,
   collectionNameOf,
+  columnIdsOf,
   databaseEntryName,
+  dependentPartsOf,
   isTemporary,
   parentOf,
   sqlKindOf,
   sqlSchemaOf,
-  CatalogIndex,
-  byOid,
   temporaryObjects,
-  columnIdsOf,
+  usedBy,
   type Catalog,
   type CollectionInfo,
+  type DefinitionPart,
+  type KindTraits,
   type ObjectGrant,
   type Policy,
-  type KindTraits,
 } from '@themisdb/catalog';
 import {
   everyCollection,
@@ -140,9 +143,23 @@ const byHolder = new CatalogIndex((object) => {
   ]);
 });
 const withRowSecurity = CatalogIndex.where(({ access }) => access?.hasRowSecurity === true);
-const restrictedRoutines = CatalogIndex.where(
-  (each) => each.sql?.kind === 'function' && grantsOf(each).every(({ role }) => role !== everyRole),
-);
+const isRestrictedRoutine = (each: CollectionInfo): boolean =>
+  each.sql?.kind === 'function' && grantsOf(each).every(({ role }) => role !== everyRole);
+const restrictedRoutines = CatalogIndex.where(isRestrictedRoutine);
+
+const computedParts = new WeakMap<CollectionInfo, readonly DefinitionPart[]>();
+
+/** The checks, indexes and generated columns of a table. Their functions can be compiled in, so that no plan names them. */
+function computedPartsOf(table: CollectionInfo): readonly DefinitionPart[] {
+  let parts = computedParts.get(table);
+  if (parts === undefined) {
+    parts = dependentPartsOf(table).filter(({ kind }) =>
+      ['constraint', 'index', 'column'].includes(kind),
+    );
+    computedParts.set(table, parts);
+  }
+  return parts;
+}
 
 export interface Remembered {
   readonly catalog: Catalog;
@@ -499,6 +516,15 @@ export class Privileges {
     return (
       (catalog.has(namespace, restrictedRoutines) || catalog.has(namespace, withRowSecurity)) &&
       !this.hasSuperuserRole(principal)
+    );
+  }
+
+  /** Returns a function that a write to a table would call, and that a principal may not execute. */
+  deniedRoutineOf(principal: Principal, table: CollectionInfo): CollectionInfo | undefined {
+    const catalog = this.#catalog();
+    if (!catalog.has(table.namespace, restrictedRoutines)) return undefined;
+    return usedBy(computedPartsOf(table), catalog, table.namespace).find(
+      (each) => isRestrictedRoutine(each) && !this.has(principal, each, 'X'),
     );
   }
 

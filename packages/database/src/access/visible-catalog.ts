@@ -1,15 +1,18 @@
 import {
+  byOid,
+  isDeepEqual,
+  isTemporary,
+  sqlNameOf,
   type AnalyzerInfo,
   type Catalog,
+  type CatalogChange,
+  type CatalogIndex,
+  type CatalogKey,
   type CatalogReader,
   type CollectionInfo,
   type GraphInfo,
-  type CatalogIndex,
-  type CatalogKey,
-  type CatalogChange,
-  isTemporary,
-  byOid,
 } from '@themisdb/catalog';
+import { themisError } from '@themisdb/protocol';
 import { everyCollection, mustBeAllowed } from './permission.ts';
 import { actingAs, type Owner, type Principal } from './principal.ts';
 import type { Privileges, Remembered } from './privileges.ts';
@@ -102,6 +105,7 @@ class VisibleCatalog implements Catalog, CatalogReader {
     if (text !== '' && sql?.view && access)
       // A plan has expanded its views, with the privileges of the reader or those of their owners.
       text += ` ${this.#privileges.granted(principal, object)} ${this.#privileges.definerOf(object)} ${this.#privileges.rolesVersion}`;
+    if (this.#isReplaced(object)) text += ' replaced';
     if (access?.hasRowSecurity === true && this.isFiltered(object)) text += ' filtered';
     if (sql?.kind === 'function')
       text += ` ${this.mayExecute(object, false)} ${this.mayExecute(object, true)}`;
@@ -124,6 +128,24 @@ class VisibleCatalog implements Catalog, CatalogReader {
     );
   }
 
+  mustBeCurrent(object: CollectionInfo): void {
+    if (this.#isReplaced(object))
+      throw themisError('WRITE_CONFLICT', {
+        message: `"${sqlNameOf(object)}" was replaced after the transaction began; run it again`,
+      });
+  }
+
+  #isReplaced({ namespace, name, sql }: CollectionInfo): boolean {
+    const newest = this.#privileges.catalog;
+    if (newest.version <= this.#all.version) return false;
+    if (sql?.view === undefined && sql?.routine?.isSecurityDefiner !== true) return false;
+    const current = newest.find(namespace, name)?.sql;
+    return !isDeepEqual(
+      [sql.view?.text, sql.routine, sql.tuning],
+      [current?.view?.text, current?.routine, current?.tuning],
+    );
+  }
+
   isFiltered(collection: CollectionInfo): boolean {
     return this.#privileges.filtered(this.#owner.principal, collection) !== undefined;
   }
@@ -136,6 +158,7 @@ class VisibleCatalog implements Catalog, CatalogReader {
   within(view: CollectionInfo): Catalog {
     const { principal, namespace } = this.#owner;
     mustBeAllowed(this.#owner, 'entity:read', this.#privileges.isAllowed, view.name);
+    this.mustBeCurrent(view);
     if (view.sql?.tuning?.options?.some((each) => /^security_invoker=(t|y|on|1)/i.test(each)))
       return this.#invoker;
     if (!this.#privileges.granted(principal, view).includes('r')) return this;

@@ -167,6 +167,39 @@ test.each([
   await ann.sql('ROLLBACK');
 });
 
+test.each([
+  ['VIEW lent AS', 'TABLE lent'],
+  ['FUNCTION lent() RETURNS SETOF int SECURITY DEFINER BEGIN ATOMIC', 'SELECT lent()'],
+])('an older snapshot cannot use a replaced %s', async (head, use) => {
+  const define = (query: string): string =>
+    `CREATE OR REPLACE ${head} ${query}${head.endsWith('ATOMIC') ? '; END' : ''}`;
+  await root.sql(
+    'CREATE TABLE IF NOT EXISTS source AS SELECT 1 AS n; CREATE TABLE IF NOT EXISTS pin ()',
+  );
+  await root.sql(define('SELECT n FROM source'));
+  await root.sql('GRANT SELECT ON pin, lent TO ann');
+  expect(await ann.sql(use)).toBe('1');
+  await ann.sql('BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE pin');
+  await root.sql(define('SELECT n FROM source WHERE false'));
+  await expect(ann.sql(use)).rejects.toMatchObject({ code: '40001' });
+  await ann.sql('ROLLBACK');
+  expect(await ann.sql(use)).toBe('');
+});
+
+test.each([
+  'ALTER TABLE ruled ADD CHECK (rule(n) > 0)',
+  'CREATE INDEX ON ruled (rule(n))',
+  'ALTER TABLE ruled ADD m int GENERATED ALWAYS AS (rule(n)) STORED',
+])('after %s, a writer needs EXECUTE on the function', async (definition) => {
+  await root.sql(`DROP TABLE IF EXISTS ruled; CREATE TABLE ruled (n int); GRANT ALL ON ruled TO ann;
+    CREATE OR REPLACE FUNCTION rule(n int) RETURNS int IMMUTABLE RETURN n * 7;
+    GRANT EXECUTE ON FUNCTION rule TO PUBLIC; ${definition}`);
+  await ann.sql('INSERT INTO ruled VALUES (1)');
+  await root.sql('REVOKE EXECUTE ON FUNCTION rule FROM PUBLIC');
+  await expectDenied(ann, 'INSERT INTO ruled VALUES (1)', 'UPDATE ruled SET n = 2');
+  await ann.sql('TABLE ruled; DELETE FROM ruled');
+});
+
 test('binding ends once names have expanded to too much text', async () => {
   const define = (n: number, body: string): string =>
     `CREATE FUNCTION deep${n}(x int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN ${body}; END'`;

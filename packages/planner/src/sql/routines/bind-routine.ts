@@ -111,6 +111,7 @@ export function resolveRoutine(
   mustBeCallable(routine, call);
   if (schema.catalog.reader?.mayExecute(entry, call.isStored !== true) === false)
     throw deniedUse(entry, `${routine.kind} ${routine.name}`, 'EXECUTE', schema);
+  schema.catalog.reader?.mustBeCurrent(entry);
   context.definitions.add(entry);
   const defaults = routine.parameters.map(({ default: text }, i) =>
     text === undefined || positions.includes(i)

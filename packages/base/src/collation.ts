@@ -1,7 +1,7 @@
 // `Intl.Collator` has no sort keys. The key of a text under a collation is therefore an object that names the locale, and
 // `compareValues` compares two such objects with the collator. These keys are never stored.
 
-import { tryCollator, type Collator } from './unicode.ts';
+import { tryCollator, type Collator } from './bounded-calls.ts';
 
 type Attributes = Readonly<Record<string, unknown>>;
 

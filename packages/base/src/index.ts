@@ -1,5 +1,18 @@
 export * from './assert.ts';
 export * from './awaitable.ts';
+export {
+  bigIntPower,
+  characterPattern,
+  indexOfText,
+  isNormalizable,
+  marksInRowMax,
+  nativeSearchMax,
+  normalizeText,
+  parseBigInt,
+  replaceText,
+  searchText,
+  searchTextBackwards,
+} from './bounded-calls.ts';
 export * from './bug-boundary.ts';
 export * from './byte-reader.ts';
 export * from './byte-writer.ts';
@@ -19,7 +32,6 @@ export type * from './network.ts';
 export * from './prng.ts';
 export * from './quota.ts';
 export * from './suggest.ts';
-export { isNormalizable, marksInRowMax, normalizeText } from './unicode.ts';
 export * from './value.ts';
 export * from './digits.ts';
 export * from './serial.ts';

@@ -6,6 +6,7 @@
  * types.
  */
 export type Numeric = number | bigint;
+import { parseBigInt } from './bounded-calls.ts';
 
 export const int64Min: bigint = -(2n ** 63n);
 export const uint64Max: bigint = 2n ** 64n - 1n;
@@ -46,7 +47,7 @@ export function tryParseInteger(text: string): Numeric | undefined {
   const near = Number(text);
   if (Number.isSafeInteger(near)) return near;
   if (!Number.isFinite(near)) return undefined;
-  const exact = BigInt(text);
+  const exact = parseBigInt(text);
   if (isInt64(exact)) return exact;
   return exact === BigInt(near) || isShortestText(text, near) ? fromDouble(near) : undefined;
 }

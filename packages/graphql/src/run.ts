@@ -1,3 +1,4 @@
+import { replaceText } from '@themisdb/base';
 import {
   holderOf,
   joinedBatches,
@@ -23,7 +24,7 @@ export function runMutation(session: Session, roots: readonly Root[]): Promise<W
   return session.write(async (transaction) => {
     const text = await respond(session.within(transaction), roots);
     const provisional = formatTimestamp(transaction.provisionalVersion);
-    return (rev) => text.replaceAll(provisional, rev);
+    return (rev) => replaceText(text, provisional, rev);
   });
 }
 

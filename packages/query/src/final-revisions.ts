@@ -1,4 +1,4 @@
-import { isObject, makeObject, type Value } from '@themisdb/base';
+import { indexOfText, isObject, makeObject, replaceText, type Value } from '@themisdb/base';
 import { formatTimestamp, type Timestamp } from '@themisdb/storage';
 
 /** Replaces the provisional revisions in the results of a modifying query with the committed ones. */
@@ -10,7 +10,8 @@ export function finalRevisions(
   const from = formatTimestamp(provisional);
   const to = formatTimestamp(committed);
   const corrected = (value: Value): Value => {
-    if (typeof value === 'string') return value.includes(from) ? value.replaceAll(from, to) : value;
+    if (typeof value === 'string')
+      return indexOfText(value, from) < 0 ? value : replaceText(value, from, to);
     if (Array.isArray(value)) return mapChanged(value as readonly Value[], corrected);
     if (!isObject(value)) return value;
     let out: ReturnType<typeof makeObject> | undefined;

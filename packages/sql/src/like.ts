@@ -1,12 +1,10 @@
 /** The LIKE matcher of SQL, AQL and full-text search. */
+import { indexOfText, nativeSearchMax, searchText } from '@themisdb/base';
 import { sqlError } from './errors.ts';
 
 export type LikePart = string | typeof oneCharacter | typeof anyCharacters;
 const oneCharacter: unique symbol = Symbol('_');
 export const anyCharacters: unique symbol = Symbol('%');
-
-/** The native search takes linear time only for a pattern of at most this length. */
-export const nativeSearchMax = 250;
 
 /**
  * Parses a pattern. `_` matches one character and `%` any number. A backslash escapes any character in SQL. In AQL,
@@ -49,7 +47,10 @@ export function* matchLike(
     if (part === resumePart && typeof wanted === 'string') {
       if (part === parts.length - 1)
         return text.length - wanted.length >= at && text.endsWith(wanted);
-      resumeAt = text.indexOf(wanted.slice(0, nativeSearchMax), at);
+      resumeAt =
+        wanted.length <= nativeSearchMax
+          ? indexOfText(text, wanted, at)
+          : yield* searchText(text, wanted, at, meter);
       units += ((resumeAt < 0 ? text.length : resumeAt) - at) >> 6;
       at = resumeAt;
     }

@@ -3,6 +3,7 @@
  * different literals. It is replaced by these expressions, called shapes, and by the literals as JSON text. The binder
  * then works only on the shapes, and the executor converts the literals in time slices.
  */
+import { parseBigInt } from '@themisdb/base';
 import type { A_Const, Node, ParamRef } from '@pgsql/types';
 
 /** Takes the place of a literal or a parameter in a shape. */
@@ -39,7 +40,7 @@ export function slotOf(node: Node): Slot | undefined {
 /** The type of a numeric literal that the parser has not read as an integer of 32 bits. */
 export function typeOfNumber(text: string): 'int4' | 'int8' | 'numeric' {
   const fits = (bits: number): boolean =>
-    /^-?\d{1,20}$/.test(text) && BigInt.asIntN(bits, BigInt(text)) === BigInt(text);
+    /^-?\d{1,20}$/.test(text) && BigInt.asIntN(bits, parseBigInt(text)) === parseBigInt(text);
   return fits(32) ? 'int4' : fits(64) ? 'int8' : 'numeric';
 }
 

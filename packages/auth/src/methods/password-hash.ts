@@ -1,13 +1,7 @@
 import { normalizeText } from '@themisdb/base';
-import { randomBytes, randomInt, scrypt, timingSafeEqual } from 'node:crypto';
+import { randomBytes, randomInt, timingSafeEqual } from 'node:crypto';
 import { themisError } from '@themisdb/protocol';
-
-interface Work {
-  /** The base-2 logarithm of scrypt's parameter N. */
-  readonly cost: number;
-  readonly blockSize: number;
-  readonly parallel: number;
-}
+import { scryptKey, type ScryptWork } from './key-derivation.ts';
 
 /** Together with a cost of 15, these are the scrypt parameters that OWASP recommends. */
 const usual = { blockSize: 8, parallel: 3 };
@@ -46,7 +40,7 @@ export async function mustBeUncommon(password: string, user: string): Promise<vo
   });
 }
 
-function textOf({ cost, blockSize, parallel }: Work, salt: Buffer, hash: Buffer): string {
+function textOf({ cost, blockSize, parallel }: ScryptWork, salt: Buffer, hash: Buffer): string {
   const bytes = [salt, hash].map((part) => part.toString('base64url'));
   return ['scrypt', cost, blockSize, parallel, ...bytes].join('$');
 }
@@ -90,7 +84,7 @@ let running = 0;
 /** Sorted by rank. If the queue overflows, its last entry is rejected. */
 const waiting: { rank: number; resolve(): void; reject(error: Error): void }[] = [];
 
-async function derive(password: string, salt: Buffer, how: Work, rank = 0): Promise<Buffer> {
+async function derive(password: string, salt: Buffer, how: ScryptWork, rank = 0): Promise<Buffer> {
   if (running < concurrentMax) running++;
   else {
     await new Promise<void>((resolve, reject) => {
@@ -101,14 +95,8 @@ async function derive(password: string, salt: Buffer, how: Work, rank = 0): Prom
   }
 
   try {
-    return await new Promise((resolve, reject) => {
-      const N = 2 ** how.cost;
-      const options = { N, r: how.blockSize, p: how.parallel, maxmem: 256 * N * how.blockSize };
-      // Unicode normalization makes different encodings of one character equivalent (RFC 8265).
-      scrypt(normalizeText(password, 'NFC'), salt, hashBytes, options, (error, key) =>
-        error === null ? resolve(key) : reject(error),
-      );
-    });
+    // Unicode normalization makes different encodings of one character equivalent (RFC 8265).
+    return await scryptKey(normalizeText(password, 'NFC'), salt, hashBytes, how);
   } finally {
     // The slot passes directly to the next computation, so that a new arrival cannot take it.
     if (waiting.length > 0) waiting.shift()!.resolve();

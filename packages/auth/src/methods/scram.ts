@@ -8,9 +8,9 @@
  * For a user without a verifier the exchange looks the same, and fails at step 2.
  */
 import { normalizeText } from '@themisdb/base';
-import { createHash, createHmac, pbkdf2, randomBytes, timingSafeEqual } from 'node:crypto';
-import { promisify } from 'node:util';
+import { createHash, createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { themisError } from '@themisdb/protocol';
+import { pbkdf2Key } from './key-derivation.ts';
 
 export const scramMechanism = 'SCRAM-SHA-256';
 export const boundScramMechanism = 'SCRAM-SHA-256-PLUS';
@@ -41,7 +41,7 @@ export async function makeVerifier(password: string, passwordCost: number): Prom
     password.replace(/\p{Zs}/gu, ' ').replace(/\u00ad|\u200b|\u200c|\u200d|\u2060|\ufeff/g, ''),
     'NFKC',
   );
-  const salted = await promisify(pbkdf2)(prepared, salt, iterations, 32, 'sha256');
+  const salted = await pbkdf2Key(prepared, salt, iterations);
   return verifierText(
     iterations,
     salt,

@@ -3,7 +3,8 @@
 // master key and the file's name. A name is random and written once, so it is safe to start the CTR counter
 // at zero. GCM is not used, because it limits one message to 64 GiB.
 
-import { createCipheriv, createHash, createHmac, hkdfSync, scrypt, type Hash } from 'node:crypto';
+import { createCipheriv, createHash, createHmac, hkdfSync, type Hash } from 'node:crypto';
+import { scryptKey } from '@themisdb/auth';
 import { LRUCache } from 'lru-cache';
 
 /** How one file of a backup is protected. */
@@ -19,7 +20,7 @@ export const unencrypted: FileProtection = {
   checksum: () => createHash('sha256'),
 };
 
-const scryptCost = { N: 2 ** 17, r: 8, p: 1, maxmem: 2 ** 28 };
+const scryptWork = { cost: 17, blockSize: 8, parallel: 1 };
 /** A derivation takes 128 MiB and a noticeable time, and every incremental backup needs the same key again. */
 const derived = new LRUCache<string, Promise<Buffer>>({ max: 8 });
 
@@ -35,13 +36,7 @@ export class BackupKeys {
 
   static async derive(passphrase: string, salt: string): Promise<BackupKeys> {
     const id = createHmac('sha256', salt).update(passphrase).digest('hex');
-    const master =
-      derived.get(id) ??
-      new Promise<Buffer>((resolve, reject) => {
-        scrypt(passphrase, salt, 64, scryptCost, (error, key) =>
-          error ? reject(error) : resolve(key),
-        );
-      });
+    const master = derived.get(id) ?? scryptKey(passphrase, salt, 64, scryptWork);
     derived.set(id, master);
     return new BackupKeys(salt, await master);
   }

@@ -25,8 +25,10 @@
 import {
   andThen,
   assert,
+  indexOfText,
   isObject,
   objectFrom,
+  replaceText,
   ShortLivedMap,
   type Awaitable,
   type Value,
@@ -222,7 +224,7 @@ export class IdempotentWrite {
     const stored: IdempotencyRecordBody =
       text.length > responseLengthMax
         ? { oversize: text.length }
-        : text.includes(provisional)
+        : indexOfText(text, provisional) >= 0
           ? { provisional, ...this.#stored(text, transaction) }
           : this.#stored(text, transaction);
     const rights = readRightsOf(
@@ -413,7 +415,7 @@ function storedResponseOf(record: IdempotencyRecord): StoredResponse {
       details: { limit: 'stored response', max: responseLengthMax, token: rev },
     });
   }
-  return { text: provisional === undefined ? text : text.replaceAll(provisional, rev), commit };
+  return { text: provisional === undefined ? text : replaceText(text, provisional, rev), commit };
 }
 
 /** A response that needs no other field is stored as a string. */

@@ -1,4 +1,4 @@
-import { merge, type Value } from '@themisdb/base';
+import { merge, replaceText, type Value } from '@themisdb/base';
 import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
 import {
   formatTimestamp,
@@ -144,7 +144,7 @@ async function runIdempotent<Result>(
     key.putRecord(transaction, text);
     return { text, provisional: formatTimestamp(transaction.provisionalVersion) };
   });
-  const text = result.text.replaceAll(result.provisional, formatTimestamp(timestamp));
+  const text = replaceText(result.text, result.provisional, formatTimestamp(timestamp));
   return {
     value: form.read(text),
     commit: timestamp,

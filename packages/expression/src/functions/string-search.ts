@@ -1,9 +1,15 @@
 import { LRUCache } from 'lru-cache';
-import { isArray, isNumber, isObject, type Value } from '@themisdb/base';
+import {
+  isArray,
+  isNumber,
+  isObject,
+  searchText,
+  searchTextBackwards,
+  type Value,
+} from '@themisdb/base';
 import { mapInSteps } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { countedText, toInteger, toText, truthy } from '../runtime/convert.ts';
-import { findText, findTextLast } from '../runtime/find-text.ts';
 import { compileLike, type TextTest } from '../runtime/like.ts';
 import { settle, type Steps } from '../runtime/steps.ts';
 import { characterCount, characterPosition, charactersOf, unitIndex } from './characters.ts';
@@ -13,7 +19,7 @@ import { chargeGrowth, define, defineSteps, finite, wrongType } from './define.t
 function* contains(values: readonly Value[], context: EvaluationContext): Steps {
   const text = toText(values[0]!);
   const search = toText(values[1]!);
-  const index = search === '' ? -1 : yield* findText(text, search, 0, context);
+  const index = search === '' ? -1 : yield* searchText(text, search, 0, context);
   if (!truthy(values[2] ?? null)) return index >= 0;
   return index < 0 ? -1 : characterPosition(text, index);
 }
@@ -33,8 +39,8 @@ function* find(values: readonly Value[], last: boolean, context: EvaluationConte
   if (search === '') return finite(last ? end + (endGiven ? 1 : 0) : start);
   const window = text.slice(unitIndex(text, start), unitIndex(text, end + 1));
   const index = last
-    ? yield* findTextLast(window, search, context)
-    : yield* findText(window, search, 0, context);
+    ? yield* searchTextBackwards(window, search, context)
+    : yield* searchText(window, search, 0, context);
   return index < 0 ? -1 : start + characterPosition(window, index);
 }
 
@@ -151,7 +157,7 @@ class Finder {
     for (let which = 0; which < this.#searches.length; which++) {
       let index = this.#positions[which];
       if (index === undefined || (index >= 0 && index < from)) {
-        index = yield* findText(this.#text, this.#searches[which]!, from, context);
+        index = yield* searchText(this.#text, this.#searches[which]!, from, context);
         this.#positions[which] = index;
       }
       if (context.work(1)) yield;

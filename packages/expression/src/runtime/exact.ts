@@ -1,4 +1,4 @@
-import { fromDouble, fromInteger, type Numeric } from '@themisdb/base';
+import { bigIntPower, fromDouble, fromInteger, type Numeric } from '@themisdb/base';
 
 // Arithmetic that is exact on integers while the result fits in 64 bits, and uses doubles otherwise. The caller handles
 // non-finite results. Results are never −0.
@@ -55,7 +55,7 @@ export function power(base: Numeric, exponent: Numeric): Numeric {
   // Use the floating-point result unless it is an integer between 2^53 and 2^65, which may need all 64
   // bits. Limiting the size of the result also keeps the exact bigint computation cheap.
   if (!isExact || Math.abs(near) < unsafe || !(Math.abs(near) < 2 ** 65)) return fromDouble(near);
-  return fromInteger(BigInt(base) ** BigInt(exponent));
+  return fromInteger(bigIntPower(BigInt(base), exponent));
 }
 
 /** Whether the value is an exact integer. Doubles of 2^64 and above may have been rounded. */

@@ -1,7 +1,7 @@
+import { replaceText, searchText } from '@themisdb/base';
 import { likeParts } from '@themisdb/models';
 import { anyCharacters, matchLike } from '@themisdb/sql';
 import type { EvaluationContext } from './contract.ts';
-import { findText } from './find-text.ts';
 import { settle } from './steps.ts';
 
 /** A compiled LIKE pattern. */
@@ -13,7 +13,7 @@ export function compileLike(pattern: string, ignoreCase: boolean): TextTest {
   // `%text%` is CONTAINS(), which takes linear time for a text of any length.
   const test: TextTest =
     parts.length === 3 && first === anyCharacters && last === first && typeof middle === 'string'
-      ? (text, context) => settle(findText(text, middle, 0, context), context) >= 0
+      ? (text, context) => settle(searchText(text, middle, 0, context), context) >= 0
       : (text, context) => settle(matchLike(text, parts, context), context);
   if (!ignoreCase) return test;
   return (text, context) => {
@@ -34,7 +34,7 @@ function foldCase(text: string): string {
   const lower = text.replaceAll('İ', 'i').toLowerCase();
   if (!anyVariant.test(lower)) return lower;
   return variants.reduce(
-    (out, each) => out.replaceAll(each, each.toUpperCase().toLowerCase()),
+    (out, each) => replaceText(out, each, each.toUpperCase().toLowerCase()),
     lower,
   );
 }

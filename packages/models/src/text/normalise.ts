@@ -1,4 +1,4 @@
-import { normalizeText } from '@themisdb/base';
+import { characterPattern, normalizeText } from '@themisdb/base';
 import { CharacterClass, classAt } from './characters.ts';
 
 export type LetterCase = 'lower' | 'upper' | 'none';
@@ -76,7 +76,7 @@ export function normaliserOf(how: Normalisation): (text: string) => string {
  */
 export function accentRemoverOf(locale: string): (text: string) => string {
   const own = ownLetters.get(languageOf(locale)) ?? '';
-  const others = new RegExp(`[^${own}${own.toUpperCase()}]+`, 'g');
+  const others = characterPattern('run without', own + own.toUpperCase());
   const remove = onAssigned((text) =>
     normalizeText(normalizeText(text, 'NFD').replaceAll(accents, ''), 'NFC').replaceAll(
       /[Æ-ς]|ẞ/g,

@@ -1,4 +1,4 @@
-import { isArray, isObject, type Value } from '@themisdb/base';
+import { indexOfText, isArray, isObject, type Value } from '@themisdb/base';
 import { textSearchConfigs } from '@themisdb/sql';
 import {
   unitsOfToken,
@@ -241,7 +241,7 @@ function* quotedParts(text: string, delimiter: string): Generator<Token, void> {
   for (let position = 0, start = 0; start <= text.length; position++) {
     const closed = text[start] === '"' ? quoteEnd(text, start) : -1;
     const isQuoted = closed === text.length || (closed >= 0 && text.startsWith(delimiter, closed));
-    const found = isQuoted ? closed : text.indexOf(delimiter, start);
+    const found = isQuoted ? closed : indexOfText(text, delimiter, start);
     const end = found < 0 ? text.length : found;
     const term = isQuoted
       ? text
@@ -262,11 +262,11 @@ function quoteEnd(text: string, start: number): number {
 }
 
 function* parts(text: string, delimiters: readonly string[]): Generator<Token, void> {
-  const next = delimiters.map((delimiter) => text.indexOf(delimiter));
+  const next = delimiters.map((delimiter) => indexOfText(text, delimiter));
   for (let position = 0, start = 0; ; position++) {
     let [end, length] = [text.length, 0];
     for (const [i, delimiter] of delimiters.entries()) {
-      if (next[i]! >= 0 && next[i]! < start) next[i] = text.indexOf(delimiter, start);
+      if (next[i]! >= 0 && next[i]! < start) next[i] = indexOfText(text, delimiter, start);
       if (next[i]! >= 0 && next[i]! < end) [end, length] = [next[i]!, delimiter.length];
     }
     yield { term: text.slice(start, end), position, start, end };

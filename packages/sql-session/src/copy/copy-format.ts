@@ -1,5 +1,6 @@
 // The text and CSV formats of COPY. Source: PostgreSQL's manual, "COPY", section "File Formats".
 
+import { characterPattern, indexOfText } from '@themisdb/base';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
@@ -56,7 +57,10 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
     options.get('quote') ?? '"',
   ];
   const nullText = options.get('null') ?? (isCsv ? '' : '\\N');
-  if ((isCsv ? delimiter === quote : /[\\.a-z\d]/.test(delimiter)) || nullText.includes(delimiter))
+  if (
+    (isCsv ? delimiter === quote : /[\\.a-z\d]/.test(delimiter)) ||
+    indexOfText(nullText, delimiter) >= 0
+  )
     throw sqlError('22023', `COPY delimiter cannot be "${delimiter}"`);
   return {
     isCsv,
@@ -116,15 +120,11 @@ export function lineWriter({
   escape,
   forced,
 }: CopyFormat): (fields: Fields) => string {
-  const anyOf = (characters: string): RegExp =>
-    new RegExp(
-      `[${Array.from(characters, (each) => `\\x${each.charCodeAt(0).toString(16).padStart(2, '0')}`).join('')}]`,
-      'g',
-    );
-  const special = anyOf(
+  const special = characterPattern(
+    'one of',
     isCsv ? `${delimiter}${quote}\n\r` : `${delimiter}\\${[...letters.keys()].join('')}`,
   );
-  const quoted = anyOf(quote + escape);
+  const quoted = characterPattern('one of', quote + escape);
   const write = (text: string, position: number, isAlone: boolean): string => {
     if (!isCsv)
       return text.replace(special, (character) => `\\${letters.get(character) ?? character}`);

@@ -1,4 +1,5 @@
 /** Roots, powers and logarithms of `numeric`, with the result scales that PostgreSQL 15 chooses. */
+import { bigIntPower } from '@themisdb/base';
 import { sqlError } from '../errors.ts';
 import {
   compareDecimals,
@@ -170,7 +171,7 @@ export function power(base: Decimal, exponent: Decimal): Decimal {
   const isSmallWhole = isWhole && (times | 0) === times;
   const scale = isSmallWhole ? resultScale(0, base) : resultScale(weight, base, exponent);
   if (isSmallWhole && (String(units).length + baseScale) * Math.abs(times) < powerDigitsMax) {
-    const product = pack(units ** BigInt(Math.abs(times)), baseScale * Math.abs(times));
+    const product = pack(bigIntPower(units, Math.abs(times)), baseScale * Math.abs(times));
     return times < 0 ? divide(1, product, scale) : round(product, scale);
   }
   if (!(weight < 2_606) || Math.abs(times) > 1e300) throw decimalOverflow();

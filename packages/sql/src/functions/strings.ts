@@ -1,7 +1,9 @@
 /** The string operators and functions (manual, section 9.4). */
 import {
+  indexOfText,
   isNormalizable,
   marksInRowMax,
+  nativeSearchMax,
   normalizeText,
   utf8Encode,
   type Value,
@@ -10,7 +12,6 @@ import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { parseQualifiedName, quoteIdentifier, quoteLiteral } from '../identifiers.ts';
-import { nativeSearchMax } from '../like.ts';
 import {
   fast,
   shallow,
@@ -66,13 +67,8 @@ const upper = (text: string, context: SqlContext): string =>
 
 /** Like `indexOf`, within the budget of the call. */
 export function findText(text: string, wanted: string, from: number, context: SqlContext): number {
-  if (wanted.length <= nativeSearchMax) return text.indexOf(wanted, from);
-  const head = wanted.slice(0, nativeSearchMax);
-  for (let at = text.indexOf(head, from); at >= 0; at = text.indexOf(head, at + 1)) {
-    spend(context, wanted.length >> 2);
-    if (text.startsWith(wanted, at)) return at;
-  }
-  return -1;
+  if (wanted.length <= nativeSearchMax) return indexOfText(text, wanted, from);
+  return indexOfText(text, wanted, from, { work: (units) => spend(context, units) });
 }
 
 /** Like `split`, within the budget of the call. An empty separator splits nothing. */

@@ -66,21 +66,21 @@ test('every routine counts its work and its memory', () => {
   expect(faults).toEqual([]);
 });
 
-test.each([
-  ['regexp_count', 'a'.repeat(300), 'a*b|a'],
-  ['strpos', 'a'.repeat(900), `${'a'.repeat(300)}b`],
-])('%s counts the steps of its quadratic case', (name, ...args) => {
-  const parameters = [types.text, types.text];
-  const target: Target = {
-    routine: resolveFunction(name, parameters),
-    kind: 'scalar',
-    name,
-    parameters,
-  };
-  // The first call compiles the pattern.
-  costOf(target, args);
-  expect(costOf(target, args).units).toBeGreaterThan(40_000);
-});
+test.each([['regexp_count', 'a'.repeat(300), 'a*b|a']])(
+  '%s counts the steps of its quadratic case',
+  (name, ...args) => {
+    const parameters = [types.text, types.text];
+    const target: Target = {
+      routine: resolveFunction(name, parameters),
+      kind: 'scalar',
+      name,
+      parameters,
+    };
+    // The first call compiles the pattern.
+    costOf(target, args);
+    expect(costOf(target, args).units).toBeGreaterThan(40_000);
+  },
+);
 
 test.each([
   ['~', '[ab]*a[ab]{20}[cd]'],

@@ -7,7 +7,14 @@
  *
  * Operations compute in doubles while these are exact, and otherwise in `BigInt`.
  */
-import { fromDouble, type Numeric, type ThemisError, type Value } from '@themisdb/base';
+import {
+  bigIntPower,
+  fromDouble,
+  parseBigInt,
+  type Numeric,
+  type ThemisError,
+  type Value,
+} from '@themisdb/base';
 import { doubleDigits } from '@themisdb/protocol';
 import { sqlError } from '../errors.ts';
 import { divisionByZero, invalidInput } from './define.ts';
@@ -29,11 +36,11 @@ export const resultScaleMax = 1_000;
 export const significantDigitsMin = 16;
 
 const tens = Array.from({ length: 23 }, (_, exponent) => Number(`1e${exponent}`));
-const bigTens = Array.from({ length: 64 }, (_, exponent) => 10n ** BigInt(exponent));
+const bigTens = Array.from({ length: 64 }, (_, exponent) => bigIntPower(10n, exponent));
 const { isSafeInteger } = Number;
 
 export function tenTo(exponent: number): bigint {
-  return bigTens[exponent] ?? 10n ** BigInt(exponent);
+  return bigTens[exponent] ?? bigIntPower(10n, exponent);
 }
 
 export function decimalOverflow(): ThemisError {
@@ -62,7 +69,7 @@ export function scaleOf(value: Decimal): number {
 
 export function unpack(value: Decimal): Scaled {
   if (typeof value === 'object') return { units: BigInt(value[0]), scale: value[1] };
-  const units = BigInt(typeof value === 'string' ? value.replace('.', '') : value);
+  const units = typeof value === 'string' ? parseBigInt(value.replace('.', '')) : BigInt(value);
   return { units, scale: scaleOf(value) };
 }
 
@@ -98,10 +105,11 @@ export function parseDecimal(text: string): Decimal {
   if (scale > scaleMax || whole.length + Number(exponent) > wholeDigitsMax) throw decimalOverflow();
   const digits = `${sign}${whole}${fraction}`;
   // Converting a `BigInt` with so many zeros back to digits would take long.
-  if (scale < -tens.length && /[1-9]/.test(digits)) return `${BigInt(digits)}${'0'.repeat(-scale)}`;
+  if (scale < -tens.length && /[1-9]/.test(digits))
+    return `${parseBigInt(digits)}${'0'.repeat(-scale)}`;
   return digits.length <= doubleDigits && scale >= 0
     ? small(Number(digits), scale)
-    : pack(BigInt(digits), scale);
+    : pack(parseBigInt(digits), scale);
 }
 
 /** The nearest double. */

@@ -1,5 +1,5 @@
 /** Booleans, integers and object identifiers. */
-import { fromInteger, type Numeric, type ThemisError } from '@themisdb/base';
+import { fromInteger, parseBigInt, type Numeric, type ThemisError } from '@themisdb/base';
 import type { ObjectKind, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { defineType, invalidInput, quoted, viewOf, written, type TypeSpec } from './define.ts';
@@ -36,7 +36,7 @@ const int8Max = 2n ** 63n - 1n;
 function parseInteger(text: string, type: string, min: Numeric, max: Numeric): Numeric {
   if (!integerSyntax.test(text)) throw invalidInput(type, text);
   const near = Number(text) + 0;
-  const value = Number.isSafeInteger(near) || Math.abs(near) > 1e19 ? near : BigInt(text);
+  const value = Number.isSafeInteger(near) || Math.abs(near) > 1e19 ? near : parseBigInt(text);
   if (value >= min && value <= max) return value === 0 ? 0 : value;
   throw sqlError('22003', `value ${quoted(text)} is out of range for type ${type}`);
 }

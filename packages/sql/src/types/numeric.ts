@@ -1,3 +1,4 @@
+import { parseBigInt } from '@themisdb/base';
 import { decimalUnits, spend } from '../budget.ts';
 import type { SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -79,7 +80,11 @@ function receive(bytes: Uint8Array): Decimal {
     if (group > 9_999) throw invalidBinary();
     digits += String(group).padStart(4, '0');
   }
-  return round(pack(BigInt(digits), 4 * (count - 1 - view.getInt16(2))), view.getUint16(6), 'down');
+  return round(
+    pack(parseBigInt(digits), 4 * (count - 1 - view.getInt16(2))),
+    view.getUint16(6),
+    'down',
+  );
 }
 
 export const numeric: SqlType = defineType<Decimal>({

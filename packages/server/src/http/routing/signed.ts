@@ -62,7 +62,8 @@ async function readSignedRequest(ctx: RequestContext, cluster: string): Promise<
     return found.slice(1);
   };
   const [label, input] = match('signature-input', /^([a-z][\w-]*)=(.+)$/);
-  const [signature] = match('signature', new RegExp(`^${label}=:([\\w+/=]+):$`));
+  const [signed, signature] = match('signature', /^([a-z][\w-]*)=:([\w+/=]+):$/);
+  if (signed !== label) throw invalidSignature('the header signature is missing or malformed');
   const [certificate] = match(operatorCertificateHeader, /^:([\w+/=]+):$/);
   const body = Buffer.from(await ctx.wholeBody()).toString();
   if (ctx.header('content-digest') !== contentDigestOf(body)) {

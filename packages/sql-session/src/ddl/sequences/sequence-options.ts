@@ -13,7 +13,7 @@ export function defineSequence(
   const type = typeByName(options.get('as') ?? before?.type ?? defaultType.name);
   if (type === undefined || !/^int\d$/.test(type.name))
     throw invalid('sequence type must be smallint, integer, or bigint');
-  const limit = 2n ** BigInt(8 * type.length - 1);
+  const limit = 1n << BigInt(8 * type.length - 1);
   const number = (name: string, kept: string | undefined, otherwise: bigint): bigint => {
     const text = options.get(name) ?? kept;
     // NO MINVALUE and NO MAXVALUE have no value.
@@ -23,7 +23,7 @@ export function defineSequence(
   };
   const increment = number('increment', before?.increment, 1n);
   // A bound that was the limit of the old type becomes that of the new one.
-  const oldLimit = before && 2n ** BigInt(8 * typeByName(before.type)!.length - 1);
+  const oldLimit = before && 1n << BigInt(8 * typeByName(before.type)!.length - 1);
   const moved = (bound: string | undefined): string | undefined =>
     bound === undefined
       ? undefined

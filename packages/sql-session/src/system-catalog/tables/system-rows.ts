@@ -95,11 +95,16 @@ export function namesMatching(
   if (!/^(\w|\\_){1,63}$/.test(pattern)) return true;
   const plain = pattern.replaceAll('\\', '');
   if (!/(?<!\\)_/.test(pattern)) return [plain];
-  const test = new RegExp(`^${plain.replaceAll('_', '.')}$`, 'su');
   const all = relations.memo(namesMatching, () =>
     [...systemTables().values(), ...relations.all.flatMap((each) => [each, ...each.indexes])].map(
       ({ name }) => name,
     ),
   );
-  return all.filter((name) => test.test(name));
+  return all.filter((name) => {
+    const characters = [...name];
+    return (
+      characters.length === plain.length &&
+      characters.every((each, i) => plain[i] === '_' || plain[i] === each)
+    );
+  });
 }

@@ -7,9 +7,9 @@ import { load, rowsOf, type Measurement, type Row } from './stored.ts';
 
 const introduction = `# Performance
 
-![The speed of ThemisDB relative to other systems, for each workload](images/performance.svg)
+![Speed relative to other systems](images/performance.svg)
 
-A ratio above 1 means that ThemisDB is better than its peer. A target without a unit is a ratio.
+A ratio above 1 favours ThemisDB. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
 
 To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). [The benchmarks](../bench/README.md) generate this page.`;

@@ -49,7 +49,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H runs at scale 0.1 and 1. First runs find the column cache cold. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer.',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`.',
     plot: 'performance',
     workloads: {
       pgbench: {
@@ -60,6 +60,7 @@ export const published: readonly Section[] = [
       },
       'sql-cost': { select: { ratio: 0.91 }, tpcb: { ratio: 0.67 } },
       trigger: { 'without a trigger': {}, 'with the trigger': {} },
+      policy: { sum: { value: 1.5 }, update: { value: 1.5 }, insert: { value: 1.5 } },
       'hot-rows': { 'TPC-B': { value: 0.5 } },
       bulk: {
         'load, narrow rows': { ratio: 0.67 },
@@ -88,7 +89,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Graphs, vectors, texts, series and places',
-    text: 'One query at a time. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
+    text: 'Queries run singly. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
     plot: 'performance',
     workloads: {
       traversal: { '2 hops': { ratio: 3 }, '3 hops': { ratio: 3 } },
@@ -106,7 +107,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several replicas',
-    text: 'Three nodes acknowledge a write once a majority has synced it. `failover` is the time from a fault of the leader to the next write of each client, which tries another node after a second ([simulated times](internals/replication.md#failover)).',
+    text: 'A write waits for syncs on two of three nodes. `failover` is the time from a leader’s fault to each client’s next write, with retries after a second ([simulated times](internals/replication.md#failover)).',
     plot: 'performance',
     workloads: {
       'replicated-write': {
@@ -125,7 +126,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several shards',
-    text: '![Eight shards relative to one, and nine nodes relative to three clusters](images/scale-out.svg)\n\nCPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores. At a ratio of 1, nine machines would serve three times as much as three. `3x8` means three nodes and eight shards.',
+    text: '![Scaling](images/scale-out.svg)\n\nCPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores. `3x8` means three nodes and eight shards.',
     plot: 'scale-out',
     workloads: {
       'shard-cost': {
@@ -152,7 +153,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Streams and other APIs',
-    text: '`live` has 10,000 subscriptions and 200 writes a second on three nodes. `followers` runs at half of the peak write rate.',
+    text: '`live` has 10,000 subscriptions and 200 writes a second on three nodes. `followers` runs at half the peak write rate.',
     workloads: {
       live: {
         'update after its write was acknowledged, p99': { value: 100 },

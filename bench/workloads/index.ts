@@ -37,6 +37,7 @@ import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
+import { policy } from './sql/policy.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
 import { tpch, tpchLarge } from './sql/tpch.ts';
@@ -59,6 +60,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     followers,
     pgbenchRates,
     triggerCost,
+    policy,
     hotRows,
     bulk,
     sortedRuns,

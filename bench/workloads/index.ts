@@ -3,6 +3,7 @@ import type { SharedWorkload, Workload } from '../harness/workload.ts';
 import { clientRouting } from './cluster/client-routing.ts';
 import { failover } from './cluster/failover.ts';
 import { followers } from './cluster/followers.ts';
+import { subscriptionCost } from './cluster/subscription-cost.ts';
 import { forwarding } from './cluster/forwarding.ts';
 import { processes } from './cluster/processes.ts';
 import { merge, split, replicaMove } from './cluster/rebalancing.ts';
@@ -58,6 +59,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     joinByKey,
     spill,
     followers,
+    subscriptionCost,
     pgbenchRates,
     triggerCost,
     policy,

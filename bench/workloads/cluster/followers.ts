@@ -96,7 +96,7 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 }
 
 /** Waits until a query has a row. Its table may not exist yet. */
-async function until(pool: pg.Pool, from: string): Promise<void> {
+export async function until(pool: pg.Pool, from: string): Promise<void> {
   for (const endMs = performance.now() + 120_000; performance.now() < endMs; await sleep(25))
     if ((await pool.query(`SELECT 1 ${from}`).catch(() => undefined))?.rowCount === 1) return;
   throw new Error(`the follower has no row ${from} after two minutes`);

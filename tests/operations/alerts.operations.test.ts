@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
+import type { AdditionalConfig } from '@themisdb/testing/server-process';
 import { afterAll, expect, test, type TestContext } from 'vitest';
 import { Operator } from '../../packages/server/src/testing/operator.ts';
 import { TestCertificates } from '../../packages/server/src/testing/test-certificates.ts';
@@ -12,7 +13,7 @@ import {
   TestCluster,
   type TestNode,
 } from '../../packages/server/src/testing/test-cluster.ts';
-import { testClient } from '../../packages/server/src/testing/test-server.ts';
+import { testClient, type TestResponse } from '../../packages/server/src/testing/test-server.ts';
 import { firing, Prometheus, readDeployed, ruleFiles } from './prometheus.ts';
 
 // The thresholds are those of the shipped rules, so the lag takes a minute, and the old backup five.
@@ -25,14 +26,65 @@ const seen = new Set<string>();
 /** Checks that the alerts are silent, causes their fault, and waits until they fire. */
 type Cause = (alerts: string, fault: () => unknown) => Promise<void>;
 
+const shared = new TestCertificates(join(root, 'certificates'));
+const tls = shared.client('operator', 'admin');
+
+/** The clusters have one authority, but each has its own files. */
+function ownCertificates(): TestCertificates {
+  return new TestCertificates(mkdtempSync(join(root, 'certificates-')), shared.authorities);
+}
+
+/** Returns a client that signs its requests as the operator. */
+function operatorOf({ onTestFinished }: TestContext, { url }: { readonly url: string }) {
+  const client = new ThemisClient({ url, tls, operator: tls, timeoutMs });
+  onTestFinished(() => client.close());
+  return {
+    send: (
+      method: 'GET' | 'POST' | 'PUT',
+      path: string,
+      json?: object,
+    ): Promise<TestResponse['json']> => client.request(method, path, json && { json }),
+    async addKey(role: string): Promise<string> {
+      const user = { name: role, grants: [{ role, namespaces: ['*'] }] };
+      await this.send('POST', '/api/admin/users', user);
+      return (await this.send('POST', '/api/admin/api-keys', { user: role })).key;
+    },
+  };
+}
+
+/** Starts a secured server in a process of its own. `start` also restarts it. */
+async function startProcess(folder: string, config: AdditionalConfig = {}) {
+  const certs = ownCertificates().node(1);
+  const [server] = await makeServerCluster({
+    folder,
+    nodes: 1,
+    config: { certs, ...config },
+    variablesOf: () => ({ NODE_EXTRA_CA_CERTS: join(certs, 'root.crt') }),
+  });
+  const url = server!.url.replace('http:', 'https:');
+  const isReady = async (): Promise<boolean> =>
+    (
+      await testClient(url, tls)
+        .send('GET', '/readyz')
+        .catch(() => undefined)
+    )?.status === 200;
+  const start = async (): Promise<void> => {
+    server!.start();
+    for (; !(await isReady()); await sleep(200)) expect(server!.isRunning, server!.log).toBe(true);
+  };
+  await start();
+  return { url, start, kill: () => server!.kill() };
+}
+
+/** @param key The API key of a user with the role `monitor`, if the nodes are secured. */
 async function watch(
   { onTestFinished }: TestContext,
   nodes: readonly { readonly url: string }[],
-  secured?: Parameters<typeof Prometheus.start>[1],
+  key?: string,
 ): Promise<Cause> {
   const prometheus = await Prometheus.start(
     nodes.map(({ url }) => url),
-    secured,
+    key === undefined ? undefined : { ca: tls.ca, key },
   );
   onTestFinished(() => prometheus.stop());
   await prometheus.until(`count(sum_over_time(up[1m]) > 3) == ${nodes.length}`);
@@ -56,15 +108,11 @@ test.concurrent(
     const [folder, target] = [join(root, 'small-disk'), join(root, 'backups')];
     mkdirSync(folder);
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=400m', 'none', folder]);
-    const [server] = await makeServerCluster({
-      folder,
-      nodes: 1,
-      config: { 'backup.target': target },
-    });
-    context.onTestFinished(() => server!.kill().then(() => void execFileSync('umount', [folder])));
-    server!.start();
-    await server!.untilReady({ timeoutMs });
-    const cause = await watch(context, [server!]);
+    context.onTestFinished(() => void execFileSync('umount', ['--lazy', folder]));
+    const server = await startProcess(folder, { 'backup.target': target });
+    context.onTestFinished(() => server.kill());
+    const admin = operatorOf(context, server);
+    const cause = await watch(context, [server], await admin.addKey('monitor'));
     const fill = (fraction: number): void => {
       const { blocks, bavail, bsize } = statfsSync(folder);
       const bytes = Math.round(bsize * (bavail - blocks * (1 - fraction)));
@@ -75,19 +123,17 @@ test.concurrent(
     rmSync(join(folder, 'ballast-0.92'));
     await cause('NodeRestarting', () =>
       repeat(3, async () => {
-        await cause('NodeDown', () => server!.kill());
-        server!.start();
-        await server!.untilReady({ timeoutMs });
+        await cause('NodeDown', () => server.kill());
+        await server.start();
       }),
     );
-    const client = testClient(server!.url);
-    await client.send('PUT', '/api/admin/backups/schedule', { json: { every_ms: 1000 } });
-    while ((await client.send('GET', '/api/admin/backups/status')).json.last_ms === undefined)
+    await admin.send('PUT', '/api/admin/backups/schedule', { every_ms: 1000 });
+    while ((await admin.send('GET', '/api/admin/backups/status')).last_ms === undefined)
       await sleep(200);
     await cause('BackupFailing BackupTooOld', async () => {
       // A running backup may create the folder again.
       execFileSync('sh', ['-c', 'until [ -f "$0" ]; do rm -rf "$0"; touch "$0"; done', target]);
-      await client.send('POST', '/collections', { json: { name: 'c' } });
+      await admin.send('POST', '/collections', { name: 'c' });
     });
   },
   timeoutMs,
@@ -96,16 +142,21 @@ test.concurrent(
 test.concurrent(
   'a server that loses a file',
   async (context) => {
-    const cluster = await TestCluster.start(1, { engine: 'rocksdb' });
+    const cluster = await TestCluster.start(
+      1,
+      { engine: 'rocksdb' },
+      { certificates: ownCertificates() },
+    );
     context.onTestFinished(() => cluster.stop());
-    const node = await cluster.leader();
+    const node = cluster.nodes[0]!;
     const query =
       "CREATE TABLE t AS SELECT n, repeat('x', 1000) AS v FROM generate_series(1, 5000) n";
     await node.send('POST', '/query/sql', { json: { query } });
-    const cause = await watch(context, [node]);
+    const admin = operatorOf(context, node);
+    const cause = await watch(context, [node], await admin.addKey('monitor'));
     await cause('DataDamaged', () => {
       rmSync(join(cluster.folderOf(node), 'state/runs'), { recursive: true });
-      return node.send('POST', '/api/admin/scrub');
+      return admin.send('POST', '/api/admin/scrub');
     });
   },
   timeoutMs,
@@ -116,25 +167,20 @@ test.concurrent(
   async (context) => {
     const [primary, standby] = await Promise.all(
       [1, 2].map(async () => {
-        const [server] = await makeServerCluster({
-          folder: mkdtempSync(join(root, 'standby-')),
-          nodes: 1,
-        });
-        context.onTestFinished(() => server!.kill());
-        server!.start();
-        await server!.untilReady({ timeoutMs });
-        return server!;
+        const server = await startProcess(mkdtempSync(join(root, 'standby-')));
+        context.onTestFinished(() => server.kill());
+        return { ...server, admin: operatorOf(context, server) };
       }),
     );
-    const client = testClient(standby!.url);
-    await client.send('POST', '/api/admin/standby', { json: { of: [primary!.url] } });
-    while (
-      (await client.send('GET', '/api/admin/replication')).json.followers[0].state !== 'following'
-    )
+    // The standby takes over the users of its primary.
+    const key = await primary!.admin.addKey('monitor');
+    const token = await primary!.admin.addKey('replicator');
+    const { admin } = standby!;
+    await admin.send('POST', '/api/admin/standby', { of: [primary!.url], token });
+    while ((await admin.send('GET', '/api/admin/replication')).followers[0].state !== 'following')
       await sleep(200);
-    await (
-      await watch(context, [standby!])
-    )('FollowerBroken FollowerLagging', () => primary!.kill());
+    const cause = await watch(context, [standby!], key);
+    await cause('FollowerBroken FollowerLagging', () => primary!.kill());
   },
   timeoutMs,
 );
@@ -142,6 +188,7 @@ test.concurrent(
 test.concurrent(
   'a cluster with a wrong clock, a partition and a lost majority',
   async (context) => {
+    // This cluster has no certificates, because `TestCluster` cannot partition a network with TLS.
     let errorMs = 0;
     const flags = { 'cluster-leader-wait-ms': 500, 'cluster-election-ms': 3000 };
     const cluster = await TestCluster.start(3, flags, {
@@ -168,22 +215,29 @@ test.concurrent(
 test.concurrent(
   'a node that fails while it receives a replica',
   async (context) => {
-    const operator = await Operator.start({ 'cluster-snapshot-bytes-per-second': 65_536 });
+    const operator = await Operator.start(
+      { 'cluster-snapshot-bytes-per-second': 65_536 },
+      { certificates: ownCertificates() },
+    );
     const { cluster, node: first } = operator;
+    const admin = operatorOf(context, first);
+    const order = (path: string, json: object) => admin.send('POST', `/api/admin/${path}`, json);
     context.onTestFinished(() => cluster.stop());
     await first.aql('FOR n IN 1..4000 INSERT { pad: RANDOM_TOKEN(1000) } INTO items');
-    const cause = await watch(context, [first]);
+    const cause = await watch(context, [first], await admin.addKey('monitor'));
     await cause('PlacementUnmet', async () => {
-      await operator.order('nodes', { ...operator.placeOf(first), region: 'eu' });
-      await operator.order('rebalance/pause', {});
-      await operator.order('placement', { shard_key: 7, home: 'eu' });
+      await order('nodes', { ...operator.placeOf(first), region: 'eu' });
+      await order('rebalance/pause', {});
+      await order('placement', { shard_key: 7, home: 'eu' });
     });
-    await operator.order('placement', { shard_key: 7, remove: true });
-    await operator.order('rebalance/resume', {});
+    await order('placement', { shard_key: 7, remove: true });
+    await order('rebalance/resume', {});
     await cause('MoveStuck', async () => {
-      const second = await cluster.startUnlisted();
-      await operator.order('nodes', operator.placeOf(second));
-      operator.post('members', { type: 'add', id: second.id }).catch(() => undefined);
+      const second = await cluster.startUnlisted({
+        'cluster-peers': `1=${cluster.addressOf(first)}=${first.url}`,
+      });
+      await order('nodes', operator.placeOf(second));
+      order('members', { type: 'add', id: second.id }).catch(() => undefined);
       await operator.until('rebalance', ({ replicas }) => replicas.length > 0);
       await cluster.stopNode(second);
     });
@@ -194,7 +248,7 @@ test.concurrent(
 test.concurrent(
   'a secured server that is attacked, and whose certificate expires',
   async (context) => {
-    const certificates = new TestCertificates(join(root, 'certificates'));
+    const certificates = ownCertificates();
     const keys = join(root, 'field.keys');
     writeFileSync(keys, btoa('k'.repeat(32)), { mode: 0o600 });
     const flags = {
@@ -205,18 +259,11 @@ test.concurrent(
     const cluster = await TestCluster.start(1, flags, { certificates });
     context.onTestFinished(() => cluster.stop());
     const node = cluster.nodes[0]!;
-    const tls = certificates.client('operator', 'admin');
-    const admin = new ThemisClient({ url: node.url, tls, operator: tls, timeoutMs });
-    context.onTestFinished(() => admin.close());
-    const post = (path: string, json: object) =>
-      admin.request<{ id: string; key: string }>('POST', path, { json });
-    await post('/api/admin/users', {
-      name: 'prometheus',
-      grants: [{ role: 'monitor', namespaces: ['*'] }],
-    });
-    const newKey = () => post('/api/admin/api-keys', { user: 'prometheus' });
+    const admin = operatorOf(context, node);
+    const post = (path: string, json: object) => admin.send('POST', path, json);
+    const newKey = () => post('/api/admin/api-keys', { user: 'monitor' });
     const { ca } = tls;
-    const cause = await watch(context, [node], { ca, key: (await newKey()).key });
+    const cause = await watch(context, [node], await admin.addKey('monitor'));
 
     await cause('AuditLogNotSent', () =>
       repeat(60, async () => node.send('DELETE', `/api/admin/api-keys/${(await newKey()).id}`)),

@@ -55,6 +55,12 @@ films() {
   send PUT /entity/films/alien '{"title": "Alien", "year": 1979}'
 }
 
+# Adds an administrator, as whom psql connects from now on.
+log_in_to_sql() {
+  prints 'shown once' themisdb user add root --role admin
+  export PGUSER=root PGPASSWORD=$(secret) PGDATABASE=postgres
+}
+
 # Stops the servers that the page has started.
 stop() {
   kill "${servers[@]}" 2>/dev/null || true
@@ -66,10 +72,19 @@ stop() {
 secured() {
   prints 'shown once' themisdb secure --cluster shop "${@/#/127.0.0.1:}"
   passphrase=$(secret)
+  operate shop
+}
+
+# operate CLUSTER: later commands start the nodes of this secured cluster, and run as its operator.
+operate() {
   scheme=https
-  export THEMIS_CERTS=$HOME/shop/admin
+  certs=$HOME/$1
+  export THEMIS_CERTS=$certs/admin
   tls=(--proto-default https --cacert "$THEMIS_CERTS/root.crt" --cert "$THEMIS_CERTS/client.crt" --key "$THEMIS_CERTS/client.key")
 }
+
+# unsecured REASON: allows servers without certificates, for commands that are about those.
+unsecured() { may_be_open=true; }
 
 # Starts the nodes of three-nodes.md, or as many as given, with additional flags.
 cluster() {
@@ -92,7 +107,7 @@ themisdb() {
   fi
   if [ $scheme = https ]; then
     [[ "$* node1" =~ node\ ?([0-9]+) ]]
-    command+=(--certs "$HOME/shop/node${BASH_REMATCH[1]}")
+    command+=(--certs "$certs/node${BASH_REMATCH[1]}")
   fi
   log=$(mktemp "$page/serverXXX.log")
   "${command[@]}" >"$log" 2>&1 < <(sleep infinity) &
@@ -101,6 +116,7 @@ themisdb() {
     kill -0 "${servers[-1]}" || return 1
     sleep 0.1
   done
+  [ -n "$may_be_open" ] || grep -q https:// "$log" || { echo 'the server is not secured' && return 1; }
 }
 npx() { "$@"; }
 npm() { [ "$1" = start ] && themisdb start "${@:3}"; }

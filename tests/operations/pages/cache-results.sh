@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 films
 run 1

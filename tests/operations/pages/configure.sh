@@ -1,3 +1,4 @@
+secured 9090
 sed "s#/srv/themis#$PWD/srv#" "$page/yaml1" >themis.yaml
 run 1:1 /srv/themis srv
 ready 9090

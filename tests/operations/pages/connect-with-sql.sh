@@ -1,3 +1,4 @@
+unsecured 'The page begins with a server on the machine of the reader.'
 themisdb start
 run 1 <<<'SELECT 6 * 7'
 shows 42

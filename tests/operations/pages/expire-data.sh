@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 send POST /collections '{"name": "sessions"}'
 send PUT /entity/sessions/old '{"lastSeen": "2020-01-01T00:00:00Z"}'

@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 skip 1:1 'It needs MongoDB.'
 echo '{"_id":{"$oid":"5f1a"},"name":"Ada"}' >users.jsonl

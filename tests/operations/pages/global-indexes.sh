@@ -1,3 +1,4 @@
+secured 8080
 themisdb start --cluster-shards 2
 ready 8080
 send POST /collections '{"name": "orders"}'

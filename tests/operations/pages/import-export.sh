@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 films
 { echo delay && seq 300000; } >flights.csv
@@ -14,3 +15,9 @@ run 3
 grep -F '{' "$out" | diff - "$page/text4"
 run 4
 grep -q Alien films.jsonl && grep -q Alien films.csv && prints '^Alien,1979' cat new.csv
+themisdb export --sql 'SELECT generate_series(1, 7) AS miles' -o trips.parquet
+log_in_to_sql
+psql postgres://localhost:8080 -c 'CREATE TABLE orders AS SELECT generate_series(99, 103) AS total'
+run 5
+prints '7 created' themisdb import copy.parquet --create
+prints '3 created' themisdb import large.parquet --create

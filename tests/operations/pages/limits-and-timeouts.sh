@@ -1,3 +1,4 @@
+secured 8080
 run 3
 fails QUERY_TIMEOUT 1
 aql 'FOR i IN 1..100000000000 COLLECT AGGREGATE s = SUM(i) RETURN s' >killed 2>&1 &

@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 send POST /collections '{"name": "people", "model": "relational",
   "columns": [{"name": "mail", "type": "string"}, {"name": "fax", "type": "string"}]}'

@@ -1,5 +1,6 @@
+secured 800{1..3}
 cluster 3 --query-slow-ms 1
-export THEMIS_URL=http://127.0.0.1:8001
+export THEMIS_URL=https://127.0.0.1:8001
 port=8001 send POST /collections '{"name": "flights"}'
 aql 'FOR n IN 1..20000 INSERT { destination: n } INTO flights'
 aql 'FOR f IN flights FILTER f.destination == "SFO" RETURN f'
@@ -13,13 +14,11 @@ run 4
 shows 'FOR f IN flights'
 themisdb create-index flights destination
 
-prints 'shown once' themisdb user add root --role admin
-themisdb login root <<<"$(secret)"
 run 5
 cp -r "$root/deploy/prometheus" . && cd prometheus
 grep -o '\bth[a-z]_[^ ]*' "$out" | tail -1 >key
-sed -i "s/# authorization/authorization/; s|# *credentials_file.*|  credentials_file: $PWD/key|" prometheus.yml
+sed -Ei "s/# ( *\w+:)/\1/; s|/etc/prometheus/themisdb.key|$PWD/key|; s|/etc/prometheus/themisdb-root|$THEMIS_CERTS/root|" prometheus.yml
 run 6:1
 run 6:2 &
-up() { curl 'localhost:9090/api/v1/query?query=sum(up)' | grep '"3"'; }
+up() { curl 'http://localhost:9090/api/v1/query?query=sum(up)' | grep '"3"'; }
 eventually up

@@ -1,7 +1,8 @@
+secured 800{1..4}
 cluster 3
 port=8001 films
 kill -9 "${servers[2]}"
-cp "$page/yaml1" node4.yaml
+sed s/http:/https:/ "$page/yaml1" >node4.yaml
 sed -i '/id: 3/s/3/4/g' node1.yaml node2.yaml
 kill -HUP "${servers[0]}" "${servers[1]}"
 fails no-leader 1

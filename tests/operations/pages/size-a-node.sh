@@ -1,2 +1,3 @@
+secured 8080
 run 1
 ready 8080

@@ -1,12 +1,16 @@
+unsecured 'The first command starts a cluster for development.'
 run 1
 eventually prints leader themisdb topology --url http://127.0.0.1:8081
+J=$json run 5 8001 8081
+shows '"leader":2'
 stop
-for n in 1 2 3; do sed "1,6s/1\$/$n/" "$page/yaml1" >node$n.yaml; done
+
+secured 800{1..3}
+for n in 1 2 3; do sed "1,6s/1\$/$n/; s/http:/https:/" "$page/yaml1" >node$n.yaml; done
 for n in 1 2 3; do run 2:1 node1 node$n; done
 ready 8001 8002 8003
 run 2:2
 run 3
 shows 1979
 run 4
-run 5
-shows '"leader":2'
+fails SIGNATURE_REQUIRED 5

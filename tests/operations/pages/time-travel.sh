@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 films
 version=$(curl localhost:8080/entity/films/alien | jq -r ._rev)

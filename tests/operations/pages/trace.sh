@@ -1,3 +1,4 @@
+secured 8080
 run 1
 run 2:1
 films

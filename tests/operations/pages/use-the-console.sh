@@ -1,3 +1,4 @@
+secured 8080
 run 1
 films
 prints '<!doctype html>' curl -L localhost:8080 -H 'accept: text/html'

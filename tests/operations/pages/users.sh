@@ -1,3 +1,4 @@
+unsecured 'The page adds the first user to a server without certificates, and secures it to reset a password.'
 themisdb start
 send POST /collections '{"name": "orders"}' -H 'X-Themis-Namespace: shop'
 run 1:1

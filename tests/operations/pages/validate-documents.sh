@@ -1,3 +1,4 @@
+secured 8080
 themisdb start
 films
 fails 'a person has a name' 1

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { ConfigInput } from '../config/config.ts';
 import { SimulatedCluster, type SimulatedNode } from './simulated-cluster.ts';
-import { TestCluster, type TestNode } from './test-cluster.ts';
+import { TestCluster, type TestClusterOptions, type TestNode } from './test-cluster.ts';
 import type { TestResponse } from './test-server.ts';
 
 const items = 600;
@@ -27,9 +27,12 @@ export class Operator<Node extends AnyNode, Cluster extends ClusterOf<Node>> {
     this.cluster = cluster;
   }
 
-  static async start(flags: ConfigInput['flags'] = {}): Promise<RealOperator> {
+  static async start(
+    flags: ConfigInput['flags'] = {},
+    options: TestClusterOptions = {},
+  ): Promise<RealOperator> {
     const timing = { 'cluster-manage-ms': 200, 'cluster-leader-wait-ms': 20_000 };
-    const cluster = await TestCluster.start(0, { engine: 'rocksdb', ...timing, ...flags });
+    const cluster = await TestCluster.start(0, { engine: 'rocksdb', ...timing, ...flags }, options);
     return new Operator<TestNode, TestCluster>(cluster).#startFirstNode();
   }
 

@@ -1,0 +1,1 @@
+skip 1 'It needs Rails; conformance/sql/programs runs it.'

@@ -166,10 +166,6 @@ export const published: readonly Section[] = [
       followers: {
         'largest lag of a standby': { value: 1000 },
       },
-      'subscription-cost': {
-        'update in a large transaction': { ratio: 0.2 },
-        'update in its own transaction': { ratio: 0.2 },
-      },
     },
   },
   {

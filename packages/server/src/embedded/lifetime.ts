@@ -1,6 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { clearInterval, setInterval } from 'node:timers';
 import type { Env, TimerHandle } from '@themisdb/base';
+import { catchSharedFailures } from '@themisdb/base/shared-state';
 
 /** Fake timers replace the global `Date`, possibly before this module is loaded. */
 const realNowMs = String(Date.now).includes('[native code]')
@@ -14,7 +15,7 @@ const hourMs = 3_600_000;
  * their errors do not reach it, and none remains after the database has closed.
  */
 export class Lifetime {
-  /** Called with the error of a timer. */
+  /** Called with the error of a timer or of background work. */
   onFault: (error: unknown) => void = () => undefined;
   /** Called with a bug that has ended only a statement or a connection. */
   onBug: (error: unknown) => void = () => undefined;
@@ -22,6 +23,7 @@ export class Lifetime {
   onError: (error: unknown) => void = () => undefined;
   readonly #timers = new Set<TimerHandle>();
   readonly #keepAlive = setInterval(() => undefined, hourMs).unref();
+  readonly #stopCatching = catchSharedFailures((error) => this.onFault(error));
   #holds = 0;
   #isEnding = false;
   #hasEnded = false;
@@ -102,6 +104,7 @@ export class Lifetime {
     if (this.#holds > 0) return;
     this.#hasEnded = true;
     clearInterval(this.#keepAlive);
+    this.#stopCatching();
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
   }

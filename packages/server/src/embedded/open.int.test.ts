@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { once } from 'node:events';
 import pg from 'pg';
 import { silentLog, type Disk, type DiskFile } from '@themisdb/base';
+import { failShared } from '@themisdb/base/shared-state';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { open, openInMemory } from './open.ts';
@@ -185,6 +186,13 @@ test('a failure of the storage closes the database', async () => {
   await db.close();
   const again = closing(await open(real.disk.nativePath(''), { env: real }));
   expect((await again.sql('TABLE t')).rows).toEqual([{ n: 1 }]);
+});
+
+test('a failure of shared background work closes the database, and does not reach its host', async () => {
+  const db = await openInMemory();
+  await Promise.reject(new Error('planted')).catch(failShared);
+  await expect(db.sql('SELECT')).rejects.toThrow(/closed, because of a fault.*planted/);
+  await db.close();
 });
 
 test('closing just after a failed statement reports no second error', async () => {

@@ -139,7 +139,7 @@ export class Connections {
     const { clock, timers } = database.env;
     const endMs = clock.monotonicMs() + drainMsMax;
     for (let isBusy = sessions.size > 0; isBusy && clock.monotonicMs() < endMs;) {
-      isBusy = [...sessions].some((session) => session.isBusy);
+      isBusy = [...sessions].some((session) => session.activity.isBusy);
       for (const session of sessions) session.abort(sqlError('57P01', 'the database is closed'));
       if (isBusy) await timers.sleep(1);
     }

@@ -274,7 +274,7 @@ export class ServerMetrics {
       'themis_sql_oldest_transaction_seconds',
       'Age of the oldest open transaction of these connections.',
       () =>
-        [...sessions].reduce((max, { transactionMs = 0 }) => Math.max(max, transactionMs), 0) /
+        [...sessions].reduce((max, { activity }) => Math.max(max, activity.transactionMs ?? 0), 0) /
         1000,
     );
     registry.gauge(

@@ -1,18 +1,23 @@
 import { utf8Decode, utf8Encode, type Env } from '@themisdb/base';
+import type { LockWaitListener } from '@themisdb/storage';
 
 /** As PostgreSQL's `track_activity_query_size`. */
 const queryLengthMax = 1024;
 
-/** What a session is doing, for monitoring. Its times are those of the wall clock. */
+/** What a session is doing. Its times are those of the wall clock. */
 export class Activity {
   readonly startedMs: number;
+  /** Whether the server is working for the client, instead of waiting for it. */
+  isBusy = false;
   changedMs: number;
+  transactionStartMs: number | undefined;
   queryMs = 0;
   /** The running statement, or else the last one. */
   query = '';
   /** The `lockSession` of each session for which this one waits. */
   blockers: readonly string[] = [];
   readonly #clock: Env['clock'];
+  #lockWaitMs = 0;
 
   constructor(clock: Env['clock']) {
     this.#clock = clock;
@@ -27,7 +32,32 @@ export class Activity {
   }
 
   pause(): void {
+    this.isBusy = false;
     this.changedMs = this.#clock.nowMs();
+  }
+
+  /** Returns the start of the transaction, which is now unless it has begun already. */
+  beginTransaction(): number {
+    return (this.transactionStartMs ??= Math.floor(this.#clock.nowMs()));
+  }
+
+  /** The age of the transaction, if there is one. */
+  get transactionMs(): number | undefined {
+    return this.transactionStartMs === undefined
+      ? undefined
+      : Math.max(0, Math.floor(this.#clock.nowMs()) - this.transactionStartMs);
+  }
+
+  readonly onLockWait: LockWaitListener = (blockers, waitedMs) => {
+    this.blockers = blockers;
+    this.#lockWaitMs += waitedMs;
+  };
+
+  /** Returns the time spent waiting for locks since the last call. */
+  takeLockWaitMs(): number {
+    const waitedMs = this.#lockWaitMs;
+    this.#lockWaitMs = 0;
+    return waitedMs;
   }
 
   readonly setBlockers = (sessions: readonly string[]): void => {

@@ -67,7 +67,7 @@ export async function runScript(
   let committed = 0;
   try {
     for (const [i, parsed] of all.entries()) {
-      session.restartTimeout();
+      session.timeout.restart();
       if (slice.isOver) await slice.next();
       const statement = await session.prepareParsed(text, parsed, []);
       const { prepared } = statement;

@@ -17,13 +17,11 @@ import {
   toHex,
   type Awaitable,
   type Lease,
-  type TimerHandle,
 } from '@themisdb/base';
 import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
-import { databaseNameOf, temporarySchemaName, withServerKeys } from '@themisdb/catalog';
-import { tryFormatIso, type SessionBody, type SqlResponse } from '@themisdb/protocol';
+import { databaseNameOf, temporarySchemaName } from '@themisdb/catalog';
+import type { SessionBody, SqlResponse } from '@themisdb/protocol';
 import {
-  normalizeSql,
   sqlError,
   toSqlError,
   types,
@@ -31,7 +29,7 @@ import {
   type SqlContext,
   type SqlErrorFacts,
 } from '@themisdb/sql';
-import type { LockWait, LockWaitListener, Transaction } from '@themisdb/storage';
+import type { LockWait, Transaction } from '@themisdb/storage';
 import { databaseOid } from '../system-catalog/names/oids.ts';
 import type { CopyChannel } from '../copy/copy.ts';
 import { Listener } from '../notify/listener.ts';
@@ -62,7 +60,8 @@ import type { AuditedChange } from '../system-catalog/scope.ts';
 import { SessionSequences } from '../system-catalog/functions/sequences.ts';
 import { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { SessionRoles } from '../system-catalog/session-roles.ts';
-import { Activity, pidsOf } from './activity.ts';
+import { Activity } from './activity.ts';
+import { describeSession } from './describe-session.ts';
 import type { SqlEngine } from './engine.ts';
 import {
   emptyStatement,
@@ -74,6 +73,7 @@ import { sessionContext } from './session-context.ts';
 import type { SqlSessionOptions } from './session-options.ts';
 import { StatementCaller } from './statement-caller.ts';
 import { StatementRegistry } from './statement-registry.ts';
+import { StatementTimeout } from './statement-timeout.ts';
 import { commitActions, discardTemporary } from './temporary-objects.ts';
 import {
   deliver,
@@ -103,6 +103,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly statements: StatementRegistry;
   readonly portals: PortalRegistry;
   readonly activity: Activity;
+  readonly timeout: StatementTimeout;
   readonly monitor: Monitor;
   readonly counters: DatabaseCounters;
   readonly executor: Executor;
@@ -115,15 +116,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly #caller: StatementCaller;
   #lockSession: string | undefined;
   #calls: CallStack | undefined;
-  /** Whether the server is working for the client, instead of waiting for it. */
-  #isBusy = false;
-  #timeout: TimerHandle | undefined;
-  /** The memory that is released when that work ends. */
+  /** The memory that is released when the present `work` ends. */
   #transientBytes = 0;
-  /** The time for which the running statement has waited for locks. */
-  #lockWaitMs = 0;
-  /** The start of the transaction. */
-  #startMs: number | undefined;
   #transactionId: bigint | undefined;
 
   /** @throws The errors of SET for an invalid setting. */
@@ -145,6 +139,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.session = new Session(database, this.#caller);
     this.listener = new Listener(engine.notifications, this.session, connection);
     this.activity = new Activity(database.env.clock);
+    this.timeout = new StatementTimeout(this.boundary, this);
     this.monitor = options.monitor ?? engine.host.monitorOf?.(this) ?? unmonitored(this);
     this.memory = new SessionMemory(this.lease());
     try {
@@ -167,12 +162,9 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
         ),
       this.memory,
     );
-    this.#startMs = options.transactionStartMs;
+    this.activity.transactionStartMs = options.transactionStartMs;
     this.block = new TransactionBlock(this);
-    this.context = sessionContext(
-      this,
-      () => (this.#startMs ??= Math.floor(database.env.clock.nowMs())),
-    );
+    this.context = sessionContext(this, () => this.activity.beginTransaction());
     this.counters = engine.counters.of(namespace, databaseOid(database.store.catalog(), namespace));
     if (connection === undefined) return;
     engine.sessions.add(this);
@@ -194,10 +186,6 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   get clientAddress(): string | undefined {
     return this.#options.connection?.address;
-  }
-
-  get isBusy(): boolean {
-    return this.#isBusy;
   }
 
   get isConnection(): boolean {
@@ -265,63 +253,12 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     return {
       signal: this.#caller.cancellation,
       timeoutMs: this.parameters.timeoutMs('lock_timeout'),
-      onWait: this.#onLockWait,
+      onWait: this.activity.onLockWait,
     };
   }
 
-  readonly #onLockWait: LockWaitListener = (blockers, waitedMs) => {
-    this.activity.setBlockers(blockers);
-    this.#lockWaitMs += waitedMs;
-  };
-
-  /** The row of this session in `pg_stat_activity`. */
   describe(): SessionBody {
-    const { activity, block, engine } = this;
-    const { namespace, user, connection } = this.#options;
-    const isIdle = block.state === 'idle';
-    const isSound = block.state !== 'failed' && !block.isAborted;
-    const time = (ms: number): string => tryFormatIso(Math.floor(ms))!;
-    // A literal could be a password, or the plaintext of an encrypted column.
-    const isSecret =
-      /\b(SUBSCRIPTION|PASSWORD)\b/i.test(activity.query) ||
-      engine.database.store.catalog().has(namespace, withServerKeys);
-    return {
-      pid: this.backendPid,
-      node: engine.host.node ?? 1,
-      namespace,
-      user,
-      application: this.parameters.get('application_name')!,
-      address: connection?.address,
-      state: this.#isBusy
-        ? 'active'
-        : isIdle
-          ? 'idle'
-          : isSound
-            ? 'idle in transaction'
-            : 'idle in transaction (aborted)',
-      started: time(activity.startedMs),
-      state_changed: time(activity.changedMs),
-      transaction_started: this.#startMs === undefined ? undefined : time(this.#startMs),
-      transaction_ms: this.transactionMs,
-      query_started: activity.query === '' ? undefined : time(activity.queryMs),
-      query: isSecret ? normalizeSql(activity.query) : activity.query,
-      waiting_for:
-        activity.blockers.length === 0
-          ? undefined
-          : this.advisoryLocks.isWaiting
-            ? 'advisory lock'
-            : block.locks?.awaitsRow === false
-              ? 'table lock'
-              : 'row lock',
-      blocked_by: pidsOf(activity.blockers),
-    };
-  }
-
-  /** The age of the transaction, if there is one. */
-  get transactionMs(): number | undefined {
-    return this.#startMs === undefined
-      ? undefined
-      : Math.max(0, Math.floor(this.engine.database.env.clock.nowMs()) - this.#startMs);
+    return describeSession(this, this.#options.user);
   }
 
   /** Returns an empty lease on the memory of the session's user. */
@@ -333,34 +270,22 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     work: (state: State) => Awaitable<Result>,
     state?: State,
   ): Awaitable<Result> {
-    if (this.#isBusy) return work(state!);
-    this.#isBusy = true;
+    if (this.activity.isBusy) return work(state!);
+    this.activity.isBusy = true;
     this.block.stopIdling();
     const result = andFinally(work, this.#endWork, state);
-    if (result instanceof Promise && this.#timeout === undefined) this.restartTimeout();
+    if (result instanceof Promise && !this.timeout.isRunning) this.timeout.restart();
     return result;
   }
 
   readonly #endWork = (): void => {
-    this.#isBusy = false;
-    this.#timeout?.cancel();
-    this.#timeout = undefined;
+    this.activity.pause();
+    this.timeout.stop();
     if (this.#caller.cancellation.aborted) this.#caller.cancellation = new Cancellation();
     this.memory.release(this.#transientBytes);
     this.#transientBytes = 0;
-    this.activity.pause();
     this.block.startIdling();
   };
-
-  /** Gives the next statement of a script its own `statement_timeout`. */
-  restartTimeout(): void {
-    const timeoutMs = this.parameters.timeoutMs('statement_timeout');
-    this.#timeout?.cancel();
-    if (timeoutMs !== undefined)
-      this.#timeout = this.boundary.after(timeoutMs, () =>
-        this.cancel(sqlError('57014', 'canceling statement due to statement timeout')),
-      );
-  }
 
   #chargeTransient(bytes: number, what: string): void {
     this.memory.charge(bytes, what);
@@ -406,7 +331,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   async #runScript(text: string, all: readonly ParsedStatement[], sink: ResultSink): Promise<void> {
     const slice = this.session.timeSlice();
     for (const [i, parsed] of all.entries()) {
-      this.restartTimeout();
+      this.timeout.restart();
       if (slice.isOver) await slice.next();
       await this.#runParsed(text, parsed, i === all.length - 1, sink);
     }
@@ -511,7 +436,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { request } = this.#options;
     const arrivedMs = clock.monotonicMs();
     const level = mayLag ? this.parameters.get('themis.consistency')! : undefined;
-    this.#startMs ??= Math.floor(clock.nowMs());
+    this.activity.beginTransaction();
     if (request !== undefined) this.#caller.consistency = request.consistency;
     else if (level === undefined) this.#caller.consistency = { arrivedMs };
     else
@@ -537,7 +462,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     throwIfAborted(this.#caller.cancellation);
     if (portal.hasStarted && portal.columns === undefined)
       throw sqlError('55000', 'the portal has already been run');
-    if (!this.#isBusy) this.activity.begin(portal.statement.source);
+    if (!this.activity.isBusy) this.activity.begin(portal.statement.source);
     this.portals.running = portal;
     this.executor.beginStatement(isLast);
     const { recovery } = this.block;
@@ -573,13 +498,9 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   #endStatement({ statement }: Portal): void {
     this.portals.running = undefined;
-    if (this.#lockWaitMs === 0) return;
-    this.engine.host.onLockWait?.(
-      this.session.namespace,
-      statement.parsed?.text ?? '',
-      this.#lockWaitMs,
-    );
-    this.#lockWaitMs = 0;
+    const waitedMs = this.activity.takeLockWaitMs();
+    if (waitedMs > 0)
+      this.engine.host.onLockWait?.(this.session.namespace, statement.parsed?.text ?? '', waitedMs);
   }
 
   forward({ text, offset }: ParsedStatement): Promise<StatementResult> | undefined {
@@ -655,14 +576,14 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   }
 
   #endTransaction(isCommitted: boolean): void {
-    if (this.#startMs !== undefined && this.isConnection)
+    if (this.activity.transactionStartMs !== undefined && this.isConnection)
       this.counters[isCommitted ? 'xact_commit' : 'xact_rollback']++;
     this.portals.endTransaction(isCommitted);
     this.parameters.endTransaction(isCommitted);
     this.listener.endTransaction(isCommitted);
     this.executor.endTransaction();
     this.engine.database.env.heap?.forget(this);
-    this.#startMs = this.#transactionId = undefined;
+    this.activity.transactionStartMs = this.#transactionId = undefined;
   }
 
   /** Runs a statement without results as part of the running one. */
@@ -686,7 +607,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   /** Cancels the running statement, if any. */
   readonly cancel = (reason: Error): void => {
-    if (!this.#isBusy) return;
+    if (!this.activity.isBusy) return;
     this.portals.running?.cancellation.abort(reason);
     this.#caller.cancellation.abort(reason);
   };
@@ -707,7 +628,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** An idle session holds its memory in its transaction and its cursors. */
   outOfMemory(error: Error): void {
     this.cancelAll(error);
-    if (this.#isBusy) return;
+    if (this.activity.isBusy) return;
     this.portals.close();
     this.abort(error);
   }

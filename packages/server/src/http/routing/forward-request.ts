@@ -55,7 +55,7 @@ export async function forwardRequest(
     : splitBody(await ctx.wholeBody());
   if (ctx.services.stopNow.aborted) throw refusedOnArrival();
   // Compute the remaining time only now, because receiving the body has used up some of it.
-  const leftMs = ctx.remainingMs();
+  const leftMs = ctx.deadline.remainingMs();
   const remainingMs = Number.isFinite(leftMs) ? Math.max(1, Math.floor(leftMs)) : undefined;
   const headers = headersFor(ctx, remainingMs);
   const { principal } = ctx;
@@ -71,7 +71,7 @@ export async function forwardRequest(
 function headersFor(ctx: RequestContext, remainingMs: number | undefined): IncomingHttpHeaders {
   const out: IncomingHttpHeaders = { 'x-request-id': ctx.requestId };
   if (remainingMs !== undefined) out['x-request-timeout'] = String(remainingMs);
-  if (ctx.hasServerDeadline) out[serverDeadlineHeader] = 'true';
+  if (ctx.deadline.isServerLimit) out[serverDeadlineHeader] = 'true';
   const { headers } = ctx.transport;
   for (const name of Object.keys(headers)) if (!ownHeaders.has(name)) out[name] = headers[name];
   const traceparent = ctx.services.tracer?.traceparent();

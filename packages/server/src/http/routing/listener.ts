@@ -19,6 +19,7 @@ import { runRoute } from './run-route.ts';
 import { credentialOf } from '../transport/credential.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
 import { headersOfBegun } from './placement.ts';
+import { stoppedDuringCommit } from './late-commit.ts';
 
 export interface ListenerOptions {
   readonly services: Services;
@@ -132,7 +133,7 @@ export class Listener {
       if (ctx.principal.type !== 'anonymous') transport.onLogin?.();
       admit(ctx);
       // Validates the header even for routes that never look at the deadline.
-      if (headers['x-request-timeout'] !== undefined) ctx.remainingMs();
+      if (headers['x-request-timeout'] !== undefined) ctx.deadline.remainingMs();
       const response = await runRoute(target.route, ctx, found);
       // A write that committed before the permission was revoked is still reported as successful.
       if (ctx.denied !== undefined && response.isLeadershipConfirmed !== true) {
@@ -172,7 +173,7 @@ export class Listener {
 
   /** Fails the requests that are waiting for a commit. Called during shutdown. */
   giveUpCommits(): void {
-    for (const ctx of this.#inFlight.values()) ctx.giveUpCommit();
+    for (const ctx of this.#inFlight.values()) ctx.deadline.giveUpCommit(stoppedDuringCommit());
   }
 
   #interruptOnStop(transport: RequestTransport): () => void {

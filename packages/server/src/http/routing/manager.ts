@@ -33,5 +33,5 @@ export function managerIfElectable({ services: { cluster } }: RequestContext): P
 
 /** The timeout and abort signal with which a request waits for a cluster change. */
 export function waitOf(ctx: RequestContext): WaitOptions {
-  return { timeoutMs: Math.min(waitMsMax, ctx.remainingMs()), signal: ctx.signal };
+  return { timeoutMs: Math.min(waitMsMax, ctx.deadline.remainingMs()), signal: ctx.signal };
 }

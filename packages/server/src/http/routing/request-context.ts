@@ -43,25 +43,14 @@ import { checkContentEncoding, checkContentType } from '../transport/media-type.
 import { originOf } from '../transport/origin.ts';
 import { problemOf } from '../../requests/problem.ts';
 import type { RequestTransport } from '../transport/request-transport.ts';
-import type { HttpResponse } from '../transport/response.ts';
 import { brokenInvariant } from '../../requests/broken-invariant.ts';
-import {
-  commitTimedOut,
-  CommitTimeout,
-  stoppedDuringCommit,
-  type Describe,
-} from './late-commit.ts';
-import {
-  clientGone,
-  queryOverLimit,
-  requestTimeout,
-  serverDeadlineHeader,
-  timerSlackMs,
-} from './request-timeouts.ts';
+import { commitTimedOut } from './late-commit.ts';
+import { clientGone, queryOverLimit, requestTimeout, timerSlackMs } from './request-timeouts.ts';
 import { parseTraceparent } from '../../telemetry/trace-context.ts';
 import type { Services } from '../../requests/services.ts';
 import { namespaceInUrn } from './urn-namespace.ts';
 import { smallBodyBytesMax } from '../transport/body.ts';
+import { RequestDeadline } from './request-deadline.ts';
 
 const keyLengthMax = 255;
 /**
@@ -87,13 +76,12 @@ export class RequestContext implements Caller, ClientRequest {
   #session: Session | undefined;
   #untilOver: Cancellation | undefined;
   #untilLeft: Cancellation | undefined;
-  #givenTimeoutMs: number | undefined;
   #broken: InvariantError | undefined;
   #body: Awaitable<Uint8Array> | undefined;
   #received: Uint8Array | undefined;
   #isStreaming = false;
   #hasEnded = false;
-  #commit: CommitTimeout | undefined;
+  #deadline: RequestDeadline | undefined;
   #boundary: BugBoundary | undefined;
   #idempotency: IdempotencyKey | undefined;
   #memory: Lease | undefined;
@@ -264,22 +252,8 @@ export class RequestContext implements Caller, ClientRequest {
     return hash('sha256', bytes, 'base64url').slice(0, 22);
   }
 
-  /**
-   * Returns the milliseconds until the deadline, which are negative once it has passed. The deadline
-   * comes from X-Request-Timeout, capped by the server setting. A request with a streamed body is
-   * limited only by the header, and the result is Infinity if the header is absent.
-   */
-  remainingMs(): number {
-    this.#givenTimeoutMs ??= this.#readTimeout();
-    const deadlineMs = this.arrivedMs + Math.min(this.#givenTimeoutMs, this.#timeoutMsMax);
-    return deadlineMs - this.services.env.clock.monotonicMs();
-  }
-
-  /** Whether the deadline comes from `limits.requestTimeoutMs`, on this node or on one that forwarded the request. */
-  get hasServerDeadline(): boolean {
-    const givenMs = Number(this.header('x-request-timeout') ?? Infinity);
-    const isForwardedLimit = this.header(serverDeadlineHeader) !== undefined;
-    return isForwardedLimit || givenMs > this.#timeoutMsMax;
+  get deadline(): RequestDeadline {
+    return (this.#deadline ??= new RequestDeadline(this));
   }
 
   /**
@@ -290,40 +264,7 @@ export class RequestContext implements Caller, ClientRequest {
    */
   checkDeadline(): void {
     if (this.denied !== undefined) throw this.denied;
-    const remainingMs = this.remainingMs();
-    if (remainingMs <= 0) throw requestTimeout();
-    this.#commitTimeout.beginUntilDeadline(remainingMs);
-  }
-
-  /**
-   * Like `checkDeadline`, for work that spans many commits and has no overall time limit. Each commit must finish
-   * within the request timeout.
-   *
-   * @param describe Adds the progress made so far to the error.
-   * @throws UNKNOWN_OUTCOME if the deadline has passed.
-   */
-  checkProgress(describe: Describe): void {
-    this.awaitCommits(describe);
-    if (this.remainingMs() <= 0) throw commitTimedOut();
-  }
-
-  /**
-   * Restarts the timeout for the next commits. Unlike `checkProgress`, it does not throw if the deadline has passed.
-   */
-  awaitCommits(describe: Describe): void {
-    const { requestTimeoutMs } = this.services.config.limits;
-    const remainingMs = Math.min(this.remainingMs(), requestTimeoutMs);
-    this.#commitTimeout.begin(Math.max(0, remainingMs), describe);
-  }
-
-  /**
-   * Suspends the server's timeout while the request waits for more of its body. A timeout set by the
-   * client still applies.
-   */
-  awaitClient(): void {
-    const remainingMs = this.remainingMs();
-    if (Number.isFinite(remainingMs)) this.#commitTimeout.begin(Math.max(0, remainingMs));
-    else this.#commitTimeout.pause();
+    this.deadline.check();
   }
 
   /**
@@ -342,28 +283,13 @@ export class RequestContext implements Caller, ClientRequest {
     });
   }
 
-  /** Returns the handler's response. Rejects with UNKNOWN_OUTCOME if a commit that it started times out. */
-  withCommitTimeout(
-    work: Promise<HttpResponse> | HttpResponse,
-  ): Promise<HttpResponse> | HttpResponse {
-    return work instanceof Promise ? this.#commitTimeout.within(work) : work;
-  }
-
-  giveUpCommit(): void {
-    this.#commit?.giveUp(stoppedDuringCommit());
-  }
-
-  get #commitTimeout(): CommitTimeout {
-    return (this.#commit ??= new CommitTimeout(this.boundary));
-  }
-
   /** After a bug in a callback, it ends the request as if the client had left, because a commit may be under way. */
   get boundary(): BugBoundary {
     return (this.#boundary ??= new BugBoundary(this.services.env, (error) => {
       this.transport.abort();
       this.#untilOver?.abort(error);
       this.#untilLeft?.abort(error);
-      this.#commit?.giveUp(commitTimedOut());
+      this.#deadline?.giveUpCommit(commitTimedOut());
     }));
   }
 
@@ -378,10 +304,14 @@ export class RequestContext implements Caller, ClientRequest {
     const untilOver = (this.#untilOver = new Cancellation());
     const watch = (): void => {
       if (!this.#hasEnded)
-        this.#untilGone(untilOver).after(this.boundary, this.remainingMs(), requestTimeout);
+        this.#untilGone(untilOver).after(
+          this.boundary,
+          this.deadline.remainingMs(),
+          requestTimeout,
+        );
     };
     const isOver = stopNow.aborted || this.denied !== undefined || this.isClientGone;
-    if (isOver || this.remainingMs() <= unwatchedMs) watch();
+    if (isOver || this.deadline.remainingMs() <= unwatchedMs) watch();
     else {
       const timer = this.boundary.after(unwatchedMs, watch);
       untilOver.onEnd(() => timer.cancel());
@@ -453,7 +383,9 @@ export class RequestContext implements Caller, ClientRequest {
     const isAborted = signal?.aborted === true && hasCode(error, 'QUERY_KILLED');
     const cause: unknown = isAborted ? signal.reason : error;
     const isQueryTimeout = this.permission === 'query:run' && hasCode(cause, 'REQUEST_TIMEOUT');
-    return isQueryTimeout && this.hasServerDeadline && this.remainingMs() < timerSlackMs
+    return isQueryTimeout &&
+      this.deadline.isServerLimit &&
+      this.deadline.remainingMs() < timerSlackMs
       ? queryOverLimit(cause.details)
       : cause;
   }
@@ -552,25 +484,6 @@ export class RequestContext implements Caller, ClientRequest {
   /** Returns the error to report for a failure of this request. See `asBodyTooLarge`. */
   reportedError(error: unknown): unknown {
     return (this.#memory && asBodyTooLarge(error, this.#memory)) ?? error;
-  }
-
-  /** Not cached, because a route may find only from the body that its request is long-running. */
-  get #timeoutMsMax(): number {
-    return this.takesStream || this.isLongRunning
-      ? Infinity
-      : this.services.config.limits.requestTimeoutMs;
-  }
-
-  #readTimeout(): number {
-    const given = this.header('x-request-timeout');
-    if (given === undefined) return Infinity;
-    if (!/^[1-9]\d{0,9}$/.test(given)) {
-      throw themisError('BAD_REQUEST', {
-        message: `X-Request-Timeout must be a whole number of milliseconds from 1, not ${JSON.stringify(given.slice(0, 50))}`,
-        details: { header: 'X-Request-Timeout' },
-      });
-    }
-    return Number(given);
   }
 }
 

@@ -42,7 +42,7 @@ export class RoutedRequest implements ClusterRequest<HttpResponse> {
   }
 
   remainingMs(): number {
-    return this.#ctx.remainingMs();
+    return this.#ctx.deadline.remainingMs();
   }
 
   async forward(node: number): Promise<Forwarded<HttpResponse>> {

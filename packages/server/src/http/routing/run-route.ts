@@ -213,7 +213,7 @@ function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<
   };
   const signed = requiresSignature(route) ? mustBeSigned(route, ctx, body) : undefined;
   return andThen(signed, () =>
-    ctx.withCommitTimeout(
+    ctx.deadline.withCommitTimeout(
       route.audit === undefined
         ? run()
         : audited(ctx, route.audit, [auditedPart(auditedChange(route.path, ctx, body))], run),

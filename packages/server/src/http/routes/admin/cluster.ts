@@ -270,7 +270,7 @@ async function transfer(ctx: RequestContext, to: number | undefined): Promise<Ht
     });
   }
   await data.replica.transferLeadership(to);
-  const waitMs = Math.min(cluster.leaderWaitMs, ctx.remainingMs());
+  const waitMs = Math.min(cluster.leaderWaitMs, ctx.deadline.remainingMs());
   const leads = await cluster.leadership.awaitLeader(waitMs, () => ctx.signal);
   const leader_url = leads === undefined ? undefined : cluster.nodes.urlOf(leads);
   // This node is no longer the leader, so the usual leadership check would fail.

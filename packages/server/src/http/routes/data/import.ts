@@ -78,15 +78,15 @@ export const importRoutes: readonly Route[] = [
             const body = ctx.stream(bodyTypes);
             const isArrow = checkContentType(ctx.header('content-type'), bodyTypes) === arrowType;
             for await (const chunk of isArrow ? arrowLines(ctx, body, importer) : body) {
-              ctx.checkProgress(describe);
+              ctx.deadline.checkProgress(describe);
               reader.pushTo(importer, chunk);
               await importer.ready();
-              ctx.awaitClient();
+              ctx.deadline.awaitClient();
             }
             reader.finishTo(importer);
             isInterrupted = false;
           } finally {
-            ctx.awaitCommits(describe);
+            ctx.deadline.awaitCommits(describe);
             await importer.finish({ isInterrupted });
           }
         } catch (error) {

@@ -1,4 +1,4 @@
-import { createHmac } from 'node:crypto';
+import { createHash, createHmac } from 'node:crypto';
 import {
   nextRoleOid,
   type AccessRequest,
@@ -89,7 +89,11 @@ export class AuthSnapshot {
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
-    this.sqlRoles = new Map(users.map((user) => [user.name, sqlRoleOf(user)]));
+    this.sqlRoles = Object.assign(new Map(users.map((user) => [user.name, sqlRoleOf(user)])), {
+      digest: createHash('sha256')
+        .update(JSON.stringify([this.isOpen, users, roles]))
+        .digest('base64'),
+    });
     this.nextUserOid = nextRoleOid(users, oidMin);
     this.#secret = secret;
     this.roles = new Map<string, Role>([

@@ -210,8 +210,9 @@ export class Privileges {
   }
 
   /** Changes whenever a user or a role does. It has no meaning outside this process. */
-  get rolesVersion(): number {
+  get rolesVersion(): number | string {
     const roles = this.directory.roles();
+    if (roles.digest !== undefined) return roles.digest;
     if (!rolesVersions.has(roles)) rolesVersions.set(roles, ++lastRolesVersion);
     return rolesVersions.get(roles)!;
   }

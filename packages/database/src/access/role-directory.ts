@@ -23,7 +23,10 @@ export interface SqlRole {
   readonly password?: string | null | undefined;
 }
 
-export type SqlRoles = ReadonlyMap<string, SqlRole>;
+export interface SqlRoles extends ReadonlyMap<string, SqlRole> {
+  /** Equal for versions that give every user the same permissions, such as those before and after a login. */
+  readonly digest?: string;
+}
 
 /** Edits a copy of all roles. It can be called more than once. `oidMin` is that of `RoleDirectory`. */
 export type RoleEdit = (roles: Map<string, SqlRole>, oidMin: number) => void;

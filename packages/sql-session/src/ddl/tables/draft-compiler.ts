@@ -41,7 +41,9 @@ export function compileColumn(draft: TableDraft, given: ColumnSpec): ColumnSpec 
           sql: { ...given.sql!, domainCheck, needsSession: undefined },
         };
   const text = defaultOfColumn(column);
-  if (text === undefined) return column;
+  // An expression without bindings depends only on its own column.
+  const isCompiled = typeof text === 'string' && draft.old?.columns?.includes(column) === true;
+  if (text === undefined || isCompiled) return column;
   if (column.generated === undefined) {
     const { constant, text: computed } = draft.compile(text, {
       kind: 'DEFAULT expression',

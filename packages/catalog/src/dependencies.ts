@@ -10,7 +10,14 @@ import { byOid } from './indexes.ts';
 import { oidOfCollection } from './oids.ts';
 import type { SqlName, CollationRef, SqlDefinition, SqlRoutine } from './sql-definition.ts';
 import { sqlNameOf, sqlSchemaOf } from './sql-names.ts';
-import { oidsIn, rangesOf, type ColumnId, type StoredRange, type StoredSql } from './stored-sql.ts';
+import {
+  bindingsOf,
+  oidsIn,
+  rangesOf,
+  type ColumnId,
+  type StoredRange,
+  type StoredSql,
+} from './stored-sql.ts';
 import { collationDefinedBy, isSameCollation } from './collations.ts';
 
 export type Definition = Pick<CollectionInfo, 'columns' | 'sql' | 'access'>;
@@ -241,6 +248,22 @@ export function dependentsOf(object: CollectionInfo, catalog: Catalog): Dependen
     dependentPartsOf(entry)
       .filter((part) => keysUsedBy(part).some((key) => keys.includes(key)))
       .map((part) => ({ entry, part })),
+  );
+}
+
+/** The parts that name an index or a constraint of a table, in a literal or in ON CONFLICT. */
+export function dependentsOfIndex(
+  table: CollectionInfo,
+  name: string,
+  catalog: Catalog,
+): Dependent[] {
+  const oids = (['index', 'stored index', 'constraint'] as const).map(
+    (kind) => table.partOids?.[`${kind}:${name}`],
+  );
+  return dependentsOf(table, catalog).filter(({ part }) =>
+    part.texts
+      .flatMap(bindingsOf)
+      .some((each) => 'offset' in each && oids.includes(each.oid + each.offset)),
   );
 }
 

@@ -143,6 +143,7 @@ export {
   columnIdsOf,
   copiersOf,
   dependentsOf,
+  dependentsOfIndex,
   entryWithOid,
   isSameColumnType,
   dependentPartsOf,

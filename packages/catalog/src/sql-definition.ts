@@ -300,6 +300,8 @@ export interface SqlRoutine {
   readonly body: string;
   /** For RETURN and BEGIN ATOMIC, in place of `body`. */
   readonly statements?: readonly StoredSql[] | undefined;
+  /** The schemas in which the names of `body` are looked up when it is compiled into the expressions of a table. */
+  readonly searchPath?: readonly string[] | undefined;
   /** Whether the body has statements of SQL, and not only expressions. */
   readonly runsStatements?: boolean | undefined;
   readonly volatility: 'immutable' | 'stable' | 'volatile';

@@ -25,9 +25,12 @@ export type Binding =
       readonly oid: number;
       readonly name: string;
     }
-  /** A value within a literal of a type such as `regclass`. For a part of an entry, it lies `offset` after the entry's oid. */
+  /**
+   * A value within a literal of a type such as `regclass`, or the name in ON CONFLICT ON CONSTRAINT. For a part of an entry, the
+   * oid lies `offset` after that of the entry.
+   */
   | {
-      readonly kind: 'object literal';
+      readonly kind: 'object literal' | 'constraint';
       readonly oid: number;
       readonly name: string;
       readonly offset: number;

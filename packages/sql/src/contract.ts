@@ -109,6 +109,7 @@ export interface RecordField {
   /** Only the fields of a composite type have these. */
   readonly typmod?: number | undefined;
   readonly domain?: DomainDefinition | undefined;
+  readonly collation?: DomainDefinition['collation'];
 }
 
 /** A type as plain data: an oid, the fields of a record, a definition, or an array of one of the last two. */

@@ -43,6 +43,8 @@ export interface SqlSchema {
   routines(name: string, schema: string | undefined): readonly CollectionInfo[];
   /** Parses the body of a function, whose names follow the search path. */
   parseBody(text: string): readonly ParsedStatement[];
+  /** Makes `userType` and `routines` follow another search path, until the result is called. */
+  overrideSearchPath?(searchPath: readonly string[]): () => void;
   /** Translates a function in PL/pgSQL. @throws 0A000 unless it only computes with its arguments. */
   compileBody?(call: RoutineCall, binder: CodeBinder): readonly Statement[];
   /** For a statement in stored code. */

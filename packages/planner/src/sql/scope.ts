@@ -260,8 +260,12 @@ function ambiguousAttribute(name: string, table: Table, location: number | undef
 }
 
 export function fieldsOf(row: Typed): Typed[] {
-  return row.type.fields!.map(({ type, typmod = -1, domain }, i) =>
-    typed(element(row.expression, i), type, [row], { typmod, declared: domain }),
+  return row.type.fields!.map(({ type, typmod = -1, domain, collation }, i) =>
+    typed(element(row.expression, i), type, [row], {
+      typmod,
+      declared: domain,
+      collation: collation === undefined ? undefined : { name: collation, isExplicit: false },
+    }),
   );
 }
 

@@ -60,6 +60,7 @@ export function rowTypeOf(collection: CollectionInfo): SqlType {
         type: typeKey(type),
         typmod,
         domain: domainOf(spec),
+        collation: spec?.sql?.collation,
       })),
   });
   rowTypes.set(collection, found);

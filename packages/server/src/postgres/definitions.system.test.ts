@@ -145,6 +145,7 @@ const changes = [
   ofOwnTable,
   'ALTER TABLE lib.members ALTER id TYPE bigint',
   'ALTER TABLE @ ALTER a TYPE smallint',
+  'ALTER TABLE lib.members DROP id, DROP spare CASCADE',
   ...drops.flatMap((each) => [each, `${each} CASCADE`]),
 ];
 

@@ -58,14 +58,14 @@ export async function dropObjects(
     given.filter((each) => dropPhases[objectKindOf(each)] === phase);
   const remains = (other: CollectionInfo): boolean => given.every(({ id }) => id !== other.id);
   const current = (object: CollectionInfo): CollectionInfo | [] => ddl.current(object) ?? [];
-  const relations = inPhase('relations');
   const parts: Dependent[] = [];
-  const owned = relations
-    .flatMap((table) => ownedSequences(table, ddl))
-    .filter((sequence) => !ownersOf(sequence, ddl).some(remains));
-  const pending = [...given, ...owned];
+  const pending = [...given];
   for (const used of pending) {
-    const what = `${sqlKindOf(used)} ${qualifiedNameOf(used).name}`;
+    pending.push(
+      ...ownedSequences(used, ddl).filter((sequence) => !ownersOf(sequence, ddl).some(remains)),
+    );
+    const { schema, name } = qualifiedNameOf(used);
+    const what = `${sqlKindOf(used)} ${name === '' ? schema : name}`;
     for (const owner of ownersOf(used, ddl).filter(remains)) {
       if (
         owner.columns!.some(

@@ -16,6 +16,7 @@ import {
 import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
+import { foreignKeyName } from '../system-catalog/names/relations.ts';
 import { targetIndex } from './tables/alter.ts';
 import { anyRelation, objectNameOf, objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { ownedSequences, ownersOf, withSequenceRenamed, renameInCopies } from './dependencies.ts';
@@ -125,8 +126,7 @@ export async function rename(
   if (renameType === 'OBJECT_INDEX' || (found !== undefined && 'table' in found)) {
     const index = targetIndex(relation!, ddl, missing_ok);
     if (index === undefined) return;
-    ddl.isNew({ schema: index.schema, name: to });
-    return renameConstraint(index.table.collection, index.name, to, ddl);
+    return renameConstraint(index.table.collection, index.name, to, ddl, 'index');
   }
   if (
     !/^OBJECT_(TABLE|VIEW|MATVIEW|SEQUENCE|TYPE|DOMAIN|COLLATION|COLUMN|TABCONSTRAINT)$/.test(
@@ -174,20 +174,35 @@ function renameConstraint(
   from: string,
   to: string,
   ddl: Ddl,
+  kind: 'constraint' | 'index' = 'constraint',
 ): Promise<void> {
   const change = new TableChange(table, ddl);
   const { draft } = change;
-  if (!draft.hasConstraint(from))
+  // A plain index can have the name of a check or of a foreign key, whereas a key shares its name with its index.
+  const index = draft.indexes.find(({ name }) => name === from);
+  const isKey = index?.constraint !== undefined;
+  const renamesIndex = kind === 'index' || isKey;
+  const renamesConstraint = kind === 'constraint' || isKey;
+  const isConstraint = (name: string): boolean =>
+    draft.checks.some((each) => each.name === name) ||
+    draft.indexes.some((each) => each.name === name && each.constraint !== undefined) ||
+    draft.foreignKeys.some((key) => foreignKeyName(draft.name, key) === name);
+  if (kind === 'index' ? index === undefined : !isConstraint(from))
     throw sqlError('42704', `constraint "${from}" for table "${draft.name}" does not exist`);
-  if (draft.hasConstraint(to))
+  if (renamesIndex) ddl.isNew({ schema: draft.schema, name: to });
+  if (renamesConstraint && isConstraint(to))
     throw sqlError('42710', `constraint "${to}" for relation "${draft.name}" already exists`);
   const renamed = <Item extends { readonly name?: string | undefined }>(item: Item): Item =>
     item.name === from ? { ...item, name: to } : item;
   draft.renamedParts.set(from, to);
-  draft.checks = draft.checks.map(renamed);
-  draft.indexes = draft.indexes.map(renamed);
-  draft.foreignKeys = draft.foreignKeys.map(renamed);
-  draft.indexComments = draft.indexComments.map(renamed);
-  draft.constraintComments = draft.constraintComments.map(renamed);
+  if (renamesIndex) {
+    draft.indexes = draft.indexes.map(renamed);
+    draft.indexComments = draft.indexComments.map(renamed);
+  }
+  if (renamesConstraint) {
+    draft.checks = draft.checks.map(renamed);
+    draft.foreignKeys = draft.foreignKeys.map(renamed);
+    draft.constraintComments = draft.constraintComments.map(renamed);
+  }
   return change.commit();
 }

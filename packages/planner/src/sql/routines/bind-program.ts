@@ -22,6 +22,7 @@ import { bind, BindContext, type RoutineCall, type Scope, type Site } from '../c
 import { dependence, span, typed, variable, type Typed } from '../expressions/typed.ts';
 import { Scope as NameScope } from '../scope.ts';
 import type { Expression } from '../../plan/expression.ts';
+import { inBodyOf } from './routine-overloads.ts';
 import { expanding } from '../user-types.ts';
 import { sameExpression } from '../../plan/show.ts';
 import { invoke, coerce } from '../expressions/coerce.ts';
@@ -58,7 +59,7 @@ export function tryBindProgram(
       span,
       name: schema === 'public' ? quoteIdentifier(name) : qualifiedName(name, schema),
       arguments: [],
-      body: expanding(context, () => compileBody(call, site)),
+      body: inBodyOf(call.entry, context, () => expanding(context, () => compileBody(call, site))),
     };
     // The function may have been renamed since the index was built.
     program =

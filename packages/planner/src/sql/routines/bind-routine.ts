@@ -32,6 +32,7 @@ import {
 } from '../context.ts';
 import {
   chooseRoutine,
+  inBodyOf,
   declaredType,
   isInput,
   isOutput,
@@ -377,7 +378,7 @@ function tryInline(bound: BoundRoutine, site: Site): Typed | undefined {
     const fitted =
       node &&
       tryFit(
-        expanding(context, () => bind(node, inner)),
+        inBodyOf(entry, context, () => expanding(context, () => bind(node, inner))),
         result,
         'assignment',
         context,

@@ -16,7 +16,7 @@ import {
   type DeclaredType,
   type Overload,
 } from '@themisdb/sql';
-import type { SqlSchema } from '../context.ts';
+import type { BindContext, SqlSchema } from '../context.ts';
 import {
   namesOf,
   nodeAs,
@@ -51,6 +51,26 @@ export function routinesFor(
   if (oid === undefined) return schema.routines(name!, qualifier);
   const entry = entryWithOid(schema.catalog, schema.namespace, oid);
   return entry?.sql?.kind !== 'function' ? [] : [entry];
+}
+
+/** A compiled expression serves every writer, so the bodies in it must not depend on the session that happens to compile it. */
+export function inBodyOf<Result>(
+  entry: CollectionInfo,
+  context: BindContext,
+  work: () => Result,
+): Result {
+  const { searchPath } = entry.sql!.routine!;
+  if (!context.isRowExpression || searchPath === undefined) return work();
+  const { schema } = context;
+  const schemas = [...searchPath, sqlSchemaOf(entry)];
+  const restore = schema.overrideSearchPath?.(schemas);
+  context.schema = { ...schema, searchPath: schemas };
+  try {
+    return work();
+  } finally {
+    context.schema = schema;
+    restore?.();
+  }
 }
 
 export function callsRoutine(tree: unknown, schema: SqlSchema): boolean {

@@ -55,7 +55,6 @@ class Expander {
   visit(key: string, body: object, parent: string | undefined): void {
     if (key === 'ColumnRef' && this.#text.own !== 'transition rows') this.#columnRef(body, parent);
     else if (key === 'A_Indirection') this.#indirection(body);
-    else if (key === 'InsertStmt') this.#namedArbiter(body);
     else if (key === 'FuncCall') this.#call(body);
     else if (key === 'RangeFunction') this.#functionAlias(body);
     else if (key === 'JoinExpr') this.#naturalJoin(body);
@@ -127,21 +126,6 @@ class Expander {
       qualifiedName(step.String.sval!, table.name) +
         source.slice(source.nameEnd(first) + 1, last - 2),
     );
-  }
-
-  /** The columns of a constraint outlast its name. */
-  #namedArbiter({ relation, onConflictClause }: pg.InsertStmt): void {
-    const { source, resolutions } = this.#text;
-    const { conname, location } = onConflictClause?.infer ?? {};
-    const index = resolutions
-      .at(relation!.location)
-      .range?.entry.sql?.indexes?.find(({ name, constraint }) => constraint && name === conname);
-    if (index !== undefined)
-      this.#replace(
-        source.at(location!),
-        source.at(location!) + 2,
-        `(${index.keys.map(({ column }) => quoteIdentifier(column!)).join(', ')})`,
-      );
   }
 
   #rowStar(row: pg.A_Indirection): void {

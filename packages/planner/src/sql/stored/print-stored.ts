@@ -12,6 +12,7 @@ import {
   type StoredRange,
   type StoredSql,
   oidsIn,
+  oidOfPart,
 } from '@themisdb/catalog';
 import { qualifiedName, quoteIdentifier, quoteLiteral, type pg } from '@themisdb/sql';
 import { tableColumns } from '../collection-table.ts';
@@ -124,6 +125,13 @@ class Printer {
         return this.#style === 'plain' || this.#entry(binding.oid) === undefined
           ? this.#object(binding).replaceAll("'", "''")
           : String(binding.oid + binding.offset);
+      case 'constraint': {
+        const table = this.#entry(binding.oid);
+        const index = table?.sql?.indexes?.find(
+          ({ name }) => oidOfPart(table, `constraint:${name}`) === binding.oid + binding.offset,
+        );
+        return quoteIdentifier(index?.name ?? binding.name);
+      }
       case 'enum literal':
         return quoteLiteral(binding.text);
       case 'alias':

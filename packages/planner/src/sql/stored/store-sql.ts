@@ -2,6 +2,7 @@
 import { type Value, isThemisError, isArray } from '@themisdb/base';
 import {
   oidOfCollection,
+  oidOfPart,
   sqlNameOf,
   type Binding,
   type CollectionInfo,
@@ -421,8 +422,16 @@ class Linker {
         );
     }
     if (onConflictClause !== undefined) this.#aliases.add('excluded');
-    const { indexElems, location = 0 } = onConflictClause?.infer ?? {};
+    const { indexElems, conname, location = 0 } = onConflictClause?.infer ?? {};
     let at = source.at(location) + 1;
+    const { oid, sql } = range.entry;
+    if (
+      conname !== undefined &&
+      sql?.indexes?.some(({ name, constraint }) => constraint && name === conname) === true
+    ) {
+      const offset = oidOfPart(range.entry, `constraint:${conname}`) - oid;
+      this.#replaceTokens(at + 1, at + 1, { kind: 'constraint', oid, offset, name: conname });
+    }
     for (const { name } of nodesAs(indexElems, 'IndexElem')) {
       if (name !== undefined) this.#replaceTokens(at, at, this.#column(range, name));
       at = source.expressionEnd(at) + 2;

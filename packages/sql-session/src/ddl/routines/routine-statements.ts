@@ -3,6 +3,7 @@ import { isThemisError } from '@themisdb/base';
 import {
   writtenText,
   oidOfCollection,
+  isTemporary,
   type CollectionInfo,
   type SqlParameter,
   type SqlRoutine,
@@ -60,7 +61,7 @@ import {
 } from './routine-signature.ts';
 import { takeAuthorship } from '../access/owners.ts';
 import { renameInCopies } from '../dependencies.ts';
-import { recompileUsers } from '../types/type-statements.ts';
+import { recompileUsers } from '../recompile.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -171,6 +172,7 @@ export async function createFunction(create: pg.CreateFunctionStmt, ddl: Ddl): P
       ddl,
     );
   mustHaveParsableLength(routine.body);
+  routine = withSearchPath(routine, ddl);
   const isChecked = ddl.scope.setting('check_function_bodies') === 'on';
   // A dump creates functions before the tables that they use.
   const parse = (): Program =>
@@ -188,6 +190,15 @@ export async function createFunction(create: pg.CreateFunctionStmt, ddl: Ddl): P
         if (type !== undefined && 'name' in type) declaredTypeOf(type.name, ddl.names);
       if (language === 'sql') checkSqlBody(routine, ddl);
     });
+}
+
+/** Notes the search path of a body in a string. A dump creates its functions with an empty one. */
+function withSearchPath(routine: SqlRoutine, ddl: Ddl): SqlRoutine {
+  const { listed } = inBody(routine, ddl, () => ddl.names.path);
+  return {
+    ...routine,
+    searchPath: [...new Set([...listed.filter((each) => !isTemporary(each)), 'public'])],
+  };
 }
 
 /** Examines a body under the settings of its function. The locations of errors do not refer to the client's text. */
@@ -350,7 +361,12 @@ export function alterFunction(
   ddl: Ddl,
 ): Promise<void> {
   const entry = targetRoutine({ ObjectWithArgs: func! }, objtype!, ddl)!;
-  return replaceRoutine(entry, withClauses(entry.sql!.routine!, actions, ddl), ddl);
+  const old = entry.sql!.routine!;
+  const routine = withClauses(old, actions, ddl);
+  const pathOf = ({ settings }: SqlRoutine): string | undefined =>
+    settings?.find((each) => each.startsWith('search_path='));
+  const keepsPath = old.searchPath === undefined || pathOf(old) === pathOf(routine);
+  return replaceRoutine(entry, keepsPath ? routine : withSearchPath(routine, ddl), ddl);
 }
 
 export async function moveRoutine(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Promise<void> {

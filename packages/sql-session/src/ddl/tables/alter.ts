@@ -6,7 +6,9 @@ import {
   type CollectionInfo,
   type IndexSpec,
   type SqlTuning,
+  dependentsOfIndex,
 } from '@themisdb/catalog';
+import { dependedOn } from '../dependencies.ts';
 import {
   compileGinIndex,
   findRelation,
@@ -488,11 +490,16 @@ export async function dropIndexes(
           hint: `You can drop constraint ${name} on table ${table.name} instead.`,
         },
       );
-    if (stored !== undefined) await ddl.collections.dropIndex(table.collection.name, stored.id);
-    else {
+    const cascades = behavior === 'DROP_CASCADE';
+    if (stored !== undefined) {
+      const dependents = dependentsOfIndex(table.collection, name, ddl.session.schema.catalog());
+      if (dependents.length > 0 && !cascades)
+        throw dependedOn(`index ${name}`, dependents[0]!, ddl);
+      await ddl.cascades.dropDependents(dependents, ddl);
+      await ddl.collections.dropIndex(table.collection.name, stored.id);
+    } else {
       const change = new TableChange(table.collection, ddl);
-      change.cascades = behavior === 'DROP_CASCADE';
-      change.draft.indexes = change.draft.indexes.filter((each) => each.name !== name);
+      change.dropIndex(name, cascades);
       await change.commit();
     }
   }

@@ -9,9 +9,11 @@ import {
   keyOfStored,
   brokenBy,
   dependentPartsOf,
+  dependentsOfIndex,
   isCompositeOrDomain,
   type CollectionInfo,
   type ColumnSpec,
+  type ForeignKeySpec,
   type SqlDefinition,
   type Dependent,
   type DefinitionPart,
@@ -30,12 +32,12 @@ import { columnOfAttribute } from '@themisdb/protocol';
 import { foreignKeyName } from '../../system-catalog/names/relations.ts';
 import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
-import { dependedOn, ownedSequences, cannotAlter } from '../dependencies.ts';
+import { dependedOn, ownedSequences, ownersOf, cannotAlter } from '../dependencies.ts';
 import { dropForeignKeys, dropOrphans } from '../drop.ts';
 import { failBuild } from './failed-build.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
 import { changeSequence } from '../sequences/sequence-statements.ts';
-import { columnOfType, draftOf, type TableDraft } from './table-draft.ts';
+import { columnOfType, draftOf, type DraftIndex, type TableDraft } from './table-draft.ts';
 import { changeProperty } from './table-properties.ts';
 import { isWidening } from './widening.ts';
 import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
@@ -66,7 +68,10 @@ export class TableChange {
   /** The options for the sequences of identity columns, by the name of the sequence. */
   readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
   renamed: Record<string, string> = {};
-  cascades = false;
+  /** The old columns that go with CASCADE, which applies only to its own command. */
+  readonly #cascadingColumns = new Set<string>();
+  /** The indexes that go, each with whether that happens with CASCADE. */
+  readonly #droppedIndexes = new Map<DraftIndex, boolean>();
   readonly commands: pg.AlterTableCmd[] = [];
   /** The columns whose values are converted to another type. */
   readonly #retyped = new Set<string>();
@@ -83,7 +88,7 @@ export class TableChange {
     const { subtype, def, missing_ok, behavior } = command;
     const name = command.name!;
     this.commands.push(command);
-    this.cascades ||= behavior === 'DROP_CASCADE';
+    const cascades = behavior === 'DROP_CASCADE';
     switch (subtype) {
       case 'AT_AddColumn':
         return this.#addColumn(nodeAs(def, 'ColumnDef')!, missing_ok === true);
@@ -92,7 +97,7 @@ export class TableChange {
           return draft.ddl.notice(
             `column "${name}" of relation "${draft.name}" does not exist, skipping`,
           );
-        return this.#dropColumn(name);
+        return this.#dropping(cascades, () => this.#dropColumn(name, cascades));
       case 'AT_ColumnDefault':
         return draft.setDefault(name, def);
       case 'AT_SetNotNull':
@@ -111,7 +116,7 @@ export class TableChange {
       case 'AT_AddConstraint':
         return draft.addConstraint(nodeAs(def, 'Constraint')!);
       case 'AT_DropConstraint':
-        return this.#dropConstraint(name, missing_ok === true);
+        return this.#dropping(cascades, () => this.#dropConstraint(name, missing_ok === true));
       case 'AT_AddIdentity':
         if (
           draft.column(name).notNull !== true ||
@@ -165,13 +170,28 @@ export class TableChange {
     ];
   }
 
-  #dropColumn(name: string): void {
+  /** Notes the indexes that a command removes. */
+  #dropping(cascades: boolean, drop: () => void): void {
+    const before = this.draft.indexes;
+    drop();
+    for (const index of before)
+      if (!this.draft.indexes.includes(index)) this.#droppedIndexes.set(index, cascades);
+  }
+
+  dropIndex(name: string, cascades: boolean): void {
     const { draft } = this;
+    this.#dropping(cascades, () => {
+      draft.indexes = draft.indexes.filter((each) => each.name !== name);
+    });
+  }
+
+  #dropColumn(name: string, cascades: boolean): void {
+    const { draft } = this;
+    if (cascades) this.#cascadingColumns.add(draft.column(name).name);
     if (findColumn(this.#old.columns, name) !== undefined)
       this.#dropped.push(draft.column(name).name);
     for (const reader of this.#readersOf(name)) {
-      if (!this.cascades)
-        throw dependedOn(`column ${name} of table ${draft.name}`, reader, draft.ddl);
+      if (!cascades) throw dependedOn(`column ${name} of table ${draft.name}`, reader, draft.ddl);
       this.dropPart(reader.part);
     }
     draft.dropColumn(name);
@@ -182,7 +202,7 @@ export class TableChange {
     const { draft } = this;
     const isOther = (each: { readonly name: string }): boolean => each.name !== name;
     if (kind === 'constraint') draft.checks = draft.checks.filter(isOther);
-    if (kind === 'index') draft.indexes = draft.indexes.filter(isOther);
+    if (kind === 'index') this.dropIndex(name, true);
     if (kind === 'trigger')
       draft.properties = {
         ...draft.properties,
@@ -410,8 +430,21 @@ export class TableChange {
       if (options !== undefined) await changeSequence(sequence, options, ddl);
     }
     if (sql.partitioning !== undefined && checksDependents) await changePartitions(old, this);
+    if (checksDependents) await this.#releaseSequences(sequences);
     await dropOrphans(sequences, ddl);
     if (checksDependents) await this.#checkByQuery(columns, sql);
+  }
+
+  /** Checks the users of the sequences that go with their columns, and with CASCADE drops them. */
+  async #releaseSequences(sequences: readonly CollectionInfo[]): Promise<void> {
+    const { ddl } = this.draft;
+    for (const sequence of sequences.filter((each) => ownersOf(each, ddl).length === 0)) {
+      const dependents = ddl.dependentsOf(sequence);
+      const owner = this.#old.columns!.find(({ sql }) => sql?.sequence === sqlNameOf(sequence))!;
+      if (dependents.length > 0 && !this.#cascadingColumns.has(owner.name))
+        throw dependedOn(ddl.shown(sequence), dependents[0]!, ddl);
+      await ddl.cascades.dropDependents(dependents, ddl);
+    }
   }
 
   /** Drops the foreign keys to converted columns, and returns their tables. Adding the keys again validates them. */
@@ -478,38 +511,44 @@ export class TableChange {
 
   /** Refuses a change that breaks a definition, or with CASCADE drops that definition. @throws 2BP01, 0A000 */
   async releaseDependents(): Promise<void> {
-    const { ddl, name, columns, primaryKey } = this.draft;
+    const { ddl, name, columns } = this.draft;
     const old = this.#old;
-    const oldKey = old.sql?.indexes?.find(({ constraint }) => constraint === 'primary');
-    const dropsKey =
-      oldKey !== undefined &&
-      (primaryKey === undefined ||
-        this.commands.some(
-          (each) => each.subtype === 'AT_DropConstraint' && each.name === oldKey.name,
-        ));
+    const catalog = ddl.session.schema.catalog();
+    const [oldKey, keyCascades] =
+      [...this.#droppedIndexes].find(([{ constraint }]) => constraint === 'primary') ?? [];
+    const dropsKey = oldKey !== undefined;
     const nameAfter = (column: string): string | undefined =>
       this.#dropped.includes(column)
         ? undefined
         : Object.hasOwn(this.renamed, column)
           ? this.renamed[column]
           : column;
-    const broken = brokenBy(old, { columns, nameAfter, dropsKey }, ddl.session.schema.catalog());
+    const broken = brokenBy(old, { columns, nameAfter, dropsKey }, catalog);
     for (const each of broken) {
       const column = columnOfAttribute(each.column ?? '');
       if (each.reason === 'changed type')
         throw cannotAlter(`the type of column "${column}"`, each, ddl);
       if (each.reason === 'changed shape') throw cannotAlter(`the columns of "${name}"`, each, ddl);
-      if (!this.cascades)
+      if (!(each.reason === 'dropped key' ? keyCascades : this.#cascadingColumns.has(each.column!)))
         throw dependedOn(
           `${each.reason === 'dropped key' ? `constraint ${oldKey!.name} on` : `column ${column} of`} table ${name}`,
           each,
           ddl,
         );
     }
+    const dependents: Dependent[] = [...broken];
+    for (const [index, cascades] of this.#droppedIndexes)
+      for (const each of dependentsOfIndex(old, index.name, catalog)) {
+        const what = index.constraint
+          ? `constraint ${index.name} on table ${name}`
+          : `index ${index.name}`;
+        if (!cascades) throw dependedOn(what, each, ddl);
+        dependents.push(each);
+      }
     const isInDraft = ({ entry, part }: Dependent): boolean =>
       entry.id === old.id && part.kind !== 'policy';
-    const others = broken.filter((each) => !isInDraft(each));
-    for (const { part } of broken.filter(isInDraft)) this.dropPart(part);
+    const others = dependents.filter((each) => !isInDraft(each));
+    for (const { part } of dependents.filter(isInDraft)) this.dropPart(part);
     await ddl.cascades.dropDependents(others, ddl);
     // The cascade can come back to this table, for example through a function that a constraint calls.
     const left = dependentPartsOf(ddl.current(old)!);
@@ -531,7 +570,7 @@ export class TableChange {
       after.sql!.indexes!.some(
         ({ fields, isEnforcing }) => isEnforcing && fields.join() === index.fields.join(),
       );
-    const isBroken = (key: NonNullable<CollectionInfo['foreignKeys']>[number]): boolean => {
+    const isBroken = (key: ForeignKeySpec): boolean => {
       const columns = columnPairsOf(key).map(({ references }) => references);
       if (
         key.references.collection !== old.name ||
@@ -548,8 +587,21 @@ export class TableChange {
     const tables = referrersOf(ddl.session.schema.catalog(), old).filter(
       (other) => other.id !== old.id && other.foreignKeys?.some(isBroken),
     );
-    const [dependent] = tables;
-    if (dependent !== undefined && !this.cascades) throw dependedOn(what, dependent, ddl);
+    const cascades = (key: ForeignKeySpec): boolean => {
+      const columns = columnPairsOf(key).map(({ references }) => references);
+      const isOfKey = ({ column }: DraftIndex['keys'][number]): boolean =>
+        columns.some((each) => columnOfAttribute(each) === column);
+      return (
+        columns.some((each) => this.#cascadingColumns.has(each)) ||
+        [...this.#droppedIndexes].some(
+          ([{ keys }, isCascading]) => isCascading && keys.every(isOfKey),
+        )
+      );
+    };
+    const dependent = tables.find(
+      ({ foreignKeys }) => !foreignKeys!.filter(isBroken).every(cascades),
+    );
+    if (dependent !== undefined) throw dependedOn(what, dependent, ddl);
     for (const table of tables) await dropForeignKeys(table, isBroken, ddl);
   }
 }

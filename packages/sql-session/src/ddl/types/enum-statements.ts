@@ -199,7 +199,9 @@ async function changeType(
   // Tables come last, because their expressions can inline the functions and the checks of the domains.
   const rank = (user: CollectionInfo): number =>
     ['type', 'view', 'function'].indexOf(sqlKindOf(user));
-  for (const [i, user] of [...users.entries()].sort(([, a], [, b]) => rank(b) - rank(a))) {
+  for (const [i, user] of [...users.entries()].sort(
+    ([, a], [, b]) => rank(b) - rank(a) || a.oid - b.oid,
+  )) {
     const { sql, access } = definitions[i]!;
     const columns = definitions[i]!.columns?.map(retyped);
     if (access?.policies !== undefined) await ddl.changeAccess(user, access);

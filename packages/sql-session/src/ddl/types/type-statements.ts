@@ -2,12 +2,10 @@
 // type has a copy of the definition, so that every writer can check and convert its values.
 import { domainOf, sqlColumnType } from '@themisdb/models';
 import {
-  sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
   byOid,
   copiersOf,
-  CatalogIndex,
   entryWithOid,
   isDeepEqual,
   isCompositeOrDomain,
@@ -26,10 +24,11 @@ import {
   type SqlType,
 } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { relationNameOf, type Ddl, qualifiedNameOf } from '../ddl-context.ts';
+import { relationNameOf, type Ddl } from '../ddl-context.ts';
 import { mustBeNewType, targetType } from './enum-statements.ts';
 import { queryLockedTable, TableChange } from '../tables/table-change.ts';
-import { columnOfType, draftOf, TableDraft } from '../tables/table-draft.ts';
+import { columnOfType, TableDraft } from '../tables/table-draft.ts';
+import { recompile, recompileBodiesNaming, recompileUsers } from '../recompile.ts';
 import { isNameOf } from '../dependencies.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
@@ -242,47 +241,9 @@ async function refreshTypes(since: Catalog, ddl: Ddl): Promise<void> {
   }
 }
 
-/** Compiles the expressions of a table again, without checking or changing its rows. */
-async function recompile(entry: CollectionInfo, ddl: Ddl): Promise<void> {
-  const { columns, sql } = draftOf(entry, ddl).finish();
-  const old = ddl.session.schema.catalog().byId(entry.id)!;
-  const keepsIndexes = sql.indexes!.every(
-    ({ fields }, i) => fields.join() === old.sql!.indexes![i]!.fields.join(),
-  );
-  if (keepsIndexes) return void (await ddl.session.schema.alterCollection(old, { columns, sql }));
-  const change = new TableChange(old, ddl);
-  change.draft.columns = columns;
-  await change.commit(false);
-}
-
-const wordsOf = (text: string): string[] => text.toLowerCase().match(/[\w\x80-\uffff]+/g) ?? [];
-
-/** A body in a string has no dependencies, so any of its words may be the name of an object. */
-const byWordOfBody = new CatalogIndex(
-  ({ sql }) => sql?.routine && [...new Set(wordsOf(sql.routine.body))],
-);
-
-/** The compiled expressions of tables contain the functions and types that they use, also through other functions and types. */
-export async function recompileUsers(objects: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
-  const changed = new Map(objects.map((each) => [each.oid, each]));
-  const tables = new Set<number>();
-  for (const used of changed.values()) {
-    const users = ddl
-      .dependentsOf(used)
-      .flatMap(({ entry, part }) =>
-        part.kind === 'policy' ||
-        part.kind === 'trigger' ||
-        (part.kind === 'object' && entry.sql?.view)
-          ? []
-          : entry,
-      );
-    if (sqlKindOf(used) === 'function' || sqlKindOf(used) === 'type')
-      users.push(...ddl.lookup(byWordOfBody, wordsOf(qualifiedNameOf(used).name)[0] ?? ''));
-    for (const user of users)
-      if (storesRows(user)) tables.add(user.oid);
-      else changed.set(user.oid, user);
-  }
-  for (const oid of tables) await recompile(ddl.lookup(byOid, oid)[0]!, ddl);
+/** The parts of a table or a type that the compiled expressions of its users contain. */
+function compiledPartsOf(entry: CollectionInfo): unknown {
+  return [entry.columns, isCompositeOrDomain(entry) && entry.sql!.checks];
 }
 
 export async function withTypesRefreshed<Result>(
@@ -294,26 +255,19 @@ export async function withTypesRefreshed<Result>(
   if (ddl.session.schemaTransaction === undefined) return result;
   await refreshTypes(before, ddl);
   const { schema, namespace } = ddl.session;
-  const redefined = schema
-    .catalog()
-    .changesSince(before)
-    .flatMap(({ after }) => {
-      if (
-        after?.namespace !== namespace ||
-        after.sql?.kind === 'enum' ||
-        !ddl.session.schemaTransaction!.schema!.hasChanged(after.id)
-      )
-        return [];
-      const old = entryWithOid(before, namespace, after.oid);
-      // After a rename, a body in a string may no longer compile.
-      if (old?.name !== after.name) return [];
-      return isDeepEqual(
-        [old.columns, isCompositeOrDomain(old) && old.sql!.checks],
-        [after.columns, isCompositeOrDomain(after) && after.sql!.checks],
-      )
-        ? []
-        : after;
-    });
+  const redefined: CollectionInfo[] = [];
+  const named: CollectionInfo[] = [];
+  const catalog = schema.catalog();
+  for (const change of catalog.changesSince(before)) {
+    const { id, oid, namespace: own } = (change.after ?? change.before)!;
+    if (own !== namespace || !ddl.session.schemaTransaction.schema!.hasChanged(id)) continue;
+    const old = entryWithOid(before, namespace, oid);
+    const now = entryWithOid(catalog, namespace, oid);
+    if (old === undefined || old.name !== now?.name || now.sql?.kind === 'enum')
+      named.push(...[old ?? [], now ?? []].flat());
+    else if (!isDeepEqual(compiledPartsOf(old), compiledPartsOf(now))) redefined.push(now);
+  }
   await recompileUsers(redefined, ddl);
+  await recompileBodiesNaming(named, ddl);
   return result;
 }

@@ -1,3 +1,4 @@
+import { quoteIdentifier } from '@themisdb/sql';
 import { type SqlSchema } from '@themisdb/planner';
 import type { SqlContext } from '@themisdb/sql';
 import { type Catalog, oidOfCollection, entryWithOid } from '@themisdb/catalog';
@@ -40,6 +41,10 @@ export function bindingSchema(
     userType: (name, schema, isStored) => names.userType(name, schema, isStored),
     routines: (name, schema) => names.routines(name, schema),
     parseBody: (text) => statement.parser.parse(text),
+    overrideSearchPath: (schemas) =>
+      statement.scope.parameters.override([
+        ['search_path', [...schemas.map((each) => quoteIdentifier(each)), 'pg_temp'].join(', ')],
+      ]),
     compileBody: (call, binder) =>
       statement.scope.engine.compileBody(call, binder, statement.scope),
     hasRoutines: (schema) => names.hasRoutines(schema),

@@ -87,22 +87,28 @@ function addressesOf(
 ): Address[] {
   const texts = parts.flatMap((part) => part.texts);
   const sources = sourcesOf(texts, catalog);
-  const literals = texts
-    .flatMap(bindingsOf)
-    .flatMap((each) => (each.kind === 'object literal' ? each.oid : []));
-  return usedBy(parts, catalog.whole, catalog.session.namespace).flatMap((entry): Address[] => {
-    const oid = oidOfCollection(entry);
-    if (traitsOf(entry).systemTable !== 'pg_class') return [addressOf(entry)];
-    const source = sources.find(({ table }) => table.oid === oid);
-    if (source !== undefined) {
-      const keys = source.table.constraints.filter((each) => source.usesKey && each.kind === 'p');
-      return [
-        ...columnsOf(source.table, source.columns),
-        ...keys.map((key): Address => ['pg_constraint', key.oid]),
-      ];
-    }
-    return [literals.includes(oid) ? ['pg_class', oid] : ['pg_type', oid + oidOffsets.type]];
+  const bindings = texts.flatMap(bindingsOf);
+  const literals = bindings.flatMap((each) => (each.kind === 'object literal' ? each.oid : []));
+  const namedParts = bindings.flatMap((each): Address[] => {
+    if (!('offset' in each) || (each.offset >= 0 && each.offset < oidOffsets.end)) return [];
+    return [[each.kind === 'constraint' ? 'pg_constraint' : 'pg_class', each.oid + each.offset]];
   });
+  const entries = usedBy(parts, catalog.whole, catalog.session.namespace).flatMap(
+    (entry): Address[] => {
+      const oid = oidOfCollection(entry);
+      if (traitsOf(entry).systemTable !== 'pg_class') return [addressOf(entry)];
+      const source = sources.find(({ table }) => table.oid === oid);
+      if (source !== undefined) {
+        const keys = source.table.constraints.filter((each) => source.usesKey && each.kind === 'p');
+        return [
+          ...columnsOf(source.table, source.columns),
+          ...keys.map((key): Address => ['pg_constraint', key.oid]),
+        ];
+      }
+      return [literals.includes(oid) ? ['pg_class', oid] : ['pg_type', oid + oidOffsets.type]];
+    },
+  );
+  return [...entries, ...namedParts];
 }
 
 /** PostgreSQL records no dependencies on the collations that cannot be dropped. */

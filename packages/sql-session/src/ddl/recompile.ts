@@ -1,0 +1,99 @@
+// The compiled expressions of a table contain the functions and types that they use, and so have to follow their changes.
+import {
+  byOid,
+  CatalogIndex,
+  sqlKindOf,
+  sqlNameOf,
+  sqlSchemaOf,
+  storesRows,
+  type CollectionInfo,
+} from '@themisdb/catalog';
+import { sqlTokens } from '@themisdb/sql';
+import { unlessInvalid } from '../system-catalog/names/bound-text.ts';
+import type { Ddl } from './ddl-context.ts';
+import { TableChange } from './tables/table-change.ts';
+import { draftOf } from './tables/table-draft.ts';
+
+/** Compiles the expressions of a table again, without checking or changing its rows. */
+export async function recompile(entry: CollectionInfo, ddl: Ddl): Promise<void> {
+  const { columns, sql } = draftOf(entry, ddl).finish();
+  const old = ddl.session.schema.catalog().byId(entry.id)!;
+  const keepsIndexes = sql.indexes!.every(
+    ({ fields }, i) => fields.join() === old.sql!.indexes![i]!.fields.join(),
+  );
+  if (keepsIndexes) return void (await ddl.session.schema.alterCollection(old, { columns, sql }));
+  const change = new TableChange(old, ddl);
+  change.draft.columns = columns;
+  await change.commit(false);
+}
+
+function identifiersIn(body: string): Set<string> {
+  const names = new Set<string>();
+  for (const { kind, text } of sqlTokens(body)) {
+    if (kind === 'word') names.add(text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()));
+    if (kind === 'quoted') names.add(text.slice(text.indexOf('"') + 1, -1).replaceAll('""', '"'));
+  }
+  return names;
+}
+
+const byIdentifierInBody = new CatalogIndex(
+  ({ sql }) => sql?.routine && [...identifiersIn(sql.routine.body)],
+);
+
+/**
+ * The functions whose string bodies can mean an object by its name. Such a body has no stored dependencies, and
+ * the object may be new.
+ */
+function bodiesNaming(object: CollectionInfo, ddl: Ddl): CollectionInfo[] {
+  if (sqlKindOf(object) !== 'function' && sqlKindOf(object) !== 'type') return [];
+  const schema = sqlSchemaOf(object);
+  return ddl
+    .lookup(byIdentifierInBody, object.sql!.routine?.name ?? sqlNameOf(object))
+    .filter((user) => {
+      const { body, searchPath = [] } = user.sql!.routine!;
+      return [...searchPath, sqlSchemaOf(user)].includes(schema) || identifiersIn(body).has(schema);
+    });
+}
+
+/** The oids of the tables whose expressions contain some objects, also through other functions and types. */
+function tablesContaining(objects: readonly CollectionInfo[], ddl: Ddl): Set<number> {
+  const reached = new Map(objects.map((each) => [each.oid, each]));
+  const tables = new Set<number>();
+  for (const used of reached.values()) {
+    const users = ddl
+      .dependentsOf(used)
+      .flatMap(({ entry, part }) =>
+        part.kind === 'policy' ||
+        part.kind === 'trigger' ||
+        (part.kind === 'object' && entry.sql?.view)
+          ? []
+          : entry,
+      );
+    for (const user of [...users, ...bodiesNaming(used, ddl)])
+      if (storesRows(user)) tables.add(user.oid);
+      else reached.set(user.oid, user);
+  }
+  return tables;
+}
+
+/** Call this after the definitions of objects have changed. */
+export async function recompileUsers(objects: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
+  for (const oid of tablesContaining(objects, ddl))
+    await recompile(ddl.lookup(byOid, oid)[0]!, ddl);
+}
+
+/**
+ * Call this after names have gained, lost or changed their meaning. A migration may drop a function before it creates the
+ * next, so a table whose index no longer compiles keeps its expressions for the time being.
+ */
+export async function recompileBodiesNaming(
+  objects: readonly CollectionInfo[],
+  ddl: Ddl,
+): Promise<void> {
+  const bodies = objects.flatMap((each) => bodiesNaming(each, ddl));
+  for (const oid of tablesContaining(bodies, ddl)) {
+    const table = ddl.lookup(byOid, oid)[0]!;
+    if (unlessInvalid(() => draftOf(table, ddl).finish()) !== undefined)
+      await recompile(table, ddl);
+  }
+}

@@ -24,7 +24,7 @@ const others = [
   `SELECT time_bucket(«'1 hour'», time), host, avg(value) FROM cpu WHERE ${before} AND value > 3 GROUP BY 1, 2`,
 ];
 
-test.each(byEffort([4], [1, 4]))(
+test.each(byEffort([1], [1, 4]))(
   'a time series reads only the points that matter, on %i shards',
   (shards) =>
     withCountingSql(shards, async ({ sql, measure }) => {
@@ -32,6 +32,8 @@ test.each(byEffort([4], [1, 4]))(
         'CREATE TABLE cpu () USING timeseries',
         `INSERT INTO cpu (time, value, host, core)
         SELECT to_timestamp(g * 400.007), abs(g * 37 % 101), 'h' || abs(g % 3), 'c' || abs(g % 2) FROM generate_series(-300, 300) g`,
+        `INSERT INTO cpu (time, value, host, core)
+        SELECT to_timestamp(g * 200.003 + 1), abs(g * 37 % 101), 'long', 'c0' FROM generate_series(-300, 300) g`,
         'CREATE TABLE plain AS SELECT time, value, tags, host::text, core::text FROM cpu',
       );
       for (const query of [...atEnds, ...others]) {
@@ -40,17 +42,18 @@ test.each(byEffort([4], [1, 4]))(
         for (const [text, params] of new Map([[withLiterals(query), []], withParameters(query)])) {
           const { result, rowsRead } = await measure(text, params);
           expect.soft(result, text).toBe(expected.result);
-          if (atEnds.includes(query)) expect.soft(rowsRead, text).toBeLessThanOrEqual(24);
+          if (atEnds.includes(query)) expect.soft(rowsRead, text).toBeLessThanOrEqual(28);
         }
       }
-      // Only an expression over columns counts the values that no kernel has computed.
+      // Only an expression over columns counts the values that no kernel has computed, and not below a Gather.
+      if (shards > 1) return;
       const valuesWithoutKernel = async (key: string): Promise<number> => {
         const plan = await sql.rows(
-          `EXPLAIN ANALYZE SELECT ${key}, host, avg(value) FROM cpu GROUP BY 1, 2`,
+          `EXPLAIN ANALYZE SELECT ${key}, avg(value) FROM cpu WHERE host = 'long' GROUP BY 1`,
         );
         return Number(/without Kernel: (\d+)/.exec(plan.join())?.[1] ?? 0);
       };
       expect(await valuesWithoutKernel('md5(time::text)')).toBeGreaterThan(500);
-      expect(await valuesWithoutKernel("time_bucket('1 hour', time)")).toBeLessThan(50);
+      expect(await valuesWithoutKernel("time_bucket('1 hour', time)")).toBe(0);
     }),
 );

@@ -78,7 +78,7 @@ export function makePointColumnScan(
     async *open(input, run) {
       for await (const outers of asRows(input, run))
         for (const outer of outers)
-          for await (const part of partsOf(deps, outer, run, {})) {
+          for await (const part of coalesced(partsOf(deps, outer, run, {}))) {
             const vectors = fields.map(({ steps }) => columnOf(part, steps));
             for (let start = 0; start < part.times.length; start += columnRowsMax) {
               const end = Math.min(part.times.length, start + columnRowsMax);
@@ -91,6 +91,42 @@ export function makePointColumnScan(
     },
   };
 }
+
+/** Joins the parts of a sparse series, whose chunks are too small for kernels. */
+async function* coalesced(parts: AsyncIterable<SeriesPart>): AsyncGenerator<SeriesPart, void> {
+  let waiting: SeriesPart[] = [];
+  let count = 0;
+  const take = (): SeriesPart => {
+    const all = waiting;
+    const { series } = all[0]!;
+    const joined = { series, times: new Float64Array(count), values: new Float64Array(count) };
+    let at = 0;
+    for (const { times, values } of all) {
+      joined.times.set(times, at);
+      joined.values.set(values, at);
+      at += times.length;
+    }
+    waiting = [];
+    count = 0;
+    return joined;
+  };
+  for await (const part of parts) {
+    const isLarge = part.times.length >= joinedRowsMax;
+    if (
+      waiting.length > 0 &&
+      (isLarge || count >= joinedRowsMax || part.series !== waiting[0]!.series)
+    )
+      yield take();
+    if (isLarge) yield part;
+    else {
+      waiting.push(part);
+      count += part.times.length;
+    }
+  }
+  if (waiting.length > 0) yield take();
+}
+
+const joinedRowsMax = 2048;
 
 function columnOf({ series, times, values }: SeriesPart, steps: readonly string[]): Vector {
   if (sameSteps(steps, ['time'])) return new Numbers(times);

@@ -357,7 +357,7 @@ interface TransactionReads {
   ): AsyncIterableIterator<IndexEntry[]>;
   /**
    * Reads the edges of many vertices from in-memory adjacency lists, with one request per shard. A list is
-   * missing from the result if the transaction is read-write, if the vertex has very many edges, or if the
+   * missing from the result if the transaction has changed the vertex's edges, if it has very many, or if the
    * lists are not loaded yet. They are loaded once traversals have requested enough vertices.
    */
   edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists>;

@@ -59,6 +59,7 @@ import type { TransactionContext } from './context.ts';
 import { footprintOf, writesInto, type Footprint } from '../commit/footprint.ts';
 import { readPoints, readTotals } from './read-points.ts';
 import { readCollectionVersion } from './reader.ts';
+import { readEdges } from './edges.ts';
 import { runOnShards } from './fragments.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import { TransactionState } from './state.ts';
@@ -189,9 +190,7 @@ export class StoreTransaction implements Transaction {
 
   async edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
     this.#state.mustBeOpen();
-    // The adjacency cache does not record its reads.
-    if (!this.readOnly || !this.indexesReadable || this.#state.reads !== undefined) return [];
-    return this.#state.context.indexReader.edges(this.#state.view, collection.id, request, []);
+    return this.indexesReadable ? readEdges(this.#state, collection, request, this.snapshot) : [];
   }
 
   search(

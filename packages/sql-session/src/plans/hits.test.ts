@@ -67,6 +67,27 @@ test('a filter that fails on the columns of an index is still an error', () =>
     expect(message).toBe('division by zero');
   }));
 
+test("a filter on the columns of an index follows the session's settings", () =>
+  withSearchedTable(1, async ({ sql, searchAgain }) => {
+    for (const table of ['posts', 'plain'])
+      await sql.rows(
+        `ALTER TABLE ${table} ADD created timestamptz`,
+        `UPDATE ${table} SET created = timestamptz '2026-03-01 00:00Z' + id * interval '1 hour' WHERE id < 100`,
+      );
+    await sql.rows("SET TIME ZONE 'Asia/Tokyo'", 'SET extra_float_digits = -12');
+    for (const filter of [
+      "created::date = «'2026-03-02'»",
+      "date_trunc('day', created) = «'2026-03-02'»",
+      'extract(hour FROM created) = «3»',
+      "created::text LIKE «'2026-03-02%+09'»",
+      "(id / 7::float8)::text = «'0.429'»",
+      'created IS NOT NULL AND title COLLATE "en-x-icu" < «\'T3\'»',
+    ]) {
+      const { result } = await searchAgain(`SELECT id ${from} AND ${filter}`);
+      expect.soft(result, filter).toMatch(/^SELECT [1-9]/);
+    }
+  }));
+
 test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
   withSearchedTable(2, async ({ sql, search }) => {
     const prng = new Prng(1);

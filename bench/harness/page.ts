@@ -11,8 +11,9 @@ const introduction = `# Performance
 
 A ratio above 1 favours ThemisDB. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
+**A node has one event loop**, and uses about two cores.
 
-To repeat a row, run \`npm run bench -- WORKLOAD\` with [the options below](#measurements). [The benchmarks](../bench/README.md) generate this page.`;
+To repeat a row, [run](../bench/README.md) \`npm run bench -- WORKLOAD\` with [the options below](#measurements).`;
 
 /** Returns the generated files, by their paths in `docs/`. */
 export function generatedFiles(): Record<string, string> {

@@ -63,7 +63,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: processesMax,
     word: 'auto',
     summary:
-      'Number of server processes, to use more CPU cores. The processes share one port, the memory budgets and the data. The number is fixed when the data is created and must be the same on every node. `auto` keeps the existing number, or uses one process per two cores for new data.',
+      'Experimental: the number of server processes, to use more CPU cores. With two, a lookup costs about three times the CPU time. The processes share one port, the memory budgets and the data. The number is fixed when the data is created and must be the same on every node. `auto` keeps the existing number, or uses one process per two cores for new data.',
   },
   memoryBytes: {
     type: 'bytes',

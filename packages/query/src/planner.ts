@@ -85,6 +85,9 @@ interface CachedPlan {
   readonly structural: ReadonlyMap<string, Value>;
   /** Type ranks of the other parameters, because index selection may depend on them. */
   readonly types: readonly { readonly name: string; readonly rank: number }[];
+  /** In SQL: the parameters whose being null or not matters to the plan. */
+  readonly nulls: readonly { readonly name: string; readonly isNull: boolean }[];
+  readonly prunings: NonNullable<BoundPlan['prunings']>;
   /** The names of both kinds of parameters. */
   readonly names: ReadonlySet<string>;
   /** What the optimizer concluded from the values of the parameters. */
@@ -190,9 +193,15 @@ export class Planner {
   }
 
   #lookUp(request: StepRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
-    return this.#cache
-      .get(forCatalog(this.#keyOf(request), catalog))
-      ?.find((entry) => this.#fits(entry, catalog, params, request.sql !== undefined));
+    const key = forCatalog(this.#keyOf(request), catalog);
+    const fits = (entry: CachedPlan): boolean =>
+      this.#fits(entry, catalog, params, request.sql !== undefined);
+    const recent = this.#cache.get(key);
+    const pruned = recent?.find(({ prunings }) => prunings.length > 0);
+    const selected = pruned?.prunings.map(({ select }) => select(params));
+    return (
+      (selected && this.#cache.get(forPartitions(key, selected))?.find(fits)) ?? recent?.find(fits)
+    );
   }
 
   #keptPlan(request: StepRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
@@ -228,8 +237,12 @@ export class Planner {
     let step;
     while (!(step = reads.during(() => planning.next())).done) yield;
     const made = { ...step.value, reads };
-    if (made.unsampled.length === 0)
-      this.#remember(forCatalog(planKey(request), catalog), made, catalog);
+    if (made.unsampled.length === 0) {
+      const key = forCatalog(planKey(request), catalog);
+      const selected = made.prunings.map((pruning) => pruning.selected);
+      this.#remember(key, made, catalog);
+      if (selected.length > 0) this.#remember(forPartitions(key, selected), made, catalog);
+    }
     return {
       ...made,
       catalogVersion: catalog.version,
@@ -377,7 +390,8 @@ export class Planner {
       assumptions: parameters.assumptions,
       sampled: Array.from(samples.values(), ({ stamp }) => stamp),
       literals,
-      ...keyOf(bound, params),
+      prunings: bound.prunings ?? [],
+      ...keyOf(bound, params, parameters),
     };
   }
 
@@ -386,7 +400,11 @@ export class Planner {
     if (entry.shards !== this.statistics.shards) return false;
     // The text of an SQL statement determines the names of its parameters.
     if (!isSql) for (const name of Object.keys(params)) if (!entry.names.has(name)) return false;
-    const { types, assumptions, sampled, counts } = entry;
+    const { types, nulls, prunings, assumptions, sampled, counts } = entry;
+    for (let i = 0; i < nulls.length; i++)
+      if ((params[nulls[i]!.name] === null) !== nulls[i]!.isNull) return false;
+    for (let i = 0; i < prunings.length; i++)
+      if (prunings[i]!.select(params) !== prunings[i]!.selected) return false;
     for (let i = 0; i < types.length; i++) {
       const { name, rank } = types[i]!;
       const value = params[name];
@@ -461,9 +479,19 @@ function* bindAql(
 /** The estimated heap size of a syntax tree and its plan, per character of the query. */
 export const planBytesPerCharacter = 150;
 
+/** The estimated heap size of the compiled condition that selects one partition. */
+const guardBytes = 2048;
+
 function plansBytes(variants: CachedPlan[], key: string): number {
   const embedded = variants.flatMap(({ structural }) => [...structural.values()]);
-  return variants.length * key.length * planBytesPerCharacter + valueBytes(embedded);
+  const guards = variants
+    .flatMap(({ prunings }) => prunings)
+    .reduce((sum, { partitions }) => sum + partitions, 0);
+  return (
+    variants.length * key.length * planBytesPerCharacter +
+    guards * guardBytes +
+    valueBytes(embedded)
+  );
 }
 
 function allParams(params: Params, { literals }: CachedPlan, { step }: StepRequest): Params {
@@ -474,6 +502,11 @@ function allParams(params: Params, { literals }: CachedPlan, { step }: StepReque
 /** A plan for a partial catalog is shared only by callers who see the same collections. */
 function forCatalog(key: string, catalog: Catalog): string {
   return catalog.isPartial === true ? `\u0001${readerKey(catalog)}\u0001${key}` : key;
+}
+
+/** Each selection of partitions has variants of its own, because a table can have many more than a text has variants. */
+function forPartitions(key: string, selected: readonly string[]): string {
+  return `${key}\u0000${selected.join(';')}`;
 }
 
 function flagsOf(request: StepRequest): number {
@@ -513,11 +546,17 @@ function indexesReadable({ options, transaction }: QueryRequest): boolean {
 function keyOf(
   bound: BoundPlan,
   params: Params,
-): Pick<CachedPlan, 'structural' | 'types' | 'names'> {
-  const { structuralParams, runtimeParams } = bound;
+  { typeTested, nullTested }: Parameters,
+): Pick<CachedPlan, 'structural' | 'types' | 'nulls' | 'names'> {
+  const { structuralParams, runtimeParams, nullTestedParams } = bound;
+  const ranked = nullTestedParams === undefined ? runtimeParams : typeTested;
+  const nullable = new Set(nullTestedParams && [...nullTestedParams, ...nullTested]);
   return {
     structural: new Map([...structuralParams].map((name) => [name, params[name]!])),
-    types: [...runtimeParams].map((name) => ({ name, rank: typeRank(params[name]!) })),
+    types: [...ranked]
+      .filter((name) => runtimeParams.has(name))
+      .map((name) => ({ name, rank: typeRank(params[name]!) })),
+    nulls: [...nullable].map((name) => ({ name, isNull: params[name] === null })),
     names: new Set([...structuralParams, ...runtimeParams]),
   };
 }

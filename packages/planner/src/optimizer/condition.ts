@@ -171,8 +171,7 @@ export function excludesNull(condition: Condition, parameters: Parameters): bool
       [value],
       ([list]) => isArray(list) && !list.includes(null),
     );
-  // A plan is only reused for parameters of the same types.
-  if (value.type === 'Reference') return (parameters.peek(value) ?? null) !== null;
+  if (value.type === 'Reference') return parameters.isNeverNull(value);
   return parameters.assume('not null', [value], ([known = null]) => known !== null);
 }
 

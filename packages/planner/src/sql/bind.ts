@@ -91,7 +91,7 @@ export interface BoundStatement extends BoundPlan {
 }
 
 export interface BindOptions {
-  /** The parameters. The plan is valid for all values that are null in the same places. */
+  /** The parameters. See `nullTestedParams` and `prunings` for how the plan depends on them. */
   readonly values?: readonly Value[];
   /** Whether `IN`, `ANY` and `ALL` join their subqueries, which can spill, instead of collecting them in arrays. */
   readonly joinsSubqueries?: boolean;
@@ -162,6 +162,8 @@ export function bindStatement(
     literals,
     runtimeParams,
     structuralParams: new Set(),
+    nullTestedParams: context.nullTestedParams,
+    prunings: context.prunings,
     parameterTypes,
     columns: outputs?.map(({ name, value: { type, typmod, origin, collation, declared } }) => ({
       ...(declared && { domain: declared }),

@@ -12,6 +12,7 @@ import {
 } from '@themisdb/sql';
 import type { Catalog, CollectionInfo, CollationRef } from '@themisdb/catalog';
 import type { Statement } from '@themisdb/expression';
+import type { Pruning } from '../plan/bound-plan.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, SubqueryNode } from '../plan/node.ts';
 import type { Names, Scope as NameScope, Variables } from './scope.ts';
@@ -237,8 +238,11 @@ export class BindContext {
   readonly binders: Binders;
   /** By the number of a parameter, less one. The binder fills in the types that the client left open. */
   readonly parameterTypes: (SqlType | undefined)[];
-  /** The values of the parameters, unless the statement is only being described. A plan depends on which are null. */
+  /** The values of the parameters, unless the statement is only being described. */
   readonly values: readonly Value[] | undefined;
+  /** See `BoundPlan`. */
+  readonly nullTestedParams: Set<string> = new Set();
+  readonly prunings: Pruning[] = [];
   /** Lists of parameters that all get the type that is inferred for the first. */
   readonly parametersOfOneType: (readonly number[])[] = [];
   readonly literals: Map<string, Value> = new Map();
@@ -276,7 +280,10 @@ export class BindContext {
   /** The tables in FROM to which a clause such as FOR UPDATE applies. */
   readonly lockedRanges: Set<pg.RangeVar> = new Set();
   /** For each table in FROM, the WHERE clause that can rule out partitions. */
-  readonly conditions: Map<pg.RangeVar, pg.Node | undefined> = new Map();
+  readonly conditions: Map<
+    pg.RangeVar,
+    { readonly where: pg.Node | undefined; readonly variables: Variables | undefined }
+  > = new Map();
   /** Counts the calls of volatile functions. */
   volatileCalls = 0;
   /** The work of the calls that were evaluated while binding. */

@@ -1,5 +1,6 @@
 // A partitioned table reads as the UNION ALL of its partitions. A comparison of the partition key with a literal or a
-// parameter leaves out the others: at once if it can, and otherwise by a filter in front of each scan.
+// parameter leaves out the others. The plan is then reused only for parameters that select the same partitions. A
+// comparison that depends on the time becomes a filter in front of each scan.
 
 import {
   type Partition,
@@ -9,18 +10,23 @@ import {
   type CollectionInfo,
 } from '@themisdb/catalog';
 import { packedRowsOf, types, type pg } from '@themisdb/sql';
-import { constantValue } from '@themisdb/expression';
+import type { Value } from '@themisdb/base';
+import { constantValue, engineValue } from '@themisdb/expression';
+import { compileForPlanning, type TryEvaluate } from '../optimizer/statistics/evaluate.ts';
+import { variablesOf } from '../plan/variables.ts';
+import type { Pruning } from '../plan/bound-plan.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './expressions/bind-call.ts';
 import { tryFit } from './expressions/coerce.ts';
 import { tableColumns } from './collection-table.ts';
-import { bind, type BindContext, type Site } from './context.ts';
+import { bind, type BindContext, type Scope, type Site } from './context.ts';
 import { compare } from './expressions/operators.ts';
 import { Scope as NameScope, type Table } from './scope.ts';
 import { itemsOf, namesOf, nodeAs, typeOfNode, walk } from './tree.ts';
 import {
   aqlCall,
+  arrayOf,
   binary,
   constant,
   form,
@@ -103,7 +109,10 @@ function guardsOf(
   );
   if (range === undefined || column === undefined || range.alias?.colnames !== undefined)
     return partitions.map(() => true);
+  const { where, variables } = context.conditions.get(range) ?? {};
   const site: Site = { context, scope: new NameScope(), nodes: undefined, clause: 'WHERE' };
+  // In a function, `$1` is an argument of that function.
+  site.scope.variables = variables;
   const spellings = [column.name, `${range.alias?.aliasname ?? range.relname}\0${column.name}`];
   const isKey = (node: pg.Node | undefined): boolean =>
     spellings.includes(namesOf(nodeAs(node, 'ColumnRef')?.fields).join('\0'));
@@ -166,7 +175,7 @@ function guardsOf(
       ? !isElsewhere
       : binary('!=', isElsewhere, literal(true));
   };
-  const usable = [...comparisons(context.conditions.get(range), isKey)].filter(
+  const usable = [...comparisons(where, isKey)].filter(
     ([, values]) => values.length <= listedMax && values.every(isFixed),
   );
   return partitions.map((each) =>
@@ -185,10 +194,12 @@ function guardsOf(
 /** Notes the WHERE clause that applies to the tables of a FROM clause. */
 export function noteCondition(
   { fromClause, whereClause }: pg.SelectStmt,
+  { variables }: Scope,
   context: BindContext,
 ): void {
   walk(whereClause && fromClause, (node) => {
-    if ('RangeVar' in node) context.conditions.set(node.RangeVar, whereClause);
+    if ('RangeVar' in node)
+      context.conditions.set(node.RangeVar, { where: whereClause, variables });
     return (
       'JoinExpr' in node &&
       (node.JoinExpr.usingClause ?? node.JoinExpr.isNatural ?? node.JoinExpr.alias) === undefined
@@ -218,20 +229,66 @@ export function branchesOf(
   range: pg.RangeVar | undefined,
   context: BindContext,
 ): Branch[] {
-  const below = (parent: CollectionInfo, guard: Guard): Branch[] => {
+  const below = (parent: CollectionInfo, guard: Guard): Candidate[] => {
     if (guard === false) return [];
-    const partition = parent === table ? table : through(parent, table, context);
-    if (parent.sql!.partitioning === undefined) {
-      context.reads.add(parent);
-      return [{ partition, guard: guard === true ? [] : [context.filter(guard)] }];
-    }
+    if (parent.sql!.partitioning === undefined) return [{ leaf: parent, guard }];
+    if (parent !== table) context.definitions.add(parent);
     const partitions = partitionsOf(parent, context.schema.catalog);
     return guardsOf(parent, partitions, range, context).flatMap((own, i) =>
       below(partitions[i]!.table, combined('&&', [guard, own])),
     );
   };
-  const branches = range === undefined || range.inh === true ? below(table, true) : [];
+  const candidates = range === undefined || range.inh === true ? below(table, true) : [];
+  const branches = pruned(candidates, context).map(({ leaf, guard }): Branch => {
+    context.reads.add(leaf);
+    return {
+      partition: leaf === table ? table : through(leaf, table, context),
+      guard: guard === true ? [] : [context.filter(guard)],
+    };
+  });
   return branches.length > 0 ? branches : [{ partition: table, guard: [] }];
+}
+
+interface Candidate {
+  readonly leaf: CollectionInfo;
+  readonly guard: true | Expression;
+}
+
+/** Decides the guards that depend only on the statement's parameters, if their values are known. */
+function pruned(candidates: readonly Candidate[], context: BindContext): readonly Candidate[] {
+  const { values } = context;
+  const guards = arrayOf(candidates.map(({ guard }) => (guard === true ? literal(true) : guard)));
+  const names = [...variablesOf(guards)];
+  if (values === undefined || names.length === 0 || !names.every((name) => /^@\d+$/.test(name)))
+    return candidates;
+  const evaluate = compileForPlanning(guards, names);
+  const positions = positionsFor(
+    evaluate,
+    names.map((name) => engineValue(values[Number(name.slice(1)) - 1] ?? null)),
+  );
+  context.prunings.push({
+    partitions: candidates.length,
+    select: selector(evaluate, names),
+    selected: String(positions),
+  });
+  return positions?.map((i) => ({ leaf: candidates[i]!.leaf, guard: true })) ?? candidates;
+}
+
+/** Returns undefined if the evaluation fails. The guards then stay in the plan, and raise their error when it runs. */
+function positionsFor(evaluate: TryEvaluate, row: Value[]): number[] | undefined {
+  const results = evaluate([row], 0)?.[0] as Value[] | undefined;
+  return results?.flatMap((holds, i) => (holds === true ? [i] : []));
+}
+
+/** A function of its own, so that a cached plan does not keep the state of the binder. */
+function selector(evaluate: TryEvaluate, names: readonly string[]): Pruning['select'] {
+  return (params) =>
+    String(
+      positionsFor(
+        evaluate,
+        names.map((name) => params[name.slice(1)] ?? null),
+      ),
+    );
 }
 
 /** A loop over the entities of one collection. */

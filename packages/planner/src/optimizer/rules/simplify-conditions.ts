@@ -67,13 +67,13 @@ function truthOf([value]: readonly Known[]): boolean | undefined {
   return value === undefined ? undefined : truthy(value);
 }
 
-/** Reduces `city = coalesce($1, city)` to `city = $1`. A plan is only reused for parameters of the same types. */
+/** Reduces `city = coalesce($1, city)` to `city = $1`. */
 function withoutDefaults(condition: Expression, parameters: Parameters): Expression {
   if (condition.type !== 'Binary') return condition;
   const [left, right] = [condition.left, condition.right].map((side) => {
     const [first] = operandsOf(side, 'coalesce');
     const isPlain = first !== undefined && ['Reference', 'String', 'Number'].includes(first.type);
-    return isPlain && (parameters.peek(first) ?? null) !== null ? first : side;
+    return isPlain && parameters.isNeverNull(first) ? first : side;
   }) as [Expression, Expression];
   return left === condition.left && right === condition.right
     ? condition

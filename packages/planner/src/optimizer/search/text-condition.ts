@@ -147,7 +147,7 @@ function isTexts(node: Expression, context: RuleContext): boolean {
   // The binder turns a long literal into a parameter named `@#…`. Unlike a real parameter, it has the
   // same value in every execution of the plan.
   if (node.type === 'Reference' && node.name.startsWith('@#')) {
-    const value = context.parameters.get(node.name.slice(1));
+    const value = context.parameters.getTyped(node.name.slice(1));
     return isArray(value) && value.every((each) => typeof each === 'string');
   }
   return isTokens(node, context);
@@ -157,7 +157,7 @@ function isText(node: Expression, context: RuleContext): boolean {
   if (node.type === 'String') return true;
   // A plan is only reused for parameters of the same types.
   if (node.type === 'Reference' && node.name.startsWith('@'))
-    return typeof context.parameters.get(node.name.slice(1)) === 'string';
+    return typeof context.parameters.getTyped(node.name.slice(1)) === 'string';
   return node.type === 'Index' && isTokens(node.object, context);
 }
 

@@ -22,6 +22,9 @@ const similarFactor = 3;
  */
 export class Parameters {
   readonly assumptions: Assumption[] = [];
+  /** The parameters of which the optimizer has used the type of the value, and those of which it has used only nullness. */
+  readonly typeTested: Set<string> = new Set();
+  readonly nullTested: Set<string> = new Set();
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly #params: Params;
   readonly #literals: Params;
@@ -35,7 +38,23 @@ export class Parameters {
     this.clock = clock;
   }
 
-  /** The value of a parameter (without @). Only its type is the same in every execution of the plan. */
+  /** Like `get`, but the type of the value is the same in every execution of the plan. */
+  getTyped(name: string): Known {
+    if (!Object.hasOwn(this.#literals, name)) this.typeTested.add(name);
+    return this.get(name);
+  }
+
+  /** Whether a constant or a reference is known not to be null in any execution of the plan. */
+  isNeverNull(value: Expression): boolean {
+    const known = this.peek(value);
+    if (known !== undefined && value.type === 'Reference') {
+      const name = value.name.slice(1);
+      if (!Object.hasOwn(this.#literals, name)) this.nullTested.add(name);
+    }
+    return (known ?? null) !== null;
+  }
+
+  /** The value of a parameter (without @) in this execution. Results must not depend on it. */
   get(name: string): Known {
     return Object.hasOwn(this.#literals, name) ? this.#literals[name] : this.#params[name];
   }

@@ -162,13 +162,16 @@ function bindConstant(
 
 export function bindParameter(
   { number = 0, location }: pg.ParamRef,
-  { context }: Pick<Site, 'context'>,
+  { context, clause }: Pick<Site, 'context'> & Partial<Site>,
 ): Typed {
-  const { values, hasParameterArray } = context;
+  const { hasParameterArray } = context;
+  // One plan stores any values, whichever of them are null.
+  const values = clause === 'VALUES' || clause === 'UPDATE' ? undefined : context.values;
   const type = context.declareParameter(number, location);
   const more = { location, parameter: type === undefined ? number : undefined };
   if (hasParameterArray)
     return typed(element(context.allParameters, number - 1), type ?? types.unknown, [], more);
+  if (values !== undefined) context.nullTestedParams.add(String(number));
   if (type !== undefined && values?.[number - 1] === null) return constant(null, type, location);
   const isNullable = values === undefined;
   return typed(variable(`@${number}`), type ?? types.unknown, [], { ...more, isNullable });

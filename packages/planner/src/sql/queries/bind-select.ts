@@ -98,7 +98,7 @@ function bindCompound(select: Select, scope: Scope, context: BindContext): Bound
 
 function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSelect {
   const volatileCalls = context.volatileCalls;
-  noteCondition(select, context);
+  noteCondition(select, scope, context);
   noteLockedRanges(select, context);
   const from = bindFrom(select.fromClause, scope, context);
   scope.names = from;

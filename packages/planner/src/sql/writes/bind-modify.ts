@@ -396,7 +396,7 @@ function bindAffected(
 ): { row: string; site: Site; others: Names } {
   const [own, row] = target.scan();
   const { written, range, context } = target;
-  context.conditions.set(range, where);
+  context.conditions.set(range, { where, variables: target.scope.variables });
   const nodes =
     target.partitions === undefined
       ? scanTable(row, written, context)

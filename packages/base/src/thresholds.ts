@@ -133,6 +133,8 @@ export interface Thresholds {
   readonly planVariantsMax: number;
   /** A longer SQL statement is parsed each time. */
   readonly cachedTextLengthMax: number;
+  /** A literal becomes a parameter once so many statements of its shape have differed in it from the first. */
+  readonly literalChangesMin: number;
   /** Each parameter takes a register in every row, so more parameters are passed as one array. */
   readonly separateParametersMax: number;
   /** A longer constant array is kept outside the expression. */
@@ -206,6 +208,7 @@ export const thresholds: Thresholds = {
   similarRows: 10,
   planVariantsMax: 8,
   cachedTextLengthMax: 16 * 1024,
+  literalChangesMin: 1,
   separateParametersMax: 200,
   inlinedElementsMax: 100,
   sharedSizeMin: 30,

@@ -287,7 +287,8 @@ export class Planner {
 
   /** Like `planKey`, but reuses the last key for a repeated query, which saves building and hashing a long string. */
   #keyOf(request: StepRequest): string {
-    const { text, namespace, options, step, transaction } = request;
+    const { namespace, options, step, transaction } = request;
+    const text = request.sql?.template ?? request.text;
     const isPlain =
       step === undefined &&
       request.joinsSubqueries !== true &&
@@ -521,7 +522,8 @@ function flagsOf(request: StepRequest): number {
 }
 
 export function planKey(request: StepRequest): string {
-  const { text, namespace, options } = request;
+  const { namespace, options } = request;
+  const text = request.sql?.template ?? request.text;
   const flags = flagsOf(request);
   const language = request.sql === undefined ? '' : `sql ${request.sql.variant}`;
   return `${namespace}\u0000${flags}${stepKey(request.step)}${options?.optimizer?.rules?.join() ?? ''}\u0000${language}\u0000${text}`;

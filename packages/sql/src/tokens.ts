@@ -11,30 +11,40 @@ const continuation = String.raw`'[ \t\f\v]*(?:--[^\n\r]*)?[\n\r](?:[ \t\n\r\f\v]
 const escapeString = String.raw`[eE]'(?:[^'\\]+|\\[^]|''|${continuation})*'?`;
 const plainString = String.raw`(?:[bBxXnN]|[uU]&)?'(?:[^']+|''|${continuation})*'?`;
 
+/** Each kind of token, with its possible first characters. The first pattern that matches wins. */
 const patterns = [
-  ['string', new RegExp(`${escapeString}|${plainString}`)],
-  ['quoted', /(?:[uU]&)?"(?:[^"]+|"")*"?/],
-  ['word', /[A-Za-z_\x80-\uffff][\w$\x80-\uffff]*/],
-  ['number', /(?:\d\w*(?:\.(?!\.)\w*)?|\.\d\w*)(?:(?<=[eE])[+-]\d+)?/],
-  ['parameter', /\$\d+/],
-  ['symbol', /[^]/],
+  {
+    kind: 'string',
+    first: /['beunx]/i,
+    pattern: new RegExp(`${escapeString}|${plainString}`, 'y'),
+  },
+  { kind: 'quoted', first: /["uU]/, pattern: /(?:[uU]&)?"(?:[^"]+|"")*"?/y },
+  { kind: 'word', first: /[a-z_\x80]/i, pattern: /[A-Za-z_\x80-\uffff][\w$\x80-\uffff]*/y },
+  {
+    kind: 'number',
+    first: /[\d.]/,
+    pattern: /(?:\d\w*(?:\.(?!\.)\w*)?|\.\d\w*)(?:(?<=[eE])[+-]\d+)?/y,
+  },
+  { kind: 'parameter', first: /\$/, pattern: /\$\d+/y },
 ] as const;
-const anyToken = new RegExp(patterns.map(([, pattern]) => `(${pattern.source})`).join('|'), 'y');
+/** The last entry stands for all characters beyond ASCII. */
+const patternsByCode = Array.from({ length: 129 }, (_, code) =>
+  patterns.filter(({ first }) => first.test(String.fromCharCode(code))),
+);
 const blank = /[ \t\n\r\f\v]+|--[^\n\r]*/y;
 const dollarQuote = /\$(?:[A-Za-z_\x80-\uffff][\w\x80-\uffff]*)?\$/y;
 
-function matchAt(pattern: RegExp, text: string, start: number): RegExpExecArray | null {
+/** The length of the match at a position, or 0. */
+function lengthAt(pattern: RegExp, text: string, start: number): number {
   pattern.lastIndex = start;
-  return pattern.exec(text);
+  return pattern.test(text) ? pattern.lastIndex - start : 0;
 }
 
 /** Splits any text into tokens, without validating it. Each character of an operator is a token of its own. */
 export function* sqlTokens(text: string): Generator<SqlToken, void> {
   for (let start = 0; start < text.length;) {
-    const skipped = text.startsWith('/*', start)
-      ? commentLength(text, start)
-      : matchAt(blank, text, start)?.[0].length;
-    if (skipped !== undefined) {
+    const skipped = blankLength(text, start);
+    if (skipped > 0) {
       start += skipped;
       continue;
     }
@@ -45,8 +55,9 @@ export function* sqlTokens(text: string): Generator<SqlToken, void> {
 }
 
 function tokenAt(text: string, start: number): SqlToken {
-  const quote = text[start] === '$' ? matchAt(dollarQuote, text, start)?.[0] : undefined;
-  if (quote !== undefined) {
+  const quoteLength = text[start] === '$' ? lengthAt(dollarQuote, text, start) : 0;
+  if (quoteLength > 0) {
+    const quote = text.slice(start, start + quoteLength);
     const end = text.indexOf(quote, start + quote.length);
     return {
       kind: 'string',
@@ -54,8 +65,19 @@ function tokenAt(text: string, start: number): SqlToken {
       start,
     };
   }
-  const match = matchAt(anyToken, text, start)!;
-  return { kind: patterns[match.indexOf(match[0], 1) - 1]![0], text: match[0], start };
+  for (const { kind, pattern } of patternsByCode[Math.min(text.charCodeAt(start), 128)]!) {
+    const length = lengthAt(pattern, text, start);
+    if (length > 0) return { kind, text: text.slice(start, start + length), start };
+  }
+  return { kind: 'symbol', text: text[start]!, start };
+}
+
+/** The length of the white space or the comment at a position. */
+function blankLength(text: string, start: number): number {
+  const first = text[start]!;
+  if (first === ' ') return 1;
+  if (first === '/') return text[start + 1] === '*' ? commentLength(text, start) : 0;
+  return first < ' ' || first === '-' ? lengthAt(blank, text, start) : 0;
 }
 
 /** Block comments nest. */

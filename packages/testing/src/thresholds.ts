@@ -62,6 +62,8 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   similarRows: [0, 2],
   planVariantsMax: [1, 2],
   cachedTextLengthMax: [0, 60],
+  // Every literal that can become a parameter does so at once, or none ever does.
+  literalChangesMin: [0, 1e9],
   separateParametersMax: [1, 2],
   inlinedElementsMax: [0, 2],
   sharedSizeMin: [2, 6],

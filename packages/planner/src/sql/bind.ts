@@ -77,6 +77,8 @@ export interface ResultColumn {
 
 export interface BoundStatement extends BoundPlan {
   readonly parameterTypes: readonly SqlType[];
+  /** The numbers of the parameters without a declared type in whose place a string literal could mean something else. */
+  readonly unlikeLiterals: ReadonlySet<number>;
   /** Undefined if the statement returns no rows. */
   readonly columns: readonly ResultColumn[] | undefined;
   /** The tables and views that the statement names. */
@@ -165,6 +167,7 @@ export function bindStatement(
     nullTestedParams: context.nullTestedParams,
     prunings: context.prunings,
     parameterTypes,
+    unlikeLiterals: context.unlikeLiterals,
     columns: outputs?.map(({ name, value: { type, typmod, origin, collation, declared } }) => ({
       ...(declared && { domain: declared }),
       name,

@@ -245,6 +245,8 @@ export class BindContext {
   readonly prunings: Pruning[] = [];
   /** Lists of parameters that all get the type that is inferred for the first. */
   readonly parametersOfOneType: (readonly number[])[] = [];
+  /** See `BoundStatement`. */
+  readonly unlikeLiterals: Set<number> = new Set();
   readonly literals: Map<string, Value> = new Map();
   readonly reads: Set<CollectionInfo> = new Set();
   readonly writes: Set<CollectionInfo> = new Set();

@@ -248,6 +248,8 @@ export interface QueryRequest {
 
 /** An SQL statement, as the planner sees it. Its results are arrays of column values. */
 export interface SqlSource {
+  /** Replaces the text in the key of the plan, if statements with other literals share it. */
+  readonly template?: string | undefined;
   /** Identifies everything besides the text, the namespace, the catalog and the parameters that `bind` depends on. */
   readonly variant: string;
   /** The place in which the planner keeps the last plan of a prepared statement, to find it without a lookup. */

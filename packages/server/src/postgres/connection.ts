@@ -268,11 +268,10 @@ export class Connection implements Batch<SqlServices> {
         : session.syncCatalog(
             typeOids.every((oid) => oid === 0 || session.catalog.typeByOid(oid)) ? 'known' : 'all',
           ),
-      () =>
-        session.prepare(
-          text,
-          typeOids.map((oid) => parameterType(oid, session)),
-        ),
+      () => {
+        const declared = typeOids.map((oid) => parameterType(oid, session));
+        return name === '' ? session.prepareOnce(text, declared) : session.prepare(text, declared);
+      },
     );
     return andThen(preparing, (statement) => {
       session.statements.add(name, (this.#parsed = statement));

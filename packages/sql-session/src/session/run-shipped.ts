@@ -53,7 +53,7 @@ export async function runShipped(
     draws = new Draws(drawn);
     session.sequences.aroundDraw = draws.next;
     session.block.joined = transaction;
-    const statement = await session.prepare(
+    const statement = await session.prepareOnce(
       text,
       typeOids.map((oid) => session.catalog.typeByOid(oid)),
     );

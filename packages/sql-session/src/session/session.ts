@@ -23,8 +23,8 @@ import { databaseNameOf, temporarySchemaName } from '@themisdb/catalog';
 import type { SessionBody, SqlResponse } from '@themisdb/protocol';
 import {
   sqlError,
+  sqlstateOf,
   toSqlError,
-  types,
   type ParsedStatement,
   type SqlContext,
   type SqlErrorFacts,
@@ -38,11 +38,12 @@ import { prepareCall } from '../routines/call-statements.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
 import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
 import { Executor } from '../statement/executor.ts';
-import { withLiteralParameters } from '../statement/literal-parameters.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { PortalRegistry } from '../statement/portal-registry.ts';
+import type { Template } from '../statement/shapes/shape.ts';
 import {
   fixedRows,
+  prepareShared,
   prepareStatement,
   type CodeStatement,
   type Declared,
@@ -297,35 +298,64 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.statements.close('');
     this.portals.close('');
     this.activity.begin(text);
+    const runAsWritten = (): Awaitable<void> =>
+      andThen(this.parse(text), (all) =>
+        all.length > 1
+          ? this.#runScript(text, all, sink)
+          : this.#runParsed(text, all[0], true, sink),
+      );
     return this.work(() =>
-      andThen(this.#withLiteralParameters(text), (portal) =>
-        portal !== undefined
-          ? this.#runPortal(portal, true, sink)
-          : andThen(this.parse(text), (all) =>
-              all.length > 1
-                ? this.#runScript(text, all, sink)
-                : this.#runParsed(text, all[0], true, sink),
-            ),
+      andThen(this.#tryShare(text), (statement) =>
+        statement === undefined
+          ? runAsWritten()
+          : this.#runPortal(new Portal(statement, []), true, sink),
       ),
     );
   }
 
-  /** If the text with parameters is invalid, the original text is prepared instead and reports its own error. */
-  #withLiteralParameters(text: string): Awaitable<Portal | undefined> {
-    const shape = withLiteralParameters(text);
-    if (shape === undefined) return undefined;
-    const declared = shape.params.map(() => types.int4);
-    return orElse<Portal | undefined>(
-      () =>
-        andThen(
-          this.prepare(shape.text, declared),
-          (statement) => new Portal(statement, shape.params),
-        ),
-      (error) => {
-        if (isThemisError(error)) return undefined;
-        throw error;
-      },
+  /** Like `prepare`, for a statement that is used once. It can share its plan with those that have other literals. */
+  prepareOnce(text: string, declared: Declared): Awaitable<SessionStatement> {
+    if (declared.length > 0) return this.prepare(text, declared);
+    return this.work(() =>
+      andThen(this.#tryShare(text), (statement) => statement ?? this.prepare(text, declared)),
     );
+  }
+
+  /** See statement/shapes/shape.ts. Returns undefined if the text has yet to be prepared as written. */
+  #tryShare(source: string): Awaitable<SessionStatement | undefined> {
+    const finding = this.engine.cache.shapes.templateOf(source, (text) => this.parse(text));
+    return andThen(finding, (template) => {
+      if (template === undefined) return undefined;
+      return orElse(
+        () => this.#prepareTemplate(source, template),
+        async (error) => {
+          if (!isThemisError(error)) throw error;
+          const asWritten = await this.prepare(source, []);
+          if (/^(0A|42)/.test(sqlstateOf(error))) template.decline();
+          return asWritten;
+        },
+      );
+    });
+  }
+
+  #prepareTemplate(source: string, template: Template): Awaitable<SessionStatement | undefined> {
+    return andThen(this.parse(template.text), (all) => {
+      const parsed = { tree: all[0]!.tree, text: template.original, offset: 0 };
+      this.mustBeUsable(parsed);
+      return andThen(
+        this.#withCatalog((transaction) => prepareShared(this, parsed, template, transaction)),
+        (prepared): SessionStatement | undefined =>
+          prepared && { source, parsed, prepared, isSessionCommand: false, isShared: true },
+      );
+    });
+  }
+
+  /** Prepares a statement with the catalog that it is going to see. At READ COMMITTED, that is this node's newest. */
+  #withCatalog<Result>(
+    prepare: (transaction: Transaction | undefined) => Awaitable<Result>,
+  ): Awaitable<Result> {
+    const isNewest = this.block.isReadCommitted && this.session.schemaTransaction === undefined;
+    return isNewest ? prepare(undefined) : this.block.use(prepare);
   }
 
   async #runScript(text: string, all: readonly ParsedStatement[], sink: ResultSink): Promise<void> {
@@ -399,12 +429,12 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const prepare = (transaction: Transaction | undefined): Awaitable<PreparedStatement> =>
       prepareCall(this, parsed!, declared, transaction) ??
       prepareStatement(this, parsed!, declared, transaction);
-    // At READ COMMITTED, the statement is going to see this node's newest catalog.
-    const isNewest = this.block.isReadCommitted && this.session.schemaTransaction === undefined;
-    return andThen(
-      command ?? (isNewest ? prepare(undefined) : this.block.use(prepare)),
-      (prepared) => ({ source, parsed, prepared, isSessionCommand: command !== undefined }),
-    );
+    return andThen(command ?? this.#withCatalog(prepare), (prepared) => ({
+      source,
+      parsed,
+      prepared,
+      isSessionCommand: command !== undefined,
+    }));
   }
 
   prepareCommand(

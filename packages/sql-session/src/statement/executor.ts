@@ -14,7 +14,13 @@ import { retryReasonOf } from '@themisdb/protocol';
 import { isImmediate } from '../ddl/run-ddl.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import type { Portal, SessionStatement } from './portal.ts';
-import type { Declared, PreparedStatement, SqlRow, StatementResult } from './statement.ts';
+import {
+  haveSameColumns,
+  type Declared,
+  type PreparedStatement,
+  type SqlRow,
+  type StatementResult,
+} from './statement.ts';
 import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 import { startNearData, type Ship } from './shipping.ts';
 import { mayBeOutdatedDefinition } from './repeatable-errors.ts';
@@ -27,6 +33,7 @@ export interface ExecutorOwner extends BlockOwner {
   /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
   arrive(mayLag: boolean): void;
   syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
+  prepare(text: string, declared: Declared): Awaitable<SessionStatement>;
   prepareParsed(
     source: string,
     parsed: ParsedStatement | undefined,
@@ -155,7 +162,13 @@ export class Executor {
   /** Returns whether an outdated definition may have caused an error. */
   async #refresh(portal: Portal, error: unknown, catalogVersion: number): Promise<boolean> {
     const owner = this.#owner;
-    const { source, parsed, prepared } = portal.statement;
+    const { source, parsed, prepared, isShared } = portal.statement;
+    if (retryReasonOf(error) === 'result type changed' && isShared === true) {
+      const asWritten = await owner.prepare(source, []);
+      if (!portal.mayChangeColumns && !haveSameColumns(asWritten.prepared, prepared)) return false;
+      portal.statement = asWritten;
+      return true;
+    }
     if (retryReasonOf(error) === 'result type changed' && portal.mayChangeColumns) {
       portal.statement = await owner.prepareParsed(source, parsed, prepared.parameterTypes);
       return true;

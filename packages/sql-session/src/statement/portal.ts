@@ -25,6 +25,8 @@ export interface SessionStatement {
   readonly prepared: PreparedStatement;
   /** Whether the session runs the statement itself, as it does SET and COMMIT. */
   readonly isSessionCommand: boolean;
+  /** Set if the tree is that of a template. See shapes/shape.ts. */
+  readonly isShared?: true;
 }
 
 /** An estimate of the memory that the text, the tree and the plan of a statement take. */

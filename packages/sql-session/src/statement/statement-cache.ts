@@ -4,17 +4,18 @@ import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
 import type { CollectionInfo, CatalogReads } from '@themisdb/catalog';
 import type { ClusterFigure } from '../system-catalog/monitor.ts';
+import { Shapes } from './shapes/shape.ts';
 
 /** The facts about a query that hold for one search path and list of declared types. */
 export interface Description extends Pick<
   BoundStatement,
-  'parameterTypes' | 'columns' | 'locksRows' | 'procedure'
+  'parameterTypes' | 'unlikeLiterals' | 'columns' | 'locksRows' | 'procedure'
 > {
   readonly reads: CatalogReads;
   readonly modifies: boolean;
   readonly takesAdvisoryLocks: boolean;
-  /** Whether all the functions that it names can run on another node. */
-  readonly isPortable: boolean;
+  /** Set if all the functions that it names can run on another node. See `PreparedStatement`. */
+  readonly portableSignature: string | undefined;
   /** Whether it can run statements that write or lock, in volatile functions or in triggers. */
   readonly nestsStatements: boolean;
   /** Whether it could otherwise take its snapshot only after a volatile function has run. */
@@ -45,6 +46,7 @@ export type ParseSql = (text: string) => Awaitable<readonly ParsedStatement[]>;
 
 /** The syntax trees and descriptions of recent statements, by their text. All sessions of a node share it. */
 export class StatementCache {
+  readonly shapes: Shapes = new Shapes();
   readonly #load: () => Promise<SqlParser>;
   readonly #parse: ParseSql;
   readonly #entries = new LRUCache<string, Entry>({

@@ -60,6 +60,7 @@ import { explainOptionsOf, explainRows } from './explain.ts';
 import { lockTables, takesTableLock } from './lock-table.ts';
 import { absentDropOf, refusalOf } from './refusals.ts';
 import type { Description, StatementCache } from './statement-cache.ts';
+import type { Template } from './shapes/shape.ts';
 import { forgetPartition } from '../ddl/tables/partitions.ts';
 import { isPortableFunction, readsCatalog } from '../system-catalog/functions/define-function.ts';
 import { dropDependents } from '../ddl/drop-objects.ts';
@@ -88,6 +89,11 @@ export interface ExecuteOptions {
 /** A statement that may come from stored code. */
 export interface CodeStatement extends ParsedStatement {
   readonly variables?: CodeVariables;
+}
+
+/** A statement whose tree can be that of a template, which has parameters in the place of some literals of its text. */
+interface QueryStatement extends CodeStatement {
+  readonly template?: Pick<Template, 'text' | 'declared'>;
 }
 
 export type SqlRow = readonly Value[];
@@ -160,6 +166,35 @@ export function prepareStatement(
   );
 }
 
+/**
+ * Prepares a statement by means of its template. Returns undefined if its literals do not suit that.
+ *
+ * @param parsed The statement, with the tree of its template.
+ */
+export function prepareShared(
+  scope: StatementScope,
+  parsed: ParsedStatement,
+  template: Template,
+  transaction: Transaction | undefined,
+): Awaitable<PreparedStatement | undefined> {
+  const running = { scope, parser: scope.engine.cache.parser, transaction };
+  const { tree, text, offset } = parsed;
+  const preparing = prepareQuery(running, { tree, text, offset, template }, template.declared);
+  return andThen(preparing, (query) => {
+    const values = template.values(query.parameterTypes, query.unlikeLiterals, scope.context);
+    if (values === undefined) return undefined;
+    const { kind, columns, needsTransaction, portableSignature } = query;
+    return {
+      kind,
+      columns,
+      needsTransaction,
+      portableSignature,
+      parameterTypes: [],
+      execute: (_, options) => query.execute(values, options),
+    };
+  });
+}
+
 function withoutRows(
   kind: PreparedStatement['kind'],
   run: (options: ExecuteOptions, params: readonly Value[]) => Promise<string>,
@@ -214,6 +249,10 @@ interface UnusedPlan {
 
 function columnsKey(columns: readonly ResultColumn[] | undefined): string {
   return JSON.stringify(columns?.map(({ name, type }) => [name, identityOf(type)]) ?? null);
+}
+
+export function haveSameColumns(a: PreparedStatement, b: PreparedStatement): boolean {
+  return columnsKey(a.columns) === columnsKey(b.columns);
 }
 
 /** Rows of different shapes can have the same oid. */
@@ -271,7 +310,7 @@ const bindWithTypes: typeof bindStatement = (tree, schema, declared, options) =>
 
 function prepareQuery(
   running: RunningStatement & { readonly scope: StatementScope },
-  statement: CodeStatement,
+  statement: QueryStatement,
   declared: Declared,
 ): Awaitable<Query> {
   const { scope, transaction } = running;
@@ -280,10 +319,11 @@ function prepareQuery(
     engine: { cache },
   } = scope;
   const catalog = transaction?.catalog ?? session.catalog;
-  const { variables } = statement;
+  const { variables, template } = statement;
+  const text = template?.text ?? statement.text;
   const names = variables === undefined ? '' : JSON.stringify(variables);
-  const variant = `${session.namespace}${names} ${readerKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
-  const known = cache.description(statement.text, variant);
+  const variant = `${session.namespace}${names}${template ? ' template' : ''} ${readerKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
+  const known = cache.description(text, variant);
   if (known?.reads.holdFor(catalog) === true) return new Query(scope, statement, known);
   const reads = new CatalogReads(catalog);
   let bound: BoundStatement;
@@ -300,10 +340,10 @@ function prepareQuery(
     });
   }
   const description = {
-    ...reads.during(() => describe(bound, names, new SessionCatalog(scope, running).whole)),
+    ...reads.during(() => describe(bound, statement, new SessionCatalog(scope, running).whole)),
     reads,
   };
-  cache.addDescription(statement.text, variant, description);
+  cache.addDescription(text, variant, description);
   const unused =
     bound.parameterTypes.length === 0 &&
     bound.plan.reads.every(({ sql }) => sql?.view?.isUnpopulated !== true)
@@ -313,16 +353,19 @@ function prepareQuery(
 }
 
 function describe(
-  { parameterTypes, columns, plan, locksRows, sessionCalls, routines, procedure }: BoundStatement,
-  variables: string,
+  bound: BoundStatement,
+  { variables, template }: QueryStatement,
   whole: Catalog,
 ): Omit<Description, 'reads'> {
+  const { parameterTypes, columns, plan, locksRows, sessionCalls, routines, procedure } = bound;
+  const rest = `${columnsKey(columns)}${variables === undefined ? '' : JSON.stringify(variables)}`;
   const calls = [...sessionCalls];
   const isVolatile = routines.some(({ sql }) => sql!.routine!.volatility === 'volatile');
   const computesSequence =
     sessionCalls.has('nextval') && !plan.definitions!.some(({ sql }) => sql?.kind === 'sequence');
   return {
     parameterTypes,
+    unlikeLiterals: bound.unlikeLiterals,
     columns,
     // A notification is a row that the session's transaction inserts.
     locksRows: locksRows || sessionCalls.has('pg_notify'),
@@ -330,14 +373,17 @@ function describe(
     procedure,
     pinsSnapshot: isVolatile && plan.reads.length > 0,
     nestsStatements: isVolatile || plan.writes.some((table) => firesStatements(table, whole)),
-    isPortable: calls.every(isPortableFunction),
+    // A statement is shipped as it was written.
+    portableSignature: calls.every(isPortableFunction)
+      ? `${typesKey(template ? [] : parameterTypes)} ${rest}`
+      : undefined,
     takesAdvisoryLocks: calls.some((name) => name.includes('advisory')),
     readsCatalog:
       computesSequence || parameterTypes.includes(types.regclass) || readsCatalog(sessionCalls),
     encrypted: plan.reads.filter(
       (table) => table.encryption !== undefined && table.columns !== undefined,
     ),
-    signature: `${typesKey(parameterTypes)} ${columnsKey(columns)}${variables}`,
+    signature: `${typesKey(parameterTypes)} ${rest}${template ? ` template ${typesKey(template.declared)}` : ''}`,
     figures: figuresReadBy(sessionCalls),
     replicationTables: replicationTablesIn(sessionCalls),
     readsSequences: sessionCalls.has('pg_catalog.pg_sequences'),
@@ -358,7 +404,7 @@ class Query implements PreparedStatement {
   readonly needsTransaction: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
   readonly #scope: StatementScope;
-  readonly #statement: CodeStatement;
+  readonly #statement: QueryStatement;
   readonly #description: Description;
   readonly #verb: string;
   #unused: UnusedPlan | undefined;
@@ -366,7 +412,7 @@ class Query implements PreparedStatement {
 
   constructor(
     scope: StatementScope,
-    statement: ParsedStatement,
+    statement: QueryStatement,
     description: Description,
     unused?: UnusedPlan,
   ) {
@@ -390,8 +436,11 @@ class Query implements PreparedStatement {
   }
 
   get portableSignature(): string | undefined {
-    const { isPortable, signature } = this.#description;
-    return isPortable && !this.needsTransaction ? signature : undefined;
+    return this.needsTransaction ? undefined : this.#description.portableSignature;
+  }
+
+  get unlikeLiterals(): ReadonlySet<number> {
+    return this.#description.unlikeLiterals;
   }
 
   get procedure(): BoundStatement['procedure'] {
@@ -430,10 +479,11 @@ class Query implements PreparedStatement {
     if (description.kept?.settings !== settings)
       description.kept = { settings, variant: `${settings} ${description.signature}` };
     const { kept } = description;
+    const template = this.#statement.template?.text;
     return {
       text: this.#statement.text,
       params: statementParams(params, context),
-      sql: { variant: kept.variant, kept, bind, context, session: scope },
+      sql: { template, variant: kept.variant, kept, bind, context, session: scope },
       namespace,
       user: 'name' in principal ? principal.name : null,
       holder: holderOf(principal),
@@ -464,17 +514,34 @@ class Query implements PreparedStatement {
       this.#description.reads.holdFor(catalog)
     )
       return unused.bound;
-    const bound = bindWithTypes(
-      this.#statement.tree,
-      { ...bindingSchema(running, catalog, context), variables: this.#statement.variables },
-      currentTypes(this.#description.parameterTypes, context.catalog),
-      options,
-    );
-    if (columnsKey(bound.columns) !== columnsKey(this.columns))
+    const { tree, variables, template } = this.#statement;
+    const schema = { ...bindingSchema(running, catalog, context), variables };
+    const bindAs = (declared: Declared): BoundStatement =>
+      bindWithTypes(tree, schema, declared, options);
+    const bound =
+      template === undefined
+        ? bindAs(currentTypes(this.#description.parameterTypes, context.catalog))
+        : this.#tryBindTemplate(() => bindAs(template.declared));
+    if (bound === undefined || columnsKey(bound.columns) !== columnsKey(this.columns))
       throw retryError('result type changed', 'cached plan must not change result type', {
         sqlstate: '0A000',
       });
     return bound;
+  }
+
+  /** Returns undefined unless the template still takes the values to which its literals were converted. */
+  #tryBindTemplate(bind: () => BoundStatement): BoundStatement | undefined {
+    const { parameterTypes, unlikeLiterals } = this.#description;
+    try {
+      const bound = bind();
+      const isSame =
+        typesKey(bound.parameterTypes) === typesKey(parameterTypes) &&
+        [...bound.unlikeLiterals].every((number) => unlikeLiterals.has(number));
+      return isSame ? bound : undefined;
+    } catch (error) {
+      if (isThemisError(error)) return undefined;
+      throw error;
+    }
   }
 
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {

@@ -37,7 +37,7 @@ export class TestSql {
     const { context } = session;
     session.block.joined = transaction;
     try {
-      const statement = await session.prepare(text, []);
+      const statement = await session.prepareOnce(text, []);
       const { prepared } = statement;
       const values = params.map((each, i): Value =>
         each === null ? null : prepared.parameterTypes[i]!.input(each, context),

@@ -80,6 +80,7 @@ export function attributeKeys(
         expression.name.startsWith('@')
       : type === types.unknown && !Number.isNaN(Number(constant));
   if (isEquality || !mayBeNumber) return undefined;
+  if (expression.type === 'Reference') context.unlikeLiterals.add(Number(expression.name.slice(1)));
   return [
     attribute,
     typedForm('read like', untyped, [coerce(other, types.text, context), attribute]),

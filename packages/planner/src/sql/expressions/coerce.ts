@@ -254,6 +254,7 @@ function parameterAs(
   context: BindContext,
 ): Typed | undefined {
   const known = (context.parameterTypes[value.parameter! - 1] ??= type);
+  if (known !== type) context.unlikeLiterals.add(value.parameter!);
   return tryCoerce({ ...value, type: known, parameter: undefined }, type, kind, context);
 }
 

@@ -25,8 +25,15 @@ export interface Env {
   readonly tracer?: Tracer | undefined;
   /** Read it with `mayUse`. */
   readonly clusterVersion?: ClusterVersion | undefined;
-  /** Counts the requests that the node has answered and the log entries that it has applied, for `Pacer`. */
-  readonly foreground?: { events: number } | undefined;
+  readonly foreground?: Foreground | undefined;
+}
+
+/** Counts the work that a node does for its clients. */
+export interface Foreground {
+  /** The requests that the node has answered and the log entries that it has applied, for `Pacer`. */
+  events: number;
+  /** The requests that it has answered within `shortRequestMs`, for `LongWork`. */
+  shortRequests: number;
 }
 
 /** Measures the memory that statements really use, in case they have counted too little. */

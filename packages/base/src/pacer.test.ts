@@ -10,7 +10,7 @@ test.each([
 ])(
   'a second of work takes $tookMs ms at $requestsPerMs requests per ms',
   async ({ requestsPerMs, tookMs }) => {
-    const foreground = { events: 0 };
+    const foreground = { events: 0, shortRequests: 0 };
     let [nowMs, pauses] = [0, 0];
     const pass = (ms: number): void =>
       void (foreground.events = Math.floor((nowMs += ms) * requestsPerMs));

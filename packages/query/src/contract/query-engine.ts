@@ -149,7 +149,7 @@ export interface QueryEngineOptions {
   /** For the views that AQL reads. Default: `loadSqlParser`. */
   readonly loadSqlParser?: () => Promise<SqlParser>;
   readonly store: Store;
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap' | 'foreground'>;
   /** The index kinds that the store was opened with. Defaults to those of `@themisdb/models`. */
   readonly indexKinds?: readonly PlannedIndexKind[] | undefined;
   readonly limits?: Partial<QueryLimits> | undefined;

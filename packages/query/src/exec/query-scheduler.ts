@@ -8,14 +8,18 @@ import type { QueryEngineOptions, QueryIdentity } from '../contract/query-engine
  * do not slow down another user's.
  */
 export class QueryScheduler {
-  readonly #timers: Pick<Timers, 'yield'>;
+  readonly #timers: Pick<Timers, 'yield' | 'sleep'>;
   /** The waiting queries of each user. The first user is served next. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #onTimeSlice: QueryEngineOptions['onTimeSlice'];
   #isDispatching = false;
+  #restMs = 0;
   #running: QueryIdentity | undefined;
 
-  constructor(timers: Pick<Timers, 'yield'>, onTimeSlice: QueryEngineOptions['onTimeSlice']) {
+  constructor(
+    timers: Pick<Timers, 'yield' | 'sleep'>,
+    onTimeSlice: QueryEngineOptions['onTimeSlice'],
+  ) {
     this.#timers = timers;
     this.#onTimeSlice = onTimeSlice;
   }
@@ -34,9 +38,14 @@ export class QueryScheduler {
     this.#onTimeSlice?.(undefined);
   }
 
-  /** Ends the current time slice, and resolves when the caller's next one begins. */
-  next(user = ''): Promise<void> {
+  /**
+   * Ends the current time slice, and resolves when the caller's next one begins.
+   *
+   * @param restMs See `LongWork`. All waiting queries rest, because otherwise one would use the rest of another.
+   */
+  next(user = '', restMs = 0): Promise<void> {
     this.end();
+    this.#restMs += restMs;
     const queue = this.#waiting.get(user) ?? [];
     this.#waiting.set(user, queue);
     const turn = new Promise<void>((resolve) => queue.push(resolve));
@@ -48,6 +57,9 @@ export class QueryScheduler {
     this.#isDispatching = true;
     while (this.#waiting.size > 0) {
       await this.#timers.yield();
+      const restMs = this.#restMs;
+      this.#restMs = 0;
+      if (restMs > 0) await this.#timers.sleep(restMs);
       const [user, queue] = this.#waiting.entries().next().value!;
       queue.shift()!();
       this.#waiting.delete(user);

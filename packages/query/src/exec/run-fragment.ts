@@ -20,7 +20,7 @@ export interface FragmentServices extends Pick<
   ExecutionSettings,
   'scheduler' | 'pool' | 'spill' | 'name'
 > {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap' | 'foreground'>;
   readonly indexKinds: readonly PlannedIndexKind[];
   /** This node's memory limit per query, which caps the coordinating node's allowance. */
   readonly memoryBytesMax: number;

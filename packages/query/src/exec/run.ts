@@ -1,4 +1,5 @@
 import {
+  LongWork,
   type Env,
   type HeapConsumer,
   type Holder,
@@ -31,7 +32,7 @@ import { RunSpools, type Spool } from './spill/spool.ts';
 
 /** What all attempts of a query share. */
 export interface ExecutionSettings {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap'>;
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'heap' | 'foreground'>;
   readonly scheduler: QueryScheduler;
   readonly name: QueryIdentity;
   readonly memoryLimit: number;
@@ -99,7 +100,9 @@ export class Execution implements Run, RunServices, HeapConsumer {
   readonly #settings: ExecutionSettings;
   readonly #options: ExecutionOptions;
   #shared: Map<number, unknown> | undefined;
+  #sliceStartMs: number;
   #sliceEndMs: number;
+  #work: LongWork | undefined;
   #listIndexes: RunServices['listIndexes'] | undefined;
   #invariants: RunServices['invariants'] | undefined;
   #context: EvaluationContext | undefined;
@@ -126,6 +129,7 @@ export class Execution implements Run, RunServices, HeapConsumer {
     this.profiler = options.profiler;
     const startMs = env.clock.monotonicMs();
     if (options.heapConsumer !== undefined) env.heap?.sample(options.heapConsumer, startMs);
+    this.#sliceStartMs = startMs;
     this.#sliceEndMs = startMs + sliceMs;
     this.pausable = new RunContext(this, options, options.nowMs ?? env.clock.nowMs(), true);
   }
@@ -214,8 +218,10 @@ export class Execution implements Run, RunServices, HeapConsumer {
 
   async pause(): Promise<void> {
     const { env, scheduler, holder } = this.#settings;
-    await scheduler.next(holder?.user);
-    this.#sliceEndMs = env.clock.monotonicMs() + sliceMs;
+    const work = (this.#work ??= new LongWork(env));
+    await scheduler.next(holder?.user, work.endSlice(env.clock.monotonicMs() - this.#sliceStartMs));
+    this.#sliceStartMs = env.clock.monotonicMs();
+    this.#sliceEndMs = this.#sliceStartMs + work.beginSlice(sliceMs);
     this.pausable.beginTimeSlice();
     this.#check();
   }

@@ -13,7 +13,13 @@
  * `pipeline.test.ts` checks each step through each protocol.
  */
 import { type AuditDetails, type AuditEvent } from '@themisdb/auth';
-import { hasCode, isThemisError, type Awaitable, type ValueObject } from '@themisdb/base';
+import {
+  shortRequestMs,
+  hasCode,
+  isThemisError,
+  type Awaitable,
+  type ValueObject,
+} from '@themisdb/base';
 import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
 import { themisError, type Problem, type RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
@@ -237,7 +243,10 @@ export function recordEnd(
   metrics.recordResponse(status, endedMs - arrivedMs, request.kind);
   if (request.kind !== undefined) request.kind = undefined;
   if (isInteractive) growth.sharded?.latencies.note(arrivedMs, endedMs);
-  if (isInteractive && env.foreground !== undefined) env.foreground.events++;
+  if (isInteractive && env.foreground !== undefined) {
+    env.foreground.events++;
+    if (endedMs - arrivedMs < shortRequestMs) env.foreground.shortRequests++;
+  }
   report?.({
     name,
     status,

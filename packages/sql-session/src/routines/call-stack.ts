@@ -1,4 +1,5 @@
 import {
+  TimeSlice,
   hasCode,
   isThemisError,
   ThemisError,
@@ -68,12 +69,13 @@ export class CallStack {
   #cursors = 0;
   readonly #env: Env;
   readonly #session: HeapConsumer;
-  #sliceEndMs = 0;
+  readonly #slice: TimeSlice;
   #steps = 0;
 
   constructor(env: Env, session: HeapConsumer) {
     this.#session = session;
     this.#env = env;
+    this.#slice = new TimeSlice(env, undefined, sliceMs, true);
   }
 
   nextCursorName(): string {
@@ -82,17 +84,14 @@ export class CallStack {
 
   /** Counts a step. Returns a promise if other work has to run first. */
   step(): Promise<void> | undefined {
-    if (++this.#steps < sliceStepsMax && this.#env.clock.monotonicMs() < this.#sliceEndMs)
-      return undefined;
+    if (++this.#steps < sliceStepsMax && !this.#slice.isOver) return undefined;
     this.#env.heap?.sample(this.#session, this.#env.clock.monotonicMs());
-    return this.#env.timers.yield().then(() => this.#beginSlice());
+    return this.#slice.pause().then(() => this.#beginSlice());
   }
 
   #beginSlice(): void {
     this.#steps = 0;
-    const nowMs = this.#env.clock.monotonicMs();
-    this.#env.heap?.sample(this.#session, nowMs);
-    this.#sliceEndMs = nowMs + sliceMs;
+    this.#env.heap?.sample(this.#session, this.#env.clock.monotonicMs());
   }
 
   /** Runs the body of a function. @throws 54001 */
@@ -102,7 +101,10 @@ export class CallStack {
       throw sqlError('54001', 'stack depth limit exceeded', {
         hint: `Functions and triggers can call each other ${depthMax} levels deep.`,
       });
-    if (frames.push(frame) === 1) this.#beginSlice();
+    if (frames.push(frame) === 1) {
+      this.#slice.reset();
+      this.#beginSlice();
+    }
     try {
       if (frames.length % depthPerStack === 0) yield Promise.resolve();
       return yield* body;

@@ -236,7 +236,7 @@ export class TransactionState implements Commands {
       await this.waitFor(yielding);
       this.mustBeOpen();
     };
-    return new TimeSlice(this.context.env, wait, lengthMs);
+    return new TimeSlice(this.context.env, wait, lengthMs, true);
   }
 
   get waitFor(): WaitFor {

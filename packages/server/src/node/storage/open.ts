@@ -168,7 +168,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     clock,
     temporaryCipher,
     clusterVersion: version,
-    foreground: { events: 0 },
+    foreground: { events: 0, shortRequests: 0 },
   };
   const options = { ...given, rules: given.rules ?? cipher.rules(rulesWithExpressions(env)) };
   if (!isMemory) await mustMatchProcessCount(env.disk, 1);

@@ -10,7 +10,7 @@ import {
   type CollectionInfo,
 } from '@themisdb/catalog';
 import { packedRowsOf, types, type pg } from '@themisdb/sql';
-import type { Value } from '@themisdb/base';
+import { compareValues, type Value } from '@themisdb/base';
 import { constantValue, engineValue } from '@themisdb/expression';
 import { compileForPlanning, type TryEvaluate } from '../optimizer/statistics/evaluate.ts';
 import { variablesOf } from '../plan/variables.ts';
@@ -19,9 +19,9 @@ import type { Expression } from '../plan/expression.ts';
 import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './expressions/bind-call.ts';
 import { tryFit } from './expressions/coerce.ts';
-import { tableColumns } from './collection-table.ts';
+import { readAttribute, tableColumns } from './collection-table.ts';
 import { bind, type BindContext, type Scope, type Site } from './context.ts';
-import { compare } from './expressions/operators.ts';
+import { compare, ownKey, sortKey } from './expressions/operators.ts';
 import { Scope as NameScope, type Table } from './scope.ts';
 import { itemsOf, namesOf, nodeAs, typeOfNode, walk } from './tree.ts';
 import {
@@ -311,6 +311,42 @@ export function scanPartitions(
     return [...guard, ...scanTable(inner, partition, context), context.return(variable(inner))];
   });
   return [{ type: 'derived', id: context.id(), variable: row, bodies }];
+}
+
+/**
+ * Sorts branches by their bounds. Returns undefined unless all are ranges of the table's only key, and that key is a
+ * column whose stored values are in the order of its type.
+ */
+export function inRangeOrder(
+  branches: readonly Branch[],
+  table: CollectionInfo,
+  context: BindContext,
+): { readonly branches: readonly Branch[]; readonly attribute: string } | undefined {
+  const { keys } = table.sql!.partitioning!;
+  const column = tableColumns(table).find(({ name }) => name === keys[0]!.column);
+  if (branches.length < 2 || keys.length > 1 || column === undefined || !column.type.isComparable)
+    return undefined;
+  const stored = variable('stored');
+  if (ownKey(readAttribute(column, stored), 'ordering', context).expression !== stored)
+    return undefined;
+  const bounds = new Map(
+    partitionsOf(table, context.schema.catalog).map((each) => [each.table.id, each.bound]),
+  );
+  const starts = new Map<Branch, Value>();
+  for (const branch of branches) {
+    const bound = bounds.get(branch.partition.id);
+    if (bound?.kind !== 'range') return undefined;
+    const from = bound.from[0]!;
+    // Null precedes all values, as MINVALUE does.
+    const value = typeof from === 'number' ? null : column.type.input(from, context.schema.context);
+    const start = sortKey(constant(value, column.type), context).constant;
+    if (start === undefined) return undefined;
+    starts.set(branch, start);
+  }
+  return {
+    branches: branches.toSorted((a, b) => compareValues(starts.get(a)!, starts.get(b)!)),
+    attribute: column.attribute,
+  };
 }
 
 /** All partitions that can hold rows. */

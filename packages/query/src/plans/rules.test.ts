@@ -83,6 +83,7 @@ describe('every rule', () => {
       'hash-derived-tables',
       'push-filters-into-subqueries',
       'push-limit-into-subqueries',
+      'read-partitions-in-order',
       'simplify-outer-joins',
       'reverse-semi-joins',
       'limit-windows',

@@ -210,7 +210,11 @@ function asUnion(
 }
 
 /** The first rows of a union are among the first rows of its operands, which their indexes can deliver. */
-function pushTopRows(pipeline: Pipeline, at: number, context: RuleContext): Pipeline | undefined {
+export function pushTopRows(
+  pipeline: Pipeline,
+  at: number,
+  context: RuleContext,
+): Pipeline | undefined {
   const sort = pipeline[at]!;
   if (sort.type !== 'sort') return undefined;
   const start = pipeline

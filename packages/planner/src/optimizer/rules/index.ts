@@ -19,6 +19,7 @@ import { optimizeSubqueries } from './optimize-subqueries.ts';
 import { optimizeTraversals } from './optimize-traversals.ts';
 import { pushIntoDerived } from './push-into-derived.ts';
 import { readEndsOfSeries } from './read-ends-of-series.ts';
+import { readPartitionsInOrder } from './read-partitions-in-order.ts';
 import { reduceExtractionToProjection } from './reduce-extraction-to-projection.ts';
 import { reduceModificationToKey } from './reduce-modification-to-key.ts';
 import { reduceTraversals } from './reduce-traversals.ts';
@@ -49,6 +50,7 @@ export const normalizations: readonly Rule[] = [
   factorDisjunctions,
   moveFiltersUp,
   pushIntoDerived,
+  readPartitionsInOrder,
   replaceOrWithIn,
   matchIndexedExpressions,
   limitWindows,

@@ -20,7 +20,7 @@ import {
   columnWeight,
 } from '../context.ts';
 import { compare } from '../expressions/operators.ts';
-import { branchesOf, withPartitionColumns, scanTable } from '../partitions.ts';
+import { branchesOf, inRangeOrder, withPartitionColumns, scanTable } from '../partitions.ts';
 import {
   fieldsOf,
   Scope as NameScope,
@@ -357,7 +357,9 @@ function fromPartitions(
   range: pg.RangeVar,
   context: BindContext,
 ): Relation {
-  const parts = branchesOf(parent, range, context).map(({ partition, guard }) => {
+  const branches = branchesOf(parent, range, context);
+  const ordered = inRangeOrder(branches, parent, context);
+  const parts = (ordered?.branches ?? branches).map(({ partition, guard }) => {
     const row = context.variable(sqlNameOf(partition));
     const table = withPartitionColumns(
       tableOver(parent, variable(row), range.relname!, context.schema),
@@ -386,7 +388,15 @@ function fromPartitions(
     context.return(exports.result(i)),
   ]);
   return relationOf(
-    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
+    [
+      {
+        type: 'derived',
+        id: context.id(),
+        variable: exports.variable,
+        bodies,
+        ascendingIn: ordered?.attribute,
+      },
+    ],
     { ...table, columns },
     range.alias,
   );

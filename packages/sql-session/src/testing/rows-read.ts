@@ -84,7 +84,10 @@ export async function measurePostgres(
 
 export interface CountingSql extends TestDatabase {
   readonly sql: TestSql;
-  readonly measure: (text: string, params?: readonly string[]) => Promise<Measured & Counts>;
+  readonly measure: (
+    text: string,
+    params?: readonly (string | null)[],
+  ) => Promise<Measured & Counts>;
 }
 
 interface Counts {

@@ -52,9 +52,26 @@ interface Shape {
 /** The types whose input depends on nothing but the text and the settings. An interval also depends on its modifier. */
 const inputTypes = new Set<SqlType>([
   untyped,
-  ...[types.text, types.varchar, types.bpchar, types.name, types.bytea, types.uuid, types.inet],
-  ...[types.bool, types.int2, types.int4, types.int8, types.numeric, types.float4, types.float8],
-  ...[types.date, types.time, types.timestamp, types.timestamptz, types.json, types.jsonb],
+  types.text,
+  types.varchar,
+  types.bpchar,
+  types.name,
+  types.bytea,
+  types.uuid,
+  types.inet,
+  types.bool,
+  types.int2,
+  types.int4,
+  types.int8,
+  types.numeric,
+  types.float4,
+  types.float8,
+  types.date,
+  types.time,
+  types.timestamp,
+  types.timestamptz,
+  types.json,
+  types.jsonb,
 ]);
 
 const cacheBytesMax = 8 * 2 ** 20;

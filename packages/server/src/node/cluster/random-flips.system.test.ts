@@ -7,7 +7,7 @@ import { byEffort } from '@themisdb/testing/effort';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { sleep } from '../../testing/test-cluster.ts';
-import { testClient } from '../../testing/test-server.ts';
+import { testClient, type TestResponse } from '../../testing/test-server.ts';
 
 const rows = 3000;
 /** Each round changes this many rows, so that the files of RocksDB hold data of every age. */
@@ -43,10 +43,12 @@ async function startAndScrub(node: ServerProcess, id: number, expected: unknown)
   node.start();
   const ended = node.untilEnd();
   for (let isScrubbing = false; node.isRunning; await sleep(100)) {
-    const response = await (isScrubbing
+    const response: TestResponse | undefined = await (isScrubbing
       ? send(node, 'GET', '/api/admin/incidents')
       : send(node, 'POST', '/api/admin/scrub'));
-    const own = response?.json.nodes?.find((each: { id: number }) => each.id === id);
+    const own: TestResponse['json'] = response?.json.nodes?.find(
+      (each: { id: number }) => each.id === id,
+    );
     isScrubbing ||= own !== undefined;
     const read = await send(node, 'POST', '/query/aql', { query: totals });
     if (read?.status !== 200) continue;

@@ -1,7 +1,14 @@
 import { type Awaitable, type Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
 import { type TableColumn, castName } from '@themisdb/planner';
-import { qualifiedName, quoteIdentifier, sqlError, type SqlType, sqlstateOf } from '@themisdb/sql';
+import {
+  qualifiedName,
+  quoteIdentifier,
+  sqlError,
+  type SqlType,
+  sqlstateOf,
+  types,
+} from '@themisdb/sql';
 import { type CollectionInfo, partitionTree, sqlSchemaOf } from '@themisdb/catalog';
 import { insertOfTexts } from '../copy/copy.ts';
 import type { SqlSession } from '../session/session.ts';
@@ -169,20 +176,27 @@ export class Applier {
       before ?? after!,
       (i: number): string => quoteIdentifier(columns[i]!.name),
     ];
-    // Not every type has an equality operator.
-    const condition = key
-      .map((i) =>
-        old[i] === null
-          ? `${column(i)} IS NULL`
-          : isUnique || 'NSD'.includes(columns[i]!.type.category)
-            ? `${column(i)} = ${param(i, old[i])}`
-            : `${column(i)}::text = ${param(i, old[i])}::text`,
-      )
-      .join(' AND ');
+    // Equal values can differ, as 0 and -0 do, so an identical row is preferred.
+    const differences: string[] = [];
+    const conditionOn = (i: number): string => {
+      if (old[i] === null) return `${column(i)} IS NULL`;
+      const value = param(i, old[i]);
+      if (!isUnique) {
+        declared.push(types.text);
+        const text = `$${params.push(old[i]!)}`;
+        differences.push(`(format('%s', ${column(i)}) COLLATE "C" <> ${text})::int`);
+      }
+      // Not every type has an equality operator.
+      return isUnique || 'NSD'.includes(columns[i]!.type.category)
+        ? `${column(i)} = ${value}`
+        : `${column(i)}::text = ${value}::text`;
+    };
+    const condition = key.map(conditionOn).join(' AND ');
     const rowId = target.collection.sql?.partitioning === undefined ? 'ctid' : 'tableoid, _key';
+    const order = differences.length === 0 ? '' : `ORDER BY ${differences.join(' + ')}`;
     const where = isUnique
       ? condition
-      : `(${rowId}) = (SELECT ${rowId} FROM ${name} WHERE ${condition} LIMIT 1)`;
+      : `(${rowId}) = (SELECT ${rowId} FROM ${name} WHERE ${condition} ${order} LIMIT 1)`;
     if (type === 'delete')
       return await this.#execute(target, `DELETE FROM ${name} WHERE ${where}`, declared, params);
     const values = new Map(

@@ -241,3 +241,23 @@ test('a change stops the subscription if its name has passed to a table that is 
       subscribe(database, [[], [{ ...relation, name: 'u' }, row('insert', 1, 1)]], {}),
     ).rejects.toThrow('table public.u was replaced');
   }));
+
+test.each([
+  ['float8', '0', '-0'],
+  ['numeric', '1.0', '1.00'],
+  ['citext', 'a', 'A'],
+  ['bpchar', 'a', 'a '],
+  ['interval', '1 day', '24:00:00'],
+])('of two equal rows, the identical one is changed: %s', (type, one, other) =>
+  withDatabase({ shards: 1 }, async (database) => {
+    const sql = new TestConnection(database.open);
+    await sql.must(`CREATE EXTENSION citext; CREATE TABLE t (id int, n ${type})`);
+    const pair = [one, other];
+    const changes = pair.flatMap((removed, i): LogicalMessage[] => [
+      ...pair.map((n): LogicalMessage => ({ type: 'insert', oid, after: [String(i + 1), n] })),
+      { type: 'delete', oid, isFull: true, before: [String(i + 1), removed] },
+    ]);
+    await subscribe(database, [[], [fullIdentity, ...changes]], {});
+    expect(await sql.must('SELECT id, n FROM t WHERE id > 0')).toBe(`1|${other}, 2|${one}`);
+  }),
+);

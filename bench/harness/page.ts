@@ -11,7 +11,7 @@ const introduction = `# Performance
 
 A ratio above 1 favours ThemisDB. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
-**A node has one event loop**, and uses about two cores.
+**A node has one event loop.**
 
 To repeat a row, [run](../bench/README.md) \`npm run bench -- WORKLOAD\` with [the options below](#measurements).`;
 

@@ -93,6 +93,8 @@ export interface SqlPublication {
   readonly hasAllTables: boolean;
   /** Some of `insert`, `update`, `delete` and `truncate`. */
   readonly operations: readonly string[];
+  /** The end of the change feed while the publication was being created. */
+  readonly createdAfter: string;
 }
 
 /** Its connection string is a secret, and so is not in the catalog. */

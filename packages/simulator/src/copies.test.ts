@@ -7,6 +7,7 @@ import { damageRuns } from './servers/run-damage.ts';
 import { ServerCluster, type ServerClusterOptions } from './servers/server-cluster.ts';
 import { SqlFailure } from './sql/connection.ts';
 import { Copies } from './testing/copies.ts';
+import { urlOf, type SimServer } from './world/sim-server.ts';
 
 afterEach(() => void vi.unstubAllGlobals());
 
@@ -119,6 +120,30 @@ test.each(seedsByEffort(0, 1, 30))(
     expect(fullBackups).toBe(1);
   },
 );
+
+test('a subscriber stops if its publisher has been a standby', async () => {
+  const cluster = new ServerCluster({ seed: 1, nodes: 1, shards: 1 });
+  await cluster.run(async () => {
+    await cluster.start();
+    const copies = new Copies(cluster);
+    const { sources, standby, subscriber } = copies;
+    vi.stubGlobal('fetch', copies.fetch);
+    await copies.start('CREATE TABLE t (id int)');
+    await copies.untilEqual(standby, 'TABLE t');
+    const promote = (server: SimServer): Promise<unknown> =>
+      copies.client(server).request('POST', '/api/admin/promote', { json: {} });
+    await promote(standby);
+    await copies.sql(standby, 'INSERT INTO t VALUES (1)');
+    subscriber.stop('kill');
+    const json = { of: [urlOf(standby.id)], discard_data: true };
+    await copies.client(sources[0]!).request('POST', '/api/admin/standby', { json });
+    await cluster.sleep(2000);
+    await promote(sources[0]!);
+    subscriber.start();
+    await cluster.sleep(15_000);
+    expect((await copies.statusOf(subscriber)).problem).toContain('can no longer get changes');
+  });
+});
 
 test('all copies follow each kind of write and a rename, and notice that their source has gone back in time', async () => {
   let firstChain = { backups: [] as string[], rows: '' };

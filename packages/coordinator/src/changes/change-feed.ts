@@ -28,7 +28,7 @@ import {
   Forgotten,
 } from '@themisdb/storage/internal';
 import { mayHold } from '@themisdb/sharding';
-import { viewOf } from '@themisdb/base';
+import { hasCode, viewOf } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
 import {
   firstOrdinalOf,
@@ -88,15 +88,29 @@ export async function readDistributedChanges(
   let next = after;
   let looked = 0;
   const events = request.readsEvents === true ? new Map<Timestamp, EventSource[]>() : undefined;
+  const written = new Map<Timestamp, Set<number>>();
   let eventBytes = 0;
-  const page = (hasMore: boolean): Promise<ChangesPage> =>
-    changesPage(context, snapshot, found, {
+  const page = async (hasMore: boolean): Promise<ChangesPage> => {
+    const rest = {
       next: tokenOfVersion(next),
       hasMore,
       ...(owner !== undefined && { shard: owner }),
       ...(request.isForBackup && { definitions }),
-      ...(events && { events }),
-    });
+      ...(events && { events, written, definitions }),
+    };
+    try {
+      return await changesPage(context, snapshot, found, rest);
+    } catch (error) {
+      if (!hasCode(error, 'DATA_CORRUPT')) throw error;
+      // Dropping a damaged table is the way out, so its rows count as deleted history.
+      const readable = found.map((each) =>
+        view.catalog.byId(each.collection.id) === undefined
+          ? { change: each.change, collection: each.collection }
+          : each,
+      );
+      return await changesPage(context, snapshot, readable, rest);
+    }
+  };
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1, history: digest?.text };
@@ -147,10 +161,20 @@ export async function readDistributedChanges(
     into: EventSource[],
   ): void => {
     const buffered: Uint8Array[] = [];
+    const ids = written.get(current.version) ?? new Set();
+    written.set(current.version, ids);
     for (const record of records)
       if (record.operation === 'event') buffered.push(record.detail!);
       else if (record.operation === 'load' && record.collectionId === eventsCollectionId)
         into.push(stagedEvents(withView, shard, current.version, record));
+      else if (record.operation === 'define') {
+        if (shard !== 1) continue;
+        const definition = definitionsOf(record.detail!, current.version);
+        definitions.push(definition);
+        // The log lacks the writes that a transaction has made before it replaced their table.
+        for (const { id } of definition.dropped) ids.add(id);
+      } else if (record.uuid !== undefined || /^(load|truncate)$/.test(record.operation))
+        ids.add(record.collectionId);
     if (buffered.length > 0) into.push([buffered]);
   };
   const log =

@@ -122,7 +122,7 @@ export class Copies {
     const { life } = this.standby;
     try {
       await this.#cluster.sleep(5);
-      const response = await this.sources
+      const response = await this.#cluster.servers
         .find(({ id }) => urlOf(id) === origin)!
         .serve({ method, path, headers, body });
       return new Response(await response.text(), { status: response.status });

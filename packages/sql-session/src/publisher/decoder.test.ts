@@ -179,3 +179,41 @@ test('a role under row-level security can neither stream, nor use slots or subsc
     ])
       expect(await sql.query(text), text).toBe('ERROR 42501');
   }));
+
+test.each([
+  'INSERT INTO t VALUES (2)',
+  'INSERT INTO t SELECT generate_series(2, 500)',
+  'TRUNCATE t',
+  'DELETE FROM t; ALTER TABLE t ALTER id TYPE bigint USING id + 1',
+])('a stream stops at a write from before its publication was created again: %s', (write) =>
+  withDatabase({ shards: 2, thresholds: alwaysStaged }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const sent = await followPublication(sql);
+    const create = 'CREATE PUBLICATION p FOR TABLE t';
+    await sql.must('CREATE TABLE t (id int); CREATE TABLE other (id int)');
+    for (const text of [create, 'INSERT INTO t VALUES (1)', 'DROP PUBLICATION p'])
+      await sql.must(text);
+    await sql.must('INSERT INTO other VALUES (1)');
+    expect(await sent(create)).toEqual(['insert t 1']);
+    for (const text of ['DROP PUBLICATION p', write]) await sql.must(text);
+    await expect(sent(create)).rejects.toThrow('did not exist when table "t" was written');
+  }),
+);
+
+test('a transaction can replace a publication, unless a slot would miss its writes', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const sent = await followPublication(sql);
+    await sent(`CREATE TABLE a (id int PRIMARY KEY, n int); CREATE TABLE b (id int); INSERT INTO a VALUES (1, 0);
+      CREATE PUBLICATION p FOR TABLE a`);
+    await sql.must("SELECT pg_create_logical_replication_slot('s', 'pgoutput')");
+    await sql.must('INSERT INTO b VALUES (1)');
+    const create = 'CREATE PUBLICATION p FOR TABLE a, b';
+    expect(await sent(`DROP PUBLICATION p; ${create}; INSERT INTO b VALUES (2)`)).toEqual([
+      'insert b 2',
+    ]);
+    for (const write of ['UPDATE a SET n = 2', 'TRUNCATE a'])
+      expect(await sql.query(`UPDATE a SET n = 1; DROP PUBLICATION p; ${write}; ${create}`)).toBe(
+        'ERROR 55000',
+      );
+  }));

@@ -14,13 +14,15 @@ import {
   sqlSchemaOf,
   type CollectionInfo,
   type SqlPublication,
+  clusterRoleOf,
   hasFullIdentity,
   oidOfCollection,
+  publicationsOf,
 } from '@themisdb/catalog';
 import type { LogicalMessage, Lsn, RelationMessage, Tuple } from '@themisdb/pgwire';
-import { stringifyJson } from '@themisdb/protocol';
+import { stringifyJson, systemNamespace } from '@themisdb/protocol';
 import { type TableColumn } from '@themisdb/planner';
-import { type SqlContext, types } from '@themisdb/sql';
+import { type SqlContext, sqlError, types } from '@themisdb/sql';
 import {
   formatTimestamp,
   msOfTimestamp,
@@ -29,6 +31,7 @@ import {
   type ResumeToken,
   type StoredRecord,
   type EventSource,
+  type DefinitionChange,
 } from '@themisdb/storage';
 import {
   asPublished,
@@ -48,6 +51,8 @@ import { databaseOf } from '../system-catalog/databases.ts';
 import { mustPublication, publishedColumns } from '../system-catalog/publications.ts';
 
 const pageChanges = 1000;
+const standby =
+  'The cluster is or has been a standby, which does not publish the changes of its primary.';
 
 /** Returns a promise if the decoder has to wait. */
 export type MessageSink = (message: LogicalMessage, lsn: Lsn) => Promise<void> | undefined;
@@ -56,6 +61,7 @@ interface Table {
   readonly info: CollectionInfo;
   readonly columns: readonly TableColumn[];
   readonly relation: RelationMessage;
+  readonly isWanted: boolean;
   readonly operations: ReadonlySet<string>;
 }
 
@@ -73,6 +79,8 @@ export class Decoder {
   #tables = new WeakMap<PublishedTable, Table>();
   /** The present publications of the database. */
   #publications: readonly SqlPublication[] | undefined;
+  /** The ids of the wanted publications whose creation the stream has yet to reach. */
+  readonly #future = new Set<number>();
   readonly #events = new EventReader();
   /** The current transaction. `lsn` is that of its last message, once it has one. */
   #open: { readonly version: Timestamp; lsn?: Lsn } = { version: 0n };
@@ -96,28 +104,69 @@ export class Decoder {
     const { database, namespace } = this.#session;
     const { store } = database;
     mustReplicate(this.#session);
+    if (clusterRoleOf(store.catalog()) === 'standby') throw slotInvalidated(standby);
     try {
-      const { events, next, hasMore } = await store.readChanges({
+      const { events, written, definitions, next, hasMore } = await store.readChanges({
         after: this.token,
         namespace,
         limit: pageChanges,
         readsEvents: true,
       });
-      for (const name of this.#names) mustPublication(store.catalog(), namespace, name);
+      for (const name of this.#names) {
+        const { id, createdAfter } = mustPublication(store.catalog(), namespace, name);
+        if (this.version <= versionOf(createdAfter)) this.#future.add(id);
+      }
       const { publications } = databaseOf(store.catalog(), namespace);
       if (publications !== this.#publications) this.#tables = new WeakMap();
       this.#publications = publications;
       this.token = next;
-      for (const [version, sources] of events!) await this.#transaction(version, sources);
-      this.version = BigInt(`0x${next.split('-')[0]}`);
+      for (const [version, sources] of events!) {
+        for (const change of definitions!) if (change.timestamp === version) this.#note(change);
+        await this.#transaction(version, sources, written!.get(version)!);
+      }
+      this.version = versionOf(next);
       return hasMore;
     } catch (error) {
       throw asSlotError(error);
     }
   }
 
-  async #transaction(version: Timestamp, sources: readonly EventSource[]): Promise<void> {
+  /** @throws 55000 if the cluster has become a standby, or has stopped being one. */
+  #note({ collections, dropped }: DefinitionChange): void {
+    for (const { namespace, name } of [...collections, ...dropped])
+      if (namespace === systemNamespace && name === 'standby') throw slotInvalidated(standby);
+    for (const { sql } of collections)
+      for (const { id } of sql?.database?.publications ?? []) this.#future.delete(id);
+  }
+
+  /** @throws 42704 if a transaction has no events for a table, because the publication that now has it came later. */
+  #mustNotMiss(written: Iterable<number>, published: ReadonlySet<number>): void {
+    const catalog = this.#session.database.store.catalog() as CatalogView;
+    // A truncation or a rewrite gives a table a new id.
+    const presentOf = (id: number): CollectionInfo | undefined => {
+      const old = catalog.entry(id)?.info;
+      return catalog.byId(id) ?? (old && catalog.find(old.namespace, old.name));
+    };
+    const covered = new Set([...published].map(presentOf));
+    for (const table of [...written].map(presentOf)) {
+      if (table?.namespace !== this.#session.namespace || covered.has(table)) continue;
+      const missing = publicationsOf(table, catalog).find(({ id }) => this.#future.has(id));
+      if (missing === undefined) continue;
+      throw sqlError(
+        '42704',
+        `publication "${missing.name}" did not exist when table "${sqlNameOf(table)}" was written`,
+        { hint: 'The change cannot be sent. Drop the slot and copy the tables again.' },
+      );
+    }
+  }
+
+  async #transaction(
+    version: Timestamp,
+    sources: readonly EventSource[],
+    written: ReadonlySet<number>,
+  ): Promise<void> {
     this.#open = { version };
+    const published = new Set<number>();
     const slice = this.#session.timeSlice();
     // Tables with foreign keys between them can only be truncated together.
     const truncated = new Set<number>();
@@ -125,6 +174,7 @@ export class Decoder {
       if (slice.isOver) await slice.next();
       const table = this.#tableOf(event.table);
       const { operation } = event;
+      if (table.isWanted) published.add(table.info.id);
       if (!table.operations.has(operation === 'fill' ? 'insert' : operation)) continue;
       if (operation !== 'truncate') await this.#truncate(truncated);
       await this.#describe(table);
@@ -132,6 +182,7 @@ export class Decoder {
       else if (operation === 'fill') await this.#fill(table);
       else await this.#row(table, operation, event);
     }
+    if (this.#future.size > 0) this.#mustNotMiss(written, published);
     await this.#truncate(truncated);
     const commitLsn = commitLsnOf(version);
     const endLsn = commitLsn + 1n;
@@ -243,6 +294,7 @@ export class Decoder {
     );
     const table = {
       ...shapeOf(info),
+      isWanted: wanted.length > 0,
       operations: new Set(wanted.flatMap((each) => each.operations)),
     };
     this.#tables.set(published, table);
@@ -255,7 +307,11 @@ export class Decoder {
   }
 }
 
-function shapeOf(info: CollectionInfo): Omit<Table, 'operations'> {
+function versionOf(token: ResumeToken): Timestamp {
+  return BigInt(`0x${token.split('-')[0]}`);
+}
+
+function shapeOf(info: CollectionInfo): Omit<Table, 'isWanted' | 'operations'> {
   const columns = publishedColumns(info);
   const primary = info.sql?.indexes?.find(({ constraint }) => constraint === 'primary');
   const key =

@@ -296,6 +296,8 @@ export interface ChangesPage {
   readonly definitions?: readonly DefinitionChange[];
   /** With `readsEvents`: every transaction of the page, by version and in order, with its events. */
   readonly events?: ReadonlyMap<Timestamp, readonly EventSource[]>;
+  /** With `readsEvents`: the ids of the collections whose rows each transaction has changed, published or not. */
+  readonly written?: ReadonlyMap<Timestamp, ReadonlySet<number>>;
   /** The token from which to resume: the last change read, or the end of the scanned range. */
   readonly next: ResumeToken;
   /** The shard that owns the token of `near`. */

@@ -9,7 +9,9 @@ import {
 } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { readRecords } from '../../replication/records.ts';
 import { oidOfName } from '../../system-catalog/names/oids.ts';
+import { databaseOf } from '../../system-catalog/databases.ts';
 import { mustPublication } from '../../system-catalog/publications.ts';
 import { changeDatabase } from '../databases/database-statements.ts';
 import { anyRelation, isOn, optionsOf, type Ddl } from '../ddl-context.ts';
@@ -17,6 +19,15 @@ import { schemaCollection } from '../databases/schema-statements.ts';
 
 const allOperations = ['insert', 'update', 'delete', 'truncate'];
 const publicationsMax = 100;
+
+interface DroppedPublication extends SqlPublication {
+  /** The number of the transaction's writes at the drop, and the tables of that time. Truncation gives a table a new id. */
+  readonly writes: number;
+  readonly tables: readonly CollectionInfo[];
+}
+
+/** The publications that each transaction has dropped, by name. */
+const dropped = new WeakMap<object, Map<string, DroppedPublication>>();
 
 interface PublicationChange {
   readonly tag: string;
@@ -153,14 +164,46 @@ function clear(id: number, ddl: Ddl): Promise<void> {
   );
 }
 
+/**
+ * A publication that one transaction drops and creates again has never been absent for a stream.
+ * @throws 55000 if the transaction has written in between, which no stream could notice.
+ */
+async function identityOf(
+  name: string,
+  { session }: Ddl,
+): Promise<Pick<SqlPublication, 'id' | 'createdAfter'>> {
+  const { database, namespace, schemaTransaction } = session;
+  const old = dropped.get(session.schema)?.get(name);
+  const present = databaseOf(session.schema.catalog(), namespace).publications ?? [];
+  if (old === undefined || present.some(({ id }) => id === old.id))
+    return {
+      id: oidOfName(`publication ${database.env.random.u32()}`),
+      createdAfter: await database.store.changesEnd(),
+    };
+  const isReplaced = (table: CollectionInfo): boolean =>
+    (session.schema.catalog().find(namespace, table.name) ?? table).id !== table.id;
+  if (old.writes !== schemaTransaction?.writes || old.tables.some(isReplaced))
+    for (const slot of (await readRecords(database, 'slot')).values())
+      if (slot.namespace === namespace)
+        throw sqlError(
+          '55000',
+          `replication slot "${slot.name}" would miss the writes since publication "${name}" was dropped`,
+          {
+            hint: 'Create the publication again before the transaction writes, or alter it instead.',
+          },
+        );
+  return old;
+}
+
 async function create(
   { pubname, options, pubobjects, for_all_tables = false }: pg.CreatePublicationStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const id = oidOfName(`publication ${ddl.session.database.env.random.u32()}`);
+  const { id, createdAfter } = await identityOf(pubname!, ddl);
   await save(
     {
       id,
+      createdAfter,
       name: pubname!,
       hasAllTables: for_all_tables,
       operations: operationsIn(options) ?? allOperations,
@@ -202,7 +245,18 @@ async function drop({ objects, missing_ok }: pg.DropStmt, ddl: Ddl): Promise<voi
       ddl.notice(`publication "${name}" does not exist, skipping`);
       continue;
     }
-    const { id } = named(name, ddl);
+    const publication = named(name, ddl);
+    const { id } = publication;
+    const { schema, schemaTransaction } = ddl.session;
+    if (schemaTransaction !== undefined)
+      dropped.set(
+        schema,
+        new Map(dropped.get(schema)).set(name, {
+          ...publication,
+          writes: schemaTransaction.writes,
+          tables: ddl.everyCollection,
+        }),
+      );
     await changeDatabase(ddl.scope.databaseName, ddl, ({ publications = [] }) => ({
       publications: publications.filter((each) => each.id !== id),
     }));

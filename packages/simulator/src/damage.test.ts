@@ -33,6 +33,66 @@ async function scrub(cluster: ServerCluster): Promise<IncidentsBody['nodes']> {
   return (await cluster.client().request<IncidentsBody>('GET', '/api/admin/incidents')).nodes;
 }
 
+async function backUp(server: SimServer, after?: string): Promise<string> {
+  const path = `/api/admin/backup${after === undefined ? '' : `?after=${after}`}`;
+  return await (await server.serve({ method: 'GET', path, headers: {} })).text();
+}
+
+test.each(['full', 'incremental'])('a backup that meets damage has each row once: %s', (kind) =>
+  withSqlCluster({}, async ({ cluster, leader, connect }) => {
+    const { next } = await cluster.client().readChanges({ after: 'now', waitMs: 0 });
+    await load(await connect(leader));
+    await cluster.sleep(1000);
+    damageRow(leader, 7);
+    const text = await backUp(leader, kind === 'full' ? undefined : next);
+    expect(text).toContain('"$end"');
+    for (let id = 0; id < rows; id++) expect(text.split(textOf(id))).toHaveLength(2);
+  }),
+);
+
+test('after a damaged table is dropped, the feed continues and backups begin a new chain', () =>
+  withSqlCluster({ nodes: 1 }, async ({ cluster, leader, connect }) => {
+    const client = cluster.client();
+    const { next: after } = await client.readChanges({ after: 'now', waitMs: 0 });
+    const sql = await connect(leader);
+    await load(sql);
+    await cluster.sleep(1000);
+    damageRow(leader, 7);
+    await expect(sql.query(total)).rejects.toThrow('table "big"');
+    await sql.query('DROP TABLE big; UPDATE t SET n = 1 WHERE id = 1');
+    const { changes } = await client.readChanges({ after, limit: 1000 });
+    expect(changes).toHaveLength(rows + 2);
+    expect(changes.filter(({ document }) => document)).toMatchObject([{ document: { n: 1 } }]);
+    expect(await backUp(leader, after)).toMatch(/CHANGES_TRIMMED.*make a full backup/);
+  }));
+
+test.each([1, 3])('REINDEX on %i node(s) leaves no damage behind, or fails', (nodes) =>
+  withSqlCluster({ nodes }, async ({ cluster, leader, connect }) => {
+    const sql = await connect(leader);
+    await sql.query('CREATE TABLE big (id int PRIMARY KEY, v text)');
+    await sql.query('CREATE INDEX by_v ON big (upper(v))');
+    await load(sql);
+    await cluster.sleep(1000);
+    const { disk } = leader.env;
+    const { path, size } = disk
+      .files()
+      .filter((file) => file.path.endsWith('.run') && file.size > 200 * rows)
+      .find((file) => !Buffer.from(disk.peek(file.path)).includes(textOf(7)))!;
+    disk.flipBit(path, size >> 1, 0);
+    await sql.query('REINDEX INDEX big_pkey');
+    if (nodes === 1) {
+      for (const target of ['INDEX by_v', 'TABLE big', 'SCHEMA public'])
+        await expect(sql.query(`REINDEX ${target}`)).rejects.toThrow('cannot repair index "by_v"');
+      await sql.query('DROP INDEX by_v');
+      await sql.query('CREATE INDEX by_v ON big (upper(v))');
+    }
+    await sql.query('REINDEX TABLE big');
+    const body = await cluster.client().request<IncidentsBody>('GET', '/api/admin/incidents');
+    expect(body.nodes.some(({ repairs }) => repairs > 0)).toBe(nodes > 1);
+    for (const { damage } of await scrub(cluster)) expect(damage).toEqual([]);
+  }),
+);
+
 test('a query that meets damage on another node gets its result, and no node stops', () =>
   withSqlCluster({ shards: 3 }, async ({ cluster, leader, followers, connect }) => {
     await load(await connect(leader));

@@ -55,6 +55,7 @@ import {
   type Points,
   type ResumeToken,
   type Store,
+  type StoredRecord,
   type Transaction,
   tryTimestamp,
   writeRecordJson,
@@ -72,6 +73,8 @@ import { frameHeaderOf, recordsIn, type BackedUpRun } from '../format/run-frames
 
 const changesPerRead = 1000;
 const newline = 10;
+/** A read that has failed this often without any progress is given up. */
+const attemptsMax = 5;
 
 /**
  * Streams one part of a backup, in the format of `format.ts`. Writes can continue meanwhile.
@@ -179,7 +182,7 @@ export class BackupSnapshot {
         collections: added.map((each) => declarationOf(this.#database.store, each)),
       },
     });
-    yield* documentsOf(this.#transaction, added);
+    yield* documentsOf(this.#database.store, this.#transaction, added);
     yield* pointsOf(this.#transaction, added);
     yield line({ $end: { count: 0 } });
     const kept = new Set(this.collectionIds.filter((id) => known.has(id)));
@@ -227,7 +230,11 @@ export class BackupSnapshot {
         after: from,
         upTo: to,
       });
-    const documents = yield* documentsOf(this.#transaction, this.#collections);
+    const documents = yield* documentsOf(
+      this.#database.store,
+      this.#transaction,
+      this.#collections,
+    );
     const points = yield* pointsOf(this.#transaction, this.#collections);
     return { count: documents.count + points.count };
   }
@@ -245,16 +252,19 @@ export async function* documentsAsOf(
   database.mustBeOpen();
   const transaction = await database.store.beginSnapshot({ asOf: tryTimestamp(version)! });
   try {
-    const collections = collectionIds.map((id) => {
-      const entry = catalogOf(transaction).entry(id);
-      if (entry?.isDropped === false && definitionAt(entry, tryTimestamp(version)!) === entry.info)
-        return entry.info;
-      throw overtaken();
-    });
-    yield* asPiece(database, documentsOf(transaction, collections, ringRanges));
+    const collections = collectionIds.map((id) => unchangedSince(transaction, id));
+    yield* asPiece(database, documentsOf(database.store, transaction, collections, ringRanges));
   } finally {
     transaction.rollback();
   }
+}
+
+/** @throws SNAPSHOT_TOO_OLD if the collection has been dropped or altered since the time that a transaction reads. */
+function unchangedSince(transaction: Transaction, id: number): CollectionInfo {
+  const entry = catalogOf(transaction).entry(id);
+  if (entry?.isDropped === false && definitionAt(entry, transaction.readTimestamp) === entry.info)
+    return entry.info;
+  throw overtaken();
 }
 
 /** Yields one piece of a full part, from a snapshot that equals that of its header. */
@@ -273,7 +283,7 @@ export function runsOf(
       yield line({ $collection: n });
       // A running cluster restores users through their own interface.
       if (collection.namespace === systemNamespace)
-        count += yield* linesOf(transaction, collection, ringRanges);
+        count += yield* linesOf(recordsOf(database.store, transaction, collection, ringRanges));
       else
         for await (const run of runFilesOf(transaction, collection, ringRanges)) {
           yield* [frameHeaderOf(run), run.file];
@@ -303,7 +313,7 @@ async function* runFilesOf(
 /** Returns the token of a version that names its history. Damage to the change log must not prevent a full backup. */
 async function withHistory(store: ChangeFeed, version: ResumeToken): Promise<ResumeToken> {
   try {
-    return (await store.readChanges({ after: 'now', upTo: version, limit: 1, needs })).next;
+    return (await readPage(store, { after: 'now', upTo: version, limit: 1, needs })).next;
   } catch (error) {
     if (hasCode(error, 'DATA_CORRUPT')) return version;
     throw error;
@@ -417,6 +427,7 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
 }
 
 async function* documentsOf(
+  store: Store,
   transaction: Transaction,
   collections: readonly CollectionInfo[],
   ringRanges?: readonly TokenRange[],
@@ -425,22 +436,52 @@ async function* documentsOf(
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
     yield line({ $collection: n });
-    count += yield* linesOf(transaction, collection, ringRanges);
+    count += yield* linesOf(recordsOf(store, transaction, collection, ringRanges));
   }
   return { count };
 }
 
-async function* linesOf(
-  transaction: Transaction,
+/**
+ * Scans a collection. A shard loses the snapshot when its leader changes, and a snapshot does not see the repair of a
+ * damaged file. The scan then continues in the history, which has the same records in the same order.
+ */
+async function* recordsOf(
+  store: Store,
+  snapshot: Transaction,
   collection: CollectionInfo,
   ringRanges: readonly TokenRange[] | undefined,
-): Lines<number> {
+): AsyncGenerator<StoredRecord[], void> {
+  let done = 0;
+  let failures = 0;
+  for (let isFirst = true; ; isFirst = false) {
+    let history: Transaction | undefined;
+    try {
+      if (!isFirst) history = await store.beginSnapshot({ asOf: snapshot.readTimestamp });
+      const transaction = history ?? snapshot;
+      const info = history ? unchangedSince(history, collection.id) : collection;
+      const batchRows = await batchRowsOf(transaction, info, ringRanges);
+      let seen = 0;
+      for await (const batch of transaction.scan(info, { ringRanges, batchRows })) {
+        const rest = batch.slice(done - seen);
+        seen += batch.length;
+        if (rest.length === 0) continue;
+        done = seen;
+        failures = 0;
+        yield rest;
+      }
+      return;
+    } catch (error) {
+      if (!hasCode(error, 'WRITE_CONFLICT') || ++failures === attemptsMax) throw error;
+    } finally {
+      history?.rollback();
+    }
+  }
+}
+
+async function* linesOf(records: AsyncGenerator<StoredRecord[], void>): Lines<number> {
   const piece = new ByteWriter();
   let count = 0;
-  const batchRows = await batchRowsOf(transaction, collection, ringRanges);
-  for await (const batch of inSmallBatches(
-    transaction.scan(collection, { ringRanges, batchRows }),
-  )) {
+  for await (const batch of inSmallBatches(records)) {
     piece.length = 0;
     for (const record of batch) {
       writeRecordJson(piece, record);
@@ -528,12 +569,22 @@ async function* changesOf(
   return { count };
 }
 
+/** A read that meets damage fails with a conflict once the damage is repaired. */
+async function readPage(store: ChangeFeed, request: ChangesRequest): Promise<ChangesPage> {
+  for (let attempt = 1; ; attempt++)
+    try {
+      return await store.readChanges(request);
+    } catch (error) {
+      if (!hasCode(error, 'WRITE_CONFLICT') || attempt === attemptsMax) throw error;
+    }
+}
+
 async function* pagesOf(
   store: ChangeFeed,
   request: Omit<ChangesRequest, 'limit'>,
 ): AsyncGenerator<ChangesPage> {
   for (let { after } = request; ;) {
-    const page = await store.readChanges({
+    const page = await readPage(store, {
       ...request,
       after,
       limit: changesPerRead,

@@ -2,7 +2,8 @@ import { findRelation, sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { accessChangeOf } from './access/access-statements.ts';
-import { alterTable, createIndex, dropIndexes, targetIndex } from './tables/alter.ts';
+import { alterTable, createIndex, dropIndexes } from './tables/alter.ts';
+import { reindex } from './tables/reindex.ts';
 import { comment } from './comment.ts';
 import {
   createMaterializedView,
@@ -190,13 +191,6 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
     return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropTypes(drop, ddl) };
   if (drop === undefined || relationKinds[drop.removeType!] === undefined) return undefined;
   return { tag: `DROP ${objectWord(drop.removeType)}`, run: (ddl) => dropRelations(drop, ddl) };
-}
-
-/** Compaction keeps indexes from bloating, so REINDEX only checks its target. */
-function reindex({ kind, relation }: pg.ReindexStmt, ddl: Ddl): Promise<void> {
-  if (kind === 'REINDEX_OBJECT_INDEX') targetIndex(relation!, ddl);
-  else if (relation !== undefined) ddl.target(relation, ['table', 'materialized view']);
-  return Promise.resolve();
 }
 
 /** The statements about functions, triggers, domains and composite types. */

@@ -1,4 +1,4 @@
-import { assert, type Value, type ValueObject } from '@themisdb/base';
+import type { Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { AttributePath } from '@themisdb/catalog';
 import type { StoredRecord } from '../../contract/transaction.ts';
@@ -28,7 +28,7 @@ export class ProjectedRecord implements StoredRecord {
     const at = this.#paths.findIndex(
       (path) => path.length === steps.length && path.every((step, i) => step === steps[i]),
     );
-    assert(at >= 0, 'only projected attributes are read');
+    if (at < 0) throw new TypeError('a projection has only the attributes that were requested');
     return this.values[at]!;
   }
 

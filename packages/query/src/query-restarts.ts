@@ -67,7 +67,10 @@ export class QueryRestarts {
     transaction: Transaction,
     hasDelivered: boolean,
   ): Promise<Store['begin'] | undefined> {
-    if (thrown instanceof SubqueryTooLarge) return void this.joinSubqueries(transaction);
+    if (thrown instanceof SubqueryTooLarge) {
+      this.joinSubqueries(transaction);
+      return undefined;
+    }
     const { request, settings } = this.#deps;
     if (request.transaction !== undefined) throw thrown;
     const error = await validatedError(transaction, thrown);

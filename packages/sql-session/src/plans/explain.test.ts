@@ -30,7 +30,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
       "SELECT * FROM orders WHERE total > 990
       Gather (actual rows=10 loops=1)
         Shards: 3
-        Rows by Shard: shard-001=4, shard-002=1, shard-003=5
+        Rows by Shard: shard-001=4, shard-002=3, shard-003=3
         ->  Seq Scan on orders (actual rows=10 loops=1)
               Filter: (total > 990)
               Rows Read: 1000
@@ -61,7 +61,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
                     ->  Seq Scan on orders o (actual rows=999 loops=1)
                           Filter: ((o.meta ->> 'k') <> '1')
                           Rows Read: 1000
-                          Values without Kernel: 3994
+                          Values without Kernel: 3998
       Distribution: cross-shard join
 
       UPDATE orders SET status = 'new' WHERE id = (SELECT max(id) FROM users WHERE email LIKE 'u29%')

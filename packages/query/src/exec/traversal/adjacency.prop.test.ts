@@ -15,9 +15,11 @@ async function isInMemory(database: TestDatabase, transaction: Transaction): Pro
   return list !== undefined;
 }
 
-/** Begins two transactions on the same snapshot. The read-write one uses the on-disk index. */
+/** Begins two transactions on the same snapshot. The second has no lists, and so uses the on-disk index. */
 async function beginBoth({ store }: TestDatabase): Promise<readonly [Transaction, Transaction]> {
-  return [store.begin({ readOnly: true }), store.begin()];
+  const withoutLists = store.begin({ readOnly: true });
+  withoutLists.edges = () => Promise.resolve([]);
+  return [store.begin({ readOnly: true }), withoutLists];
 }
 
 test.each(byEffort([3], [1], [1, 3]))(

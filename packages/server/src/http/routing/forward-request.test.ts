@@ -14,7 +14,7 @@ test('a forwarded request carries the principal but not the credentials', async 
     services: { stopNow: new AbortController().signal },
     requestId: '1',
     wholeBody: async () => noBytes,
-    remainingMs: () => Infinity,
+    deadline: { remainingMs: () => Infinity },
   };
   const duplex = vi.fn((_: string, _head: Uint8Array) => Promise.reject(new Error('sent')));
   await expect(forwardRequest({ duplex } as never, ctx as never)).rejects.toThrow('sent');

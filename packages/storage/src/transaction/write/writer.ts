@@ -597,8 +597,13 @@ export class TransactionWriter {
   #finish(draft: Awaitable<Draft>): Awaitable<WriteResult> {
     if (draft instanceof Promise) return draft.then(this.#finish.bind(this));
     const rules = this.#state.rulesOf(draft.collection);
+    // The write goes on after one pause, even if the next slice is over at once.
     if (this.#mustPause(draft.collection, rules))
-      return this.#state.slice.pause().then(this.#finish.bind(this, draft));
+      return this.#state.slice.pause().then(this.#readAndBuffer.bind(this, draft, rules));
+    return this.#readAndBuffer(draft, rules);
+  }
+
+  #readAndBuffer(draft: Draft, rules: CollectionRules | undefined): Awaitable<WriteResult> {
     const stored =
       draft.mustBeNew || draft.changes.length > 0 ? this.#readStored([draft]) : noneStored;
     return andThen(stored, this.#bufferChecked, draft, rules);

@@ -22,6 +22,23 @@ const first = {
   jss: [[1]],
 };
 
+test.each([
+  'ALTER TABLE t RENAME TO other; CREATE TABLE t (jb text)',
+  'ALTER TABLE t RENAME jb TO other; ALTER TABLE t RENAME x TO jb; ALTER TABLE t ADD x text',
+  'DROP TABLE t',
+])('an earlier change keeps its external values after %s', (change) =>
+  withDatabase({}, async ({ open, database }) => {
+    const connection = new TestConnection(open);
+    await connection.must(schema);
+    await connection.must(change);
+    for await (const event of database.changes({ collection: 't' }))
+      if (event.document?.['id'] === 1) {
+        expect(event.document).toMatchObject(first);
+        break;
+      }
+  }),
+);
+
 test('AQL, entities and the change feed show external values', () =>
   withDatabase({ shards: 3 }, async ({ open, database }) => {
     await new TestConnection(open)

@@ -1,6 +1,6 @@
 import { Cancellation, type ValueObject, makeObject } from '@themisdb/base';
 import { externalRow, hasEncodings } from '@themisdb/models';
-import { isTemporary, type Catalog, type CollectionInfo, columnIdsOf } from '@themisdb/catalog';
+import { isTemporary, type CollectionInfo, columnIdsOf } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type {
   Change,
@@ -43,16 +43,18 @@ export async function readChanges(
     ...filter,
     namespace,
     after,
-    includesDefinition: isRestricted,
+    includesDefinition: true,
     usesLatestColumns: followsSome,
   });
-  const changes = page.changes.filter(({ collection }) => !isTemporary(collection));
+  const changes = page.changes
+    .filter(({ collection }) => !isTemporary(collection))
+    .map(externalChange);
   // A REVOKE may precede these changes, and yet be unknown to this node.
   if (followsSome && changes.length > 0) await store.syncCatalog();
   return {
     ...page,
     changes: (isRestricted ? visibleChanges(session, changes, followsSome) : changes).map(
-      (change) => externalChange(change, store.catalog()),
+      ({ definition: _definition, ...change }) => change,
     ),
   };
 }
@@ -65,9 +67,23 @@ function followsNamespace({ caller: { principal }, namespace, isAllowed }: Sessi
   );
 }
 
-function externalChange(change: Change, catalog: Catalog): Change {
-  const table = catalog.find(change.namespace, change.collection);
-  return hasEncodings(table) ? mapRows(change, (row) => externalRow(table, row)) : change;
+/** The names of the table and of its columns may have passed to others since the change. */
+function externalChange({ layout, ...change }: Change): Change {
+  const latest = change.definition!;
+  if (!hasEncodings(latest)) return change;
+  const table = layout === latest.layout ? latest : withNamesOf(layout, latest);
+  return mapRows(change, (row) => externalRow(table, row));
+}
+
+/** Gives the columns of a table the names that they had in an earlier layout. */
+function withNamesOf(layout: Change['layout'], table: CollectionInfo): CollectionInfo {
+  const ids = columnIdsOf(table.layout);
+  const names = new Map([...columnIdsOf(layout)].map(([name, id]) => [id, name]));
+  const columns = table.columns!.flatMap((column) => {
+    const name = names.get(ids.get(column.name)!);
+    return name === undefined ? [] : { ...column, name };
+  });
+  return { ...table, columns };
 }
 
 function mapRows(change: Change, map: (row: ValueObject) => ValueObject): Change {

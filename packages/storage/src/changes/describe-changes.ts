@@ -90,7 +90,7 @@ export function findChange(
     namespace,
     collection: name,
     ...(isForBackup && { collectionId }),
-    ...(request.includesDefinition && { definition: entry.info }),
+    ...(request.includesDefinition && { definition: entry.info, layout: shape.layout }),
     ...(!isForBackup && isProtected && { isProtected }),
   };
   if (operation === 'points') {

@@ -2,6 +2,7 @@ import { namespaceOfDatabase } from '@themisdb/catalog';
 import { unrestricted } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
+import { followPublication } from '../../testing/follow-publication.ts';
 import { TestConnection } from '../../testing/sql-connection.ts';
 import { mustAcceptConnections } from '../../system-catalog/databases.ts';
 
@@ -35,4 +36,21 @@ test('a database of any name exists while it is empty, has its own defaults, and
     expect(await copy.query('INSERT INTO c VALUES (1)')).toBe('ERROR 23505');
     expect(await copy.query('DELETE FROM p')).toBe('ERROR 23503');
     expect(await admin.query('DROP DATABASE "my-app.Test"')).toBe('ERROR 3D000');
+  }));
+
+test('a copy has the publications of its template', () =>
+  withDatabase({}, async ({ open }) => {
+    const admin = new TestConnection(open);
+    await admin.must(`CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (id int); INSERT INTO t VALUES (1);
+      CREATE PUBLICATION p FOR TABLE t; CREATE PUBLICATION every FOR ALL TABLES`);
+    await admin.must('CREATE DATABASE copy TEMPLATE postgres');
+    const copy = new TestConnection(open, unrestricted, 'copy');
+    expect(await copy.must('SELECT pubname, tablename FROM pg_publication_tables')).toBe(
+      'every|t, every|u, p|t',
+    );
+    const published = await followPublication(copy);
+    await admin.must('INSERT INTO t VALUES (2)');
+    expect(await published('INSERT INTO t VALUES (3); INSERT INTO u VALUES (4)')).toEqual([
+      'insert t 3',
+    ]);
   }));

@@ -107,7 +107,7 @@ export async function createDatabase(
     ? isOn(given.get('colocation'))
     : template && store.catalog().isColocated(template.namespace);
   if (isColocated === true) await collections.setColocated(true);
-  const { extensions } =
+  const { extensions, publications } =
     template === undefined ? {} : databaseOf(store.catalog(), template.namespace);
   // A copy that a crash has interrupted accepts no connections, and can only be dropped.
   const first = entryOf(template === undefined ? properties : { refusesConnections: true });
@@ -120,7 +120,7 @@ export async function createDatabase(
   try {
     await copyNamespace(template, session);
     await store.alterCollection(store.catalog().byId(entry.id)!, {
-      sql: entryOf({ extensions, ...properties }).sql,
+      sql: entryOf({ extensions, publications, ...properties }).sql,
     });
   } catch (error) {
     await store.dropNamespace(session.namespace).catch(() => undefined);

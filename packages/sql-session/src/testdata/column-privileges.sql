@@ -139,8 +139,10 @@ CREATE FUNCTION pay_of(int) RETURNS int LANGUAGE sql STABLE RETURN (SELECT pay F
 --> CREATE FUNCTION
 CREATE FUNCTION everyone() RETURNS SETOF staff LANGUAGE sql STABLE AS 'SELECT * FROM staff';
 --> CREATE FUNCTION
-GRANT SELECT (id), ALL (name), INSERT (id), REFERENCES (code), DELETE ON staff TO column_reader;
---> ERROR 42601
+GRANT SELECT (id), INSERT (id), REFERENCES (code), DELETE ON staff TO column_reader;
+--> GRANT
+GRANT ALL (name) ON staff TO column_reader;
+--> GRANT
 GRANT SELECT (name) ON pays TO column_reader;
 --> GRANT
 GRANT SELECT ON own_names, own_pay, lent TO column_reader;
@@ -148,19 +150,35 @@ GRANT SELECT ON own_names, own_pay, lent TO column_reader;
 GRANT CREATE ON SCHEMA public TO column_reader;
 --> GRANT
 SELECT attname, split_part(attacl::text, '/', 1) FROM pg_attribute WHERE attrelid = 'staff'::regclass AND attacl IS NOT NULL;
---> SELECT 0 (attname 19, split_part 25)
+--> SELECT 3 (attname 19, split_part 25)
+--> ["code","{column_reader=x"]
+--> ["id","{column_reader=ar"]
+--> ["name","{column_reader=arwx"]
 SELECT column_name::text, privilege_type::text FROM information_schema.column_privileges WHERE table_name = 'staff' AND grantee = 'column_reader';
---> SELECT 0 (column_name 25, privilege_type 25)
+--> SELECT 7 (column_name 25, privilege_type 25)
+--> ["code","REFERENCES"]
+--> ["id","INSERT"]
+--> ["id","SELECT"]
+--> ["name","INSERT"]
+--> ["name","REFERENCES"]
+--> ["name","SELECT"]
+--> ["name","UPDATE"]
 SET ROLE column_reader;
 --> SET
 SELECT id, name FROM staff;
---> ERROR 42501
+--> SELECT 2 (id 23, name 25)
+--> ["1","a"]
+--> ["2","b"]
 SELECT name FROM staff WHERE id = 1 FOR UPDATE;
---> ERROR 42501
+--> SELECT 1 (name 25)
+--> ["a"]
 SELECT count(*) FROM staff;
---> ERROR 42501
+--> SELECT 1 (count 20)
+--> ["2"]
 SELECT a.name, b.id FROM staff a LEFT JOIN staff b ON a.id = b.id + 1;
---> ERROR 42501
+--> SELECT 2 (name 25, id 23)
+--> ["a",null]
+--> ["b","1"]
 SELECT pay FROM staff;
 --> ERROR 42501
 SELECT pay FROM staff WHERE id = 1;
@@ -208,11 +226,15 @@ SELECT pay_of(1);
 SELECT name FROM everyone();
 --> ERROR 42501
 TABLE own_names;
---> ERROR 42501
+--> SELECT 2 (name 25)
+--> ["a"]
+--> ["b"]
 TABLE own_pay;
 --> ERROR 42501
 SELECT name, sum FROM staff, lent;
---> ERROR 42501
+--> SELECT 2 (name 25, sum 20)
+--> ["a","30"]
+--> ["b","30"]
 SELECT name FROM pays;
 --> SELECT 2 (name 25)
 --> ["a"]
@@ -224,7 +246,8 @@ SELECT tableoid::regclass FROM pays;
 SELECT name FROM low;
 --> ERROR 42501
 UPDATE staff SET name = name || 'x' WHERE id = 1 RETURNING name;
---> ERROR 42501
+--> UPDATE 1 (name 25)
+--> ["ax"]
 UPDATE staff SET name = pay;
 --> ERROR 42501
 UPDATE staff SET name = 'y' WHERE pay = 10;
@@ -236,7 +259,8 @@ DELETE FROM staff WHERE id = 1 RETURNING pay;
 DELETE FROM staff USING (VALUES (10)) v (n) WHERE pay = n;
 --> ERROR 42501
 INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = staff.name || excluded.name RETURNING name;
---> ERROR 42501
+--> INSERT 0 1 (name 25)
+--> ["axc"]
 INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = staff.pay;
 --> ERROR 42501
 INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = 'd' WHERE staff.pay = 10;
@@ -244,24 +268,24 @@ INSERT INTO staff VALUES (1, 'c') ON CONFLICT (id) DO UPDATE SET name = 'd' WHER
 INSERT INTO staff VALUES (3, 'c') ON CONFLICT (pay) DO NOTHING;
 --> ERROR 42501
 INSERT INTO staff VALUES (1, 'c') ON CONFLICT DO NOTHING;
---> ERROR 42501
+--> INSERT 0 0
 INSERT INTO staff VALUES (3, 'c') RETURNING pay;
 --> ERROR 42501
 MERGE INTO staff USING (VALUES (2)) v (k) ON id = k WHEN MATCHED THEN UPDATE SET name = 'm';
---> ERROR 42501
+--> MERGE 1
 MERGE INTO staff USING (VALUES (2)) v (k) ON id = k WHEN MATCHED THEN UPDATE SET name = pay;
 --> ERROR 42501
 MERGE INTO staff USING (VALUES (2)) v (k) ON id = k WHEN MATCHED AND pay = 20 THEN DELETE;
 --> ERROR 42501
 CREATE TABLE by_code (code int REFERENCES staff (code));
---> ERROR 42501
+--> CREATE TABLE
 CREATE TABLE by_pay (pay int REFERENCES staff (pay));
 --> ERROR 42501
 CREATE TABLE by_id (id int REFERENCES staff);
 --> ERROR 42501
 SELECT has_table_privilege('staff', 'SELECT'), has_any_column_privilege('staff', 'SELECT'), has_column_privilege('staff', 'pay', 'SELECT'), has_column_privilege('staff', 'code', 'REFERENCES');
 --> SELECT 1 (has_table_privilege 16, has_any_column_privilege 16, has_column_privilege 16, has_column_privilege 16)
---> ["f","f","f","f"]
+--> ["f","t","f","t"]
 RESET ROLE;
 --> RESET
 ALTER TABLE staff RENAME name TO title;
@@ -277,7 +301,8 @@ CREATE POLICY well_paid ON crew USING (name > 10);
 SET ROLE column_reader;
 --> SET
 SELECT title FROM crew;
---> ERROR 42501
+--> SELECT 1 (title 25)
+--> ["m"]
 SELECT name FROM crew;
 --> ERROR 42501
 RESET ROLE;
@@ -289,7 +314,8 @@ SET ROLE column_reader;
 SELECT title FROM crew;
 --> ERROR 42501
 SELECT id FROM crew;
---> ERROR 42501
+--> SELECT 1 (id 23)
+--> ["2"]
 RESET ROLE;
 --> RESET
 REVOKE SELECT ON crew FROM column_reader;

@@ -25,6 +25,7 @@ const first = {
 test.each([
   'ALTER TABLE t RENAME TO other; CREATE TABLE t (jb text)',
   'ALTER TABLE t RENAME jb TO other; ALTER TABLE t RENAME x TO jb; ALTER TABLE t ADD x text',
+  'ALTER TABLE t DROP jb, DROP x; ALTER TABLE t ADD x text',
   'DROP TABLE t',
 ])('an earlier change keeps its external values after %s', (change) =>
   withDatabase({}, async ({ open, database }) => {

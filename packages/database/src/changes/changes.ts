@@ -68,22 +68,9 @@ function followsNamespace({ caller: { principal }, namespace, isAllowed }: Sessi
 }
 
 /** The names of the table and of its columns may have passed to others since the change. */
-function externalChange({ layout, ...change }: Change): Change {
-  const latest = change.definition!;
-  if (!hasEncodings(latest)) return change;
-  const table = layout === latest.layout ? latest : withNamesOf(layout, latest);
-  return mapRows(change, (row) => externalRow(table, row));
-}
-
-/** Gives the columns of a table the names that they had in an earlier layout. */
-function withNamesOf(layout: Change['layout'], table: CollectionInfo): CollectionInfo {
-  const ids = columnIdsOf(table.layout);
-  const names = new Map([...columnIdsOf(layout)].map(([name, id]) => [id, name]));
-  const columns = table.columns!.flatMap((column) => {
-    const name = names.get(ids.get(column.name)!);
-    return name === undefined ? [] : { ...column, name };
-  });
-  return { ...table, columns };
+function externalChange({ columns, ...change }: Change): Change {
+  const table = { ...change.definition!, columns };
+  return hasEncodings(table) ? mapRows(change, (row) => externalRow(table, row)) : change;
 }
 
 function mapRows(change: Change, map: (row: ValueObject) => ValueObject): Change {

@@ -44,6 +44,8 @@ export interface LayoutChange {
   readonly slotCount: number;
   /** The slots that were renamed or dropped, with their positions. */
   readonly slots: readonly (readonly [number, RowLayout['slots'][number]])[];
+  /** The columns in those slots. */
+  readonly columns: NonNullable<CollectionInfo['columns']>;
   readonly primaryKey?: SqlDefinition['primaryKey'];
 }
 

@@ -48,11 +48,32 @@ function layoutChangesAfter(
   const trimmed = formatTimestamp(trimmedVersion);
   const changes = (before.layoutChanges ?? []).filter((each) => each.version > trimmed);
   const slots = [...old.entries()].filter(([n, { name }]) => next[n]?.name !== name);
+  const names = new Set(slots.map(([, { name }]) => name));
+  const columns = (before.info.columns ?? []).filter(({ name }) => names.has(name));
   const primaryKey = before.info.sql?.primaryKey;
   const losesKey = primaryKey !== undefined && entry.info.sql?.primaryKey === undefined;
   if (slots.length > 0 || next.length !== old.length || losesKey)
-    changes.push({ version: formatTimestamp(version), slotCount: old.length, slots, primaryKey });
+    changes.push({
+      version: formatTimestamp(version),
+      slotCount: old.length,
+      slots,
+      columns,
+      primaryKey,
+    });
   return changes.length > 0 ? changes : undefined;
+}
+
+/** Returns the columns that a table had at a version, in no particular order. It may add some of a later time. */
+export function columnsAt(
+  { info, layoutChanges = [] }: CatalogEntry,
+  version: Timestamp,
+): CollectionInfo['columns'] {
+  if (layoutChanges.length === 0) return info.columns;
+  const text = formatTimestamp(version);
+  const byName = new Map(info.columns?.map((column) => [column.name, column]));
+  for (const change of layoutChanges.filter((each) => each.version > text).reverse())
+    for (const column of change.columns) byName.set(column.name, column);
+  return [...byName.values()];
 }
 
 const definitionsBefore = new WeakMap<LayoutChange, CollectionInfo>();

@@ -12,7 +12,7 @@ import { CommittedRecord } from '../format/record.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
 import { rangeOf } from '../format/keys.ts';
 import { decodeBlock } from '../series/block.ts';
-import { definitionAt, nameAt } from '../catalog/layout-history.ts';
+import { columnsAt, definitionAt, nameAt } from '../catalog/layout-history.ts';
 
 /** A change that matches a request's filter. */
 export interface FoundChange {
@@ -90,7 +90,11 @@ export function findChange(
     namespace,
     collection: name,
     ...(isForBackup && { collectionId }),
-    ...(request.includesDefinition && { definition: entry.info, layout: shape.layout }),
+    ...(request.includesDefinition && {
+      definition: entry.info,
+      columns:
+        request.usesLatestColumns === true ? entry.info.columns : columnsAt(entry, at.timestamp),
+    }),
     ...(!isForBackup && isProtected && { isProtected }),
   };
   if (operation === 'points') {

@@ -282,8 +282,8 @@ export interface Change {
   /** Set if the collection has row-level security, or had it when it was dropped. */
   readonly isProtected?: boolean;
   readonly definition?: CollectionInfo | undefined;
-  /** Comes with `definition`, and has the names of the columns in this change's rows. */
-  readonly layout?: CollectionInfo['layout'];
+  /** Comes with `definition`, and describes the columns of this change's rows. */
+  readonly columns?: CollectionInfo['columns'];
   /** Only for a backup. */
   readonly collectionId?: number | undefined;
   /** Only for a backup: the points of an `update`, whose document is their series. NaN marks a removed point. */

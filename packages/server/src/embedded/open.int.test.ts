@@ -139,6 +139,24 @@ test('policies apply to the connections and live queries of a role', async () =>
   await expect(db.live('TABLE t', [], { role: 'anne' }).next()).rejects.toThrow('does not exist');
 });
 
+test('entity calls and AQL draw from a sequence that their transaction has created or restarted', async () => {
+  const db = closing(await openInMemory());
+  for (const ddl of [
+    'CREATE TABLE t (id serial PRIMARY KEY)',
+    'ALTER SEQUENCE t_id_seq RESTART 10',
+  ]) {
+    await db.transaction(async (tx) => {
+      await tx.sql(ddl);
+      await tx.collection('t').insert({});
+      await tx.query('INSERT {} INTO t').all();
+      await tx.sql('INSERT INTO t DEFAULT VALUES');
+    });
+    await db.collection('t').insert({});
+  }
+  const { rows } = await db.sql('SELECT array_agg(id ORDER BY id) AS ids FROM t');
+  expect(rows).toEqual([{ ids: [1, 2, 3, 4, 10, 11, 12, 13] }]);
+});
+
 test('a listener needs its password, and everything ends with the database', async () => {
   const db = await openInMemory();
   const { url } = await db.listen();

@@ -41,16 +41,21 @@ const sequenceLockMsMax = 10_000;
 /** Adds the defaults that a new row takes from sequences or from a session. Returns undefined if it needs none. */
 export function tryAwaitDefaults(
   state: TransactionState,
-  host: Pick<Transaction, 'code'>,
+  host: Pick<Transaction, 'code' | 'schema'>,
   collection: CollectionInfo,
   given: ValueObject,
 ): Promise<ValueObject> | undefined {
   const { context } = state;
   const omitted = state.rulesOf(collection)?.awaitedDefaults?.(given);
   if (omitted === undefined || omitted.length === 0) return undefined;
-  // A session must draw from its sequences itself, so that `currval` knows the values.
+  // A session must draw from its sequences itself, so that `currval` knows the values. It also holds the state
+  // of a sequence that its transaction has created or changed.
   const hasSession =
-    state.statement?.isSql === true || omitted.some(({ sequence }) => sequence === undefined);
+    state.statement?.isSql === true ||
+    omitted.some(
+      ({ sequence }) =>
+        sequence === undefined || host.schema?.excludesWriters(sequence.id) === true,
+    );
   const waiter: SequenceWaiter = {
     lockSession: () => context.keyMaker.next(),
     lockWait: () => ({ timeoutMs: sequenceLockMsMax }),

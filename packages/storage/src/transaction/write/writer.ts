@@ -142,6 +142,10 @@ export class TransactionWriter {
     this.#transaction = transaction;
   }
 
+  get schema(): Transaction['schema'] {
+    return this.#transaction.schema;
+  }
+
   get code(): StoredCode {
     return (this.#state.code ??= new StoredCode(this.#state, this.#transaction));
   }

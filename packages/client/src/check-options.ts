@@ -57,3 +57,12 @@ export function members<Options>(checks: Readonly<Record<keyof Options, Check>>)
     }
   };
 }
+
+/** The embedded `live()` takes a role. Ignoring that option here would return rows that the role's policies hide. */
+export function mustHaveNoRole(options: object | undefined): void {
+  if ((options as { role?: unknown } | undefined)?.role === undefined) return;
+  throw themisError('INVALID_FIELD', {
+    message:
+      'the client has no option role; log in as that role with auth, or run SET ROLE in a transaction',
+  });
+}

@@ -16,3 +16,14 @@ test.each<[unknown, string]>([
   expect(make).toThrow(part);
   expect(make).toThrow(expect.objectContaining({ code: 'INVALID_FIELD' }) as Error);
 });
+
+test('a role is refused instead of being ignored', async () => {
+  const client = new ThemisClient('http://node');
+  const options: object = { role: 'ann' };
+  const refusal = 'no option role';
+  expect(() => client.live('TABLE t', [], options)).toThrow(refusal);
+  expect(() => client.query('FOR row IN t RETURN row', {}, options)).toThrow(refusal);
+  await expect(client.sql('TABLE t', [], options)).rejects.toThrow(refusal);
+  await expect(client.transaction(async () => {}, options)).rejects.toThrow(refusal);
+  await client.close();
+});

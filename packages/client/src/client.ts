@@ -13,6 +13,7 @@ import {
 import { hasCode, isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CallOptions } from './caller.ts';
+import { mustHaveNoRole } from './check-options.ts';
 import { sessionFrom, type ClientOptions } from './client-options.ts';
 import { followChanges, readChanges, type ChangesOptions } from './changes.ts';
 import { Collection } from './collection.ts';
@@ -237,6 +238,7 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
    * @param options - The fields of `POST /transaction/begin`, such as `isolation`.
    */
   async begin(options: BeginOptions = {}): Promise<Transaction<Schema>> {
+    mustHaveNoRole(options);
     const { shardKey, ...fields } = options;
     const findHome = async (): Promise<string | undefined> =>
       shardKey === undefined ? undefined : this.session.caller.routes.placementOfValue(shardKey);
@@ -339,6 +341,7 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
     params?: Readonly<Record<string, unknown>> | readonly unknown[],
     options: LiveOptions = {},
   ): LiveQuery<Row> {
+    mustHaveNoRole(options);
     const { live, caller, namespace } = this.session;
     const connection = live.get(namespace) ?? new LiveConnection(caller, namespace);
     live.set(namespace, connection);

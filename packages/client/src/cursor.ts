@@ -7,6 +7,7 @@ import type {
   QueryWarningBody,
 } from '@themisdb/protocol';
 import type { CallOptions } from './caller.ts';
+import { mustHaveNoRole } from './check-options.ts';
 import type { Session } from './session.ts';
 
 export interface QueryOptions extends Omit<QueryOptionsBody, 'consistency'>, CallOptions {}
@@ -49,6 +50,7 @@ export class QueryCursor<T = unknown> implements AsyncIterable<T> {
     query: { readonly text: string; readonly params: Readonly<Record<string, unknown>> },
     options: QueryOptions,
   ) {
+    mustHaveNoRole(options);
     this.#session = session;
     this.#text = query.text;
     this.#params = query.params;

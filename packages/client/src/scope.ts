@@ -25,6 +25,7 @@ import {
 import { looksLikeUrn, parseUrn } from '@themisdb/protocol';
 import { isAqlQuery, type AqlQuery, type RowsOf } from './aql-tag.ts';
 import type { CallOptions } from './caller.ts';
+import { mustHaveNoRole } from './check-options.ts';
 import { Collection } from './collection.ts';
 import { QueryCursor, type QueryOptions } from './cursor.ts';
 import { EntityCalls } from './entity-calls.ts';
@@ -302,6 +303,7 @@ export class Scope<Schema extends SchemaTypes = AnySchema> {
     params: readonly unknown[] = [],
     { rowMode, notation, ...options }: SqlOptions = {},
   ): Promise<SqlResponse<Row>> {
+    mustHaveNoRole(options);
     const call = {
       ...options,
       method: 'POST',

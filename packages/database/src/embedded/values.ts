@@ -44,7 +44,7 @@ export function toValue(input: unknown, path = 'value', depth = 1): Value {
       }
       return fromObject(input, path, depth);
     default:
-      throw invalid(path, `is a ${typeof input}`);
+      throw invalid(path, input === undefined ? 'is undefined' : `is a ${typeof input}`);
   }
 }
 

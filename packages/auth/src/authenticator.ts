@@ -43,8 +43,8 @@ export class Authenticator {
 
   /**
    * Returns the principal that a credential identifies. The result is synchronous if the credential is
-   * cached. If the server has no users, certificates or issuer, every caller is `unrestricted`. Otherwise,
-   * a caller without a credential is `anonymous`.
+   * cached. If the server has no users, certificates or issuer, every caller is `unrestricted`, unless it
+   * logs in as a role of SQL. Otherwise, a caller without a credential is `anonymous`.
    *
    * @throws UNAUTHENTICATED if the credential is invalid.
    * @throws TOO_MANY_REQUESTS if the client has sent too many wrong passwords.
@@ -54,7 +54,9 @@ export class Authenticator {
     const isOpen = state.snapshot.isOpen && !this.#hasIssuer;
     if (state.store.collectionId === undefined && isOpen) return unrestricted;
     if (state.isCollectionStale) return state.refresh().then(() => this.authenticate(credential));
-    if (isOpen) {
+    const namesRole =
+      credential?.type === 'password' && state.snapshot.user(credential.user) !== undefined;
+    if (isOpen && !namesRole) {
       if (credential === undefined || state.hasJustCaughtUp) return unrestricted;
       // Another node may have created the first user just now.
       return state.catchUp().then(() => this.authenticate(credential));

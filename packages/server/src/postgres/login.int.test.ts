@@ -124,6 +124,21 @@ test('the first user ends the trusted connections of an open server', async () =
   await open.stop();
 });
 
+test('on an open server, a client of HTTP that logs in as a role is that role', async () => {
+  const open = await startTestServer({ 'limits-password-cost': 10 });
+  const sql = async (query: string, login?: string): Promise<string> => {
+    const headers = login === undefined ? {} : { authorization: `Basic ${btoa(login)}` };
+    return (await open.send('POST', '/query/sql', { json: { query }, headers })).text;
+  };
+  await sql(`CREATE USER ann PASSWORD '${password}'; CREATE TABLE t AS SELECT unnest('{ann,bob}'::text[]) AS who;
+    GRANT SELECT ON t TO ann; ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (who = current_user)`);
+  const everyone = "SELECT string_agg(who, '+' ORDER BY who) FROM t";
+  expect(await sql(everyone, `ann:${password}`)).toContain('"ann"');
+  expect(await sql(everyone, 'ann:wrong')).toContain('UNAUTHENTICATED');
+  expect(await sql(everyone)).toContain('"ann+bob"');
+  await open.stop();
+});
+
 test('a user sees and ends only its own sessions, and an administrator all of them', async () => {
   for (const name of ['eva', 'finn']) await addUser(name);
   const [eva, twin, finn] = await Promise.all(

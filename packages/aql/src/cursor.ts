@@ -302,7 +302,10 @@ export class Cursor {
     const meant = isMisplaced
       ? `; ${near} comes directly after FOR … IN …`
       : near && `; did you mean ${near}?`;
-    const hint = meant ?? this.#hint();
+    const isSql = /^\s*select$/i.test(this.text.slice(0, this.end));
+    const hint = isSql
+      ? '; this is AQL, so send SQL to sql() or POST /query/sql'
+      : (meant ?? this.#hint());
     return this.fail(`unexpected ${found}, expected ${expected}${hint}`, this.start, {
       found,
       expected,

@@ -69,7 +69,7 @@ function makeRoot(path: string): void {
     const { code = '', message } = cause as NodeJS.ErrnoException;
     const why = folderFaults[code] ?? (code || message);
     throw themisError('CONFIG_INVALID', {
-      message: `${path} cannot be the data folder: ${why}; give another folder with --data`,
+      message: `${path} cannot be the data folder: ${why}; give another folder to --data or open()`,
       cause,
     });
   }

@@ -386,8 +386,8 @@ const groupBugs: readonly PlantedBug[] = [
   ]),
   bug('the catalog ignores commands of other leaders', [
     replicated,
-    'return catalog.with(decodeEntry(id, value));',
-    'return catalog;',
+    'this.#definitions.push(decodeEntry(id, value));',
+    '',
   ]),
   {
     ...bug('validation ignores commands of other leaders', [

@@ -267,6 +267,15 @@ export function catalogAfter(catalog: CatalogView, step: SchemaStep): CatalogVie
   });
 }
 
+/** Applies the steps that bring a shard up to date. The collections change at once, because they may have swapped names. */
+export function catalogAfterAll(catalog: CatalogView, steps: readonly SchemaStep[]): CatalogView {
+  if (steps.length === 0) return catalog;
+  return steps
+    .filter(({ type }) => type !== 'collection')
+    .reduce(catalogAfter, catalog)
+    .with(steps.filter(({ type }) => type === 'collection').flatMap(entriesOfStep));
+}
+
 /** Fills in the timestamps that a step gets from its commit. */
 export function stepAt(step: SchemaStep, version: Timestamp): SchemaStep {
   if (step.type === 'namespace')

@@ -1,7 +1,7 @@
 import { isBulkWrite, type KvBatch, type KvOperation } from '@themisdb/kv';
 import { decodeAnalyzers } from '../catalog/analyzers.ts';
 import { decodeColocated, decodeEntry } from '../catalog/catalog-codec.ts';
-import type { CatalogView } from '../catalog/catalog.ts';
+import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import { decodeGraphs } from '../catalog/graphs.ts';
 import { decodeNextIds } from '../catalog/stored-ids.ts';
 import { getU32 } from '../format/codec/integers.ts';
@@ -42,6 +42,8 @@ interface Changed {
 export class ReplicatedEffects {
   readonly #context: StoreContext;
   readonly #after: (() => void)[] = [];
+  /** Definitions enter the catalog together, because a name can pass from one collection to another. */
+  readonly #definitions: CatalogEntry[] = [];
 
   constructor(context: StoreContext) {
     this.#context = context;
@@ -62,7 +64,11 @@ export class ReplicatedEffects {
       } else current = this.#noteKey(operation, { written, ranges }, current);
     }
     this.#context.recent.record(index, written, ranges);
-    return current;
+    return this.#withDefinitions(current);
+  }
+
+  #withDefinitions(catalog: CatalogView): CatalogView {
+    return this.#definitions.length === 0 ? catalog : catalog.with(this.#definitions.splice(0));
   }
 
   publish(): void {
@@ -93,7 +99,8 @@ export class ReplicatedEffects {
     if (where === space.txn) this.#noteTransaction(operation);
     if (where === space.meta && operation.type === 'put')
       return this.#noteMeta(key, operation.value, into, catalog);
-    if (isMeta(key, metaName.collection)) return catalog.without([idAtEnd(key)], []);
+    if (isMeta(key, metaName.collection))
+      return this.#withDefinitions(catalog).without([idAtEnd(key)], []);
     if (where === space.history && operation.type === 'put') statistics.noteReplaced(ownerOf(key));
     if (where === space.record) {
       columns.invalidate(ownerOf(key), key);
@@ -137,9 +144,10 @@ export class ReplicatedEffects {
     switch (String.fromCharCode(key[5]!)) {
       case metaName.collection:
         written.push(new WrittenKey(key));
-        return catalog.with(decodeEntry(id, value));
+        this.#definitions.push(decodeEntry(id, value));
+        break;
       case metaName.forgotten:
-        return catalog.without([], [{ number: id, bits: value }]);
+        return this.#withDefinitions(catalog).without([], [{ number: id, bits: value }]);
       case metaName.graphs:
         return catalog.withNamed({ graphs: decodeGraphs(value) });
       case metaName.analyzers:
@@ -148,9 +156,10 @@ export class ReplicatedEffects {
         return catalog.withNamed({ colocated: decodeColocated(value) });
       case metaName.ownedRanges: {
         const { owned, moved, addsOwner } = decodeOwnership(value);
-        ranges.push(...writtenBy(keys, catalog, { range: moved, addsOwner }));
+        const defined = this.#withDefinitions(catalog);
+        ranges.push(...writtenBy(keys, defined, { range: moved, addsOwner }));
         written.push(new WrittenKey(key));
-        return catalog.withOwned(owned);
+        return defined.withOwned(owned);
       }
       case metaName.count:
         counters.set(id, decodeCount(value));

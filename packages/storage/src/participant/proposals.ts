@@ -4,6 +4,7 @@ import { themisError } from '@themisdb/protocol';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {
   catalogAfter,
+  catalogAfterAll,
   changesOfStep,
   decodeStep,
   type SchemaStep,
@@ -82,7 +83,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   const leaving = prepared.near([]).flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
   mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);
   const missing = missingDefinitions(pipeline.catalog, writeSet);
-  const catalog = missing.reduce(catalogAfter, pipeline.catalog);
+  const catalog = catalogAfterAll(pipeline.catalog, missing);
   // A shard that owns no range hears of no schema change. It takes part only to confirm a table lock.
   if (owned.length > 0 || keys.shard === 1 || writeSet.transfer !== undefined)
     mustMatchSchema(catalog, writeSet.schema);

@@ -8,6 +8,7 @@ import { isBuilding } from '../catalog/index-info.ts';
 import type { SideEffects } from '../catalog/schema-changes.ts';
 import {
   catalogAfter,
+  catalogAfterAll,
   clearingsOf,
   entriesOfStep,
   mapEntries,
@@ -78,20 +79,16 @@ export class SchemaWriter {
     let { catalog } = pipeline;
     for (const step of steps) {
       this.#putDefinitions(command, step);
-      catalog =
-        step.type === 'forgotten'
-          ? forgetEntries(
-              this.#context,
-              command,
-              catalog,
-              missedDrops(catalog, step.pages),
-              step.pages,
-            )
-          : catalogAfter(catalog, step);
+      if (step.type !== 'forgotten') continue;
+      const missed = missedDrops(catalog, step.pages);
+      catalog = forgetEntries(this.#context, command, catalog, missed, step.pages);
     }
     return {
       written: [{ text: definitionsKey(keys) }],
-      catalog,
+      catalog: catalogAfterAll(
+        catalog,
+        steps.filter(({ type }) => type !== 'forgotten'),
+      ),
     };
   }
 

@@ -200,6 +200,16 @@ test.each([
   }),
 );
 
+test('a stream stops at the unpublished truncation of a table that has since been renamed', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    const sent = await followPublication(sql);
+    await sent('CREATE TABLE t (id int); CREATE PUBLICATION p FOR TABLE t');
+    for (const text of ['DROP PUBLICATION p', 'TRUNCATE t', 'ALTER TABLE t RENAME TO u'])
+      await sql.must(text);
+    await expect(sent('CREATE PUBLICATION p FOR TABLE u')).rejects.toThrow('did not exist');
+  }));
+
 test('a transaction can replace a publication, unless a slot would miss its writes', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
@@ -216,4 +226,9 @@ test('a transaction can replace a publication, unless a slot would miss its writ
       expect(await sql.query(`UPDATE a SET n = 1; DROP PUBLICATION p; ${write}; ${create}`)).toBe(
         'ERROR 55000',
       );
+    expect(
+      await sql.query(
+        'DROP PUBLICATION p; TRUNCATE a; ALTER TABLE a RENAME TO c; CREATE PUBLICATION p FOR TABLE c',
+      ),
+    ).toBe('ERROR 55000');
   }));

@@ -15,6 +15,7 @@ import {
   type CollectionInfo,
   type SqlPublication,
   clusterRoleOf,
+  entryWithOid,
   hasFullIdentity,
   oidOfCollection,
   publicationsOf,
@@ -145,7 +146,11 @@ export class Decoder {
     // A truncation or a rewrite gives a table a new id.
     const presentOf = (id: number): CollectionInfo | undefined => {
       const old = catalog.entry(id)?.info;
-      return catalog.byId(id) ?? (old && catalog.find(old.namespace, old.name));
+      return (
+        catalog.byId(id) ??
+        (old &&
+          (entryWithOid(catalog, old.namespace, old.oid) ?? catalog.find(old.namespace, old.name)))
+      );
     };
     const covered = new Set([...published].map(presentOf));
     for (const table of [...written].map(presentOf)) {

@@ -6,6 +6,7 @@ import {
   type SqlPublication,
   isPublishable,
   publicationsOf,
+  entryWithOid,
 } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
@@ -180,8 +181,10 @@ async function identityOf(
       id: oidOfName(`publication ${database.env.random.u32()}`),
       createdAfter: await database.store.changesEnd(),
     };
-  const isReplaced = (table: CollectionInfo): boolean =>
-    (session.schema.catalog().find(namespace, table.name) ?? table).id !== table.id;
+  const catalog = session.schema.catalog();
+  const isReplaced = ({ id, oid, name: oldName }: CollectionInfo): boolean =>
+    catalog.byId(id) === undefined &&
+    (entryWithOid(catalog, namespace, oid) ?? catalog.find(namespace, oldName)) !== undefined;
   if (old.writes !== schemaTransaction?.writes || old.tables.some(isReplaced))
     for (const slot of (await readRecords(database, 'slot')).values())
       if (slot.namespace === namespace)

@@ -232,6 +232,7 @@ describe('committing', () => {
     log.commitTo(1);
     expect(log.committed).toBe(2);
     expect(() => log.commitTo(3)).toThrow(InvariantError);
+    expect(() => log.commitTo(3)).toThrow(/older disk snapshot.*node replace/);
   });
 });
 

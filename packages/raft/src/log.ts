@@ -209,8 +209,13 @@ export class RaftLog {
   commitTo(index: number): void {
     if (index <= this.committed) return;
     const last = this.lastIndex;
-    // A violation means that the log was lost, or that a node restarted under its old id without it.
-    assert(index <= last, () => `log: commit index ${index} is past the last entry ${last}`);
+    assert(
+      index <= last,
+      () =>
+        `this node has lost log entries that it had acknowledged: entry ${index} is committed, but its log ends at ${last}. ` +
+        'Its data folder has probably returned to an older disk snapshot. Replace the node: start one with an empty ' +
+        'data folder and an unused number, and run themisdb node replace',
+    );
     this.committed = index;
   }
 

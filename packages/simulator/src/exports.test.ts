@@ -65,6 +65,30 @@ test('a dump and an export that have outlasted the limits end when the disk is f
     await expect(rest()).rejects.toThrow('the disk is filling up');
   }));
 
+test('a slow backup and the copy for a standby end when the disk is filling up', () =>
+  withSqlCluster({ nodes: 1, settings }, async ({ cluster, leader }) => {
+    const isThreatened = vi.spyOn(Coordinator.prototype, 'isDiskThreatened', 'get');
+    const write = vi.spyOn(SimRequest.prototype, 'write');
+    onTestFinished(() => void vi.restoreAllMocks());
+    const { id } = await cluster
+      .client()
+      .request<{ id: string }>('POST', '/api/admin/primary/id', { json: {} });
+    const headers = { 'content-type': 'application/json' };
+    const body = JSON.stringify({ primary: id, known: [] });
+    for (const request of [
+      { method: 'GET', path: '/api/admin/backup', headers },
+      { method: 'POST', path: '/api/admin/primary/part', headers, body },
+    ]) {
+      write.mockImplementation(() => cluster.sleep(1500) as never);
+      isThreatened.mockReturnValue(false);
+      expect((await leader.serve(request)).status).toBe(200);
+      isThreatened.mockReturnValue(true);
+      await expect(leader.serve(request)).rejects.toMatchObject({ code: 'CONNECTION_FAILED' });
+      write.mockImplementation(() => undefined);
+      expect((await leader.serve(request)).status).toBe(200);
+    }
+  }));
+
 test('a streamed read outlasts the request timeout on every node, unless the request has its own', () =>
   withSqlCluster(
     { settings: { ...settings, 'limits.requestTimeoutMs': 2000 } },

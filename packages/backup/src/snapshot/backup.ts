@@ -91,9 +91,22 @@ export async function* backUp(
 ): AsyncGenerator<string> {
   const snapshot = await BackupSnapshot.open(session.database, { after });
   try {
-    yield* snapshot.whole();
+    yield* whileDiskHasRoom(session.database, snapshot.whole());
   } finally {
     snapshot.close();
+  }
+}
+
+/** Ends a stream whose reader sets the pace, if it has outlived a transaction while the disk fills up. @throws DISK_FULL */
+export async function* whileDiskHasRoom({ env, limits, store }: OpenDatabase, lines: Lines): Lines {
+  const endOfLifeMs = env.clock.monotonicMs() + limits.transactionLifeMs;
+  for await (const chunk of lines) {
+    yield chunk;
+    if (env.clock.monotonicMs() > endOfLifeMs && store.isDiskThreatened === true)
+      throw themisError('DISK_FULL', {
+        message:
+          'the copy was ended, because the disk is filling up and its snapshot keeps space from being freed: stop the writes, or enlarge the disk',
+      });
   }
 }
 

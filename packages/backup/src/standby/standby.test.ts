@@ -38,10 +38,10 @@ class Side {
       connect: () => ({
         id: () => this.other.service.id(),
         poll: (id, after) => this.other.service.poll(id, after),
-        demote: (id) =>
+        demote: (id, successor) =>
           this.other.isDown
             ? Promise.reject(themisError('BAD_REQUEST', { message: 'it is down' }))
-            : this.other.service.demote(id),
+            : this.other.service.demote(id, successor),
         part: (request) => this.#receive(this.other.service.part(request)),
       }),
     });
@@ -260,6 +260,33 @@ test(
       expect(await standby.contents()).toEqual(before);
     }),
 );
+
+test('a switchover can be repeated, but is refused if it would leave two primaries', () =>
+  withPair(async (primary, standby) => {
+    const third = new Side(await openTestDatabase(primary.db.env, { shards: 1 }));
+    const follow = async (side: Side, source: Side): Promise<void> => {
+      side.other = source;
+      await side.service.follow(address, true, never);
+      await side.caughtUp();
+    };
+    await primary.run('CREATE TABLE t (id int)');
+    await follow(standby, primary);
+    await follow(third, standby);
+    await expect(third.service.promote('switchover', never)).rejects.toThrow('a standby itself');
+
+    await follow(third, primary);
+    // An earlier attempt was interrupted after its first step.
+    await primary.service.demote(await primary.service.id(), await standby.service.id());
+    await expect(third.service.promote('switchover', never)).rejects.toThrow('another standby');
+    await standby.service.promote('switchover', never);
+    expect([primary, standby, third].map(({ service }) => service.role)).toEqual([
+      'demoted',
+      'primary',
+      'standby',
+    ]);
+    await third.jobs.close();
+    await third.db.open.close();
+  }));
 
 test('a standby without a complete copy cannot fence its primary', () =>
   withPair(async (primary, standby) => {

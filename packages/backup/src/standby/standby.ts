@@ -1,5 +1,5 @@
 // A standby cluster: a restore of incremental backups that never ends. See `Round`.
-import { Cancellation, hasCode, toHex } from '@themisdb/base';
+import { Cancellation, hasCode, Serial, toHex } from '@themisdb/base';
 import {
   StoredState,
   type JobAttempt,
@@ -16,7 +16,12 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import { readHead } from '../restore/part-reader.ts';
-import { BackupSnapshot, fencingCollection, isFollowed } from '../snapshot/backup.ts';
+import {
+  BackupSnapshot,
+  fencingCollection,
+  isFollowed,
+  whileDiskHasRoom,
+} from '../snapshot/backup.ts';
 import { FencingJob } from './fencing.ts';
 import { Round } from './round.ts';
 import {
@@ -47,7 +52,7 @@ export interface Primary {
   id(): Promise<string>;
   part(request: PartRequest): AsyncIterable<Uint8Array>;
   poll(primary: string, after: string): Promise<IdlePosition | undefined>;
-  demote(primary: string): Promise<void>;
+  demote(primary: string, successor?: string): Promise<void>;
 }
 
 export interface StandbyDeps {
@@ -80,6 +85,7 @@ export class StandbyService implements JobType<number> {
   readonly fencing: FencingJob;
   readonly #deps: StandbyDeps;
   readonly #id: StoredState<string>;
+  readonly #demotions = new Serial();
   #round: Cancellation | undefined;
   #promotions = 0;
 
@@ -138,19 +144,45 @@ export class StandbyService implements JobType<number> {
       await database.store.readChanges({ after: partEnd, upTo: partEnd, limit: 1 });
     const snapshot = await BackupSnapshot.open(database, { after });
     try {
-      yield* snapshot.forStandby(new Set(known));
+      yield* whileDiskHasRoom(database, snapshot.forStandby(new Set(known)));
     } finally {
       snapshot.close();
     }
   }
 
-  /** Makes this cluster read-only. No write commits afterwards, on any node. */
-  async demote(primary: string): Promise<void> {
+  /**
+   * Makes this cluster read-only. No write commits afterwards, on any node.
+   * @param successor In a switchover, the id of the standby, which must be the only one to take over.
+   */
+  async demote(primary: string, successor?: string): Promise<void> {
     await this.#mustBe(primary);
-    if (this.role !== 'primary') return;
-    await this.#become('demoted');
-    // A node may have created a collection before it learned of the change.
-    await this.#become('demoted');
+    await this.#demotions.run(async () => {
+      if (this.role !== 'primary') {
+        if (successor !== undefined) await this.#mustHaveHandedOverTo(successor);
+        return;
+      }
+      const save = async (transaction: Transaction): Promise<void> => {
+        if (successor !== undefined)
+          await writeState(transaction, 'successor', successor, 'demoted');
+      };
+      await this.#become('demoted', save);
+      // A node may have created a collection before it learned of the change.
+      await this.#become('demoted', save);
+    });
+  }
+
+  async #mustHaveHandedOverTo(successor: string): Promise<void> {
+    if (this.role === 'standby')
+      throw refused(
+        'it is a standby itself, and its own primary would stay writable; promote it first',
+      );
+    const { result } = await runTransaction(
+      this.#deps.database.store,
+      { readOnly: true },
+      (transaction) => readState(transaction, 'successor', 'demoted'),
+    );
+    if (result !== successor)
+      throw refused('it has handed over to another standby; follow that one instead');
   }
 
   /** @param work Runs while the collection of a standby exists. */
@@ -243,7 +275,7 @@ export class StandbyService implements JobType<number> {
     if (position === undefined || env.clock.nowMs() - position.timeMs > switchoverLagMsMax)
       throw refused(`the standby has not caught up with the primary; ${wayOut}`);
     await connect(primary!, signal)
-      .demote(primary!.id)
+      .demote(primary!.id, await this.id())
       .catch((error: Error) => {
         throw refused(`the primary could not be made read-only (${error.message}); ${wayOut}`);
       });

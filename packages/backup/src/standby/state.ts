@@ -25,6 +25,8 @@ export interface Position {
 export interface StandbyState {
   primary: PrimaryAddress & { readonly id: string };
   position: Position;
+  /** On a demoted cluster: the id of the standby that has switched over. */
+  successor: string;
   /** By the id of each collection on the primary: its id here, and a digest of its definition. */
   copies: Readonly<Record<number, readonly [id: number, digest: string]>>;
 }

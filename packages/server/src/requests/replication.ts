@@ -164,6 +164,6 @@ const connectToPrimary: StandbyDeps['connect'] = ({ urls, token }, signal) => {
     id: async () => (await json('id', {})).id,
     poll: async (primary, after) => (await json('poll', { primary, after })).idle,
     part: (request) => call('part', request),
-    demote: async (primary) => void (await json('demote', { primary })),
+    demote: async (primary, successor) => void (await json('demote', { primary, successor })),
   };
 };

@@ -188,11 +188,20 @@ export const replicationRoutes: readonly Route[] = [
     // A standby has no operator's key with which to sign.
     permission: 'server:replicate',
     summary: 'Make this cluster read-only, as a standby does before it takes over.',
-    body: { schema: z.strictObject({ primary }) },
+    body: {
+      schema: z.strictObject({
+        primary,
+        successor: z
+          .string()
+          .max(64)
+          .optional()
+          .meta({ description: 'In a switchover, the id of the standby. Only one can take over.' }),
+      }),
+    },
     responses: identified,
     errors: ['BAD_REQUEST'],
     async handle({ services }, { body }) {
-      await services.replication.standby.demote(body.primary);
+      await services.replication.standby.demote(body.primary, body.successor);
       return json(200, { id: body.primary });
     },
   }),

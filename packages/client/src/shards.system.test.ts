@@ -135,7 +135,7 @@ test('a tenant keeps its rows and its unique values when a move divides its ring
     '/v1/shard-for-key?key=d',
   );
   const to = from === 'shard-001' ? 'shard-003' : 'shard-001';
-  const half = { first: `${token.slice(0, 8)}8`, last: token.slice(0, 8) };
+  const half = { first: `${token.slice(0, 8)}4`, last: token.slice(0, 8) };
   const json = { ...half, from, to };
   // The request is refused until the previous move has ended.
   await expect
@@ -174,8 +174,8 @@ test('a co-located namespace keeps its rows, unique values and idempotency recor
   await acme.transaction(
     async (pinned) => {
       for (const [first, last, count] of [
-        [`${high}8`, high, 2],
-        [high, `${high}7`, 1],
+        [`${high}4`, high, 2],
+        [high, `${high}3`, 1],
       ] as const) {
         const json = { first, last, from, to };
         await expect

@@ -108,6 +108,8 @@ export function mayHold(
   shard: number,
   { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,
 ): boolean {
-  if (colocatedIn !== undefined) return map.shardOf(tokenOfShardKey(colocatedIn)) === shard;
-  return shardKey !== undefined || !map.hasOnlyTenants(shard);
+  if (colocatedIn === undefined) return shardKey !== undefined || !map.hasOnlyTenants(shard);
+  // During a move, several shards own parts of the namespace's range.
+  const { start, end } = ringRangeOfPrefix(colocatedIn);
+  return map.rangesOf(shard).some((range) => range.start < end && range.end > start);
 }

@@ -19,7 +19,7 @@ interface RestartedQuery {
   readonly killError: Error | undefined;
 }
 
-/** Decides whether a query starts again, plans it anew, and limits its waits for other transactions. */
+/** Decides whether a query starts again, replans it, and limits its waits for other transactions. */
 export class QueryRestarts {
   conflictRetries = 0;
   /** The holders of the lock for which the query waits. */

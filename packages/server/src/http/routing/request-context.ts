@@ -283,7 +283,7 @@ export class RequestContext implements Caller, ClientRequest {
     });
   }
 
-  /** After a bug in a callback, it ends the request as if the client had left, because a commit may be under way. */
+  /** After a bug in a callback, it ends the request as if the client had left, because a commit may be in progress. */
   get boundary(): BugBoundary {
     return (this.#boundary ??= new BugBoundary(this.services.env, (error) => {
       this.transport.abort();

@@ -1,4 +1,4 @@
-import type { Catalog } from './catalog.ts';
+import type { Catalog, CollectionInfo } from './catalog.ts';
 
 /** The methods of a catalog whose answers are recorded. */
 export type CatalogQuestion =
@@ -100,6 +100,17 @@ export class CatalogReads {
     return true;
   }
 
+  /** Whether the computation has found an object that a catalog does not have. */
+  hasLostObject(catalog: Catalog): boolean {
+    const whole = catalog.reader?.whole ?? catalog;
+    const isLost = ({ question, answer }: Read): boolean =>
+      (question === 'find' || question === 'byId') &&
+      answer !== undefined &&
+      whole.byId((answer as CollectionInfo).id) === undefined;
+    for (const reads of this.#reads.values()) if (reads.some(isLost)) return true;
+    return false;
+  }
+
   #areRepeatedBy(catalog: Catalog): boolean {
     if (this.#count > readsMax) return catalog.version === this.#version;
     for (const reads of this.#reads.values())
@@ -107,4 +118,45 @@ export class CatalogReads {
         if (!isSame(Reflect.apply(catalog[question], catalog, args), answer)) return false;
     return true;
   }
+}
+
+/** A cache is swept once it has gained results for this many versions of the catalog. */
+const versionsPerSweep = 32;
+
+/**
+ * Removes the results for dropped objects from a cache. Their keys may never be looked up again, as with temporary tables
+ * that have unique names, and they would displace the results that are still in use.
+ */
+export class CacheSweeper<Entry> {
+  readonly #cache: SweptCache<Entry>;
+  readonly #resultsOf: (entry: Entry) => readonly { readonly reads: CatalogReads }[];
+  #lastVersion: number | undefined;
+  #versions = 0;
+
+  constructor(
+    cache: SweptCache<Entry>,
+    resultsOf: (entry: Entry) => readonly { readonly reads: CatalogReads }[],
+  ) {
+    this.#cache = cache;
+    this.#resultsOf = resultsOf;
+  }
+
+  /** Call this after each insertion, with the catalog for which the new result is valid. */
+  sweepIfDue(catalog: Catalog): void {
+    // The lookups of a sweep must not count as the reads of an enclosing computation.
+    const isRecorded =
+      (CatalogReads.active ?? (catalog.reader?.whole ?? catalog).reads) !== undefined;
+    if (isRecorded || catalog.version === this.#lastVersion) return;
+    this.#lastVersion = catalog.version;
+    if (++this.#versions % versionsPerSweep !== 0) return;
+    for (const [key, entry] of Array.from(this.#cache)) {
+      const results = this.#resultsOf(entry);
+      if (results.length > 0 && results.every(({ reads }) => reads.hasLostObject(catalog)))
+        this.#cache.delete(key);
+    }
+  }
+}
+
+interface SweptCache<Entry> extends Iterable<[string, Entry]> {
+  delete(key: string): unknown;
 }

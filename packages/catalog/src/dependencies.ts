@@ -148,11 +148,13 @@ export function withStoredSql(
   };
   const { partitioning, checks, indexes, triggers } = sql ?? {};
   return {
-    columns: columns?.map((column) =>
-      column.sql?.expression === undefined
+    // An unchanged column keeps its identity, which spares it another compilation.
+    columns: columns?.map((column) => {
+      const expression = optional(column.sql?.expression);
+      return expression === column.sql?.expression
         ? column
-        : { ...column, sql: { ...column.sql, expression: change(column.sql.expression) } },
-    ),
+        : { ...column, sql: { ...column.sql!, expression } };
+    }),
     sql: sql && {
       ...withOwnTexts(sql),
       partitioning: partitioning && { ...partitioning, keys: partitioning.keys.map(withText) },

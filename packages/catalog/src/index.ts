@@ -171,7 +171,7 @@ export {
   type StoredRange,
   type StoredSql,
 } from './stored-sql.ts';
-export { CatalogReads, type CatalogQuestion } from './catalog-reads.ts';
+export { CacheSweeper, CatalogReads, type CatalogQuestion } from './catalog-reads.ts';
 
 export { isDeepEqual } from './deep-equal.ts';
 

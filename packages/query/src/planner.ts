@@ -5,6 +5,7 @@ import {
   isReadByQuery,
   type Catalog,
   type CollectionInfo,
+  CacheSweeper,
   CatalogIndex,
   CatalogReads,
 } from '@themisdb/catalog';
@@ -124,6 +125,7 @@ export class Planner {
   readonly #trees: SyntaxTreeCache;
   /** Keyed by `planKey`. */
   readonly #cache: LRUCache<string, CachedPlan[]>;
+  readonly #sweeper: CacheSweeper<CachedPlan[]>;
   /** The input for the index advice of each plan, and the advice once it has been asked for. */
   readonly #advice = new WeakMap<
     Plan,
@@ -151,6 +153,7 @@ export class Planner {
       maxSize: Math.ceil(limits.memoryBytesTotalMax / 8),
       sizeCalculation: plansBytes,
     });
+    this.#sweeper = new CacheSweeper(this.#cache, (variants) => variants);
     this.statistics = {
       get shards() {
         return store.fragments.shards;
@@ -432,6 +435,7 @@ export class Planner {
         other.sampled.every((stamp) => this.samples.isCurrent(stamp)),
     );
     this.#cache.set(key, [entry, ...others].slice(0, thresholds.planVariantsMax));
+    this.#sweeper.sweepIfDue(catalog);
   }
 }
 

@@ -9,8 +9,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { open } from './open.ts';
 
 const count = byEffort(1_500, 1_500, 100_000);
-/** The first tables load and compile code, which also stays on the heap. */
-const warmUpCount = 300;
 
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');
@@ -29,16 +27,13 @@ test(`${count} temporary tables leave less than 10 MiB behind`, async () => {
     rmSync(folder, { recursive: true, force: true });
   });
   await client.connect();
-  // The texts repeat, because new ones would fill the cache of statements.
-  const texts = [
-    'CREATE TEMP TABLE w (a int); INSERT INTO w VALUES (1); DROP TABLE w',
-    'BEGIN; CREATE TEMP TABLE w (a int) ON COMMIT DROP; INSERT INTO w VALUES (1); COMMIT',
-  ];
-  const createTables = async (tables: number): Promise<void> => {
-    for (let n = 0; n < tables; n++) await client.query(texts[n % texts.length]!);
-  };
-  await createTables(warmUpCount);
+  // The first statement loads the parser of SQL.
+  await client.query('SELECT 1');
   const before = heapBytes();
-  await createTables(count);
+  for (let n = 0; n < count; n++) {
+    const [create, fill] = [`CREATE TEMP TABLE w${n} (a int)`, `INSERT INTO w${n} VALUES (1)`];
+    if (n % 2 === 0) await client.query(`BEGIN; ${create} ON COMMIT DROP; ${fill}; COMMIT`);
+    else for (const text of [create, fill, `DROP TABLE w${n}`]) await client.query(text);
+  }
   expect(heapBytes() - before).toBeLessThan(10 * 2 ** 20);
 });

@@ -2,7 +2,13 @@ import { LRUCache } from 'lru-cache';
 import { andThen, thresholds, type Awaitable } from '@themisdb/base';
 import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
-import type { CollectionInfo, CatalogReads } from '@themisdb/catalog';
+import {
+  CacheSweeper,
+  type Catalog,
+  type CollectionInfo,
+  type CatalogReads,
+} from '@themisdb/catalog';
+import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import type { ClusterFigure } from '../system-catalog/monitor.ts';
 import { Shapes } from './shapes/shape.ts';
 
@@ -53,6 +59,9 @@ export class StatementCache {
     maxSize: cachedLengthMax,
     sizeCalculation: ({ descriptions }, text) => (text.length + 16) * (descriptions.size + 1),
   });
+  readonly #sweeper = new CacheSweeper<Entry>(this.#entries, ({ descriptions }) => [
+    ...descriptions.values(),
+  ]);
   #parser: SqlParser | undefined;
 
   /** @param parse Parses the texts of clients. Default: the parser that `load` returns. */
@@ -75,7 +84,9 @@ export class StatementCache {
     return (
       this.#entries.get(text)?.statements ??
       andThen(this.#parse(text), (statements) => {
-        this.#change(text, (entry) => (entry.statements = statements));
+        // A schema change is seldom repeated, and costs far more than its parse.
+        if (statements.every(({ tree }) => schemaChangeOf(tree) === undefined))
+          this.#change(text, (entry) => (entry.statements = statements));
         return statements;
       })
     );
@@ -86,11 +97,12 @@ export class StatementCache {
     return this.#entries.get(text)?.descriptions.get(variant);
   }
 
-  addDescription(text: string, variant: string, description: Description): void {
+  addDescription(text: string, variant: string, description: Description, catalog: Catalog): void {
     this.#change(text, ({ descriptions }) => {
       if (descriptions.set(variant, description).size > descriptionsMax)
         descriptions.delete(descriptions.keys().next().value!);
     });
+    this.#sweeper.sweepIfDue(catalog);
   }
 
   #change(text: string, change: (entry: Entry) => void): void {

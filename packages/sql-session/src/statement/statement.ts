@@ -343,7 +343,7 @@ function prepareQuery(
     ...reads.during(() => describe(bound, statement, new SessionCatalog(scope, running).whole)),
     reads,
   };
-  cache.addDescription(text, variant, description);
+  cache.addDescription(text, variant, description, catalog);
   const unused =
     bound.parameterTypes.length === 0 &&
     bound.plan.reads.every(({ sql }) => sql?.view?.isUnpopulated !== true)

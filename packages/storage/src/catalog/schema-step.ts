@@ -197,16 +197,18 @@ export function clearingsOf(step: SchemaStep): readonly Clearing[] {
   return step.type === 'collection' ? [step] : [];
 }
 
-/** Returns the entries of a step in the change log. */
-export function changesOfStep(step: SchemaStep): ChangeRecord[] {
+/** Returns the entries of an encoded step in the change log. */
+export function changesOfStep(encoded: Uint8Array): ChangeRecord[] {
+  const step = decodeStep(encoded);
   const erasures = clearingsOf(step).flatMap(({ entry, change }) => {
     if (change === undefined) return [];
     // The followers of the new name need an event too.
     const operations = change === 'rename' ? ([change, 'rewrite'] as const) : [change];
     return operations.map((operation) => ({ operation, collectionId: entry.info.id }));
   });
-  const logged = mapEntries(step, withoutKeys);
-  return [...erasures, { operation: 'define', collectionId: 0, detail: encodeStep(logged) }];
+  const hasKeys = entriesOfStep(step).some((entry) => withoutKeys(entry) !== entry);
+  const detail = hasKeys ? encodeStep(mapEntries(step, withoutKeys)) : encoded;
+  return [...erasures, { operation: 'define', collectionId: 0, detail }];
 }
 
 export function mapEntries(

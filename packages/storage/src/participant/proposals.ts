@@ -195,7 +195,7 @@ function applyWriteSet(
   if (writeSet.schemaStep !== undefined) {
     const step = decodeStep(writeSet.schemaStep);
     const changed = schema.build(command, step, at, catalog);
-    const built = writer.write(command, at, changesOfStep(step));
+    const built = writer.write(command, at, changesOfStep(writeSet.schemaStep));
     return {
       ...changed,
       ranges: [...(changed.ranges ?? []), ...linkedRanges(context, writeSet.staged)],

@@ -123,6 +123,8 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
         '42704',
         `data type ${type.type.displayName} has no default operator class for access method "btree"`,
       );
+    if (predicate === undefined && column !== undefined && isIndexedAsStored(draft.column(column)))
+      return fieldOfColumn(draft.column(column).name);
     // A row with a null field is not null itself.
     const key =
       predicate !== undefined && index.nullsNotDistinct === true
@@ -131,10 +133,7 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
     const partial = draft.compile(key, { kind: 'index expression', predicate });
     if (!partial.isImmutable)
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
-    if (predicate !== undefined) return partial.text!;
-    return column !== undefined && isIndexedAsStored(draft.column(column))
-      ? fieldOfColumn(draft.column(column).name)
-      : partial.text!;
+    return partial.text!;
   });
   if (index.deferrable !== undefined) {
     const claimFields = keys.map(({ text }) =>

@@ -74,7 +74,8 @@ const inputTypes = new Set<SqlType>([
   types.jsonb,
 ]);
 
-const cacheBytesMax = 8 * 2 ** 20;
+/** This holds more shapes than the `StatementCache` holds templates. */
+const cacheBytesMax = 2 * 2 ** 20;
 
 /** The shapes of recent statements. All sessions of a node share them. */
 export class Shapes {

@@ -86,9 +86,21 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
+  return fillWith(new Uint8Array(totalLength(parts)), parts);
+}
+
+/** Like `concatBytes`, for a short-lived result. See `pooledBytes`. */
+export function concatPooled(...parts: readonly Uint8Array[]): Uint8Array {
+  return fillWith(pooledBytes(totalLength(parts)), parts);
+}
+
+function totalLength(parts: readonly Uint8Array[]): number {
   let length = 0;
   for (const part of parts) length += part.length;
-  const out = new Uint8Array(length);
+  return length;
+}
+
+function fillWith(out: Uint8Array, parts: readonly Uint8Array[]): Uint8Array {
   let offset = 0;
   for (const part of parts) {
     out.set(part, offset);

@@ -9,6 +9,10 @@ export interface Thresholds {
   readonly stagedShare: number;
   /** Once a transaction has staged, it does so again at this many buffered items. */
   readonly stagedItems: number;
+  /** A statement that is its own transaction stages its writes at this many rows. See `spill.ts` for the conditions. */
+  readonly stagedRowsMin: number;
+  /** An update or a removal decodes all columns of a larger row. */
+  readonly partialRowBytesMax: number;
   /** An INSERT continues as a bulk load after this many rows. */
   readonly loadedRowsMin: number;
   /** The values of a foreign key that a bulk load remembers as checked. */
@@ -150,6 +154,8 @@ export interface Thresholds {
 export const thresholds: Thresholds = {
   stagedShare: 0.4,
   stagedItems: 50_000,
+  stagedRowsMin: 20_000,
+  partialRowBytesMax: 256 * 1024,
   loadedRowsMin: 5000,
   checkedValuesMax: 200_000,
   bulkBytesMin: 2 ** 20,

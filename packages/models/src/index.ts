@@ -90,7 +90,7 @@ export { convertValue } from './relational/convert-value.ts';
 export { checkReferences } from './relational/foreign-keys.ts';
 export { tryStoredTimestamp } from './relational/timestamps.ts';
 export type * from './contract/row-expressions.ts';
-export { tryStored, tryStoredBytes, tryStoredUuid } from './relational/column-types.ts';
+export { tryStored, tryStoredBytes } from './relational/column-types.ts';
 export {
   decimalDigitsMax,
   decimalSortKey,

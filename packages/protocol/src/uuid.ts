@@ -4,15 +4,30 @@ import { sha1 } from './sha1.ts';
 /** A UUID of any RFC 9562 version, as 36 lower-case characters. */
 export type Uuid = string & { readonly __uuid: unique symbol };
 
-const uuidPattern = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
+// The digits of a UUID are random, so a processor cannot predict a branch on them. Tables are several times faster.
+
+/** The value of each byte as a hexadecimal digit, or −1. */
+const digitValues = Int8Array.from({ length: 256 }, (_, code) =>
+  '0123456789abcdef'.indexOf(String.fromCharCode(code).toLowerCase()),
+);
+/** This bit is set in digits and in lower-case letters. */
+const lowerCaseBit = 0x20;
 
 export function isUuid(text: string): text is Uuid {
-  return text.length === 36 && uuidPattern.test(text);
+  if (text.length !== 36) return false;
+  let invalid = 0;
+  for (let i = 0; i < 36; i++) {
+    const code = text.charCodeAt(i);
+    if (i === 8 || i === 13 || i === 18 || i === 23) invalid |= code ^ 0x2d;
+    else invalid |= (digitValues[code & 0xff]! >> 4) | (code >> 8) | (~code & lowerCaseBit);
+  }
+  return invalid === 0;
 }
 
 /** Returns the UUID in lower case, or undefined if `text` is not a UUID. */
 export function tryUuid(text: string): Uuid | undefined {
   if (text.length !== 36) return undefined;
+  if (isUuid(text)) return text;
   const lower = text.toLowerCase();
   return isUuid(lower) ? lower : undefined;
 }
@@ -24,17 +39,13 @@ export function uuidFromBytes(bytes: Uint8Array, at = 0): Uuid {
   return String.fromCharCode.apply(null, textCodes) as Uuid;
 }
 
-function nibble(code: number): number {
-  return code <= 57 ? code - 48 : code - 87;
-}
-
 /** Writes the 16 bytes of `uuid` into `target` at `at`. */
 export function writeUuid(uuid: Uuid, target: Uint8Array, at = 0): void {
   let position = 0;
   for (let i = 0; i < 16; i++) {
     if (position === 8 || position === 13 || position === 18 || position === 23) position++;
     target[at + i] =
-      (nibble(uuid.charCodeAt(position)) << 4) | nibble(uuid.charCodeAt(position + 1));
+      (digitValues[uuid.charCodeAt(position)]! << 4) | digitValues[uuid.charCodeAt(position + 1)]!;
     position += 2;
   }
 }
@@ -74,19 +85,13 @@ export function tryWriteUuid(
   let from = start;
   for (let i = 0; i < 16; i++) {
     if (i === 4 || i === 6 || i === 8 || i === 10) if (source[from++] !== 0x2d) return false;
-    const high = digitOf(source[from]!);
-    const low = digitOf(source[from + 1]!);
+    const high = digitValues[source[from]!]!;
+    const low = digitValues[source[from + 1]!]!;
     if ((high | low) < 0) return false;
     target[at + i] = (high << 4) | low;
     from += 2;
   }
   return true;
-}
-
-function digitOf(code: number): number {
-  if (code >= 0x30 && code <= 0x39) return code - 0x30;
-  const lower = code | 0x20;
-  return lower >= 0x61 && lower <= 0x66 ? lower - 0x57 : -1;
 }
 
 const hexCodes: readonly number[] = Array.from('0123456789abcdef', (each) => each.charCodeAt(0));

@@ -395,6 +395,7 @@ class Engine implements QueryEngine {
       isolation,
       asOf,
       readOnly: !plan.modifies,
+      isAutocommit: true,
       isSpeculative: program.write !== undefined && isolation === undefined,
     });
     const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);

@@ -94,8 +94,10 @@ export function rulesWithExpressions(env: Sources): RulesFactory {
 
 /** Compiles defaults and generated columns, which take the time and random numbers from `env`. */
 export function rowExpressionCompiler(env: Sources): CompileRowExpression {
-  return (text, columns) =>
-    evaluator(text, bindRowExpression(text, rowVariable, columns).value, env);
+  return (text, columns) => {
+    const { value, attributes } = bindRowExpression(text, rowVariable, columns);
+    return Object.assign(evaluator(text, value, env), { attributes });
+  };
 }
 
 function evaluator(

@@ -4,6 +4,8 @@ import { Prng, thresholds, type Thresholds } from '@themisdb/base';
 const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   stagedShare: [1e-6, 4e-6, 2e-5, 1e-4],
   stagedItems: [1, 7, 100],
+  stagedRowsMin: [1, 7, 100],
+  partialRowBytesMax: [0, 20],
   loadedRowsMin: [1, 4, 20],
   checkedValuesMax: [1, 8],
   bulkBytesMin: [1, 512, 4096],

@@ -12,9 +12,8 @@ import {
   decimalDigitsMax,
   decimalSortKey,
   tryStoredBytes,
-  tryStoredUuid,
 } from '@themisdb/models';
-import { doubleDigits } from '@themisdb/protocol';
+import { doubleDigits, tryUuid } from '@themisdb/protocol';
 import { decimals } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toNumeric } from '../runtime/convert.ts';
@@ -246,7 +245,7 @@ export const typedFunctions: ReadonlyMap<string, AqlFunction> = new Map(
     }),
     conversion('decimal_key', decimalSortKey),
     conversion('decimal_number', comparableNumber),
-    conversion('uuid', (value) => (typeof value === 'string' && tryStoredUuid(value)) || value),
+    conversion('uuid', (value) => (typeof value === 'string' && tryUuid(value)) || value),
     conversion('bytes', (value) => (typeof value === 'string' && tryStoredBytes(value)) || value),
   ].map((entry) => [entry.name, entry]),
 );

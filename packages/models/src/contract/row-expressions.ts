@@ -8,8 +8,10 @@ export interface RowExpenses {
   bytes: number;
 }
 
-/** Compiles the expression of a default or of a generated column. The query engine implements it. */
+/** Compiles the expression of a default, a check or a generated column, and lists the attributes that it reads. The query engine implements it. */
 export type CompileRowExpression = (
   text: string,
   columns: readonly ColumnSpec[],
-) => (row: Value, spent: RowExpenses, origin?: WriteOrigin) => Value;
+) => EvaluateRow & { readonly attributes: readonly string[] };
+
+export type EvaluateRow = (row: Value, spent: RowExpenses, origin?: WriteOrigin) => Value;

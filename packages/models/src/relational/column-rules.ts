@@ -10,7 +10,11 @@ import {
 import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
 import { encryptionOf, type CollectionInfo, type ColumnSpec, writtenText } from '@themisdb/catalog';
 import type { Rule } from '@themisdb/storage';
-import type { CompileRowExpression, RowExpenses } from '../contract/row-expressions.ts';
+import type {
+  CompileRowExpression,
+  EvaluateRow,
+  RowExpenses,
+} from '../contract/row-expressions.ts';
 import { columnTypes, tryStored } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
 import { sqlRules, duplicateKey } from './sql-rules.ts';
@@ -35,7 +39,7 @@ export function columnRules(
     collection.type !== 'edge' && collection.foreignKeys?.length === 2
       ? systemAttributes.slice(0, -2)
       : systemAttributes;
-  const computed = new Map<ColumnSpec, ReturnType<CompileRowExpression>>();
+  const computed = new Map<ColumnSpec, EvaluateRow>();
   for (const column of columns) {
     const text = column.generated ?? column.defaultExpression;
     const evaluate = text === undefined ? undefined : compile(text, columns);
@@ -46,6 +50,17 @@ export function columnRules(
       );
   }
   const generated = columns.filter((column) => column.generated !== undefined);
+  const byName = new Map(columns.map((column) => [column.name, column]));
+  const storedColumns = (some: ValueObject, before: ValueObject | undefined): ValueObject => {
+    const row = makeObject();
+    for (const name in some) {
+      const value = some[name]!;
+      row[name] = Object.is(value, before?.[name])
+        ? value
+        : stored(collection, byName.get(name)!, value);
+    }
+    return row;
+  };
   const declared: Rule = {
     kind: 'columns',
     duplicate: ({ name, keys }, row) =>
@@ -56,6 +71,7 @@ export function columnRules(
         row,
       ),
     prepare(document, context) {
+      if (context.isPartial === true) return storedColumns(document, context.before);
       const { operation, before, origin } = context;
       for (const name in document)
         if (!known.has(name)) throw unknownColumn(collection, columns, name);

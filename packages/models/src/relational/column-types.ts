@@ -1,6 +1,6 @@
 import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
 import { decimals } from '@themisdb/sql';
-import { doubleDigits, isWideDecimal } from '@themisdb/protocol';
+import { doubleDigits, isWideDecimal, tryUuid } from '@themisdb/protocol';
 import type { ColumnSpec, ColumnType } from '@themisdb/catalog';
 import { formatChecks } from '../document/formats.ts';
 import { significandOf, tryDecimal } from './decimal.ts';
@@ -54,7 +54,7 @@ export const columnTypes: Readonly<Record<ColumnType, ColumnTypeRule>> = {
     text('a string of the form 2026-01-31T12:00:00Z (RFC 3339)', tryStoredTimestamp),
   ),
   date: orInfinite(formatted('a string of the form 2026-01-31', 'date')),
-  uuid: text('a UUID as a string', tryStoredUuid),
+  uuid: text('a UUID as a string', tryUuid),
   bytes: text('a string of two hexadecimal digits for each byte, such as "00ff"', tryStoredBytes),
   json: plain('any value', () => true),
   array: plain('an array', isArray),
@@ -86,11 +86,6 @@ export function tryStored(given: Value, column: DeclaredType): Value | undefined
   return distantYears[column.type]?.test(value) === true ? value : undefined;
 }
 
-/** Returns a UUID in lower case, so that equal UUIDs are equal strings. */
-export function tryStoredUuid(uuid: string): string | undefined {
-  return formatChecks['uuid']!(uuid) ? uuid.toLowerCase() : undefined;
-}
-
 /** Returns hexadecimal digits in lower case, whose order is that of the bytes. */
 export function tryStoredBytes(hex: string): string | undefined {
   return hex.length % 2 === 0 && !/[^0-9a-f]/i.test(hex) ? hex.toLowerCase() : undefined;
@@ -101,6 +96,7 @@ export function tryStoredBytes(hex: string): string | undefined {
  * never rounds.
  */
 function tryStoredDecimal(value: Value, column: DeclaredType): Value | undefined {
+  if (typeof value === 'number' && isStoredDecimal(value, column)) return value;
   const decimal = tryDecimal(value);
   if (decimal === undefined) return undefined;
   const { digits, magnitude } = significandOf(decimal);
@@ -113,6 +109,25 @@ function tryStoredDecimal(value: Value, column: DeclaredType): Value | undefined
   return isWideDecimal(column)
     ? decimals.decimalText(decimals.round(decimal, scale))
     : decimals.decimalToNumber(decimal);
+}
+
+const powers: readonly number[] = Array.from({ length: doubleDigits + 1 }, (_, i) =>
+  Number(`1e${i}`),
+);
+
+/** Whether a column that holds its decimals as doubles has this one among them. */
+function isStoredDecimal(
+  value: number,
+  { type, precision = Infinity, scale = 0 }: DeclaredType,
+): boolean {
+  if (type !== 'decimal' || precision > doubleDigits || scale < 0 || scale > precision)
+    return false;
+  const units = Math.round(value * powers[scale]!);
+  return (
+    Math.abs(units) < powers[precision]! &&
+    units / powers[scale]! === value &&
+    !Object.is(value, -0)
+  );
 }
 
 function decimalRequirement({ precision, scale = 0 }: DeclaredType): string {

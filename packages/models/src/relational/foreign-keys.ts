@@ -1,13 +1,15 @@
+import { LRUCache } from 'lru-cache';
 import {
   attribute,
   equalValues,
   makeObject,
+  thresholds,
   type Value,
   type ValueObject,
   type Awaitable,
 } from '@themisdb/base';
 import { columnOfAttribute, themisError, type Uuid } from '@themisdb/protocol';
-import { uuidOfKey } from '@themisdb/sharding';
+import { tokenOf, uuidOfKey } from '@themisdb/sharding';
 import {
   columnPairsOf,
   isPersistent,
@@ -21,6 +23,7 @@ import {
   alreadyModified,
 } from '@themisdb/storage';
 import {
+  type AttributePath,
   type Catalog,
   type CollectionInfo,
   type ColumnSpec,
@@ -51,6 +54,8 @@ interface ForeignKey {
   readonly spec: ForeignKeySpec;
   /** The table that has declared the key: `from`, or one of which it is a partition. */
   readonly root: CollectionInfo;
+  /** The columns at each end. */
+  readonly paths: Readonly<Record<End, readonly AttributePath[]>>;
 }
 
 /**
@@ -70,6 +75,15 @@ export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Ru
   if (outgoing.length === 0 && incoming.length === 0) return undefined;
   return {
     kind: 'foreign keys',
+    concerns: ({ before, after }) =>
+      (before !== undefined && incoming.some((key) => differAt(key, 'to', before, after))) ||
+      (after !== undefined && outgoing.some((key) => differAt(key, 'from', after, before))),
+    async unconfirmed(transaction, rows) {
+      if (transaction.constraints.modes.skipsForeignKeys === true) return [];
+      const open = new Set<StoredRecord>();
+      for (const key of outgoing) await findTargets(transaction, key, rows, open);
+      return rows.filter((row) => open.has(row));
+    },
     async afterWrite(transaction, { before, after }) {
       if (transaction.constraints.modes.skipsForeignKeys === true) return;
       if (before !== undefined)
@@ -105,7 +119,9 @@ function keysOf(from: CollectionInfo, catalog: Catalog): ForeignKey[] {
   return (from.foreignKeys ?? []).flatMap((spec) => {
     const { collection: name } = spec.references;
     const to = name === from.name ? from : catalog.find(from.namespace, name);
-    return to === undefined ? [] : [{ from, to, spec, root: rootOf(from, spec, catalog) }];
+    const pathsAt = (end: End): AttributePath[] => columnsAt({ spec }, end).map(pathOf);
+    const paths = { from: pathsAt('from'), to: pathsAt('to') };
+    return to === undefined ? [] : [{ from, to, spec, paths, root: rootOf(from, spec, catalog) }];
   });
 }
 
@@ -124,12 +140,82 @@ function referencedColumn(spec: ForeignKeySpec): string {
 
 type End = 'from' | 'to';
 
-function columnsAt({ spec }: ForeignKey, end: End): string[] {
+function columnsAt({ spec }: Pick<ForeignKey, 'spec'>, end: End): string[] {
   return columnPairsOf(spec).map((pair) => (end === 'from' ? pair.column : pair.references));
 }
 
 function valuesAt(key: ForeignKey, end: End, record: StoredRecord): Value[] {
-  return columnsAt(key, end).map((column) => attribute(record.document(), column));
+  return key.paths[end].map((path) => record.read(path));
+}
+
+/** A record compiles a reader for each path object, so these are reused. */
+const knownPaths = new LRUCache<string, AttributePath>({
+  max: 1024,
+  memoMethod: (column) => ({ steps: [column] }),
+});
+
+function pathOf(column: string): AttributePath {
+  return knownPaths.memo(column);
+}
+
+/** Whether the other version of a row is absent, or has other values at one end of a key. */
+function differAt(
+  key: ForeignKey,
+  end: End,
+  row: StoredRecord,
+  other: StoredRecord | undefined,
+): boolean {
+  return other === undefined || !equalValues(valuesAt(key, end, row), valuesAt(key, end, other));
+}
+
+const firstTargetsRead = 16;
+
+/** Looks up the targets of new rows by their primary key, in the order of storage. Adds the rows for which that fails to `open`. */
+async function findTargets(
+  transaction: Transaction,
+  key: ForeignKey,
+  rows: readonly StoredRecord[],
+  open: Set<StoredRecord>,
+): Promise<void> {
+  const wanted = new Map<
+    string,
+    { uuid: Uuid; token: number; referrers: { row: StoredRecord; match: Match }[] }
+  >();
+  for (const row of rows) {
+    const match = valuesAt(key, 'from', row).includes(null) ? undefined : matchOf(key, 'from', row);
+    if (match === undefined && key.spec.isMatchFull !== true) continue;
+    const name = match && targetKeyOf(key, match);
+    if (match === undefined || typeof name !== 'string') open.add(row);
+    else if (wanted.has(name)) wanted.get(name)!.referrers.push({ row, match });
+    else {
+      const uuid = uuidOfKey(key.to, name);
+      wanted.set(name, { uuid, token: Number(tokenOf(key.to, uuid)), referrers: [{ row, match }] });
+    }
+  }
+  const sorted = [...wanted.values()].sort((a, b) => a.token - b.token);
+  for (let count = firstTargetsRead; sorted.length > 0;) {
+    const some = sorted.splice(0, count);
+    const found = await transaction.getMany(
+      key.to,
+      some.map(({ uuid }) => uuid),
+    );
+    let bytes = 1;
+    for (const [i, target] of found.entries()) {
+      bytes += target?.byteLength ?? 0;
+      for (const { row, match } of some[i]!.referrers)
+        if (target === undefined || !matches(key.to, target, match)) open.add(row);
+    }
+    count = Math.ceil(
+      Math.min(thresholds.batchRows, 4 * count, (count * thresholds.fetchedBytes) / bytes),
+    );
+  }
+}
+
+/** The `_key` of a target. It is undefined if the target has to be searched for, and not a string if none can exist. */
+function targetKeyOf({ to }: ForeignKey, match: Match): Value | undefined {
+  return [...match.values()].includes(noEqualValue)
+    ? null
+    : (match.get('_key') ?? keyFrom(to, match));
 }
 
 /** Whether a write satisfies a foreign key of its table. */
@@ -208,8 +294,7 @@ async function targetExists(
   key: ForeignKey,
   match: Match,
 ): Promise<boolean> {
-  if ([...match.values()].includes(noEqualValue)) return false;
-  const value = match.get('_key') ?? keyFrom(key.to, match);
+  const value = targetKeyOf(key, match);
   if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
   if (typeof value !== 'string') return false;
   const target = await transaction.get(key.to, uuidOfKey(key.to, value));
@@ -242,7 +327,7 @@ function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: Sto
   const tables = { from, to };
   return new Map(
     pairs.map((pair) => {
-      const value = attribute(record.document(), pair[end]);
+      const value = record.read(pathOf(pair[end]));
       const columnAt = (at: End): ColumnSpec | undefined =>
         findColumn(tables[at].columns, pair[at]);
       return [pair[other], equalValueIn(columnAt(other), value, columnAt(end))];
@@ -252,7 +337,7 @@ function matchOf({ from, to, spec }: ForeignKey, end: 'from' | 'to', record: Sto
 
 function matches(collection: CollectionInfo, record: StoredRecord, match: Match): boolean {
   return [...match].every(([column, value]) =>
-    areEqualIn(findColumn(collection.columns, column), record.read({ steps: [column] }), value),
+    areEqualIn(findColumn(collection.columns, column), record.read(pathOf(column)), value),
   );
 }
 

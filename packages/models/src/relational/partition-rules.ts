@@ -7,7 +7,7 @@ import {
   sqlNameOf,
 } from '@themisdb/catalog';
 import type { Rule } from '@themisdb/storage';
-import type { CompileRowExpression } from '../contract/row-expressions.ts';
+import type { EvaluateRow, CompileRowExpression } from '../contract/row-expressions.ts';
 import { sqlViolation } from './sql-rules.ts';
 
 /** The rule of a partitioned table, which passes new rows on and stores none. */
@@ -17,7 +17,7 @@ export function routingRule(
   compile: CompileRowExpression,
 ): Rule {
   const leaves = partitionLeaves(table, catalog);
-  const tests: ReturnType<CompileRowExpression>[] = [];
+  const tests: EvaluateRow[] = [];
   const accepts = (row: ValueObject, { sql, columns }: CollectionInfo, i: number): boolean => {
     tests[i] ??= compile(sql!.checks!.find(({ isBound }) => isBound)!.expression, columns!);
     return tests[i](row, { units: 0, bytes: 0 }) === true;

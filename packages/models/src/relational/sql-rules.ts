@@ -167,6 +167,7 @@ export function* sqlRules(
     yield {
       // A generated column has no value until the BEFORE triggers have fired.
       kind: generated === undefined ? 'domains' : 'checks',
+      reads: [name, ...check.attributes],
       prepare(row, { origin, before }) {
         // A value that stays can be older than a constraint that is NOT VALID.
         if (before?.[name] === undefined || before[name] !== row[name])
@@ -193,6 +194,7 @@ export function* sqlRules(
   if (tests.length > 0)
     yield {
       kind: 'checks',
+      reads: tests.flatMap(({ test }) => test.attributes),
       prepare(row, { origin }) {
         const spent = { units: 0, bytes: 0 };
         for (let i = 0; i < tests.length; i++) {
@@ -208,7 +210,8 @@ export function* sqlRules(
   if (primaryKey !== undefined)
     yield {
       kind: 'primary key',
-      prepare(given, { before, isTyped }) {
+      prepare(given, { before, isTyped, isPartial }) {
+        if (isPartial === true) return given;
         const row = given as Record<string, Value>;
         const key = keyOfPrimaryKey(
           primaryKey.columns.map((name) => row[name]!),

@@ -1,7 +1,9 @@
 import { tryFormatIso, tryParseDate } from '@themisdb/protocol';
 import { formatChecks } from '../document/formats.ts';
 
-const stored = /^\d{4}-\d\d-\d\dT\d\d:\d\d:[0-5]\d\.\d{6}Z$/;
+/** The stored form, on a day that every year has. */
+const stored =
+  /^\d{4}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])|(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)T(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d\.\d{6}Z$/;
 const fractionAndOffset = /^(?:\.(\d+))?(?:z|([+-])(\d\d):(\d\d))$/i;
 
 /**
@@ -10,8 +12,8 @@ const fractionAndOffset = /^(?:\.(\d+))?(?:z|([+-])(\d\d):(\d\d))$/i;
  * text, and for instants outside the years 0 to 9999.
  */
 export function tryStoredTimestamp(text: string): string | undefined {
-  if (!formatChecks['date-time']!(text)) return undefined;
   if (stored.test(text)) return text;
+  if (!formatChecks['date-time']!(text)) return undefined;
   const [, fraction = '', sign, hours = 0, minutes = 0] = fractionAndOffset.exec(text.slice(19))!;
   const offsetMs = (sign === '-' ? -60_000 : 60_000) * (Number(hours) * 60 + Number(minutes));
   const minuteMs = tryParseDate(`${text.slice(0, 10)}T${text.slice(11, 16)}:00Z`)! - offsetMs;

@@ -143,24 +143,27 @@ export function renameAttributes(text: string, rename: (name: string) => string)
 
 /**
  * Binds a validated row expression as if it occurred in a query in which `variable` holds the row.
- * Returns the expression for the value, and the expression for the sort key that an index stores.
+ * Returns the expression for the value, that for the sort key that an index stores, and the attributes that they read.
  */
 export function bindRowExpression(
   text: string,
   variable: string,
   columns: readonly ColumnSpec[] | undefined,
-): Record<'value' | 'key', Expression> {
+): Record<'value' | 'key', Expression> & { readonly attributes: readonly string[] } {
+  const attributes: string[] = [];
   const types = new StaticTypes();
   types.declare(variable, rowType(columns));
   const value = transform(
     text,
-    ({ name, span }) =>
-      name === wholeDocument
+    ({ name, span }) => {
+      attributes.push(name);
+      return name === wholeDocument
         ? form('document', [reference(variable, span)])
-        : { type: 'Member', span, object: reference(variable, span), name },
+        : { type: 'Member', span, object: reference(variable, span), name };
+    },
     (node) => types.apply(node),
   );
-  return { value, key: foldConstants(types.sortKey(value), { bind: () => undefined }) };
+  return { value, attributes, key: foldConstants(types.sortKey(value), { bind: () => undefined }) };
 }
 
 /** Splits the key of a partial index into its predicate and the indexed value. Other keys have no predicate. */

@@ -345,6 +345,8 @@ function usualForm({ type, typmod, spec }: TableColumn): [TextColumn['form'], li
       return [spec?.type === 'decimal' && typmod >= 0 ? 'decimal' : undefined];
     case types.bool:
       return ['boolean'];
+    case types.uuid:
+      return ['uuid'];
     case types.date:
       return ['date'];
     case types.timestamp:

@@ -191,7 +191,12 @@ const spellings = {
   'varchar(3)': ['', 'abc', 'abcd', 'abc  ', 'ééé'],
   'char(3)': ['', 'a', 'é', 'abcd'],
   text: ['a'.repeat(31), 'a'.repeat(32), 'a'.repeat(256), '["a"]'],
-  uuid: ['A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11', 'x'],
+  uuid: [
+    'A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11',
+    'a0eebc999c0b4ef8bb6d6bb9bd380a11',
+    'g0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11',
+    'x',
+  ],
   float8: ['1.50', '-Infinity'],
 };
 

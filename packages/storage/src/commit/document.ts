@@ -18,7 +18,7 @@ import {
   encodeString,
   refuseSize,
 } from '../format/codec/encode.ts';
-
+import type { AnyRecord } from '../format/record.ts';
 import type { StoreLimits } from '../format/limits.ts';
 import { rowCodecOf, type RecordFormat } from '../format/codec/row-codec.ts';
 
@@ -159,13 +159,24 @@ export class BodyArena {
     this.#limits = limits;
   }
 
-  /** @throws LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE */
-  encode(format: RecordFormat, document: ValueObject, key: string): Uint8Array {
+  /**
+   * @param rest The row that supplies the columns that `document` lacks. See `RowCodec.encodeChanged`.
+   * @throws LIMIT_EXCEEDED, BAD_UTF8, NUMBER_OUT_OF_RANGE
+   */
+  encode(format: RecordFormat, document: ValueObject, key: string, rest?: AnyRecord): Uint8Array {
     const { length, bytes } = this.#writer;
     if (length > bytes.length / 2) this.#writer = new ByteWriter(arenaBytes);
     const start = this.#writer.length;
     try {
-      this.#write(format, document, key);
+      if (rest === undefined) this.#write(format, document, key);
+      else
+        rowCodecOf(format)!.encodeChanged(
+          this.#writer,
+          document,
+          rest.bytes,
+          rest.bodyStart,
+          this.#limits,
+        );
       if (this.#writer.length - start > this.#limits.documentBytesMax) refuseSize(this.#limits);
     } catch (error) {
       this.#writer.length = start;

@@ -439,6 +439,11 @@ export class PendingMap<T extends Pending> {
 
   /** Removes items. Only the state that they had at the newest mark stays in memory, for a rollback. */
   evict(items: readonly T[], mark: number | undefined): void {
+    if (mark === undefined && items.length === this.size) {
+      this.#fresh = [];
+      this.#map = this.#sorted = undefined;
+      return;
+    }
     this.#settle();
     const before = new Map<KeyText, T | undefined>(items.map((item) => [item.text, item]));
     for (const text of before.keys()) this.#byText.delete(text);

@@ -19,6 +19,7 @@ export interface TextColumn {
     | 'date'
     | 'timestamp'
     | 'instant'
+    | 'uuid'
     | 'text'
     | 'padded'
     | undefined;
@@ -30,7 +31,7 @@ export interface TextColumn {
 export interface LoadOptions {
   /** Set if SQL has computed the values, which then need no further check of their types. */
   readonly session?: StatementClock | undefined;
-  /** Whether rows that fit into the write buffer go there, so that a shared table stays open to other writers. */
+  /** Whether rows that fit into the write buffer go there, so that a shared table stays open to other writers. See also `prefersStaging`. */
   readonly avoidsLock?: boolean | undefined;
   /** The columns of `addFields`. */
   readonly columns?: readonly TextColumn[] | undefined;

@@ -47,6 +47,11 @@ export interface PrepareContext {
   readonly before?: ValueObject | undefined;
   /** Whether the values have their columns' SQL types already. Such a write may also change the primary key. */
   readonly isTyped?: boolean | undefined;
+  /**
+   * Whether the row has only some of its columns, among them `CollectionRules.reads`. The writer vouches for the others,
+   * and for the `_key`. This needs `isTyped`, and the rules of `partialRuleKinds`.
+   */
+  readonly isPartial?: boolean | undefined;
   readonly origin?: WriteOrigin | undefined;
 }
 
@@ -76,10 +81,19 @@ interface RuleSteps {
   duplicate?(constraint: SqlIndex, row: ValueObject): Error;
   /** Runs at the end of the statement. It reads related entities, serializably, and may write more. */
   afterWrite?(transaction: Transaction, row: WrittenRow): Promise<void>;
+  /** Checks the foreign keys of many new rows at once. Returns those for which `afterWrite` must still run. */
+  unconfirmed?<Row extends StoredRecord>(
+    transaction: Transaction,
+    rows: readonly Row[],
+  ): Promise<readonly Row[]>;
 }
 
 export interface Rule extends RuleSteps {
   readonly kind: RuleKind;
+  /** The attributes that `prepare` needs in a partial row. */
+  readonly reads?: readonly string[];
+  /** Whether `afterWrite` has anything to do for a row. Default: always. */
+  concerns?(row: WrittenRow): boolean;
   /**
    * Validates or completes the result of the earlier rules; `given` is the input of the first. Apart from using the
    * time and random numbers, this must be a pure function. The rule `columns` returns a copy, which later ones may change.
@@ -96,6 +110,8 @@ type Prepare = (document: ValueObject, context: PrepareContext) => ValueObject;
 export interface CollectionRules extends RuleSteps {
   readonly kinds: readonly RuleKind[];
   readonly runsCode: boolean;
+  readonly reads: readonly string[];
+  concerns(row: WrittenRow): boolean;
   /** Applies the rules that precede the BEFORE triggers. */
   readonly complete: Prepare;
   /** Applies those and the following ones, up to encryption. */
@@ -119,6 +135,9 @@ export function compileRules(list: readonly Rule[]): CollectionRules | undefined
       },
     }),
     kinds,
+    reads: [...new Set(rules.flatMap(({ reads = [] }) => reads))],
+    concerns: (row) =>
+      rules.some((rule) => rule.afterWrite !== undefined && (rule.concerns?.(row) ?? true)),
     runsCode: kinds.some((kind) => codeKinds.includes(kind)),
     complete: chain(
       rules.filter((rule) => positionOf(rule) < ruleKinds.indexOf('before triggers')),
@@ -157,6 +176,21 @@ export const rowRuleKinds: readonly RuleKind[] = [
   'json schema',
   'edge definitions',
   'encryption',
+];
+
+/** The rules that can do without the whole row. See `PrepareContext.isPartial`. */
+export const partialRuleKinds: readonly RuleKind[] = [
+  'session defaults',
+  'sequences',
+  'columns',
+  'types',
+  'domains',
+  'not null',
+  'checks',
+  'primary key',
+  'edge removal',
+  'foreign keys',
+  'publication',
 ];
 
 const loadKinds: readonly RuleKind[] = [

@@ -100,6 +100,8 @@ export interface TransactionOptions {
   readonly arrivedMs?: number | undefined;
   /** The number of this attempt, from 1. Later attempts use read methods that conflict less. */
   readonly attempt?: number | undefined;
+  /** Whether the transaction commits after one statement, so that no client can prolong its locks. */
+  readonly isAutocommit?: boolean | undefined;
   /**
    * Reads the state as of this timestamp, which must be within the retention period. Implies `readOnly`.
    * Such reads are repeatable on the leader, because they wait for in-flight commits with an earlier

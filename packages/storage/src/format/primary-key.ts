@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { stringifyJson, uuidV5 } from '@themisdb/protocol';
+import { stringifyJson, tryUuid, uuidV5 } from '@themisdb/protocol';
 import { prefixOfValue } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
 
@@ -7,7 +7,6 @@ import type { CollectionInfo } from '@themisdb/catalog';
 const plainLengthMax = 40;
 const asciiLengthMax = 120;
 const hashNamespace = new Uint8Array(16);
-const upperCaseUuid = /^(?=.*[A-F])[\da-fA-F]{8}(-[\da-fA-F]{4}){3}-[\da-fA-F]{12}$/;
 
 /** The position of the shard key among the columns of the primary key, or −1. */
 export function shardKeyPosition({
@@ -37,6 +36,7 @@ function keyText(values: readonly Value[]): string {
   const fits =
     text.length <= plainLengthMax || (text.length <= asciiLengthMax && /^[ -~]*$/.test(text));
   // A URN would name another entity, and a UUID in upper case would collide with its lower case.
-  const isPlain = fits && text !== '' && !/^(~|urn:)/i.test(text) && !upperCaseUuid.test(text);
+  const isPlain =
+    fits && text !== '' && !/^(~|urn:)/i.test(text) && (tryUuid(text) ?? text) === text;
   return isPlain ? text : `~${uuidV5(hashNamespace, text)}`;
 }

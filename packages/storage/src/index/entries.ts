@@ -45,7 +45,7 @@ export class EntryEncoder {
   readonly #writer = new TupleWriter();
   readonly #tuplesOf: (document: Value) => readonly (readonly Value[])[];
   /** The top-level attributes that determine the entries, if they are known. */
-  readonly #attributes: readonly string[] | undefined;
+  readonly attributes: readonly string[] | undefined;
 
   constructor(keys: KeySpace, index: IndexInfo, kind: IndexKind) {
     assert(kind.type === index.type, 'an index is read and written by its own kind');
@@ -56,13 +56,13 @@ export class EntryEncoder {
     this.precompute = kind.precompute?.(index);
     const paths = [...index.paths, ...index.storedPaths];
     const isPlain = isPersistent(index) && paths.every(({ steps }) => steps.length > 0);
-    this.#attributes = isPlain ? paths.map(({ steps }) => steps[0]!) : undefined;
+    this.attributes = isPlain ? paths.map(({ steps }) => steps[0]!) : undefined;
   }
 
   /** Whether two versions of a document surely have the same entries, because they share all indexed attributes. */
   isUnaffected(before: Value, after: Value): boolean {
-    if (this.#attributes === undefined || !isObject(before) || !isObject(after)) return false;
-    return this.#attributes.every((name) => Object.is(before[name], after[name]));
+    if (this.attributes === undefined || !isObject(before) || !isObject(after)) return false;
+    return this.attributes.every((name) => Object.is(before[name], after[name]));
   }
 
   /** `owner` is the token and uuid from the record key. */

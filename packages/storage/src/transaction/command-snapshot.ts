@@ -3,7 +3,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import type { Pending, PendingMap, PendingRecord, PendingEntry } from '../commit/write-buffer.ts';
 import { SortedTexts } from '../mvcc/sorted-texts.ts';
-import { type KeyText, keyText } from '../format/keys.ts';
+import type { KeyText } from '../format/keys.ts';
 import type { CommandSnapshot } from '../contract/transaction.ts';
 import type { StagedLayer } from './bulk/staged-layer.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
@@ -60,9 +60,10 @@ class VisibleItems<Item extends Pending> {
   }
 
   keep(items: readonly Item[], layer: StagedLayer): void {
-    for (const { text, command } of items) {
-      const version = this.get(text);
+    for (const item of items) {
+      const version = item.versionAt(this.#last) ?? this.#evicted?.get(item.text)?.version;
       if (version === undefined) continue;
+      const { text, command } = item;
       const earlier = this.#evicted?.get(text)?.commands ?? noItems;
       (this.#evicted ??= new SortedTexts()).set(text, {
         version,
@@ -131,7 +132,7 @@ export class VisibleWrites implements CommandSnapshot {
 
   writerOf(collection: CollectionInfo, uuid: Uuid): Awaitable<'own' | 'nested' | undefined> {
     const state = this.#state;
-    const text = keyText(state.recordKey(collection, uuid));
+    const { text } = state.placeOf(collection, uuid);
     const command = this.records.commandOf(text, state.layers);
     if (command !== undefined)
       return command <= this.last ? undefined : command === this.last + 1 ? 'own' : 'nested';

@@ -23,6 +23,7 @@ import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
 import { rowsPerRead, sizedScan } from '../mvcc/sized-scan.ts';
 import { mergeScan } from '../commit/merge-scan.ts';
+import type { FetchedRecord, RecordPlace } from './record-place.ts';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 
@@ -35,16 +36,16 @@ export function readRecord(
   uuid: Uuid,
   visible?: VisibleWrites,
 ): Awaitable<AnyRecord | undefined> {
-  const key = state.recordKey(collection, uuid);
+  const place = state.placeOf(collection, uuid);
+  const { key } = place;
   if (state.reads !== undefined || state.hasWrites) {
-    const text = keyText(key);
+    const { text } = place;
     const pending = (visible ?? state.writeBuffer).records.get(text);
     if (pending !== undefined) return pending.afterIn(collection);
     state.noteRead(text);
-    if (state.lastRead?.has(text) === true && seesAllLayers(state, visible)) {
-      const known = state.lastRead.get(text);
-      return known && new CommittedRecord(collection, key, known);
-    }
+    const known = state.lastRead?.get(uuid);
+    if (known?.place.collectionId === collection.id && seesAllLayers(state, visible))
+      return recordOf(known.envelope, collection, key);
   }
   if (state.lockedRow !== undefined && equalBytes(state.lockedRow.recordKey, key))
     return state.lockedRow;
@@ -78,12 +79,13 @@ export function readRecords(
   );
   const missing: Uint8Array[] = [];
   const positions: number[] = [];
-  const texts: (KeyText | undefined)[] = [];
+  const places: RecordPlace[] = [];
   const needsText = state.reads !== undefined || state.hasWrites;
   uuids.forEach((uuid, i) => {
-    const key = state.recordKey(collection, uuid);
-    const text = needsText ? keyText(key) : undefined;
-    if (text !== undefined) {
+    const place = state.placeOf(collection, uuid);
+    const { key } = place;
+    if (needsText) {
+      const { text } = place;
       const pending = (visible ?? state.writeBuffer).records.get(text);
       if (pending !== undefined) {
         out[i] = pending.afterIn(collection);
@@ -94,14 +96,14 @@ export function readRecords(
     if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return;
     missing.push(key);
     positions.push(i);
-    texts.push(text);
+    places.push(place);
   });
   if (missing.length === 0) return out;
   const reading = (visible ?? state).engine.multiGet(missing, { snapshot: state.snapshot() });
   return andThen(reading, (found) => {
     if (!state.readOnly && found.length <= lastReadMax && seesAllLayers(state, visible)) {
-      const lastRead = (state.lastRead = new Map<KeyText, Uint8Array | undefined>());
-      found.forEach((envelope, i) => lastRead.set(texts[i] ?? keyText(missing[i]!), envelope));
+      const lastRead = (state.lastRead = new Map<Uuid, FetchedRecord>());
+      places.forEach((place, i) => lastRead.set(place.uuid, { place, envelope: found[i] }));
     }
     found.forEach((envelope, i) => {
       if (envelope !== undefined)

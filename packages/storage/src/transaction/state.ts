@@ -24,6 +24,7 @@ import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
 import type { TableLocks, TransactionContext } from './context.ts';
+import { RecordPlace, type FetchedRecord } from './record-place.ts';
 import { ReadSet } from '../commit/read-set.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from '../commit/retry-priority.ts';
 import {
@@ -71,6 +72,8 @@ export class TransactionState implements Commands {
   declare code?: StoredCode;
   /** The writes that are staged on the shards, oldest first. */
   layers: StagedLayer[] | undefined;
+  /** Set once `spill.ts` has considered staging the writes before the memory requires it. */
+  declare hasTriedStaging?: true;
   /** See `tableLocks`. */
   heldTables: TableLocks | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */
@@ -86,13 +89,13 @@ export class TransactionState implements Commands {
    */
   preferredToken: bigint | undefined;
   /** The result of the last small multi-get, cached for the writes that usually follow. */
-  lastRead: ReadonlyMap<KeyText, Uint8Array | undefined> | undefined;
+  lastRead: ReadonlyMap<Uuid, FetchedRecord> | undefined;
   /** The newest version of the row that the running statement has locked before reading it. */
   lockedRow: CommittedRecord | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
   #slice: TimeSlice | undefined;
-  #lastKey: { readonly id: number; readonly uuid: Uuid; readonly key: Uint8Array } | undefined;
+  #lastPlace: RecordPlace | undefined;
   #nowMs: number | undefined;
   writes = 0;
   /** The number of `writes` that are in `layers`. */
@@ -322,12 +325,19 @@ export class TransactionState implements Commands {
   }
 
   recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
-    // A write needs the key of the row that was just read.
-    const last = this.#lastKey;
-    if (last?.uuid === uuid && last.id === collection.id) return last.key;
-    const key = this.context.keys.record(collection.id, tokenOf(collection, uuid), uuid);
-    this.#lastKey = { id: collection.id, uuid, key };
-    return key;
+    return this.placeOf(collection, uuid).key;
+  }
+
+  placeOf(collection: CollectionInfo, uuid: Uuid): RecordPlace {
+    const { id } = collection;
+    // A write needs the key of a row that was just read.
+    const known =
+      this.#lastPlace?.uuid === uuid ? this.#lastPlace : this.lastRead?.get(uuid)?.place;
+    this.#lastPlace =
+      known?.collectionId === id
+        ? known
+        : new RecordPlace(id, uuid, this.context.keys.record(id, tokenOf(collection, uuid), uuid));
+    return this.#lastPlace;
   }
 
   noteRead(text: KeyText): void {

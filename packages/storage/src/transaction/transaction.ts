@@ -306,8 +306,8 @@ export class StoreTransaction implements Transaction {
     );
   }
 
-  spill(_collection: CollectionInfo): Promise<void> | undefined {
-    return makeRoom(this.#state);
+  spill(collection: CollectionInfo): Promise<void> | undefined {
+    return makeRoom(this.#state, collection);
   }
 
   async *scanRuns(

@@ -11,7 +11,7 @@ import {
   type ValueObject,
   isArray,
 } from '@themisdb/base';
-import { tryFormatIso, splitEntityId } from '@themisdb/protocol';
+import { tryFormatIso, splitEntityId, type Uuid } from '@themisdb/protocol';
 import {
   type Loader,
   type StoredRecord,
@@ -44,6 +44,8 @@ export interface ModifyDeps extends Routing {
   readonly document: Evaluate | undefined;
   /** See `isPlainTarget`. */
   readonly isTargetPlain: boolean;
+  /** The targets that were read ahead, by the values that name them. */
+  readonly targets?: Map<Value, Target>;
   /** The registers for OLD and NEW, if later operators use them. */
   readonly old: number | undefined;
   readonly new: number | undefined;
@@ -159,6 +161,7 @@ async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Bat
     deps.isTargetPlain &&
     options.partitions === undefined &&
     batch.length > 1;
+  const rowDeps = readsAhead ? { ...deps, targets: new Map() } : deps;
   let [readEnd, readRows] = [0, readRowsFirst];
   for (const [i, row] of batch.entries()) {
     // The writes of a single batch can exceed the limits too. A spill discards the records that were read ahead.
@@ -169,10 +172,10 @@ async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Bat
     }
     if (readsAhead && i === readEnd) {
       readEnd += readRows;
-      readRows = await readTargets(batch.slice(i, readEnd), deps, run);
+      readRows = await readTargets(batch.slice(i, readEnd), rowDeps, run);
     }
 
-    const writing = modifyRow(row, deps, run);
+    const writing = modifyRow(row, rowDeps, run);
     if ((writing instanceof Promise ? await writing : writing) !== undefined) out.push(row);
     if (run.checkpoint()) await run.pause();
   }
@@ -196,9 +199,13 @@ const readBytes = 2 ** 20;
  */
 async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<number> {
   const { collection } = deps;
-  const uuids = (await mapRows(rows, run, deps.key ?? deps.document!)).flatMap(
-    (key) => tryTarget(key, collection)?.uuid ?? [],
-  );
+  const uuids: Uuid[] = [];
+  for (const key of await mapRows(rows, run, deps.key ?? deps.document!)) {
+    const target = tryTarget(key, collection);
+    if (target === undefined) continue;
+    deps.targets!.set(key, target);
+    uuids.push(target.uuid);
+  }
   const bytes = 1 + (await run.transaction.prefetch(collection, uuids));
   return Math.ceil(Math.min(readRowsMax, 4 * rows.length, (rows.length * readBytes) / bytes));
 }
@@ -354,7 +361,7 @@ const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove
 
 function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
   const { collection, options } = deps;
-  const target = mustTarget(key, collection, clauses[deps.operation]);
+  const target = deps.targets?.get(key) ?? mustTarget(key, collection, clauses[deps.operation]);
   const writer =
     options.isStatement === true || runsCode(collection)
       ? run.transaction.snapshot?.writerOf(collection, target.uuid)

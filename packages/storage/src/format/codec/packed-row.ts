@@ -34,6 +34,15 @@ function wideFieldAt(bytes: Uint8Array, start: number, field: number): number {
     : start + 1 + (count + 1) * width + from;
 }
 
+/** Returns the length of a field that the packed row at `start` has. */
+export function fieldLength(bytes: Uint8Array, start: number, field: number): number {
+  const width = bytes[start]!;
+  const at = start + 1 + field * width;
+  if (width === 1) return bytes[at + 1]! - (field === 0 ? 0 : bytes[at]!);
+  const get = width === 2 ? getU16 : getU32;
+  return get(bytes, at + width) - (field === 0 ? 0 : get(bytes, at));
+}
+
 /** Decodes a field of a packed row, or an attribute of a document. */
 export function decodeField(bytes: Uint8Array, at: number): Value {
   const type = bytes[at]!;

@@ -7,12 +7,13 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import type { CollectionInfo, ColumnSpec, RowLayout } from '@themisdb/catalog';
+import { copyBytes } from '@themisdb/kv';
 import type { StoreLimits } from '../limits.ts';
 import { keyOfPrimaryKey } from '../primary-key.ts';
 import { tryWriteDate, tryWriteDecimal, tryWriteVector } from './compact.ts';
 import { decodeMapInto } from './decode.ts';
 import { beginDocument, encodeAttribute, encodeField, encodeMapHeader } from './encode.ts';
-import { decodeField, fieldAt, noField, PackedRowWriter } from './packed-row.ts';
+import { decodeField, fieldAt, fieldLength, noField, PackedRowWriter } from './packed-row.ts';
 
 /** The part of a definition that determines how records are encoded. */
 export type RecordFormat = Pick<CollectionInfo, 'layout' | 'columns'>;
@@ -47,7 +48,7 @@ export function derivedKey({ key }: RowLayout, bytes: Uint8Array, start: number)
 }
 
 /** Converts between documents and the packed rows of one layout. Any document survives the round trip. */
-class RowCodec {
+export class RowCodec {
   readonly #layout: RowLayout;
   readonly #slots: ReadonlyMap<string, number>;
   /** By slot. */
@@ -115,6 +116,45 @@ class RowCodec {
     }
   }
 
+  hasSlot(name: string): boolean {
+    return this.#slots.has(name);
+  }
+
+  /** Whether a row has a field for every column. One that is older than a column has none for it. */
+  isComplete(bytes: Uint8Array, start: number): boolean {
+    return this.#order.every((slot) => fieldAt(bytes, start, slot + 1) >= 0);
+  }
+
+  /** Decodes some columns of a complete row. */
+  decodeColumns(names: readonly string[], bytes: Uint8Array, start: number): MutableObject {
+    const out = makeObject();
+    for (const name of names)
+      out[name] = decodeField(bytes, fieldAt(bytes, start, this.#slots.get(name)! + 1));
+    return out;
+  }
+
+  /** Encodes a complete row with new values in some columns, none of which is in its key. The other fields are copied. */
+  encodeChanged(
+    out: ByteWriter,
+    changes: ValueObject,
+    bytes: Uint8Array,
+    start: number,
+    limits: StoreLimits,
+  ): void {
+    const writer = this.#writer;
+    beginDocument(out, this.#order.length, limits);
+    writer.begin(out);
+    copyField(out, bytes, start, 0);
+    writer.endField(out);
+    for (let slot = 0; slot < this.#columns.length; slot++) {
+      const value = this.#valueIn(changes, slot);
+      if (value !== undefined) encodeColumn(out, value, this.#columns[slot], limits);
+      else if (this.#layout.slots[slot]!.name !== undefined) copyField(out, bytes, start, slot + 1);
+      writer.endField(out);
+    }
+    writer.finish(out);
+  }
+
   readonly #hasNoSlot = (name: string): boolean => name !== '_key' && !this.#slots.has(name);
 
   #valueIn(document: ValueObject, slot: number): Value | undefined {
@@ -130,6 +170,14 @@ class RowCodec {
       key.shardKeyAt,
     );
   }
+}
+
+function copyField(out: ByteWriter, bytes: Uint8Array, start: number, field: number): void {
+  const at = fieldAt(bytes, start, field);
+  if (at < 0) return;
+  const length = fieldLength(bytes, start, field);
+  out.reserve(length);
+  out.length = copyBytes(bytes, at, at + length, out.bytes, out.length);
 }
 
 /** Writes the field of a packed row that holds a stored value. */

@@ -3,11 +3,10 @@ import {
   thresholds,
   type Awaitable,
   ByteWriter,
-  concatBytes,
+  concatPooled,
   copyWords,
   equalBytes,
   hasCode,
-  isThemisError,
   pooledBytes,
   thenReturn,
   utf8Encode,
@@ -40,7 +39,7 @@ import { lineBytes, lineOf } from '../../commit/entry-sorter.ts';
 import { JsonRowWriter } from './json-row.ts';
 import { ownerWriter, type OwnerWriter } from './owner.ts';
 import { SortedRows, type Duplicate } from './sorted-rows.ts';
-import { spill } from './spill.ts';
+import { prefersStaging, spill, tryLockTable } from './spill.ts';
 import type { StagedLayer } from './staged-layer.ts';
 import { getNewest, overlaid } from './staged-reads.ts';
 import { TextRowWriter, type TextRow } from './text-row.ts';
@@ -55,9 +54,7 @@ const headBytes = ownerBytes + envelopeBytes;
 const newEnvelope = viewOf(stagedEnvelope(0n));
 /** The memory and the time are looked at after this many bytes of records. */
 const breathBytes = 16 * 1024;
-/** A load that fits into the write buffer waits this long for the table's other writers, and then joins them. */
-const patienceMs = 200;
-/** Staging needs every shard, but ordinary writes need only their own. Such a load waits this long for all to respond. */
+/** Staging needs every shard, but ordinary writes need only their own. A load that fits into the write buffer waits this long for all to respond. */
 const shardsPatienceMs = 2000;
 
 export function partOf({ id }: CollectionInfo, content: RunContent): StagedPart {
@@ -104,7 +101,7 @@ export class BulkLoader implements RowLoader {
     this.#rows = new SortedRows(host.state, collection, collection.indexes);
     this.#writeOwner = ownerWriter(collection);
     this.#text =
-      options.columns && new TextRowWriter(collection, options.columns, this.#rules, context);
+      options.columns && new TextRowWriter(collection, options.columns, this.#rules, host.state);
     const isPlain =
       collection.type === 'document' &&
       (collection.layout ?? collection.shardKey) === undefined &&
@@ -160,6 +157,8 @@ export class BulkLoader implements RowLoader {
       out.length = start;
       return this.add(text.documentOf(row, out.bytes, start + headBytes), line);
     }
+    // Checks can be slow.
+    if (text.hasChecks && this.#rows.slice.isOver) this.#sinceBreath = Infinity;
     this.#writeOwner(text.key.bytes, 0, text.key.length, out.bytes, start);
     return this.#end(start, line);
   }
@@ -237,7 +236,9 @@ export class BulkLoader implements RowLoader {
       state.context.home.indexKinds.isSearched(index),
     );
     const avoidsLock =
-      this.#options.avoidsLock === true && transaction.schema?.isPrivate(collection.id) !== true;
+      this.#options.avoidsLock === true &&
+      transaction.schema?.isPrivate(collection.id) !== true &&
+      !prefersStaging(state, collection, this.#count);
     if (state.context.bulk === undefined || (fits && (rows.isSmall || isSearched || avoidsLock)))
       return await this.#insert();
     const layer = (this.#layer ??= await this.#openLayer(fits));
@@ -321,18 +322,10 @@ export class BulkLoader implements RowLoader {
 
   async #lock(mayGiveUp: boolean): Promise<boolean> {
     const { lockMsMax } = this.#options;
-    try {
-      await this.#host.state.tableLocks.lock(
-        this.#collection.id,
-        lockMsMax ?? (mayGiveUp ? patienceMs : undefined),
-      );
-      return true;
-    } catch (error) {
-      const isBusy =
-        isThemisError(error) && ['55P03', '40P01'].includes(error.details['sqlstate'] as string);
-      if (isBusy && mayGiveUp && lockMsMax === undefined) return false;
-      throw error;
-    }
+    const { state } = this.#host;
+    if (mayGiveUp && lockMsMax === undefined) return await tryLockTable(state, this.#collection);
+    await state.tableLocks.lock(this.#collection.id, lockMsMax);
+    return true;
   }
 
   /** Passes the rows to the transaction's writer, as one statement. */
@@ -423,11 +416,10 @@ export class BulkLoader implements RowLoader {
 
   /** Runs the checks that follow a write, for one row with each value of a foreign key. */
   async #checkReferences(): Promise<void> {
-    const { state, transaction } = this.#host;
+    const { state } = this.#host;
     const collection = this.#collection;
     const { foreignKeys = [], shardKey, layout } = collection;
-    const afterWrite = this.#rules?.afterWrite;
-    if (afterWrite === undefined) return;
+    if (this.#rules?.afterWrite === undefined) return;
     const checksAll = !hasOnly(this.#rules, [
       ...rowRuleKinds,
       'session defaults',
@@ -447,9 +439,10 @@ export class BulkLoader implements RowLoader {
       };
     });
     const prefix = state.context.keys.owned(space.record, collection.id);
+    const lines = new Map<CommittedRecord, number>();
+    let batchBytes = 0;
     for await (const block of this.#rows.records.sorted()) {
       const { bytes, places } = block;
-      const checks: (() => Promise<void>)[] = [];
       for (let at = 0; at < places.length; at += 4) {
         let isNew = checksAll || isFirst;
         isFirst = false;
@@ -465,19 +458,39 @@ export class BulkLoader implements RowLoader {
         if (!isNew) continue;
         const after = new CommittedRecord(
           collection,
-          concatBytes(prefix, bytes.subarray(places[at], places[at + 1])),
-          bytes.slice(places[at + 2], places[at + 3]! - lineBytes),
+          concatPooled(prefix, bytes.subarray(places[at], places[at + 1])),
+          concatPooled(bytes.subarray(places[at + 2], places[at + 3]! - lineBytes)),
         );
-        const line = lineOf(block, at);
-        const check = (): Promise<void> => afterWrite(transaction, { collection, after });
-        const refuse = (error: unknown): Promise<never> =>
-          this.#refuse(error, line, after.document());
-        checks.push(() => check().catch(refuse));
+        lines.set(after, lineOf(block, at));
+        batchBytes += after.byteLength + headBytes;
       }
-      await state.runChecks(checks);
-      if (keys.length === 0 && !checksAll) return;
+      if (keys.length === 0 && !checksAll) break;
+      if (batchBytes >= thresholds.fetchedBytes / 4) {
+        await this.#checkRows(lines, checksAll);
+        lines.clear();
+        batchBytes = 0;
+      }
       await this.#rows.slice.next();
     }
+    await this.#checkRows(lines, checksAll);
+  }
+
+  /** @param checksAll Whether other rules than the foreign keys have to see the rows. */
+  async #checkRows(lines: ReadonlyMap<CommittedRecord, number>, checksAll: boolean): Promise<void> {
+    const { state, transaction } = this.#host;
+    const { afterWrite, unconfirmed } = this.#rules!;
+    let rows: readonly CommittedRecord[] = [...lines.keys()];
+    if (!checksAll && unconfirmed !== undefined)
+      await state.runChecks([
+        async () => {
+          rows = await unconfirmed(transaction, rows);
+        },
+      ]);
+    const check = (after: CommittedRecord): Promise<void> =>
+      afterWrite!(transaction, { collection: this.#collection, after }).catch((error: unknown) =>
+        this.#refuse(error, lines.get(after)!, after.document()),
+      );
+    await state.runChecks(rows.map((row) => () => check(row)));
   }
 
   async #refuse(error: unknown, line: number, document: ValueObject): Promise<never> {

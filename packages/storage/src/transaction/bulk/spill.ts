@@ -1,4 +1,4 @@
-import { concatBytes, thresholds } from '@themisdb/base';
+import { concatPooled, isThemisError, thresholds } from '@themisdb/base';
 import { removalMarker, Sorter } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { referencesTo } from '../../catalog/references.ts';
@@ -34,10 +34,67 @@ export function isSpillDue(state: TransactionState): boolean {
 }
 
 /** Implements `Transaction.spill`. */
-export function makeRoom(state: TransactionState): Promise<void> | undefined {
+export function makeRoom(
+  state: TransactionState,
+  collection: CollectionInfo,
+): Promise<void> | undefined {
   const spilling = state.spillQueues();
-  if (!isSpillDue(state)) return spilling;
-  return spilling === undefined ? spillLargest(state) : spilling.then(() => spillLargest(state));
+  if (isSpillDue(state))
+    return spilling === undefined ? spillLargest(state) : spilling.then(() => spillLargest(state));
+  if (
+    spilling !== undefined ||
+    state.writes < thresholds.stagedRowsMin ||
+    state.hasTriedStaging === true
+  )
+    return spilling;
+  state.hasTriedStaging = true;
+  return stageIfScanned(state, collection);
+}
+
+/**
+ * Whether a statement should stage rows that would fit into the write buffer, because that is cheaper. Its table lock must end with
+ * the statement, its rows must need all shards anyway, and no text or vector index must have to start over.
+ */
+export function prefersStaging(
+  state: TransactionState,
+  collection: CollectionInfo,
+  rows: number,
+): boolean {
+  const { options, context, points } = state;
+  return (
+    options.isAutocommit === true &&
+    rows >= thresholds.stagedRowsMin &&
+    context.bulk !== undefined &&
+    (points ?? collection.shardKey ?? collection.colocatedIn) === undefined &&
+    !collection.indexes.some((index) => context.home.indexKinds.isSearched(index))
+  );
+}
+
+/** A statement that scans its whole table conflicts with all other writers of it, so they lose nothing by the table lock. */
+async function stageIfScanned(state: TransactionState, collection: CollectionInfo): Promise<void> {
+  const [records] = rangesOfTable(state.context.keys, collection);
+  const isSuitable =
+    prefersStaging(state, collection, state.writes) &&
+    state.reads?.isScanning(records!) === true &&
+    referencesTo(state.view.catalog, collection).length === 0;
+  if (isSuitable && (await tryLockTable(state, collection))) await spill(state, collection, false);
+}
+
+/** Work that fits into the write buffer waits this long for the table's other writers, and then joins them. */
+const optionalLockMs = 200;
+
+export async function tryLockTable(
+  state: TransactionState,
+  { id }: CollectionInfo,
+): Promise<boolean> {
+  try {
+    await state.tableLocks.lock(id, optionalLockMs);
+    return true;
+  } catch (error) {
+    if (isThemisError(error) && ['55P03', '40P01'].includes(error.details['sqlstate'] as string))
+      return false;
+    throw error;
+  }
 }
 
 /** Spills the collection that has the most buffered records. */
@@ -144,7 +201,7 @@ async function stage(
   for (const record of records) {
     const { key, committed, parts } = record;
     if (committed === undefined && parts.body === undefined) continue;
-    add(key, parts.body && concatBytes(stagedEnvelope(committed?.version ?? 0n), parts.body));
+    add(key, parts.body && concatPooled(stagedEnvelope(committed?.version ?? 0n), parts.body));
     const area = layer.areaOf(key);
     area.count += Number(parts.body !== undefined) - Number(committed !== undefined);
     const change = changeOf(record, keys, 0n, history);

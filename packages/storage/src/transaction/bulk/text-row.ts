@@ -1,5 +1,7 @@
 import { ByteWriter, makeObject, type Value, type ValueObject } from '@themisdb/base';
 import type { CollectionInfo, ColumnSpec } from '@themisdb/catalog';
+import { copyBytes } from '@themisdb/kv';
+import { tryWriteUuid, writeUuidText } from '@themisdb/protocol';
 import type { Loader, TextColumn } from '../../contract/loader.ts';
 import { writeDate, writeDecimal } from '../../format/codec/compact.ts';
 import {
@@ -9,10 +11,10 @@ import {
   encodeNumber,
 } from '../../format/codec/encode.ts';
 import { decodeField, fieldAt, PackedRowWriter } from '../../format/codec/packed-row.ts';
-import { derivedKey, encodeColumn } from '../../format/codec/row-codec.ts';
-import type { StoreLimits } from '../../format/limits.ts';
-import type { KeyMaker } from '../../commit/key-maker.ts';
-import { type RuleKind, type CollectionRules, hasOnly } from '../../contract/rules.ts';
+import { derivedKey, encodeColumn, rowCodecOf } from '../../format/codec/row-codec.ts';
+import { type CollectionRules, hasOnly, partialRuleKinds } from '../../contract/rules.ts';
+import type { TransactionState } from '../state.ts';
+import { tryPreparePartial } from '../write/partial-rows.ts';
 
 export type TextRow = Parameters<Loader['addFields']>[0];
 
@@ -35,27 +37,20 @@ interface Slot {
   readonly scale: number;
 }
 
-/** The caller supplies the defaults, and the loader runs what follows a write. */
-const implementedRules: readonly RuleKind[] = [
-  'session defaults',
-  'sequences',
-  'columns',
-  'types',
-  'not null',
-  'primary key',
-  'edge removal',
-  'foreign keys',
-];
-
-/** Transcodes the text of columns to a packed row. The bytes equal those that the general parsers lead to. */
+/**
+ * Transcodes the text of columns to a packed row. The bytes equal those that the general parsers lead to. Only the columns that a
+ * check reads are decoded. The caller supplies the defaults, and the loader runs what follows a write.
+ */
 export class TextRowWriter {
   /** Whether the table has other rules or keys than this writer implements, so that its rows must be decoded. */
   readonly needsRules: boolean;
+  readonly hasChecks: boolean;
   /** The UTF-8 of the last row's `_key`. */
   readonly key: ByteWriter = new ByteWriter();
   readonly #collection: CollectionInfo;
   readonly #columns: readonly TextColumn[];
-  readonly #context: { readonly limits: StoreLimits; readonly keyMaker: KeyMaker };
+  readonly #state: Pick<TransactionState, 'context' | 'origin'>;
+  readonly #rules: CollectionRules | undefined;
   readonly #slots: readonly Slot[];
   readonly #writer: PackedRowWriter;
 
@@ -63,12 +58,14 @@ export class TextRowWriter {
     collection: CollectionInfo,
     columns: readonly TextColumn[],
     rules: CollectionRules | undefined,
-    context: { readonly limits: StoreLimits; readonly keyMaker: KeyMaker },
+    state: Pick<TransactionState, 'context' | 'origin'>,
   ) {
     const { layout, sql, shardKey } = collection;
     this.#collection = collection;
     this.#columns = columns;
-    this.#context = context;
+    this.#state = state;
+    this.#rules = rules;
+    this.hasChecks = rules?.kinds.some((kind) => kind === 'checks' || kind === 'domains') === true;
     this.#slots = layout!.slots.map(({ name }) => {
       const column = collection.columns!.find((each) => each.name === name);
       const field = columns.findIndex((each) => each.name === name);
@@ -88,7 +85,8 @@ export class TextRowWriter {
     const keySlots = layout!.key?.slots.map((slot) => this.#slots[slot]!);
     this.needsRules =
       sql === undefined ||
-      !hasOnly(rules, implementedRules) ||
+      !hasOnly(rules, partialRuleKinds) ||
+      rules?.reads.some((name) => !rowCodecOf(collection)!.hasSlot(name)) === true ||
       collection.type === 'edge' ||
       columns.some(({ name }) => name === '_key') ||
       collection.columns!.some((each) => each.sql === undefined || each.name.startsWith('_')) ||
@@ -103,7 +101,7 @@ export class TextRowWriter {
 
   /** Appends a row, and sets `key`. Returns false if the table's rules have to see it, to refuse it or to complete it. */
   write(out: ByteWriter, { bytes, bounds, at, others }: TextRow): boolean {
-    const { limits, keyMaker } = this.#context;
+    const { limits, keyMaker } = this.#state.context;
     const writer = this.#writer;
     const start = out.length;
     let isFine = !this.needsRules;
@@ -136,8 +134,15 @@ export class TextRowWriter {
     return (
       isFine &&
       out.length - start <= limits.documentBytesMax &&
-      (this.key.length > 0 || this.#deriveKey(out.bytes, start))
+      (this.key.length > 0 || this.#deriveKey(out.bytes, start)) &&
+      (!this.hasChecks || this.#passesChecks(out.bytes, start))
     );
+  }
+
+  #passesChecks(bytes: Uint8Array, start: number): boolean {
+    const rules = this.#rules!;
+    const row = rowCodecOf(this.#collection)!.decodeColumns(rules.reads, bytes, start);
+    return tryPreparePartial(rules, row, undefined, this.#state.origin) !== undefined;
   }
 
   /** Decodes the given columns of a row that `write` has appended at `start`. */
@@ -155,11 +160,17 @@ export class TextRowWriter {
     return document;
   }
 
-  /** Spells keys of a few integers as `keyOfPrimaryKey` does, without creating strings. */
+  /** Spells keys of a UUID or a few integers as `keyOfPrimaryKey` does, without creating strings. */
   #deriveKey(bytes: Uint8Array, start: number): boolean {
     const layout = this.#collection.layout!;
     const { slots, shardKeyAt } = layout.key!;
     const { key } = this;
+    if (slots.length === 1 && shardKeyAt < 0 && this.#slots[slots[0]!]!.column!.type === 'uuid') {
+      const at = fieldAt(bytes, start, slots[0]! + 1) + 2;
+      key.reserve(uuidLength);
+      key.length = copyBytes(bytes, at, at + uuidLength, key.bytes, 0);
+      return true;
+    }
     let done = 0;
     for (; done < slots.length && done < 8 && shardKeyAt < 0; done++) {
       const value = decodeField(bytes, fieldAt(bytes, start, slots[done]! + 1));
@@ -188,6 +199,7 @@ function transcoderOf(form: TextColumn['form']): Transcode {
     text,
     padded: text,
     boolean,
+    uuid,
     date,
     timestamp: date,
     instant: date,
@@ -198,6 +210,18 @@ function transcoderOf(form: TextColumn['form']): Transcode {
 const boolean: Transcode = (out, bytes, start, end) => {
   if (end - start !== 1 || (bytes[start] !== 0x74 && bytes[start] !== 0x66)) return false;
   out.u8(bytes[start] === 0x74 ? 0xc3 : 0xc2);
+  return true;
+};
+
+const uuidLength = 36;
+const parsedUuid = new Uint8Array(16);
+
+const uuid: Transcode = (out, bytes, start, end) => {
+  if (end - start !== uuidLength || !tryWriteUuid(bytes, start, parsedUuid, 0)) return false;
+  out.u16(0xd900 | uuidLength);
+  out.reserve(uuidLength);
+  writeUuidText(parsedUuid, 0, out.bytes, out.length);
+  out.length += uuidLength;
   return true;
 };
 

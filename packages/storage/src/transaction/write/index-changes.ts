@@ -85,7 +85,8 @@ export function entryChanges(
       const mayShare =
         index.unique &&
         (index.state === 'building' || deferrableOn(collection, index) !== undefined);
-      difference(encoder, old, now, changes, mayShare);
+      if (now.length === 0) for (const { key } of old) remove(encoder, key, changes, mayShare);
+      else difference(encoder, old, now, changes, mayShare);
     }
   }
   return changes;
@@ -116,7 +117,7 @@ function difference(
 
 function add(encoder: EntryEncoder, entry: RawEntry, changes: EntryChange[]): void {
   const { index } = encoder;
-  changes.push({ index, ...entry, replaces: false, needsOwner: false });
+  changes.push({ index, key: entry.key, value: entry.value, replaces: false, needsOwner: false });
   const placed = encoder.placedOf(entry);
   if (placed !== undefined)
     changes.push({ index, ...placed, replaces: false, needsOwner: index.unique });
@@ -130,7 +131,7 @@ function remove(
 ): void {
   const { index } = encoder;
   const removed = { index, value: undefined, replaces: true };
-  changes.push({ ...removed, key, needsOwner: false });
+  changes.push({ index, key, value: undefined, replaces: true, needsOwner: false });
   if (index.global) changes.push({ ...removed, key: encoder.globalKey(key), needsOwner: false });
   if (!encoder.hasClaim(key)) return;
   changes.push({ ...removed, key: encoder.claimOf(key).key, needsOwner });

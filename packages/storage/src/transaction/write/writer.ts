@@ -62,6 +62,7 @@ import {
   storedDocument,
   uuidIn,
 } from './write-targets.ts';
+import { PartialRows } from './partial-rows.ts';
 import { recordEvent } from './record-event.ts';
 
 type Operation = 'insert' | 'replace' | 'update' | 'remove';
@@ -95,6 +96,8 @@ interface DraftParts {
   readonly before: AnyRecord | undefined;
   readonly document: ValueObject | undefined;
   readonly old: ValueObject | undefined;
+  /** Whether `document` and `old` come from `PartialRows`. */
+  readonly isPartial?: boolean;
   /** Whether the key was generated, and so cannot collide. */
   readonly isMade?: boolean;
   readonly isKnown?: boolean;
@@ -447,12 +450,14 @@ export class TransactionWriter {
     { collection, uuid, before }: Found,
     { isCascaded }: WriteOptions,
   ): Awaitable<WriteResult> {
-    const old = storedDocument(collection, before);
+    const old =
+      PartialRows.of(this.#state, collection)?.tryDecode(before) ??
+      storedDocument(collection, before);
     const apply = (_: ValueObject, current: AnyRecord = before): Awaitable<WriteResult> =>
       this.#finish(
         this.#draft('remove', collection, {
           uuid,
-          key: old['_key'] as string,
+          key: (old['_key'] ?? before.key) as string,
           before: current,
           document: undefined,
           old,
@@ -479,6 +484,9 @@ export class TransactionWriter {
   #patch(found: Found, patch: ValueObject, options: WriteOptions): Awaitable<WriteResult> {
     const { mergeObjects = true, removeNulls = false, isUnchanged } = options;
     if (isUnchanged === true) return this.#rewrite('update', found, options);
+    const draft =
+      mergeObjects || removeNulls ? undefined : this.#tryDraftPartial(found, patch, options);
+    if (draft !== undefined) return this.#finish(draft);
     return this.#rewrite(
       'update',
       found,
@@ -486,6 +494,31 @@ export class TransactionWriter {
       (old) => mergePatch(old, patch, { mergeObjects, removeNulls }),
       patch,
     );
+  }
+
+  /** Drafts an update that leaves the other columns encoded. A policy, or the choice of a partition, needs all of them. */
+  #tryDraftPartial(
+    { collection, uuid, before }: Found,
+    assignments: ValueObject,
+    { admit, root = collection }: WriteOptions,
+  ): Draft | undefined {
+    const state = this.#state;
+    if (state.statement?.isTyped !== true || admit !== undefined || root.id !== collection.id)
+      return undefined;
+    const rows = PartialRows.of(state, collection);
+    const old = rows?.tryDecode(before);
+    const document = old && rows!.tryAssign(old, assignments, state.origin);
+    if (document === undefined) return undefined;
+    const draft = this.#encode('update', collection, {
+      uuid,
+      key: before.key,
+      before,
+      document,
+      old,
+      isPartial: true,
+    });
+    // The values in the copied fields were not counted, but each takes at least a byte.
+    return draft.body!.length <= state.context.limits.documentValuesMax ? draft : undefined;
   }
 
   #rewrite(
@@ -626,12 +659,12 @@ export class TransactionWriter {
 
   #queueChecks(
     collection: CollectionInfo,
-    { afterWrite }: CollectionRules,
+    { afterWrite, concerns }: CollectionRules,
     result: WriteResult,
   ): WriteResult {
-    const { before, after } = result;
-    if (afterWrite !== undefined)
-      this.#state.statement!.check(afterWrite, { collection, before, after }, (row) =>
+    const written = { collection, before: result.before, after: result.after };
+    if (afterWrite !== undefined && concerns(written))
+      this.#state.statement!.check(afterWrite, written, (row) =>
         afterWrite(this.#transaction, row),
       );
     return result;
@@ -725,8 +758,10 @@ export class TransactionWriter {
 
   #encode(operation: Operation, collection: CollectionInfo, parts: DraftParts): Draft {
     const { uuid, key, before, document, old } = parts;
-    const recordKey = this.#state.recordKey(collection, uuid);
-    const body = document && this.#state.context.arena.encode(collection, document, key);
+    const place = this.#state.placeOf(collection, uuid);
+    const recordKey = place.key;
+    const rest = parts.isPartial === true ? before : undefined;
+    const body = document && this.#state.context.arena.encode(collection, document, key, rest);
     const changes = entryChanges(this.#state, collection, recordKey, {
       before: old,
       after: document,
@@ -737,7 +772,7 @@ export class TransactionWriter {
       uuid,
       key,
       recordKey,
-      text: parts.isMade === true ? undefined : keyText(recordKey),
+      text: parts.isMade === true ? undefined : place.text,
       before,
       body,
       document,

@@ -162,8 +162,8 @@ export interface DiskFile {
   readonly path: string;
   /** Reads `length` bytes at `position`. Returns fewer only at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
-  /** Like `read`, but on the calling thread. Returns undefined while the disk is too slow for that, or on an error. */
-  tryRead?(position: number, length: number): Uint8Array | undefined;
+  /** Fills `target` on the calling thread. Returns false while the disk is too slow for that, or on an error. */
+  tryRead?(position: number, target: Uint8Array): boolean;
   /** Writes all bytes or rejects. The caller must not modify `bytes` until the promise settles. */
   write(position: number, bytes: Uint8Array): Promise<void>;
   datasync(): Promise<void>;

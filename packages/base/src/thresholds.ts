@@ -28,6 +28,8 @@ export interface Thresholds {
   readonly foldKeys: number;
   /** A scan that passes this many tombstones in a row has them removed. */
   readonly trimKeys: number;
+  /** A lookup of this many keys uses all Bloom filters, and caches only the blocks that it needs twice. */
+  readonly manyKeys: number;
 
   // Validation of commits
 
@@ -80,6 +82,8 @@ export interface Thresholds {
   readonly fanInMax: number;
   /** Up to this many first rows are found by sorting the candidates again and again. */
   readonly topRowsMax: number;
+  /** The documents of a smaller collection are decoded before they are sorted. */
+  readonly encodedSortRowsMin: number;
   /** Fewer rows are sorted by comparing their values instead of normalized keys. */
   readonly normalizedRowsMin: number;
   /** A larger group of index entries with an equal field gets a scan of its own, instead of being sorted. */
@@ -163,6 +167,7 @@ export const thresholds: Thresholds = {
 
   foldKeys: 16_384,
   trimKeys: 64,
+  manyKeys: 256,
 
   unstrippedKeysMax: 500,
   readKeysMax: 200_000,
@@ -187,6 +192,7 @@ export const thresholds: Thresholds = {
   sortRunBytesMax: 32 * 2 ** 20,
   fanInMax: 64,
   topRowsMax: 20_000,
+  encodedSortRowsMin: 20_000,
   normalizedRowsMin: 32,
   sortedEntriesMax: 24,
 

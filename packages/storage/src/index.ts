@@ -108,6 +108,7 @@ export type * from './contract/loader.ts';
 export type { StagingCalls } from './contract/staging.ts';
 export { formatVersion } from './format/versions.ts';
 export type * from './contract/columns.ts';
+export { documentVector } from './mvcc/columns/encoded-documents.ts';
 export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';
 export { inSchemaTransaction, runSchemaChange } from './transaction/run-schema-change.ts';
 export type * from './contract/sequences.ts';

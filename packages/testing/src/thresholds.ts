@@ -12,6 +12,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   sortBytes: [16_384, 65_536],
 
   foldKeys: [16, 64, 200],
+  manyKeys: [1, 3],
   trimKeys: [2, 4],
 
   unstrippedKeysMax: [1, 10],
@@ -37,6 +38,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   sortRunBytesMax: [256, 4096],
   fanInMax: [2, 3],
   topRowsMax: [0, 2, 8],
+  encodedSortRowsMin: [0],
   normalizedRowsMin: [2, 8],
   sortedEntriesMax: [1, 2],
 

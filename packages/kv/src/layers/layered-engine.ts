@@ -127,7 +127,6 @@ class Snapshot implements KvSnapshot {
 }
 
 type Values = (Uint8Array | undefined)[];
-const manyKeys = 256;
 const pauseEntries = 4096;
 const preparedMsMax = 60_000;
 
@@ -180,7 +179,7 @@ class LayeredEngine implements KvEngine {
         region === undefined
           ? andThen(stored, (all, at) => all[at], next++)
           : rejecting(() =>
-              new Lookup(store, view, region, keys[i]!, keys.length >= manyKeys).run(),
+              new Lookup(store, view, region, keys[i]!, keys.length >= thresholds.manyKeys).run(),
             ),
       );
       if (!values.some((value) => value instanceof Promise)) return values as Values;

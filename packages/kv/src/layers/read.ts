@@ -11,7 +11,7 @@ import {
   seek,
 } from '../runs/block.ts';
 import type { BlockSource } from '../runs/merge.ts';
-import type { BlockIndex } from '../runs/run-format.ts';
+import { findInStored, type BlockIndex } from '../runs/run-format.ts';
 import { deltaKey, deltaSpan, keyOfInner, valueInDelta, type Span } from './inner-keys.ts';
 import type { LayerStore, View } from './layer-store.ts';
 import {
@@ -105,7 +105,13 @@ export class Lookup {
   ): Awaitable<Found> {
     if (filter !== undefined && !filterMayHave(filter, lookup.#hash)) return notHere;
     const { files } = lookup.#store;
-    return andThen(files.indexOf(placed.file), inFile, files, placed, lookup.#key);
+    return andThen(
+      files.indexOf(placed.file),
+      lookup.#isAmongMany ? onceInFile : inFile,
+      files,
+      placed,
+      lookup.#key,
+    );
   }
 }
 
@@ -121,6 +127,22 @@ function inFile(
 ): Awaitable<Found> {
   const shared = placed.prefix.length;
   return andThen(files.block(placed, index, index.find(key, shared)), inBlock, key, shared);
+}
+
+/** Scattered lookups seldom need a block again, and decoding and caching it costs more than reading it. */
+function onceInFile(
+  index: BlockIndex,
+  files: RunFiles,
+  placed: PlacedFile,
+  key: Uint8Array,
+): Awaitable<Found> {
+  const shared = placed.prefix.length;
+  const number = index.find(key, shared);
+  const stored = files.tryReadOnce(placed, index, number);
+  if (stored === undefined)
+    return andThen(files.block(placed, index, number), inBlock, key, shared);
+  const found = findInStored(stored, key, placed);
+  return found === undefined ? notHere : found.value;
 }
 
 function inBlock(block: KvBlock, key: Uint8Array, shared: number): Found {

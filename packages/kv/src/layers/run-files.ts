@@ -15,6 +15,7 @@ import {
   checkedPart,
   describeRun,
   fileLengthOf,
+  isIntact,
   type Placement,
   type RunSummary,
   damagedPartsOf,
@@ -60,7 +61,7 @@ interface Handle {
 }
 
 /** A larger read always goes through another thread. */
-const immediateBytesMax = 32 * 1024;
+const scratch = new Uint8Array(32 * 1024);
 const markerEnding = '.damaged';
 
 /** Whether an error comes from a run file, and not from the inner engine. */
@@ -83,6 +84,8 @@ export class RunFiles {
   readonly #openMax: number;
   /** In the order of their opening. */
   readonly #handles = new Map<RunFile, Handle>();
+  /** The hashes of the blocks that `tryReadOnce` has read lately. */
+  readonly #readOnce = new Int32Array(1024);
   #nextId = 1;
   #isClosed = false;
 
@@ -192,6 +195,24 @@ export class RunFiles {
     return used(placed.blocks.get(number)) ?? this.#loadBlock(placed, index, number);
   }
 
+  /**
+   * Returns the verified bytes of a block that is not worth caching, because it was not needed lately. They are valid until the
+   * next read. Returns undefined if the caller has to use `block`, which also reports damage.
+   */
+  tryReadOnce(
+    { file, blocks }: PlacedFile,
+    index: BlockIndex,
+    number: number,
+  ): Uint8Array | undefined {
+    const hash = (Math.imul(file.id, 0x9e37_79b1) + number) | 0;
+    const slot = (hash >>> 0) % this.#readOnce.length;
+    if (blocks.has(number) || this.#readOnce[slot] === hash) return undefined;
+    this.#readOnce[slot] = hash;
+    const start = index.startOf(number);
+    const stored = this.#tryReadScratch(file, start, index.startOf(number + 1));
+    return stored && isIntact(stored, 0, stored.length, start) ? stored : undefined;
+  }
+
   /** Reads the blocks [first, end) as one, past the cache. */
   blocks(placed: PlacedFile, index: BlockIndex, first: number, end: number): Awaitable<KvBlock> {
     return this.#decode(placed.file, index.startOf(first), index.startOf(end), (stored) =>
@@ -272,12 +293,15 @@ export class RunFiles {
   #read(file: RunFile, start: number, end: number): Awaitable<Uint8Array> {
     if (this.#isClosed)
       throw themisError('STORE_FAILED', { message: 'The key-value engine is closed.' });
+    return this.#tryReadScratch(file, start, end)?.slice() ?? this.#readLater(file, start, end);
+  }
+
+  /** The result is valid until the next call. */
+  #tryReadScratch(file: RunFile, start: number, end: number): Uint8Array | undefined {
     const open = this.#handles.get(file)?.file;
-    const read =
-      open instanceof Promise || end - start > immediateBytesMax
-        ? undefined
-        : open?.tryRead?.(start, end - start);
-    return read ?? this.#readLater(file, start, end);
+    if (open instanceof Promise || end - start > scratch.length) return undefined;
+    const bytes = scratch.subarray(0, end - start);
+    return open?.tryRead?.(start, bytes) === true ? bytes : undefined;
   }
 
   async #readLater(file: RunFile, start: number, end: number): Promise<Uint8Array> {

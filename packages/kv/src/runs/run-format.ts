@@ -11,7 +11,15 @@
 //   is above all keys of earlier blocks, and not above any key of its own.
 // - The filter is a Bloom filter of the keys, or empty.
 import { crc32 } from 'node:zlib';
-import { assert, ByteReader, ByteWriter, copyWords, emptyBytes, viewOf } from '@themisdb/base';
+import {
+  assert,
+  ByteReader,
+  ByteWriter,
+  concatPooled,
+  copyWords,
+  emptyBytes,
+  viewOf,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { KvBlock } from '../engine.ts';
 import { addToFilter, emptyFilter, filterHash } from '../key-filter.ts';
@@ -60,7 +68,7 @@ export function checksumOf(bytes: Uint8Array, start: number, end: number, seed: 
   return crc32(bytes.subarray(start, end), seed);
 }
 
-function isIntact(bytes: Uint8Array, start: number, end: number, seed: number): boolean {
+export function isIntact(bytes: Uint8Array, start: number, end: number, seed: number): boolean {
   return (
     start >= 0 &&
     start + 4 <= end &&
@@ -368,6 +376,42 @@ function expand(
     if (length > 0) at += length;
   }
   return place;
+}
+
+/** Finds a key in the stored bytes of a block without decoding them, and copies its value. A tombstone has none. */
+export function findInStored(
+  stored: Uint8Array,
+  key: Uint8Array,
+  { prefix, header }: Placement,
+): { readonly value: Uint8Array | undefined } | undefined {
+  let next = 0;
+  const readLength = (): number => {
+    let length = stored[next++]!;
+    for (let shift = 7; stored[next - 1]! >= 0x80; shift += 7)
+      length += (stored[next++]! - 1) << shift;
+    return length;
+  };
+  /** The number of bytes that the key shares with the last entry, which was below it. */
+  let matched = prefix.length;
+  while (next < stored.length - trailerBytes) {
+    const shared = prefix.length + readLength();
+    const rest = readLength();
+    const length = readLength() - 1;
+    const keyEnd = next + rest;
+    next = keyEnd + Math.max(0, length);
+    if (shared < matched) return undefined;
+    if (shared > matched) continue;
+    let at = keyEnd - rest;
+    for (; at < keyEnd && stored[at] === key[matched]; at++) matched++;
+    if (matched < key.length && (at === keyEnd || stored[at]! < key[matched]!)) continue;
+    if (at < keyEnd) return undefined;
+    if (length < 0 || (header !== undefined && isRemovalMarker(stored, at, at + length)))
+      return { value: undefined };
+    const value = concatPooled(stored.subarray(at, at + length));
+    if (header !== undefined) copyBytes(header, 0, Math.min(length, header.length), value, 0);
+    return { value };
+  }
+  return undefined;
 }
 
 const unnamed = 'a run file';

@@ -3,6 +3,7 @@ import { asColumns, LikeInput } from './batches.ts';
 import { limitValue } from './limit.ts';
 import type { ColumnOperator } from './operator.ts';
 import { SortKeys } from './spill/sort-keys.ts';
+import { withCopiedRecords } from './scans/materialize.ts';
 import { Sorter } from './spill/sorter.ts';
 import { evaluated, type Calculation } from './vectors/calculation.ts';
 import { mustBeComparable } from './vectors/hash-table.ts';
@@ -43,7 +44,7 @@ export function makeSort({ nodeId, keys, top, presorted }: SortDeps): ColumnOper
             added,
             added.map((register) => vectors[~register]!),
           );
-          await sorter.add(keyed);
+          await sorter.add(top === undefined ? withCopiedRecords(keyed) : keyed);
           if ((count += batch.length) < wanted || presorted === 0) continue;
           // Sorted input ends after the rows that tie with the last wanted one.
           const row = batch.length - 1 - (count - wanted);

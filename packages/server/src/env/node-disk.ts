@@ -156,12 +156,10 @@ class NodeFile implements DiskFile {
     return filled === length ? out : out.fill(0, filled).subarray(0, filled);
   }
 
-  tryRead(position: number, length: number): Uint8Array | undefined {
+  tryRead(position: number, target: Uint8Array): boolean {
     const { fd } = this.#open();
-    return this.#blockingReads.attempt(() => {
-      const out = new Uint8Array(length);
-      return readSync(fd, out, 0, length, position) === length ? out : undefined;
-    });
+    const { length } = target;
+    return this.#blockingReads.attempt(() => readSync(fd, target, 0, length, position)) === length;
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {

@@ -46,9 +46,12 @@ export class SimFile implements DiskFile {
   }
 
   /** Succeeds for about half of all positions, so that both kinds of read are exercised. */
-  tryRead(position: number, length: number): Uint8Array | undefined {
+  tryRead(position: number, target: Uint8Array): boolean {
     assert(!this.#closed, () => `${this.path} is used after close`);
-    return position % 2 === 0 ? this.#inode.read(position, length) : undefined;
+    if (position % 2 !== 0) return false;
+    const bytes = this.#inode.read(position, target.length);
+    target.set(bytes);
+    return bytes.length === target.length;
   }
 
   write(position: number, bytes: Uint8Array): Promise<void> {

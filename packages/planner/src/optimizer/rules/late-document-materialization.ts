@@ -1,4 +1,5 @@
-import type { PlanNode, ScanNode, SortNode } from '../../plan/node.ts';
+import { thresholds } from '@themisdb/base';
+import type { Pipeline, PlanNode, ScanNode, SortNode } from '../../plan/node.ts';
 import { hasNoEffects } from '../joins/join-graph.ts';
 import type { Rule, RuleContext } from '../rule.ts';
 import { canBeColumns } from '../search/index-columns.ts';
@@ -7,14 +8,15 @@ import { earlyUsage, projections } from './reduce-extraction-to-projection.ts';
 import { limitAfter } from './sort-limit.ts';
 
 /**
- * Defers decoding documents until after a SORT with LIMIT, if only the clauses after the LIMIT need whole documents.
+ * Defers decoding documents until after a SORT with LIMIT or a large SORT, if only later clauses need whole documents.
  * The records of a search are not even fetched until then, if the index can supply the sort keys.
  */
 export const lateDocumentMaterialization: Rule = {
   name: 'late-document-materialization',
   apply(pipeline, context) {
-    const sort = pipeline.findIndex((node) => node.type === 'sort' && node.top !== undefined);
-    const limit = pipeline.indexOf(limitAfter(pipeline.slice(sort + 1))!);
+    const top = pipeline.findIndex((node) => node.type === 'sort' && node.top !== undefined);
+    const sort = top < 0 ? largeSortIn(pipeline, context) : top;
+    const limit = top < 0 ? sort : pipeline.indexOf(limitAfter(pipeline.slice(sort + 1))!);
     if (sort < 0 || limit < 0) return pipeline;
     const before = pipeline.slice(0, limit + 1);
     const after = pipeline.slice(limit + 1);
@@ -44,6 +46,16 @@ export const lateDocumentMaterialization: Rule = {
     return decoded.length === 0 ? pipeline : [...rewritten, ...decoded, ...after];
   },
 };
+
+/** The position of a sort of one large collection, or −1. Records cannot be gathered from other shards. */
+function largeSortIn(pipeline: Pipeline, { shards, statistics }: RuleContext): number {
+  const [scan, sort] = pipeline.filter(({ type }) => type !== 'let' && type !== 'filter');
+  const isLarge =
+    scan?.type === 'scan' &&
+    scan.access.type === 'full' &&
+    statistics.approximateCount(scan.collection) >= thresholds.encodedSortRowsMin;
+  return isLarge && shards === 1 && sort?.type === 'sort' ? pipeline.indexOf(sort) : -1;
+}
 
 function canWait({ output, access }: ScanNode): boolean {
   return output.document === 'late' && access.type !== 'hash';

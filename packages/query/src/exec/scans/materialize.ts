@@ -1,7 +1,8 @@
 import { assert, type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { StoredRecord } from '@themisdb/storage';
+import type { Columns } from '@themisdb/columnar';
+import { documentVector, type StoredRecord } from '@themisdb/storage';
 import type { EvaluationContext } from '@themisdb/expression';
 import type { Batches, Operator, Run } from '../operator.ts';
 import { fetchPart } from './fetch-records.ts';
@@ -15,13 +16,25 @@ async function* decodeRows(input: Batches, record: number, document: number, run
   for await (const batch of input) {
     for (const row of batch) {
       const stored = row[record] as ValueObject;
-      // A row that was spilled holds the document in place of its record.
+      // A row that was spilled, or has passed `withCopiedRecords`, holds the document in place of its record.
       row[document] = isRecord(stored) ? chargedDocument(stored, run.context) : stored;
       row[record] = null;
     }
     run.memory.takeTransient();
     yield batch;
   }
+}
+
+/** Moves the records of a batch into a column vector. It takes less memory, and does not keep the blocks of their scan alive. */
+export function withCopiedRecords(batch: Columns): Columns {
+  const { bases } = batch;
+  const register = bases.length === batch.length ? (bases[0]?.findIndex(isRecord) ?? -1) : -1;
+  if (register < 0) return batch;
+  const records: unknown[] = bases.map((row) => row[register]);
+  if (!records.every(isRecord)) return batch;
+  return batch
+    .over(bases.map((row) => row.with(register, null)))
+    .with([register], [documentVector(records)]);
 }
 
 /** Late materialization of a search: fetches the documents whose uuids have been passed along. */

@@ -8,6 +8,7 @@ import {
   Numbers,
   Struct,
   Values,
+  type Codec,
   type Vector,
 } from '@themisdb/columnar';
 import { themisError } from '@themisdb/protocol';
@@ -32,6 +33,8 @@ export interface Block extends Extent {
   /** The estimated memory of the rows after reading. */
   readonly bytes: number;
   readonly registers: readonly number[];
+  /** The codec of each register that was written in its encoded form. */
+  readonly codecs: readonly (Codec | undefined)[];
 }
 
 /** The memory that a `Block` itself takes. */
@@ -69,7 +72,12 @@ export class BatchFile {
   async read(block: Block): Promise<Columns> {
     const bytes = await this.#file.read(block);
     if (this.#run.checkpoint()) await this.#run.pause();
-    return Columns.of([this.#first!], block.rows).with(block.registers, decodeVectors(bytes));
+    const vectors = decodeVectors(bytes).map((vector, i) =>
+      vector instanceof Encoded
+        ? new Encoded(vector.data, vector.bounds, block.codecs[i] ?? vector.codec)
+        : vector,
+    );
+    return Columns.of([this.#first!], block.rows).with(block.registers, vectors);
   }
 
   /** Reads blocks in order. Each is charged until the next one is requested. */
@@ -99,6 +107,7 @@ export class BatchFile {
       if (!registers.includes(register) && bases.some((row) => !Object.is(row[register], value)))
         registers.push(register);
     const vectors = registers.map((register) => batch.column(register));
+    const codecs = vectors.map((vector) => (vector instanceof Encoded ? vector.codec : undefined));
     const sizes = new Float64Array(batch.length).fill(rowBytes);
     for (const vector of vectors) await addSizes(vector, sizes, run);
     for (let start = 0, end = 0; end < sizes.length; start = end) {
@@ -113,7 +122,7 @@ export class BatchFile {
           bytes + 256,
         ),
       );
-      blocks.push({ position, length, rows: end - start, bytes, registers });
+      blocks.push({ position, length, rows: end - start, bytes, registers, codecs });
       this.#index.charge(indexEntryBytes);
       run.noteSpill(this.#nodeId, length);
       if (run.checkpoint()) await run.pause();

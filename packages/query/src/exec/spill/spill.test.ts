@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { byEffort } from '@themisdb/testing/effort';
+import { withThresholds } from '@themisdb/testing';
 import type { QueryLimits, QueryRun } from '../../contract/query-engine.ts';
 import { spillDocuments, spillQueries } from '../../testing/spill-cases.ts';
 import { TestDatabase } from '../../testing/test-database.ts';
@@ -60,6 +61,26 @@ test.each(byEffort([3], [1, 3]))(
       shards,
     );
   },
+);
+
+test.each([Infinity, 5000])(
+  'documents that are sorted in their stored form come out unchanged, when spilling at %d bytes',
+  (spillThresholdBytes) =>
+    withDocuments(
+      async (database) => {
+        const text = 'FOR d IN docs FILTER d.few != 1 SORT d.few, d._key RETURN d';
+        const expected = await (await database.start(text)).all();
+        await withThresholds({ encodedSortRowsMin: 0, fanInMax: 2, batchRows: 50 }, async () => {
+          expect(JSON.stringify(await (await database.start(`EXPLAIN ${text}`)).all())).toContain(
+            'late-document-materialization',
+          );
+          database.engine.forgetStatistics();
+          expect(await (await database.start(text)).all()).toEqual(expected);
+        });
+        await expectNoFiles(database);
+      },
+      { spillThresholdBytes },
+    ),
 );
 
 test('a sort of ten times the memory limit is merged in several passes', () =>

@@ -47,7 +47,7 @@ npm run bench -- NAME... [OPTIONS]   the named workloads, at full size
   --list               list the workloads
   --json               print each result as a line of JSON
   --against BUILD      compare with the server of another built checkout, in --pairs N alternating runs (3)
-  --save               store the results in bench/results, and regenerate docs/performance.md
+  --save               store the results in bench/results, and regenerate the pages
   --page               only regenerate that page
 
 Each workload uses those of these options that apply to it:

@@ -1,15 +1,20 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { unmeasuredCases } from './overview.ts';
 import { generatedFiles } from './page.ts';
 import { benchPath } from './paths.ts';
 import { rowsOf } from './stored.ts';
 import { ours } from './workload.ts';
 
-test('the page shows the stored results (run: npm run bench -- --page)', () => {
+test('the pages show the stored results (run: npm run bench -- --page)', () => {
   const files = generatedFiles();
   for (const [path, text] of Object.entries(files))
-    expect(readFileSync(benchPath(`../docs/${path}`), 'utf8')).toBe(text);
-  expect(Buffer.byteLength(files['performance.md']!)).toBeLessThanOrEqual(10_240);
+    expect(readFileSync(benchPath(`../${path}`), 'utf8')).toBe(text);
+  expect(Buffer.byteLength(files['docs/performance.md']!)).toBeLessThanOrEqual(10_240);
+});
+
+test('every case of the page for users has a result', () => {
+  expect(unmeasuredCases()).toEqual([]);
 });
 
 test.each([

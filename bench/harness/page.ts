@@ -1,21 +1,21 @@
 import { writeFileSync } from 'node:fs';
+import { overviewPage, overviewPlot } from './overview.ts';
 import { benchPath } from './paths.ts';
-import { plot } from './plot.ts';
 import { published, type Section } from './published.ts';
-import { figure } from './report.ts';
+import { figure, table, withUnit } from './report.ts';
 import { load, rowsOf, type Measurement, type Row } from './stored.ts';
 
-const introduction = `# Performance
+const introduction = `# Results and targets
 
-![Speed relative to other systems](images/performance.svg)
+The project's own targets, beside the latest measurements. [Performance](../../docs/performance.md) is the summary for users.
 
 A ratio above 1 favours ThemisDB. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
 **A node has one event loop.**
 
-To repeat a row, [run](../bench/README.md) \`npm run bench -- WORKLOAD\` with [the options below](#measurements).`;
+To repeat a row, [run](../README.md) \`npm run bench -- WORKLOAD\` with [the options below](#measurements).`;
 
-/** Returns the generated files, by their paths in `docs/`. */
+/** Returns the generated files, by their paths in the repository. */
 export function generatedFiles(): Record<string, string> {
   const sections = published.map((section) => ({ ...section, measured: measuredIn(section) }));
   const texts = sections.flatMap(({ title, text, measured, workloads }) => [
@@ -29,23 +29,17 @@ export function generatedFiles(): Record<string, string> {
     ),
     ...notMeasuredIn(workloads),
   ]);
-  const barsOf = (image: Section['plot']): Parameters<typeof plot>[0] =>
-    sections
-      .filter((section) => section.plot === image)
-      .flatMap(({ measured }) =>
-        measured.flatMap(({ name, rows }) => rows.map((row) => ({ name, ...row }))),
-      );
   const all = sections.flatMap(({ measured }) => measured);
   return {
-    'performance.md': `${[introduction, ...texts, '## Measurements', originsOf(all)].join('\n\n')}\n`,
-    'images/performance.svg': plot(barsOf('performance'), [0.03, 0.1, 0.3, 1, 3, 10]),
-    'images/scale-out.svg': plot(barsOf('scale-out'), [0.1, 0.2, 0.3, 0.5, 0.7, 1, 1.5]),
+    'bench/results/README.md': `${[introduction, ...texts, '## Measurements', originsOf(all)].join('\n\n')}\n`,
+    'docs/performance.md': overviewPage(),
+    'docs/images/performance.svg': overviewPlot(),
   };
 }
 
 export function writePage(): void {
   for (const [path, text] of Object.entries(generatedFiles()))
-    writeFileSync(benchPath(`../docs/${path}`), text);
+    writeFileSync(benchPath(`../${path}`), text);
 }
 
 function measuredIn({ workloads }: Section): (Measurement & { name: string; rows: Row[] })[] {
@@ -72,12 +66,13 @@ function notMeasuredIn(workloads: Section['workloads']): string[] {
 }
 
 function cellsOf({ result, peer, ratio, target, isMissed }: Row, above: Row | undefined): string[] {
-  const withUnit = (value: number): string =>
-    `${figure(value)} ${result.unit}`.replace(/ \w+s\/s$/, '/s').trim();
-  const wanted = target.value === undefined ? String(target.ratio ?? '') : withUnit(target.value);
+  const wanted =
+    target.value === undefined
+      ? String(target.ratio ?? '')
+      : withUnit({ ...result, value: target.value });
   const system = peer?.system === above?.peer?.system ? '' : `${peer?.system} `;
   const compared = peer ? [system + figure(peer.value), ratio!.toFixed(2)] : ['', ''];
-  return [result.what, withUnit(result.value), ...compared, isMissed ? `**${wanted}**` : wanted];
+  return [result.what, withUnit(result), ...compared, isMissed ? `**${wanted}**` : wanted];
 }
 
 function originsOf(measurements: readonly Measurement[]): string {
@@ -88,10 +83,4 @@ function originsOf(measurements: readonly Measurement[]): string {
   }
   const rows = [...commands].map(([origin, each]) => [origin, each.join(', ')]);
   return table(['Date', 'Commit', 'Machine', 'Workloads'], rows.sort().reverse());
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]): string =>
-    `| ${cells.join(' | ')} |`.replaceAll('  ', ' ');
-  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
 }

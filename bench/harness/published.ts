@@ -7,18 +7,15 @@ export interface Target {
 export interface Section {
   readonly title: string;
   readonly text: string;
-  /** The plot that shows the rows with a peer. */
-  readonly plot?: 'performance' | 'scale-out';
   /** By workload and by `Result.what`. */
   readonly workloads: Readonly<Record<string, Readonly<Record<string, Target>>>>;
 }
 
-/** The results that docs/performance.md shows, and their targets. */
+/** The results that bench/results/README.md shows, and their targets. */
 export const published: readonly Section[] = [
   {
     title: 'Documents',
     text: 'One node with a million documents of 250 bytes, through the SDK. `scan` and `join` use cached columns. `spill` is CPU time per document, with a cold cache and 32 MiB for a query.',
-    plot: 'performance',
     workloads: {
       'point-read': { 'coalesced by the SDK': {}, 'one request each': {} },
       'durable-write': {
@@ -50,7 +47,6 @@ export const published: readonly Section[] = [
   {
     title: 'SQL',
     text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`.',
-    plot: 'performance',
     workloads: {
       pgbench: {
         'lookup, simple protocol': { ratio: 0.7 },
@@ -90,7 +86,6 @@ export const published: readonly Section[] = [
   {
     title: 'Graphs, vectors, texts, series and places',
     text: 'Queries run singly. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
-    plot: 'performance',
     workloads: {
       traversal: { '2 hops': { ratio: 3 }, '3 hops': { ratio: 3 } },
       'vector-search': { '128 dimensions': { ratio: 1.5 }, '768 dimensions': { ratio: 1.5 } },
@@ -107,8 +102,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several replicas',
-    text: 'A write waits for syncs on two of three nodes. `failover` is the time from a leader’s fault to each client’s next write, with retries after a second ([simulated times](internals/replication.md#failover)).',
-    plot: 'performance',
+    text: 'A write waits for syncs on two of three nodes. `failover` is the time from a leader’s fault to each client’s next write, with retries after a second ([simulated times](../../docs/internals/replication.md#failover)).',
     workloads: {
       'replicated-write': {
         '1 in flight at the leader': {},
@@ -126,8 +120,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Several shards',
-    text: '![Scaling](images/scale-out.svg)\n\nCPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores. `3x8` means three nodes and eight shards.',
-    plot: 'scale-out',
+    text: 'CPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores. `3x8` means three nodes and eight shards.',
     workloads: {
       'shard-cost': {
         get: { ratio: 0.67 },

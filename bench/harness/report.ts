@@ -30,3 +30,19 @@ export function lineOf(result: Result, earlier: readonly Result[]): string {
   const line = `  ${system.padEnd(18)} ${figure(value).padStart(10)} ${unit.padEnd(9)} ${what}`;
   return details.length === 0 ? line : `${line} (${details.join('; ')})`;
 }
+
+export function withUnit({ value, unit }: Pick<Result, 'value' | 'unit'>): string {
+  return `${figure(value)} ${unit}`.replace(/ \w+s\/s$/, '/s').trim();
+}
+
+export function verdictOf(ratio: number): string {
+  const factor = Math.max(ratio, 1 / ratio);
+  if (factor < 1.1) return 'about equal';
+  return `${factor.toFixed(factor < 10 ? 1 : 0)}× ${ratio > 1 ? 'faster' : 'slower'}`;
+}
+
+export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]): string =>
+    `| ${cells.join(' | ')} |`.replaceAll('  ', ' ');
+  return [line(head), `|${'---|'.repeat(head.length)}`, ...rows.map(line)].join('\n');
+}

@@ -1,0 +1,179 @@
+// docs/performance.md: the results that matter to a user, in plain words. bench/results/README.md has all of them.
+import { plot } from './plot.ts';
+import { ratioOf, isOurs, table, verdictOf, withUnit } from './report.ts';
+import { load } from './stored.ts';
+import type { Result } from './workload.ts';
+
+/** Names a stored result for the page. It is compared with the first peer, unless one is given. */
+type Case = readonly [label: string, workload: string, what: string, peer?: string];
+
+interface Topic {
+  readonly title: string;
+  readonly text: string;
+  readonly cases: readonly Case[];
+}
+
+/** The plot compares these with PostgreSQL. */
+const plotted: readonly Case[] = [
+  ['Read a document by key', 'point-read', 'one request each'],
+  ['Write a document', 'durable-write', 'one request each'],
+  ['SQL lookup (pgbench)', 'pgbench', 'lookup, prepared'],
+  ['SQL transaction (TPC-B)', 'pgbench', 'TPC-B, prepared'],
+  ['Analytics (TPC-H), cached', 'tpch', 'geometric mean'],
+  ['Analytics (TPC-H), first run', 'tpch', 'first runs'],
+  ['Load a table', 'bulk', 'load, narrow rows'],
+  ['Graph, three hops', 'traversal', '3 hops'],
+  ['Vectors, 128 dimensions', 'vector-search', '128 dimensions'],
+  ['Vectors, 768 dimensions', 'vector-search', '768 dimensions'],
+];
+
+const topics: readonly Topic[] = [
+  {
+    title: 'SQL',
+    text: 'pgbench has 16 clients. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
+    cases: [
+      ['Lookup by key, prepared', 'pgbench', 'lookup, prepared'],
+      ['TPC-B transaction, prepared', 'pgbench', 'TPC-B, prepared'],
+      ['Write with a trigger', 'trigger', 'with the trigger'],
+      ['Load a table', 'bulk', 'load, narrow rows'],
+      ['Build an index', 'bulk', 'index build, wide rows'],
+      ['TPC-H at scale 0.1, cached', 'tpch', 'geometric mean'],
+      ['TPC-H at scale 0.1, cached', 'tpch', 'against DuckDB'],
+      ['TPC-H at scale 0.1, first run', 'tpch', 'first runs'],
+      ['TPC-H at scale 1, cached', 'tpch-large', 'geometric mean'],
+      ['TPC-H at scale 1, first run', 'tpch-large', 'first runs'],
+    ],
+  },
+  {
+    title: 'Embedded, in tests',
+    text: 'CPU time of [a database in memory](how-to/test.md).',
+    cases: [
+      ['Start, and run the first query', 'test-suite', 'first query, empty'],
+      ['Start from a saved image', 'test-suite', 'first query, from an image'],
+      ['200 tests, each on its own copy', 'test-suite', '200 tests, each on a copy'],
+    ],
+  },
+  {
+    title: 'Documents',
+    text: 'A million documents of 250 bytes, through each system’s client for Node.js. Times are CPU time per document, with a cold cache and 32 MiB for a query.',
+    cases: [
+      ['Read by key, many at once', 'point-read', 'one request each'],
+      ['Query by key, one at a time', 'lookup', 'by key, one at a time'],
+      ['Durable write', 'durable-write', 'one request each'],
+      ['Import with two indexes', 'import', 'two indexes'],
+      ['Filter and sum, cached', 'scan', 'filter, count and sum'],
+      ['Scan, uncached', 'spill', 'cold scan'],
+      ['Scattered reads, uncached', 'spill', 'scattered reads'],
+      ['Update in batches, uncached', 'spill', 'update in batches'],
+    ],
+  },
+  {
+    title: 'Graphs, vectors, texts, series and places',
+    text: 'Queries run singly. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
+    cases: [
+      ['Graph, two hops', 'traversal', '2 hops'],
+      ['Graph, three hops', 'traversal', '3 hops'],
+      ['Nearest vectors, 128 dimensions', 'vector-search', '128 dimensions'],
+      ['Nearest vectors, 768 dimensions', 'vector-search', '768 dimensions'],
+      ['The ten best texts', 'text-search', 'ten best, all words'],
+      ['Write points of a series', 'time-series', 'write'],
+      ['The ten nearest places', 'geo', 'the ten nearest'],
+    ],
+  },
+  {
+    title: 'Several replicas',
+    text: 'A write waits for syncs on two of three nodes. A failover lasts until a client’s next write succeeds.',
+    cases: [
+      ['Writes, one at a time', 'replicated-write', '1 in flight at the leader'],
+      ['Writes, 64 at once', 'replicated-write', '64 in flight at the leader'],
+      ['Failover from a killed leader, p99', 'failover', 'killed, p99'],
+      ['Failover from a frozen leader, p99', 'failover', 'frozen, p99'],
+      ['Delay of 10,000 live queries, p99', 'live', 'update after its write was acknowledged, p99'],
+    ],
+  },
+  {
+    title: 'Several shards',
+    text: 'CPU time of all nodes for one request. Sharding makes a write cost more, above all one that spans shards. Further nodes add little to that: nine are compared with three independent clusters of three.',
+    cases: [
+      ['Eight shards: read', 'shard-cost', 'get'],
+      ['Eight shards: write', 'shard-cost', 'put'],
+      ['Eight shards: transfer between two rows', 'shard-cost', 'transfer'],
+      ['Nine nodes: read', 'scale-out', 'get'],
+      ['Nine nodes: write', 'scale-out', 'put'],
+      ['Nine nodes: transfer between two rows', 'scale-out', 'transfer'],
+    ],
+  },
+  {
+    title: 'Operations',
+    text: 'Data moves while clients write. Backups count CPU time, against `pg_basebackup` and `pg_restore`.',
+    cases: [
+      ['Move a replica', 'replica-move', 'rate'],
+      ['Split a shard', 'split', 'rate'],
+      ['Merge two shards', 'merge', 'rate'],
+      ['Throughput lost during a split', 'split', 'throughput lost'],
+      ['Back up a table', 'backup', 'full backup, table'],
+      ['Restore a table', 'backup', 'restore, table'],
+      ['Reads on a secured server', 'security-cost', 'reads, one request each'],
+    ],
+  },
+];
+
+const introduction = `# Performance
+
+![The speed of one node relative to PostgreSQL](images/performance.svg)
+
+Servers and clients shared one machine with two cores, and runs can differ by a third or more. **A node has one event loop**, so on a
+machine with more cores PostgreSQL gets faster, and a single node does not.
+
+The [complete results](../bench/results/README.md) give the date, commit and options of each measurement. To repeat one, run
+\`npm run bench -- WORKLOAD\` in a clone.`;
+
+interface Comparison {
+  readonly label: string;
+  readonly workload: string;
+  readonly result: Result;
+  readonly peer: Result | undefined;
+}
+
+function compare([label, workload, what, system]: Case): Comparison[] {
+  const results = load(workload)?.results.filter((each) => each.what === what) ?? [];
+  const result = results.find(isOurs);
+  const peer = results.find((each) => (system ? each.system === system : !isOurs(each)));
+  return result === undefined ? [] : [{ label, workload, result, peer }];
+}
+
+function withPostgres([label, workload, what]: Case): Comparison[] {
+  return compare([label, workload, what, 'PostgreSQL']).filter(({ peer }) => peer !== undefined);
+}
+
+/** The cases that the page leaves out because they have no stored result. */
+export function unmeasuredCases(): Case[] {
+  return [
+    ...plotted.filter((each) => withPostgres(each).length === 0),
+    ...topics.flatMap(({ cases }) => cases).filter((each) => compare(each).length === 0),
+  ];
+}
+
+export function overviewPage(): string {
+  const cellsOf = ({ label, workload, result, peer }: Comparison): string[] => [
+    label,
+    withUnit(result),
+    peer ? `${peer.system}: ${withUnit(peer)}` : '',
+    peer ? verdictOf(ratioOf(result, peer)) : '',
+    `\`${workload}\``,
+  ];
+  const head = ['', 'ThemisDB', 'Compared with', 'Result', 'Workload'];
+  const sections = topics.flatMap(({ title, text, cases }) => [
+    `## ${title}`,
+    text,
+    table(head, cases.flatMap(compare).map(cellsOf)),
+  ]);
+  return `${[introduction, ...sections].join('\n\n')}\n`;
+}
+
+export function overviewPlot(): string {
+  const bars = plotted
+    .flatMap(withPostgres)
+    .map(({ label, result, peer }) => ({ label, ratio: ratioOf(result, peer!) }));
+  return plot('One node, compared with PostgreSQL on two cores', bars);
+}

@@ -8,7 +8,7 @@ import type { CollectionSpecBody, GraphSpecBody, IndexSpecBody } from '@themisdb
 export interface Dataset {
   readonly spec: CollectionSpecBody;
   readonly indexes: readonly IndexSpecBody[];
-  /** The origin of the data. */
+  /** The file of the data. NOTICE gives its origin and licence. */
   readonly source: string;
   rows(): Record<string, unknown>[];
 }
@@ -30,17 +30,6 @@ export function readCsv(name: string): Record<string, string>[] {
   >[];
 }
 
-const months = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
-
-/** Converts "Jun 12 1998" to 1998-06-12. Returns null for two-digit years and malformed dates. */
-export function isoDate(text: unknown): string | null {
-  const parts = /^([A-Z][a-z]{2}) (\d{1,2}) (\d{4})$/.exec(String(text));
-  if (parts === null) return null;
-  const month = months.indexOf(parts[1]!) + 1;
-  if (month === 0) return null;
-  return `${parts[3]}-${String(month).padStart(2, '0')}-${parts[2]!.padStart(2, '0')}`;
-}
-
 const airports: Dataset = {
   source: 'airports.csv',
   spec: {
@@ -60,6 +49,7 @@ const airports: Dataset = {
   indexes: [
     { name: 'by_state', fields: ['state', 'city'] },
     { name: 'places', type: 'geo', fields: ['latitude', 'longitude'] },
+    { name: 'names', type: 'text', fields: ['name'], analyzer: 'text_en' },
   ],
   rows: () =>
     readCsv('airports.csv').map((row) => ({
@@ -105,57 +95,56 @@ const flights: Dataset = {
     })),
 };
 
-const movies: Dataset = {
-  source: 'movies.json',
+const birdstrikes: Dataset = {
+  source: 'birdstrikes.csv',
   spec: {
-    name: 'movies',
+    name: 'birdstrikes',
     schema: {
       level: 'moderate',
-      message: 'a film needs a usable rating',
+      message: 'a cost or a speed cannot be negative',
       rule: {
         properties: {
-          rating: { type: ['number', 'null'], minimum: 0, maximum: 10 },
-          gross: { type: ['number', 'null'], minimum: 0 },
+          cost: { type: 'number', minimum: 0 },
+          knots: { type: ['number', 'null'], minimum: 0 },
         },
       },
     },
   },
   indexes: [
-    { name: 'by_director', fields: ['director', 'released'] },
-    { name: 'by_rating', fields: ['rating'] },
-    { name: 'titles', type: 'text', fields: ['title'], analyzer: 'text_en' },
+    { name: 'by_species', fields: ['species', 'date'] },
+    { name: 'by_cost', fields: ['cost'] },
   ],
   rows: () =>
-    readJson('movies.json').map((row, i) => ({
-      _key: String(i),
-      title: row['Title'] === null ? null : String(row['Title']),
-      director: row['Director'],
-      genre: row['Major Genre'],
-      distributor: row['Distributor'],
-      released: isoDate(row['Release Date']),
-      budget: row['Production Budget'],
-      gross: typeof row['Worldwide Gross'] === 'number' ? row['Worldwide Gross'] : null,
-      rating: row['IMDB Rating'],
-      votes: row['IMDB Votes'],
-    })),
+    readCsv('birdstrikes.csv')
+      .filter((row) => row['Flight Date']! >= '2000')
+      .map((row, i) => ({
+        _key: String(i),
+        date: row['Flight Date'],
+        airport: row['Airport Name'],
+        aircraft: row['Aircraft Make Model'],
+        phase: row['Phase of flight'],
+        species: row['Wildlife Species'],
+        cost: Number(row['Cost Total $']),
+        knots: row['Speed IAS in knots'] ? Number(row['Speed IAS in knots']) : null,
+      })),
 };
 
-const cars: Dataset = {
-  source: 'cars.json',
-  spec: { name: 'cars' },
-  indexes: [{ name: 'by_origin', fields: ['Origin'] }],
-  rows: () => readJson('cars.json').map((row, i) => ({ _key: String(i), ...row })),
+const penguins: Dataset = {
+  source: 'penguins.json',
+  spec: { name: 'penguins' },
+  indexes: [{ name: 'by_island', fields: ['Island'] }],
+  rows: () => readJson('penguins.json').map((row, i) => ({ _key: String(i), ...row })),
 };
 
-const stocks: Dataset = {
-  source: 'stocks.csv',
-  spec: { name: 'stocks' },
-  indexes: [{ name: 'by_symbol', fields: ['symbol', 'date'], unique: true }],
+const unemployment: Dataset = {
+  source: 'unemployment-across-industries.json',
+  spec: { name: 'unemployment' },
+  indexes: [{ name: 'by_industry', fields: ['industry', 'date'], unique: true }],
   rows: () =>
-    readCsv('stocks.csv').map((row) => ({
-      symbol: row['symbol'],
-      date: isoDate(row['date']),
-      price: Number(row['price']),
+    readJson('unemployment-across-industries.json').map((row) => ({
+      industry: row['series'],
+      date: String(row['date']).slice(0, 10),
+      thousands: row['count'],
     })),
 };
 
@@ -191,9 +180,9 @@ export const datasets: readonly Dataset[] = [
   airports,
   routes,
   flights,
-  movies,
-  cars,
-  stocks,
+  birdstrikes,
+  penguins,
+  unemployment,
   weather,
   words,
 ];

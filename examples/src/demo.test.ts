@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
-import { datasets, isoDate, readCsv, readJson } from './datasets.ts';
+import { datasets, readCsv, readJson } from './datasets.ts';
 import { loadAll } from './load.ts';
 import { queries } from './queries.ts';
 
@@ -47,17 +47,16 @@ interface Flight {
 
 const flights = (): Flight[] => readJson('flights-20k.json') as unknown as Flight[];
 
-interface Movie {
-  readonly Title: string | number | null;
-  readonly Director: string | null;
-  readonly 'Major Genre': string | null;
-  readonly 'Release Date': string;
-  readonly 'Production Budget': number | null;
-  readonly 'Worldwide Gross': unknown;
-  readonly 'IMDB Rating': number | null;
-}
-
-const movies = (): Movie[] => readJson('movies.json') as unknown as Movie[];
+const strikes = () =>
+  readCsv('birdstrikes.csv')
+    .map((s) => ({
+      year: Number(s['Flight Date']!.slice(0, 4)),
+      airport: s['Airport Name']!,
+      species: s['Wildlife Species']!,
+      cost: Number(s['Cost Total $']),
+    }))
+    .filter(({ year }) => year >= 2000)
+    .sort(order(['cost', -1], ['species', 1]));
 
 /** Returns a comparator: numbers numerically, text by code point, descending where requested. */
 function order(...keys: [string, 1 | -1][]): (a: Row, b: Row) => number {
@@ -223,101 +222,66 @@ const expected: Readonly<Record<string, Expected>> = {
       .sort(order(['distance', -1], ['date', 1]))
       .slice(0, 3),
 
-  directors: () =>
+  'costly-birds': () =>
     [
       ...groupBy(
-        movies().filter((m) => m.Director !== null && m['IMDB Rating'] !== null),
-        (m) => m.Director!,
+        strikes().filter((s) => s.cost > 0),
+        (s) => s.species,
       ),
     ]
-      .filter(([, list]) => list.length >= 5)
-      .map(([director, list]) => {
-        const rating = mean(list.map((m) => m['IMDB Rating']!));
-        const best = list
-          .map((m) => ({
-            rating: m['IMDB Rating']!,
-            title: m.Title === null ? '' : String(m.Title),
-          }))
-          .sort(order(['rating', -1], ['title', 1]) as never)[0]!;
-        return {
-          director,
-          films: list.length,
-          exact: rating,
-          rating: Math.round(rating * 100) / 100,
-          best: best.title,
-        };
-      })
-      .sort(order(['exact', -1], ['director', 1]))
-      .slice(0, 5)
-      .map(({ exact: _, ...row }) => row),
-
-  monsters: () =>
-    movies()
-      .filter((m) => /\bmonster/i.test(String(m.Title)) && !/\binc\b/i.test(String(m.Title)))
-      .map((m) => ({
-        released: isoDate(m['Release Date']),
-        title: String(m.Title).replaceAll(/\bmonster('?s)?\b/gi, '*$&*'),
+      .map(([species, list]) => ({
+        species,
+        strikes: list.length,
+        dollars: sum(list.map((s) => s.cost)),
+        worst: list[0]!.airport,
       }))
-      .sort(order(['released', 1]) as never)
+      .sort(order(['dollars', -1]))
       .slice(0, 5),
 
-  flops: () =>
-    movies()
-      .filter((m) => (m['Production Budget'] ?? 0) > 0 && typeof m['Worldwide Gross'] === 'number')
-      .map((m) => ({
-        title: String(m.Title),
-        year: Number(isoDate(m['Release Date'])?.slice(0, 4)),
-        loss: m['Production Budget']! - (m['Worldwide Gross'] as number),
-      }))
-      .filter((m) => m.loss > 0)
-      .sort(order(['loss', -1], ['title', 1]))
-      .slice(0, 5)
-      .map(({ title, year, loss }) => ({ title, year, loss_millions: Math.floor(loss / 1e6) })),
+  lakes: () =>
+    readCsv('airports.csv')
+      .map((a) => ({ iata: a['iata'], name: a['name']!.replaceAll(/\blakes?\b/gi, '*$&*') }))
+      .filter(({ name }) => name.includes('*') && !name.includes('Municipal'))
+      .sort(order(['iata', 1]))
+      .slice(0, 5),
 
-  'genres-by-decade': () => {
-    const counted = movies()
-      .map((m) => ({
-        genre: m['Major Genre'],
-        year: Number(isoDate(m['Release Date'])?.slice(0, 4)),
+  'strikes-by-year': () =>
+    [2000, 2001, 2002].map(
+      (year) =>
+        [
+          ...groupBy(
+            strikes().filter((s) => s.year === year),
+            (s) => s.airport,
+          ),
+        ]
+          .map(([airport, list]) => ({ year, airport, strikes: list.length }))
+          .sort(order(['strikes', -1], ['airport', 1]))[0]!,
+    ),
+
+  penguins: () => {
+    const weighed = readJson('penguins.json').filter((p) => p['Body Mass (g)'] !== null);
+    return [...groupBy(weighed, (p) => `${String(p['Species'])}|${String(p['Island'])}`).values()]
+      .map((list) => ({
+        species: list[0]!['Species'],
+        island: list[0]!['Island'],
+        grams: Math.floor(mean(list.map((p) => Number(p['Body Mass (g)'])))),
       }))
-      .filter((m) => m.genre !== null && m.year >= 1960 && m.year < 2010);
-    return [...groupBy(counted, (m) => String(Math.floor(m.year / 10) * 10))]
-      .map(([decade, list]) => {
-        const [top] = [...groupBy(list, (m) => m.genre!)]
-          .map(([genre, films]) => ({ genre, films: films.length }))
-          .sort(order(['films', -1], ['genre', 1]));
-        return { decade: Number(decade), genre: top!.genre, films: top!.films };
-      })
-      .sort(order(['decade', 1]));
+      .sort(order(['species', 1], ['island', 1]));
   },
 
-  cars: () => {
-    const list = readJson('cars.json').filter(
-      (c) => c['Miles_per_Gallon'] !== null && /^(1970|1982)/.test(String(c['Year'])),
-    );
-    return [...groupBy(list, (c) => `${String(c['Origin'])}|${String(c['Year']).slice(0, 4)}`)]
-      .map(([key, group]) => ({
-        origin: key.split('|')[0],
-        year: Number(key.split('|')[1]),
-        cars: group.length,
-        mpg: Math.floor(mean(group.map((c) => c['Miles_per_Gallon'] as number)) * 10) / 10,
-      }))
-      .sort(order(['origin', 1], ['year', 1]));
-  },
-
-  'best-months': () =>
-    [...groupBy(readCsv('stocks.csv'), (s) => s['symbol']!)]
-      .map(([symbol, list]) => {
-        const sorted = list
-          .map((s) => ({ date: isoDate(s['date'])!, price: Number(s['price']) }))
-          .sort(order(['date', 1]) as never);
-        const gains = sorted.slice(1).map((s, i) => ({
-          month: s.date.slice(0, 7),
-          gain_percent: Math.floor(1000 * (s.price / sorted[i]!.price - 1)) / 10,
-        }));
-        return { symbol, ...gains.sort(order(['gain_percent', -1], ['month', 1]))[0]! };
-      })
-      .sort(order(['symbol', 1])),
+  'worst-months': () =>
+    [...groupBy(readJson('unemployment-across-industries.json'), (u) => String(u['series']))]
+      .flatMap(([industry, list]) =>
+        list
+          .slice(1)
+          .map((u, i) => ({
+            industry,
+            month: String(u['date']).slice(0, 7),
+            thousands: Number(u['count']) - Number(list[i]!['count']),
+          })),
+      )
+      .sort(order(['thousands', -1], ['month', 1]))
+      .slice(0, 5),
 
   weather: () =>
     [...groupBy(readCsv('weather.csv'), (w) => `${w['location']}|${w['date']!.slice(0, 4)}`)]
@@ -366,12 +330,10 @@ const expected: Readonly<Record<string, Expected>> = {
       .filter((day) => day['location'] === 'Seattle')
       .sort((a, b) => Number(b['precipitation']) - Number(a['precipitation']));
     const alike = new RegExp(
-      `\\b(${wordsNear(vectors.get('rain')!).slice(0, 4).join('|')})s?\\b`,
+      `\\b(${wordsNear(vectors.get('lake')!).slice(0, 4).join('|')})s?\\b`,
       'i',
     );
-    const [film] = movies()
-      .filter((m) => alike.test(String(m.Title)))
-      .sort((a, b) => (b['IMDB Rating'] ?? 0) - (a['IMDB Rating'] ?? 0));
+    const namesake = readCsv('airports.csv').find((a) => alike.test(a['name']!))!['name'];
     const reached = new Set(
       routes()
         .filter((r) => r.from === 'SEA')
@@ -379,7 +341,7 @@ const expected: Readonly<Record<string, Expected>> = {
     );
     return readCsv('airports.csv')
       .filter((a) => reached.has(a['iata']!) && metresFromCanyon(a) < 500_000)
-      .map((a) => ({ day: wettest!['date'], fly_to: a['city'], film: film!.Title }))
+      .map((a) => ({ day: wettest!['date'], fly_to: a['city'], namesake }))
       .sort(order(['fly_to', 1]));
   },
 

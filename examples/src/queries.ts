@@ -116,78 +116,62 @@ FOR f IN flights
   RETURN { date: f.date, distance: f.distance, delay: f.delay }`,
   },
   {
-    name: 'directors',
-    title: 'Directors with five or more films, best first (keep group members)',
+    name: 'costly-birds',
+    title: 'The birds that did the most damage to aircraft (keep group members)',
     text: `
-FOR m IN movies
-  FILTER m.director != null AND m.rating != null
-  COLLECT director = m.director INTO films = { title: m.title, rating: m.rating }
-  LET rating = AVERAGE(films[*].rating)
-  FILTER LENGTH(films) >= 5
-  SORT rating DESC, director
+FOR s IN birdstrikes
+  FILTER s.cost > 0
+  COLLECT species = s.species INTO strikes = { airport: s.airport, cost: s.cost }
+  LET dollars = SUM(strikes[*].cost)
+  SORT dollars DESC
   LIMIT 5
-  LET best = FIRST(FOR f IN films SORT f.rating DESC, f.title RETURN f.title)
-  RETURN { director, films: LENGTH(films), rating: ROUND(rating * 100) / 100, best }`,
+  LET worst = FIRST(FOR x IN strikes SORT x.cost DESC RETURN x.airport)
+  RETURN { species, strikes: LENGTH(strikes), dollars, worst }`,
   },
   {
-    name: 'monsters',
-    title: 'Monster films, matching any form of the word (full-text search)',
+    name: 'lakes',
+    title: 'Airports named after lakes, matching any form of the word (full-text search)',
     text: `
-FOR m IN movies
-  FILTER FULLTEXT(m.title, @words)
-  SORT m.released
+FOR a IN airports
+  FILTER FULLTEXT(a.name, @words)
+  SORT a.iata
   LIMIT 5
-  RETURN { released: m.released, title: HIGHLIGHT(m.title, @words, { before: "*", after: "*", format: "text" }) }`,
-    params: { words: 'monsters -inc' },
+  RETURN { iata: a.iata, name: HIGHLIGHT(a.name, @words, { before: "*", after: "*", format: "text" }) }`,
+    params: { words: 'lakes -municipal' },
   },
   {
-    name: 'flops',
-    title: 'The largest losses (arithmetic, nulls left out)',
+    name: 'strikes-by-year',
+    title: 'The airport with the most bird strikes of each year (nested grouping)',
     text: `
-FOR m IN movies
-  FILTER m.budget > 0 AND m.gross != null
-  LET loss = m.budget - m.gross
-  FILTER loss > 0
-  SORT loss DESC, m.title
-  LIMIT 5
-  RETURN { title: m.title, year: DATE_YEAR(m.released), loss_millions: FLOOR(loss / 1000000) }`,
+FOR s IN birdstrikes
+  COLLECT year = DATE_YEAR(s.date), airport = s.airport WITH COUNT INTO strikes
+  SORT year, strikes DESC, airport
+  COLLECT y = year INTO top = { airport, strikes }
+  RETURN { year: y, airport: top[0].airport, strikes: top[0].strikes }`,
   },
   {
-    name: 'genres-by-decade',
-    title: 'The most common genre of each decade (nested grouping)',
+    name: 'penguins',
+    title: 'The weight of penguins by species and island (two group keys, nulls left out)',
     text: `
-FOR m IN movies
-  FILTER m.genre != null AND m.released >= "1960" AND m.released < "2010"
-  COLLECT decade = FLOOR(DATE_YEAR(m.released) / 10) * 10, genre = m.genre WITH COUNT INTO films
-  SORT decade, films DESC, genre
-  COLLECT d = decade INTO top = { genre, films }
-  RETURN { decade: d, genre: top[0].genre, films: top[0].films }`,
+FOR p IN penguins
+  COLLECT species = p.Species, island = p.Island AGGREGATE grams = AVG(p["Body Mass (g)"])
+  SORT species, island
+  RETURN { species, island, grams: FLOOR(grams) }`,
   },
   {
-    name: 'cars',
-    title: 'Fuel economy by origin and model year (two group keys)',
+    name: 'worst-months',
+    title: 'The steepest rises of unemployment (self join over the previous month)',
     text: `
-FOR c IN cars
-  FILTER c.Miles_per_Gallon != null AND DATE_YEAR(c.Year) IN [1970, 1982]
-  COLLECT origin = c.Origin, year = DATE_YEAR(c.Year)
-  AGGREGATE mpg = AVG(c.Miles_per_Gallon), cars = COUNT(1)
-  SORT origin, year
-  RETURN { origin, year, cars, mpg: FLOOR(mpg * 10) / 10 }`,
-  },
-  {
-    name: 'best-months',
-    title: 'The best month of each stock (self join over the previous month)',
-    text: `
-FOR s IN stocks
+FOR u IN unemployment
   LET previous = FIRST(
-    FOR p IN stocks
-      FILTER p.symbol == s.symbol AND p.date == LEFT(DATE_SUBTRACT(s.date, 1, "month"), 10)
-      RETURN p.price)
+    FOR p IN unemployment
+      FILTER p.industry == u.industry AND p.date == LEFT(DATE_SUBTRACT(u.date, 1, "month"), 10)
+      RETURN p.thousands)
   FILTER previous != null
-  COLLECT symbol = s.symbol INTO moves = { date: s.date, gain: FLOOR(1000 * (s.price / previous - 1)) / 10 }
-  LET best = FIRST(FOR m IN moves SORT m.gain DESC, m.date RETURN m)
-  SORT symbol
-  RETURN { symbol, month: LEFT(best.date, 7), gain_percent: best.gain }`,
+  LET thousands = u.thousands - previous
+  SORT thousands DESC, u.date
+  LIMIT 5
+  RETURN { industry: u.industry, month: LEFT(u.date, 7), thousands }`,
   },
   {
     name: 'weather',
@@ -230,20 +214,20 @@ FOR w IN words
   {
     name: 'all-models',
     title:
-      'Leaving Seattle on its wettest day, with a film that fits (series, vectors, text, graph and places at once)',
+      'Leaving Seattle on its wettest day, and an airport whose name fits (series, vectors, text, graph and places at once)',
     text: `
 LET wettest = FIRST(
   FOR p IN weather FILTER p.location == "Seattle" AND p.measure == "precipitation"
     SORT p.value DESC, p.time LIMIT 1 RETURN p)
-LET rain = DOCUMENT("words/rain").embedding
-LET alike = (FOR w IN words SORT APPROX_NEAR_COSINE(w.embedding, rain) DESC LIMIT 4 RETURN w._key)
-LET film = FIRST(
-  FOR m IN movies FILTER FULLTEXT(m.title, CONCAT_SEPARATOR(" ", alike), { match: "any" })
-    SORT m.rating DESC, m.title LIMIT 1 RETURN m.title)
+LET lake = DOCUMENT("words/lake").embedding
+LET alike = (FOR w IN words SORT APPROX_NEAR_COSINE(w.embedding, lake) DESC LIMIT 4 RETURN w._key)
+LET namesake = FIRST(
+  FOR n IN airports FILTER FULLTEXT(n.name, CONCAT_SEPARATOR(" ", alike), { match: "any" })
+    SORT n.iata LIMIT 1 RETURN n.name)
 FOR a IN OUTBOUND "airports/SEA" GRAPH "air"
   FILTER DISTANCE(a.latitude, a.longitude, 36.1, -112.1) < 500000
   SORT a.city
-  RETURN { day: LEFT(DATE_ISO8601(wettest.time), 10), fly_to: a.city, film }`,
+  RETURN { day: LEFT(DATE_ISO8601(wettest.time), 10), fly_to: a.city, namesake }`,
   },
   {
     name: 'mark-hubs',

@@ -9,8 +9,8 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   query: ['/query?namespace=demo', '.monaco-editor'],
   collections: ['/browse/demo', 'text=Choose a collection'],
   browse: ['/browse/demo/airports?key=ATL', '.rec-row'],
-  schema: ['/schema/demo/movies', 'text=by_director'],
-  search: ['/search/demo/movies?words=star+wa', '.search-hit mark'],
+  schema: ['/schema/demo/birdstrikes', 'text=by_species'],
+  search: ['/search/demo/airports?words=salt+la', '.search-hit mark'],
   graph: ['/graph/demo/routes', '.graph-zoom'],
   vectors: ['/vectors/demo/words?near=coffee', '.hits li'],
   series: ['/series/demo/weather', '.recharts-line'],
@@ -61,16 +61,16 @@ describe('the console in a browser', needsChromium, () => {
     await page.locator('.monaco-editor').waitFor();
     // Move the focus into the editor.
     await page.getByRole('textbox', { name: 'AQL' }).focus();
-    await page.keyboard.type('FOR m IN movies FLTER m.rating > 9 RETURN m.title');
+    await page.keyboard.type('FOR s IN birdstrikes FLTER s.cost > 1000000 RETURN s.species');
     await page.keyboard.press('Control+Enter');
     await page.getByRole('heading', { name: 'Syntax error' }).waitFor();
     expect(await page.getByText('did you mean FILTER?').count()).toBeGreaterThan(0);
     await page.keyboard.press('Control+A');
-    await page.keyboard.type('FOR m IN movies FILTER m.rating > 9 RETURN m.title');
+    await page.keyboard.type('FOR s IN birdstrikes FILTER s.cost > 1000000 RETURN s.species');
     await page.keyboard.press('Control+Enter');
-    await page.getByRole('gridcell', { name: 'The Godfather', exact: true }).waitFor();
+    await page.getByRole('gridcell', { name: 'Canada goose', exact: true }).first().waitFor();
     await page.keyboard.press('Control+Shift+Enter');
-    await page.getByText(/by_rating \(rating > 9\)/).waitFor();
+    await page.getByText(/by_cost \(cost > 1000000\)/).waitFor();
     await page.keyboard.press('Control+A');
     await page.keyboard.type("SELECT name FROM airports WHERE _key = 'ATL'");
     await page.keyboard.press('Control+Enter');
@@ -106,12 +106,12 @@ describe('the console in a browser', needsChromium, () => {
   });
 
   test('a deletion can be undone', async () => {
-    const page = await it.open('/browse/demo/cars?key=7');
+    const page = await it.open('/browse/demo/penguins?key=7');
     await page.getByRole('button', { name: 'Delete' }).click();
     await page.getByText('7 deleted').waitFor();
-    expect((await api('GET', '/entity/cars/7')).status).toBe(404);
+    expect((await api('GET', '/entity/penguins/7')).status).toBe(404);
     await page.getByRole('button', { name: 'Undo' }).click();
-    await expect.poll(async () => (await api('GET', '/entity/cars/7')).status).toBe(200);
+    await expect.poll(async () => (await api('GET', '/entity/penguins/7')).status).toBe(200);
   });
 
   test('a collection is made, filled from a dropped file, indexed and dropped', async () => {
@@ -210,16 +210,16 @@ describe('the console in a browser', needsChromium, () => {
 
   test('the builder shows a query with filters and totals', async () => {
     const page = await it.open(
-      queryPath(`FOR m IN movies
-  FILTER m.rating >= 7
-  COLLECT genre = m.genre AGGREGATE films = COUNT(1), rating = AVG(m.rating)
-  SORT films DESC
-  RETURN { genre, films, rating }`),
+      queryPath(`FOR s IN birdstrikes
+  FILTER s.cost >= 7
+  COLLECT phase = s.phase AGGREGATE strikes = COUNT(1), cost = AVG(s.cost)
+  SORT strikes DESC
+  RETURN { phase, strikes, cost }`),
     );
     await button(page, 'Builder').click();
     await see(page, 'Group by');
     await button(page, /^Run/).click();
-    await see(page, 'Drama');
+    await see(page, 'Climb');
     await inspect(page, 'builder');
   });
 
@@ -286,13 +286,13 @@ describe('the console in a browser', needsChromium, () => {
   });
 
   test('the search page finds titles while one types, and tolerates typing errors', async () => {
-    const page = await it.open('/search/demo/movies');
-    await page.getByRole('searchbox').pressSequentially('godfa');
-    await page.getByRole('link', { name: 'The Godfather', exact: true }).waitFor();
-    await page.getByRole('searchbox').fill('jurasic prak');
+    const page = await it.open('/search/demo/airports');
+    await page.getByRole('searchbox').pressSequentially('denv');
+    await page.getByRole('link', { name: 'Denver Intl', exact: true }).waitFor();
+    await page.getByRole('searchbox').fill('yampa valey');
     await page.getByRole('heading', { name: 'No matches' }).waitFor();
     await page.getByLabel('Tolerate typing errors').click();
-    await page.getByRole('link', { name: 'Jurassic Park', exact: true }).waitFor();
+    await page.getByRole('link', { name: 'Yampa Valley', exact: true }).waitFor();
     await page.getByRole('link', { name: 'Open in Query' }).click();
     await page.getByRole('button', { name: /^Run/ }).click();
     await page.getByRole('columnheader', { name: /marked/ }).waitFor();
@@ -332,12 +332,12 @@ describe('the console in a browser', needsChromium, () => {
     const page = await it.open('/', { locale: 'de-DE' });
     await page.getByText('Alles läuft.').waitFor();
     await page.keyboard.press('Control+K');
-    await page.keyboard.type('movies');
-    await page.getByRole('option', { name: 'movies' }).waitFor();
+    await page.keyboard.type('birdstrikes');
+    await page.getByRole('option', { name: 'birdstrikes' }).waitFor();
     expect(await violations(page)).toEqual([]);
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Nächste Seite' }).waitFor();
-    expect(new URL(page.url()).pathname).toBe('/ui/browse/demo/movies');
+    expect(new URL(page.url()).pathname).toBe('/ui/browse/demo/birdstrikes');
   });
 
   test('an expensive statement is found afterwards, and its missing index is created', async () => {

@@ -28,11 +28,11 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
     const page = await it.open('/query?namespace=demo');
     await fill(
       page.locator('.monaco-editor').first(),
-      'FOR m IN movies FILTER m.rating > @min RETURN m.title',
+      'FOR s IN birdstrikes FILTER s.cost > @min RETURN s.species',
     );
-    await fill(field(page, /^@min/), '9');
+    await fill(field(page, /^@min/), '1000000');
     await press(button(page, /^Run/));
-    await see(page, 'The Godfather');
+    await see(page, 'Canada goose');
     await press(button(page, 'Save the query'));
     await fill(field(page, 'Name'), 'The best');
     await press(button(page, 'Save'));
@@ -42,7 +42,7 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
       press(page.getByRole('menuitem', { name: 'JSONL' })),
     ]);
     await file.saveAs(join(it.folder, 'best.jsonl'));
-    expect(readFileSync(join(it.folder, 'best.jsonl'), 'utf8')).toContain('"The Godfather"\n');
+    expect(readFileSync(join(it.folder, 'best.jsonl'), 'utf8')).toContain('"Canada goose"\n');
     await press(button(page, 'Saved'));
     await button(page, 'Remove The best').waitFor();
   });
@@ -60,9 +60,9 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
     await see(editor, 'FILTER doc.state == "AK"');
     await press(button(page, /^Run/));
     await page.getByRole('gridcell', { name: '263' }).waitFor();
-    await fill(editor, 'FOR m IN movies FILTER m.rating >= 8.5 RETURN m');
+    await fill(editor, 'FOR s IN birdstrikes FILTER s.cost >= 8.5 RETURN s');
     await expect.poll(() => field(page, 'Value').inputValue()).toBe('8.5');
-    expect(await field(page, 'Collection').inputValue()).toBe('movies');
+    expect(await field(page, 'Collection').inputValue()).toBe('birdstrikes');
   });
 
   test('4. explain a slow query, and give it an index', async () => {

@@ -58,19 +58,19 @@ FOR f IN flights
   },
   {
     title: {
-      en: 'Directors with five or more films',
-      de: 'Regisseure mit mindestens fünf Filmen',
+      en: 'The birds that did the most damage',
+      de: 'Die Vögel mit den größten Schäden',
     },
-    needs: ['movies'],
-    text: `// Directors, best first
-FOR m IN movies
-  FILTER m.director != null AND m.rating != null
-  COLLECT director = m.director INTO films = { title: m.title, rating: m.rating }
-  FILTER LENGTH(films) >= 5
-  LET rating = AVERAGE(films[*].rating)
-  SORT rating DESC
-  RETURN { director, films: LENGTH(films), rating: ROUND(rating * 100) / 100,
-           best: FIRST(FOR f IN films SORT f.rating DESC RETURN f.title) }`,
+    needs: ['birdstrikes'],
+    text: `// Bird strikes by species, costliest first
+FOR s IN birdstrikes
+  FILTER s.cost > 0
+  COLLECT species = s.species INTO strikes = { airport: s.airport, cost: s.cost }
+  LET dollars = SUM(strikes[*].cost)
+  SORT dollars DESC
+  LIMIT 5
+  LET worst = FIRST(FOR x IN strikes SORT x.cost DESC RETURN x.airport)
+  RETURN { species, strikes: LENGTH(strikes), dollars, worst }`,
   },
   {
     title: {

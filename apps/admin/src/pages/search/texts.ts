@@ -3,7 +3,7 @@ export const words = {
     title: 'Search',
     none: 'No text indexes here yet',
     noneWhy:
-      'A text index finds documents by their words and ranks them by relevance. The demo data has one on the titles of movies.',
+      'A text index finds documents by their words and ranks them by relevance. The demo data has one on the names of airports.',
     make: 'Create an index',
     box: (fields: string) => `Search in ${fields}`,
     boxKey: 'search',
@@ -27,7 +27,7 @@ export const words = {
     title: 'Volltextsuche',
     none: 'Noch keine Textindizes',
     noneWhy:
-      'Ein Textindex findet Dokumente nach ihren Wörtern und ordnet sie nach Relevanz. Die Demodaten haben einen für Filmtitel.',
+      'Ein Textindex findet Dokumente nach ihren Wörtern und ordnet sie nach Relevanz. Die Demodaten haben einen für die Namen der Flughäfen.',
     make: 'Index anlegen',
     box: (fields: string) => `In ${fields} suchen`,
     boxKey: 'suchen',

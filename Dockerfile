@@ -3,7 +3,8 @@
 #   docker build --tag themisdb .
 ARG BASE=node:24-slim
 
-FROM $BASE AS build
+# The package is the same for all architectures.
+FROM --platform=$BUILDPLATFORM $BASE AS build
 WORKDIR /source
 COPY . .
 RUN npm run pack -- --out /package
@@ -22,8 +23,8 @@ RUN --mount=type=bind,from=build,source=/package,target=/package \
 COPY deploy/docker/health-check.mjs ./
 USER 10001:10001
 VOLUME /data
-ENV UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 THEMIS_DATA=/data
+ENV UV_THREADPOOL_SIZE=8 MALLOC_ARENA_MAX=2 NODE_OPTIONS=--disallow-code-generation-from-strings THEMIS_DATA=/data
 EXPOSE 8080 7080
 HEALTHCHECK --interval=10s --start-period=5m CMD ["node", "/themisdb/health-check.mjs"]
 ENTRYPOINT ["themisdb"]
-CMD ["start"]
+CMD ["start", "--host", "0.0.0.0"]

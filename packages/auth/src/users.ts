@@ -3,6 +3,7 @@ import { retentionNowMs, type Clock } from '@themisdb/base';
 import {
   allNamespaces,
   anonymous,
+  backgroundWorker,
   denial,
   type Grant,
   type Owner,
@@ -134,6 +135,16 @@ export class Users {
       return record;
     });
     return { user, password };
+  }
+
+  /** Creates an administrator on the server's own behalf, unless there are users other than the roles of an open server. */
+  async addFirst(name: string, password: string): Promise<void> {
+    await this.#state.refresh();
+    if (this.#state.snapshot.users().some((user) => !user.leavesOpen || user.name === name)) return;
+    await this.add(
+      { name, password, grants: [{ role: 'admin', namespaces: [allNamespaces] }] },
+      { principal: backgroundWorker, namespace: systemNamespace, permission: 'access:manage' },
+    );
   }
 
   async #storedForms(password: string): Promise<{ password: string; scram: string }> {

@@ -41,8 +41,8 @@ export const authorityNames = {
 export type Files = Readonly<Record<string, string>>;
 
 const kinds = Object.keys(authorityNames) as (keyof Authorities)[];
-/** The validity period of node and client certificates. */
-const days = 365;
+/** The usual validity period of node and client certificates. */
+const daysDefault = 365;
 
 /**
  * Creates the certificate authorities of a new cluster, valid for ten years from `nowMs`.
@@ -76,7 +76,7 @@ export function makeAuthorities(
 /** Issues a node's files: its certificate and key, and the certificates of all authorities. */
 export function nodeFiles(
   authorities: NodeIssuer,
-  { cluster, node, hosts, nowMs, profile }: NodeCertificate,
+  { cluster, node, hosts, nowMs, profile, days = daysDefault }: NodeCertificate,
 ): Files {
   const identity = {
     kind: 'node',
@@ -96,6 +96,7 @@ export interface NodeCertificate {
   /** The host names and IP addresses at which the node is reached. */
   readonly hosts: readonly string[];
   readonly nowMs: number;
+  readonly days?: number;
   readonly profile?: Profile | undefined;
 }
 
@@ -103,7 +104,12 @@ export interface NodeCertificate {
  * Issues an operator's or user's files: a certificate, its key, and the root certificate for verifying
  * servers.
  */
-export function clientFiles(authorities: Authorities, identity: Identity, nowMs: number): Files {
+export function clientFiles(
+  authorities: Authorities,
+  identity: Identity,
+  nowMs: number,
+  days: number = daysDefault,
+): Files {
   const authority = authorities[identity.kind];
   const own = issue(authority, { identity, nowMs, days });
   return {

@@ -1,4 +1,4 @@
-#!/usr/bin/env -S node --disallow-code-generation-from-strings
+#!/usr/bin/env node
 try {
   await import('@themisdb/cli/bin');
 } catch (error) {

@@ -1,7 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { aql, hasCode, open } from './index.ts';
 
 test('a database in one folder, in this process, persists across restarts', async () => {
@@ -12,6 +12,7 @@ test('a database in one folder, in this process, persists across restarts', asyn
     await films.put('alien', { title: 'Alien', year: 1979 });
     await films.insertMany([{ title: 'Heat', year: 1995 }]);
     await expect(open(folder)).rejects.toSatisfy((error) => hasCode(error, 'DATA_LOCKED'));
+    await expect(open(folder)).rejects.toThrow(`the folder ${folder} is already open`);
     await first.close();
 
     const again = await open(folder);
@@ -30,4 +31,12 @@ test('a database in one folder, in this process, persists across restarts', asyn
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+});
+
+test('a folder with unrelated files is refused, and left as it is', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-embedded-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  for (const name of ['log', 'notes.txt']) writeFileSync(join(folder, name), '');
+  await expect(open(folder)).rejects.toThrow('holds no database');
+  expect(readdirSync(folder)).toEqual(['log', 'notes.txt']);
 });

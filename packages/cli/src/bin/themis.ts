@@ -1,9 +1,9 @@
 #!/usr/bin/env node
-import { limitArenas } from './limit-arenas.ts';
+import { applyStartupOptions } from './startup-options.ts';
 import { processTerminal } from '../terminal.ts';
 
 const isServer = process.argv[2] === 'start';
-if (isServer) limitArenas();
+if (isServer) applyStartupOptions();
 
 // Messages that cannot be written, because the reader of a pipe has gone or a disk is full, are discarded.
 process.stderr.on('error', () => undefined);
@@ -14,6 +14,6 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(0);
 });
 
-// Imported late, so that `limitArenas` discards little work.
+// Imported late, so that `applyStartupOptions` discards little work.
 const { main } = await import('#main');
 process.exitCode = await main(process.argv.slice(2), processTerminal());

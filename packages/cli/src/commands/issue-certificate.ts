@@ -6,7 +6,7 @@ import { authorityNames, decryptKey, nodeFiles, type Authorities } from '@themis
 import { themisError } from '@themisdb/protocol';
 import { loadConfig } from '@themisdb/server';
 import { profileOf } from '../secure/node-profile.ts';
-import { writeFiles } from '../secure/write-files.ts';
+import { writeFiles } from '@themisdb/server/env';
 import type { Setup } from './index.ts';
 
 interface Flags {

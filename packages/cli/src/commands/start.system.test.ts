@@ -97,6 +97,9 @@ test.each([
     await until(child.stdout, 'Stop with Ctrl-C');
     const variables = readFileSync(`/proc/${child.pid}/environ`, 'utf8').split('\0');
     expect(variables).toContain(`MALLOC_ARENA_MAX=${expected}`);
+    expect(readFileSync(`/proc/${child.pid}/cmdline`, 'utf8')).toContain(
+      '--disallow-code-generation',
+    );
   },
 );
 

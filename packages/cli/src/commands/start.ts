@@ -60,11 +60,15 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
       : `Node ${cluster.node} of ThemisDB is up; ${url}/readyz reports when it has joined the cluster.`;
   const isUsual = port === configKeys.port.default;
   const place = isRouter(config) ? 'none, as a router' : engine === 'memory' ? 'memory' : data;
-  if (config.certs !== '') {
+  if (config.certs !== '' || config.password !== '') {
+    const login =
+      config.password === ''
+        ? 'export THEMIS_CERTS=…/admin, then npx themisdb topology'
+        : `psql ${url.replace('https://', 'postgres://postgres@')}`;
     terminal.stdout.write(`
   ${state}   ${url}   data: ${place}${processCountNote(server, config)}
 
-  Authentication is required. As administrator: export THEMIS_CERTS=…/admin, then npx themisdb topology
+  Authentication is required. As administrator: ${login}
 
   Stop with Ctrl-C.
 `);

@@ -68,7 +68,9 @@ async function nodeCertificateTable(
   const hasShards = (topology.shards?.length ?? 1) > 1;
   const rows = await Promise.all(
     topology.nodes.map(async (node) => {
-      const { id, role = '?', url = own, is_reachable } = node;
+      const { id, role = '?', is_reachable } = node;
+      // A single server knows only the address on its own machine or container.
+      const url = topology.nodes.length === 1 ? own : (node.url ?? own);
       const leads = hasShards ? leadsOf(node, topology) : role;
       const isSecured = url.startsWith('https:');
       return [

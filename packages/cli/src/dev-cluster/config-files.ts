@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { clientFiles, makeAuthorities, nodeFiles } from '@themisdb/pki';
-import { writeFiles } from '../secure/write-files.ts';
+import { writeFiles } from '@themisdb/server/env';
 
 export interface DevNode {
   readonly id: number;

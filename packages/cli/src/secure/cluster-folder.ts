@@ -17,7 +17,7 @@ import {
 } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
 import { urlOfPlace, withPort, type NodePlace } from './addresses.ts';
-import { writeFiles } from './write-files.ts';
+import { writeFiles } from '@themisdb/server/env';
 
 type SavedNodeDescription = NodePlace & { readonly profile?: Profile };
 

@@ -98,6 +98,12 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Folder with the TLS certificates of this node, as created by `themisdb secure`. If set, all connections are encrypted, all clients must authenticate, and `host` and `cluster.listen` may be non-loopback addresses.',
   },
+  password: {
+    type: 'text',
+    default: '',
+    summary:
+      'Secures a single server without `certs`. The first start creates self-signed certificates in the data folder, and the administrator `postgres` with this password. Prefer the variable, because other users of the machine can see flags.',
+  },
   encryptionKeys: {
     type: 'text',
     default: '',

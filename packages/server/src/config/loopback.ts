@@ -15,7 +15,7 @@ export function isLoopbackHost(host: string): boolean {
   );
 }
 
-type Addresses = Pick<ServerConfig, 'host' | 'certs'> & {
+type Addresses = Pick<ServerConfig, 'host' | 'certs' | 'password' | 'processes'> & {
   readonly cluster: Pick<ServerConfig['cluster'], 'node' | 'listen' | 'peers'>;
 };
 
@@ -23,12 +23,14 @@ type Addresses = Pick<ServerConfig, 'host' | 'certs'> & {
  * Checks that all traffic that leaves this machine is encrypted.
  *
  * @throws UNSAFE_BIND for a non-loopback address without certificates.
- * @throws CONFIG_INVALID for a peer without `https:` in a secured cluster.
+ * @throws CONFIG_INVALID for a peer without `https:` in a secured cluster, or a password that cannot be used.
  */
 export function checkAddresses(
-  { host, certs, cluster }: Addresses,
+  config: Addresses,
   sources: Readonly<Record<string, string>> = {},
 ): void {
+  const { host, certs, cluster } = config;
+  if (config.password !== '') return checkPassword(config);
   if (certs === '') {
     mustBeLoopback('host', host, sources['host']);
     if (cluster.node === 0 || cluster.listen === '') return;
@@ -41,6 +43,16 @@ export function checkAddresses(
   });
 }
 
+function checkPassword({ password, certs, cluster, processes }: Addresses): void {
+  if (certs !== '' || cluster.node !== 0 || processes !== 1)
+    throw themisError('CONFIG_INVALID', {
+      message:
+        'password secures only a single server of one process, without certs: remove it, and use themisdb secure and themisdb user add',
+    });
+  if (password.length < 8 || password.length > 1024)
+    throw themisError('CONFIG_INVALID', { message: 'password must have 8 to 1,024 characters' });
+}
+
 /**
  * Throws UNSAFE_BIND unless `host` is a loopback address: without certificates, anyone who can reach
  * the port could have full access, or listen in.
@@ -49,7 +61,7 @@ function mustBeLoopback(setting: string, host: string, source?: string): void {
   if (isLoopbackHost(host)) return;
   const from = source === undefined ? '' : ` (${source})`;
   throw themisError('UNSAFE_BIND', {
-    message: `${setting} ${JSON.stringify(host)}${from} is refused: without certificates the server listens on loopback only (127.0.0.1, ::1, localhost), because anyone on the network could read and change all data. Create certificates with: themisdb secure`,
+    message: `${setting} ${JSON.stringify(host)}${from} is refused: without certificates the server listens on loopback only (127.0.0.1, ::1, localhost), because anyone on the network could read and change all data. Set THEMIS_PASSWORD for a single server, or create certificates with: themisdb secure`,
     ...(source === undefined ? {} : { details: { source } }),
   });
 }

@@ -49,6 +49,8 @@ export interface ServerConfig {
   readonly backup: BackupConfig;
   /** The certificate folder; empty if the server runs without TLS. */
   readonly certs: string;
+  /** The password of the first administrator, for a server that creates its own certificates; otherwise empty. */
+  readonly password: string;
   /**
    * The file that holds the keys for encrypted attributes, or the command that prints them; empty if
    * unset.

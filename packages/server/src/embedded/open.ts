@@ -19,6 +19,7 @@ import { processMemoryBytes } from '../config/memory.ts';
 import { limitEmbeddingProcess } from '../env/memory-guard.ts';
 import { envOf, openData, openReserve, type OpenOptions } from '../node/storage/open.ts';
 import { Connections, localMonitor } from './connections.ts';
+import { mustBeDataFolder } from './data-folder.ts';
 import { engineOf, imageOf } from './image.ts';
 import { Lifetime } from './lifetime.ts';
 import { withRoles } from './roles.ts';
@@ -29,6 +30,7 @@ import { brokenInvariant, failedInBackground } from '../requests/broken-invarian
  * Opens the database in the folder `path` for use within this process, creating it if necessary.
  *
  * @throws DATA_LOCKED if the folder is already open.
+ * @throws CONFIG_INVALID if the folder has unrelated files, or RocksDB cannot be loaded.
  * @throws LOG_CORRUPT, DATA_CORRUPT or FORMAT_UNKNOWN if the existing data cannot be used.
  * @example
  * const database = await open('./data');
@@ -46,7 +48,16 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Emb
     throw themisError('INVALID_FIELD', {
       message: `there is no engine ${JSON.stringify(options.engine)}; use "rocksdb" or "memory"`,
     });
-  return await start(path, options, undefined);
+  if (options.env === undefined) await mustBeDataFolder(path);
+  try {
+    return await start(path, options, undefined);
+  } catch (cause) {
+    if (!hasCode(cause, 'DATA_LOCKED')) throw cause;
+    throw themisError('DATA_LOCKED', {
+      message: `the folder ${path} is already open, in this process or another; share that database, or close it first`,
+      cause,
+    });
+  }
 }
 
 /**

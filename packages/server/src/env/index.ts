@@ -30,3 +30,4 @@ export function makeNodeEnv(options: NodeEnvOptions): Env {
     log: options.log ?? makeJsonLog({ level: 'warn' }),
   };
 }
+export { writeFiles } from './write-files.ts';

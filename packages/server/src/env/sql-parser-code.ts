@@ -25,8 +25,9 @@ export function loadPrecompiledParser(): Promise<SqlParser> {
  */
 export function precompileParser(): void {
   if (compiled !== undefined || Number.parseInt(process.versions.node) < 24) return;
-  const sqlPackage = createRequire(import.meta.url).resolve('@themisdb/sql');
-  const code = readFileSync(createRequire(sqlPackage).resolve('libpg-query/wasm/libpg-query.wasm'));
+  const code = readFileSync(
+    createRequire(import.meta.url).resolve('libpg-query/wasm/libpg-query.wasm'),
+  );
   const changed = flags.filter(turnOff);
   try {
     compiled = new WebAssembly.Module(code);

@@ -358,6 +358,12 @@ export class DatabaseNode {
   readonly reportFailure = (error: unknown): void =>
     failedInBackground(this.env.log, error, this.#services);
 
+  /** Creates the administrator of the setting `password`, unless the server has users already. */
+  async addFirstUser(): Promise<void> {
+    const { config, users } = this.#services;
+    if (config.password !== '') await users.addFirst('postgres', config.password);
+  }
+
   /** Serves one request. Never rejects. */
   handle(transport: RequestTransport): Promise<void> {
     if (!isTunnel(transport)) return this.#listener.handle(transport);

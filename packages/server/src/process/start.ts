@@ -36,12 +36,13 @@ export async function startInThisProcess(
     nodeOptions,
     watchdog ? (log) => new Watchdog(config, log) : undefined,
   );
-  const fronts = await openFronts(config, node, siblings?.sharedPort).catch(
-    async (error: unknown) => {
+  const fronts = await node
+    .addFirstUser()
+    .then(() => openFronts(config, node, siblings?.sharedPort))
+    .catch(async (error: unknown) => {
       await node.close();
       throw error;
-    },
-  );
+    });
   const [front] = fronts;
   node.serveAt(front.url);
   const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;

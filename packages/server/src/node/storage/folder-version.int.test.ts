@@ -28,7 +28,7 @@ test.each([
     { active: newest + 2, required: newest + 2 },
     `cluster version ${newest + 2}, but .* ${oldest} to ${newest}`,
   ],
-  [{ active: newest, required: newest + 1 }, 'start a newer release'],
+  [{ active: newest, required: newest + 1 }, 'start the build that wrote it.*export and import'],
   [{}, 'version.json in the data folder is damaged'],
 ])('a folder at %j is refused and left unchanged', async (version, message) => {
   writeFileSync(file, JSON.stringify(version));

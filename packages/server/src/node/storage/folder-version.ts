@@ -109,7 +109,10 @@ function mustSupport({ active, required }: Stored): void {
   if (active >= oldest && required <= newest) return;
   const [found, remedy] =
     required > newest
-      ? [required, 'start a newer release; a finalized upgrade cannot be rolled back']
+      ? [
+          required,
+          'start the build that wrote it. A finalized upgrade cannot be rolled back, but themisdb export and import can copy the data',
+        ]
       : [
           active,
           `first start a release that supports ${active}, and run themisdb upgrade finalize`,

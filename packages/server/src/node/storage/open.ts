@@ -57,6 +57,7 @@ import { FolderVersion } from './folder-version.ts';
 import { mustMatchProcessCount } from './process-folders.ts';
 import { mustNotBeHalfRestored } from './restore-marker.ts';
 import { openNew, openOrRebuild, openOrFailIfCorrupt } from './damaged-state.ts';
+import { loadRocksDB } from './load-rocksdb.ts';
 import { makeMemoryWal } from './memory-wal.ts';
 import { NodeShards, type ShardMember } from './node-shards.ts';
 import type { NodeData } from '../../contract/node-data.ts';
@@ -403,8 +404,7 @@ async function openRocks(
   reserve: DiskReserve | undefined,
   integrity: Integrity,
 ): Promise<KvEngine> {
-  // The memory engine must not need the native library.
-  const { openRocksDB } = await import('@themisdb/kv-rocksdb');
+  const { openRocksDB } = await loadRocksDB();
   // RocksDB would create a folder that other users can read.
   await env.disk.makeDirectory('state');
   return await openRocksDB({

@@ -3,6 +3,7 @@ import { aqlFunctions } from './build/aql-functions.ts';
 import { beforePaint } from './build/before-paint.ts';
 import { compressed } from './build/compressed.ts';
 import { demoData } from './build/demo-data.ts';
+import { notices } from './build/notices.ts';
 
 const node = process.env['THEMIS_URL'] ?? 'http://127.0.0.1:8080';
 
@@ -13,7 +14,7 @@ export default defineConfig({
   // built packages.
   resolve: { conditions: ['themis-src', 'browser', 'module', 'production'] },
   oxc: { jsx: { runtime: 'automatic' } },
-  plugins: [aqlFunctions(), beforePaint(), demoData(), compressed()],
+  plugins: [aqlFunctions(), beforePaint(), demoData(), notices(), compressed()],
   build: {
     target: 'es2023',
     reportCompressedSize: false,

@@ -13,15 +13,20 @@ interface Topic {
   readonly cases: readonly Case[];
 }
 
-/** The plot compares these with PostgreSQL. */
-const plotted: readonly Case[] = [
-  ['Read a document by key', 'point-read', 'one request each'],
-  ['Write a document', 'durable-write', 'one request each'],
+/** The README compares these with PostgreSQL. */
+const headlines: readonly Case[] = [
+  ['Read a document from Node.js', 'point-read', 'one request each'],
+  ['Analytics (TPC-H), cached', 'tpch', 'geometric mean'],
   ['SQL lookup (pgbench)', 'pgbench', 'lookup, prepared'],
   ['SQL transaction (TPC-B)', 'pgbench', 'TPC-B, prepared'],
-  ['Analytics (TPC-H), cached', 'tpch', 'geometric mean'],
-  ['Analytics (TPC-H), first run', 'tpch', 'first runs'],
   ['Load a table', 'bulk', 'load, narrow rows'],
+];
+
+/** The plot compares these with PostgreSQL. */
+const plotted: readonly Case[] = [
+  ...headlines,
+  ['Write a document', 'durable-write', 'one request each'],
+  ['Analytics (TPC-H), first run', 'tpch', 'first runs'],
   ['Graph, three hops', 'traversal', '3 hops'],
   ['Vectors, 128 dimensions', 'vector-search', '128 dimensions'],
   ['Vectors, 768 dimensions', 'vector-search', '768 dimensions'],
@@ -176,4 +181,13 @@ export function overviewPlot(): string {
     .flatMap(withPostgres)
     .map(({ label, result, peer }) => ({ label, ratio: ratioOf(result, peer!) }));
   return plot('One node, compared with PostgreSQL on two cores', bars);
+}
+
+/** Replaces the rows of the README's table of speeds. */
+export function withHeadlines(readme: string): string {
+  const rows = headlines
+    .flatMap(withPostgres)
+    .map(({ label, result, peer }) => [label, verdictOf(ratioOf(result, peer!))]);
+  const head = ['One node, on two cores', 'ThemisDB against PostgreSQL'];
+  return readme.replace(/(?<=## Speed\n\n)(\|.*\n)*/, `${table(head, rows)}\n`);
 }

@@ -1,5 +1,5 @@
-import { writeFileSync } from 'node:fs';
-import { overviewPage, overviewPlot } from './overview.ts';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { overviewPage, overviewPlot, withHeadlines } from './overview.ts';
 import { benchPath } from './paths.ts';
 import { published, type Section } from './published.ts';
 import { figure, table, withUnit } from './report.ts';
@@ -32,6 +32,7 @@ export function generatedFiles(): Record<string, string> {
   const all = sections.flatMap(({ measured }) => measured);
   return {
     'bench/results/README.md': `${[introduction, ...texts, '## Measurements', originsOf(all)].join('\n\n')}\n`,
+    'README.md': withHeadlines(readFileSync(benchPath('../README.md'), 'utf8')),
     'docs/performance.md': overviewPage(),
     'docs/images/performance.svg': overviewPlot(),
   };

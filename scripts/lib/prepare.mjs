@@ -38,10 +38,10 @@ function mustRun(what, command, args, options) {
 }
 
 /** Whether npm's record of the last installation matches the lock file. */
-function isInstalled() {
-  const note = join(root, 'node_modules/.package-lock.json');
+function isInstalled(folder) {
+  const note = join(folder, 'node_modules/.package-lock.json');
   if (!existsSync(note)) return false;
-  const [wanted, installed] = [join(root, 'package-lock.json'), note].map(
+  const [wanted, installed] = [join(folder, 'package-lock.json'), note].map(
     (path) => JSON.parse(readFileSync(path, 'utf8')).packages,
   );
   return Object.entries(wanted).every(([path, { version, optional, bin }]) => {
@@ -53,7 +53,7 @@ function isInstalled() {
 }
 
 export function install() {
-  if (isInstalled()) return;
+  if (isInstalled(root)) return;
   console.error('Installing dependencies (once) …');
   mustRun('npm ci', 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
 }
@@ -116,11 +116,16 @@ export function buildConsole() {
   ]);
 }
 
-/** Builds the documentation site. Its generator is installed separately, so that `npm start` need not wait for it. */
+/** Runs the build script of a folder in `tools/`. These are installed separately, so that `npm start` need not wait for them. */
+export function runTool(name, ...args) {
+  const cwd = join(root, 'tools', name);
+  if (!isInstalled(cwd))
+    mustRun('npm ci', 'npm', ['ci', '--ignore-scripts', '--loglevel=error'], { cwd });
+  mustRun(`tools/${name}`, process.execPath, ['build.mjs', ...args], { cwd });
+}
+
 export function buildDocs() {
-  const cwd = join(root, 'tools/docs-site');
-  mustRun('npm ci', 'npm', ['ci', '--ignore-scripts', '--loglevel=error'], { cwd });
-  mustRun('The build of the documentation', process.execPath, ['build.mjs'], { cwd });
+  runTool('docs-site');
 }
 
 /** Builds the documentation site if it is missing. The build has a low priority, and ends with this process. */

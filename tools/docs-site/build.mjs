@@ -76,7 +76,13 @@ const config = {
   builderConfig: { output: { cleanDistPath: false }, performance: { printFileSize: false } },
 };
 const configFile = join(here, 'dist/rspress.config.mjs');
-writeFileSync(configFile, `export default ${JSON.stringify(config)};\n`);
+writeFileSync(
+  configFile,
+  `import { notices } from '../notices.mjs';
+const config = ${JSON.stringify(config)};
+config.builderConfig.plugins = [notices];
+export default config;\n`,
+);
 const rspress = join(here, 'node_modules/@rspress/core/bin/rspress.js');
 const { status } = spawnSync(process.execPath, [rspress, 'build', '--config', configFile], {
   cwd: here,

@@ -87,7 +87,6 @@ describe('the task list', needsChromium, () => {
       '--prefer-offline',
       '--ignore-scripts',
       `./themisdb-${version}.tgz`,
-      `./themisdb-client-${version}.tgz`,
     );
     await run('npx', 'vite', 'build');
     port = await freePortRange(7);

@@ -1,7 +1,7 @@
 import { useState } from 'react';
 import { createRoot } from 'react-dom/client';
-import { ThemisClient } from '@themisdb/client';
-import { useLiveQuery } from '@themisdb/client/react';
+import { ThemisClient } from 'themisdb';
+import { useLiveQuery } from 'themisdb/react';
 
 const { url, token } = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
 const client = new ThemisClient({ url, auth: { token } });

@@ -1,18 +1,4 @@
+export * from '@themisdb/client';
 export * from '@themisdb/server/embedded';
-export {
-  aql,
-  collectionName,
-  from,
-  hasCode,
-  isThemisError,
-  ThemisClient,
-  ThemisError,
-} from '@themisdb/client';
-export type {
-  AqlQuery,
-  ClientOptions,
-  DocumentInput,
-  Entity,
-  PatchInput,
-  QueryBuilder,
-} from '@themisdb/client';
+// The client has types of the same names.
+export type { Collection, QueryResult } from '@themisdb/server/embedded';

@@ -1,15 +1,31 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { ThemisClient } from '@themisdb/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
 const folder = mkdtempSync(join(tmpdir(), 'themis-install-'));
 const project = join(folder, 'project');
+const tarball = join(folder, 'themisdb-0.1.0.tgz');
+const installed = join(project, 'node_modules/themisdb');
+const readme = readFileSync(join(root, 'README.md'), 'utf8');
+const [embeddedSample, clientSample] = samplesIn('js');
+const liveRows = '[]\n[{"title":"Ship it"}]\n';
 let url: string;
 const flags = ['--prefer-offline', '--no-audit', '--no-fund'];
 let server: ChildProcess | undefined;
@@ -18,8 +34,10 @@ beforeAll(async () => {
   await run(process.execPath, [join(root, 'scripts/pack.mjs'), '--built', '--out', folder]);
   mkdirSync(project);
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
-  const tarball = join(folder, 'themisdb-0.1.0.tgz');
   await run('npm', ['install', ...flags, tarball], { cwd: project });
+  expect(await runModule(embeddedSample!)).toBe(liveRows);
+  writeFileSync(join(project, 'keys'), randomBytes(32).toString('base64'), { mode: 0o600 });
+  writeFileSync(join(project, 'themis.yaml'), 'port: 0\nencryptionKeys: keys\n');
   url = await startServer();
 });
 
@@ -31,10 +49,24 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
+function samplesIn(language: string): string[] {
+  return readme.match(new RegExp(`(?<=\`{3}${language}\n)[^]*?(?=\`{3})`, 'g'))!;
+}
+
+async function runModule(code: string, cwd = project, ...options: string[]): Promise<string> {
+  const env = { ...process.env, FORCE_COLOR: '0' };
+  return (
+    await run(process.execPath, [...options, '--input-type=module', '-e', code], { cwd, env })
+  ).stdout;
+}
+
 /** The address that the server prints when it is ready. */
 async function startServer(): Promise<string> {
   const command = join(project, 'node_modules/.bin/themisdb');
-  server = spawn(command, ['start', '--port', '0'], { cwd: project, stdio: ['ignore', 'pipe', 2] });
+  server = spawn(command, ['start', '--config', 'themis.yaml'], {
+    cwd: project,
+    stdio: ['ignore', 'pipe', 2],
+  });
   let text = '';
   for await (const chunk of server.stdout!) {
     text += String(chunk);
@@ -75,12 +107,12 @@ test('the client can be installed without the server', async () => {
   mkdirSync(cwd);
   writeFileSync(join(cwd, 'package.json'), '{}');
   await run('npm', ['install', ...flags, join(folder, 'themisdb-client-0.1.0.tgz')], { cwd });
-  expect(existsSync(join(cwd, 'node_modules/rocksdb-native'))).toBe(false);
+  expect(readdirSync(join(cwd, 'node_modules'))).toEqual(['.package-lock.json', '@themisdb']);
   const program = `import { ThemisClient } from '@themisdb/client';
     const client = new ThemisClient({ url: '${url}' });
     console.log(JSON.stringify((await client.sql('SELECT 1 AS n')).rows));
     await client.close();`;
-  const { stdout } = await run(process.execPath, ['--input-type=module', '-e', program], { cwd });
+  const stdout = await runModule(program, cwd);
   expect(stdout).toBe('[{"n":1}]\n');
 });
 
@@ -90,12 +122,77 @@ test('the embedded database keeps its process alive only while it works, and loa
     const { openInMemory } = await import('themisdb');
     const db = await openInMemory();
     await db.sql('CREATE TABLE t (); SELECT pg_sleep(0.05)');
-    const loaded = Object.keys(createRequire(import.meta.url).cache).filter((path) => /undici|s2js|snowball|rocksdb/.test(path));
+    const loaded = Object.keys(createRequire(import.meta.url).cache).filter((path) => /s2js|snowball|rocksdb/.test(path));
     const added = process.eventNames().length - handlers;
     const { rows } = await db.sql(\`SELECT to_tsvector('german', 'Häuser') AS stem, st_intersects('POLYGON((0 0,2 0,2 2,0 2,0 0))'::geography, 'POINT(1 1)'::geography) AS inside\`);
     console.log(JSON.stringify([loaded, added, rows]));`;
-  const { stdout } = await run(process.execPath, ['--input-type=module', '-e', program], {
-    cwd: project,
-  });
+  const stdout = await runModule(program);
   expect(JSON.parse(stdout)).toEqual([[], 0, [{ stem: "'haus':1", inside: true }]]);
+});
+
+test('the package is small, has no dependencies, and has the licences of its libraries', () => {
+  const sizes = readdirSync(installed, { recursive: true, encoding: 'utf8' })
+    .map((path) => statSync(join(installed, path)))
+    .flatMap((entry) => (entry.isFile() ? entry.size : []));
+  expect(sizes.length).toBeLessThan(1500);
+  expect(sizes.reduce((a, b) => a + b)).toBeLessThan(100e6);
+  expect(readFileSync(join(installed, 'package.json'), 'utf8')).not.toContain('"dependencies"');
+  const notices = readFileSync(join(installed, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
+  for (const name of ['rocksdb-native', 'yaml', '@noble/hashes'])
+    expect(notices).toContain(`\n${name} `);
+});
+
+test('every module that is loaded on demand can be loaded', async () => {
+  const program = `import { readdirSync } from 'node:fs';
+    for (const name of readdirSync('.'))
+      if (/js$/.test(name) && !/^(themis|child|.*worker)[.]js$/.test(name)) await import('./' + name);`;
+  await runModule(program, join(installed, 'dist'), '--disallow-code-generation-from-strings');
+});
+
+test("the server has the data of the README's first sample, and runs the others", async () => {
+  const client = new ThemisClient(url);
+  expect((await client.sql('TABLE tasks')).rows).toHaveLength(2);
+  await client.sql(samplesIn('sql')[1]!);
+  // A worker parses a text of this length.
+  expect((await client.sql(`TABLE patients -- ${'x'.repeat(2e6)}`)).rows).toEqual([]);
+  await client.close();
+  const output = await runModule(clientSample!.replace('http://127.0.0.1:8080', url));
+  expect(output).toBe("[ { name: 'Ada' } ]\nAda\n");
+});
+
+test("a bundler for browsers builds the README's client sample, without the server", async () => {
+  const input = join(project, 'page.js');
+  writeFileSync(input, clientSample!.replace('http://127.0.0.1:8080', url));
+  const rolldownOptions = { input, output: { entryFileNames: 'page.js' } };
+  writeFileSync(
+    join(project, 'vite.config.js'),
+    `export default ${JSON.stringify({ build: { rolldownOptions } })}`,
+  );
+  await run(process.execPath, [join(root, 'node_modules/vite/bin/vite.js'), 'build', project]);
+  expect(statSync(join(project, 'dist/page.js')).size).toBeLessThan(200_000);
+  expect(await runModule("import './dist/page.js'")).toContain('Ada\n');
+});
+
+test.each([
+  ['pnpm@10', '--store-dir'],
+  ['yarn@1', '--cache-folder'],
+])('%s installs it without a registry', async (tool, cacheFlag) => {
+  const cwd = mkdtempSync(join(folder, 'project-'));
+  writeFileSync(join(cwd, 'package.json'), '{}');
+  const add = ['add', '--offline', cacheFlag, join(cwd, 'cache'), tarball];
+  await run('npx', ['--yes', '--prefer-offline', tool, ...add], { cwd });
+  expect(await runModule(embeddedSample!, cwd)).toBe(liveRows);
+  await run(join(cwd, 'node_modules/.bin/themisdb'), ['--version']);
+});
+
+test('without RocksDB, open() says why, and the client and the memory engine work', async () => {
+  const program = `import { open, openInMemory, ThemisClient } from 'themisdb';
+    for (const db of [await openInMemory(), new ThemisClient('${url}')]) {
+      await db.sql('SELECT 1');
+      await db.close();
+    }
+    await open('unused').catch(({ message }) => console.log(message));`;
+  expect(await runModule(program, project, '--no-addons')).toMatch(
+    /^RocksDB cannot be loaded.*without --no-addons/,
+  );
 });

@@ -1,1 +1,0 @@
-skip 1 'It needs Rails; conformance/sql/programs runs it.'

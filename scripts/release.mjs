@@ -3,10 +3,10 @@
 // would block publishing. `npm run release -- --set-version 1.2.3` prepares the next release.
 // See docs/internals/releasing.md.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { checkNode, root } from './lib/prepare.mjs';
+import { buildDocs, checkNode, root } from './lib/prepare.mjs';
 import { isAvailable, pythonWith, runIn, toolsFolder } from './lib/tools.mjs';
 import { currentVersion, filesWithOtherVersion, setVersion } from './lib/versions.mjs';
 
@@ -69,8 +69,38 @@ const targets = {
     probe: ['docker', 'info'],
     build() {
       const tag = `${process.env.THEMIS_IMAGE || 'themisdb'}:${version}`;
-      runIn('.', 'docker', 'build', '--tag', tag, '.');
-      return ['.', 'docker', 'push', tag];
+      const build = [
+        '.',
+        'docker',
+        'buildx',
+        'build',
+        '--platform',
+        'linux/amd64,linux/arm64',
+        '--tag',
+        tag,
+        '.',
+      ];
+      runIn(...build);
+      return [...build, '--push'];
+    },
+  },
+  chart: {
+    probe: ['helm', 'version'],
+    build() {
+      runIn('.', 'helm', 'package', 'deploy/helm/themisdb', '--destination', join(out, 'chart'));
+      const file = join(out, 'chart', `themisdb-${version}.tgz`);
+      runIn('.', 'helm', 'lint', '--strict', file);
+      return ['.', 'helm', 'push', file, process.env.THEMIS_CHARTS || '$THEMIS_CHARTS'];
+    },
+  },
+  docs: {
+    probe: ['tar', '--version'],
+    build() {
+      const file = join(out, `themisdb-docs-${version}.tar.gz`);
+      // Packing has built the site.
+      if (!existsSync(join(out, `themisdb-${version}.tgz`))) buildDocs();
+      runIn('packages/server/site', 'tar', '-czf', file, '.', '-C', root, 'LICENSE');
+      return ['.', 'gh', 'release', 'create', `v${version}`, file, '--notes-file', 'CHANGELOG.md'];
     },
   },
 };
@@ -85,11 +115,19 @@ function blockers(names) {
     found.push(`HEAD is not tagged v${version}`);
   if (names.includes('maven')) {
     const pom = read('clients/java/pom.xml');
-    const missing = ['<url>', '<scm>', '<developers>'].filter((tag) => !pom.includes(tag));
+    const missing = ['<url>', '<scm>', '<developers>'].filter((tag) => !pom.includes(`\n  ${tag}`));
     if (missing.length > 0) found.push(`clients/java/pom.xml lacks ${missing.join(', ')}`);
   }
   if (values.publish && names.includes('image') && !process.env.THEMIS_IMAGE)
     found.push('THEMIS_IMAGE is not set to the name of the image');
+  if (values.publish && names.includes('chart') && !process.env.THEMIS_CHARTS)
+    found.push('THEMIS_CHARTS is not set to the oci:// address for the chart');
+  if (names.some((name) => name.startsWith('npm'))) {
+    if (JSON.parse(read('package.json')).repository === undefined)
+      found.push("package.json lacks the repository, which npm needs for the README's links");
+    if (!isAvailable('npm', 'audit', '--audit-level=low'))
+      found.push('"npm audit" reports an advisory, or cannot reach its database');
+  }
   return found;
 }
 
@@ -106,6 +144,7 @@ function release(names) {
     throw new Error(`not ready to publish:\n  ${problems.join('\n  ')}`);
 
   rmSync(out, { recursive: true, force: true });
+  mkdirSync(out, { recursive: true });
   // Nothing is uploaded until every artifact has been built.
   const uploads = names
     .filter((name) => !missing.includes(name))

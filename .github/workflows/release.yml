@@ -22,6 +22,8 @@ jobs:
         with: { node-version: 24 }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17 }
+      - uses: docker/setup-qemu-action@v3
+      - uses: docker/setup-buildx-action@v3
       - run: npm ci
       - run: npm run release -- --strict
 
@@ -31,7 +33,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [npm, pypi, crates, maven, image]
+        target: [npm, pypi, crates, maven, image, chart]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     environment: release
@@ -72,6 +74,10 @@ jobs:
           MAVEN_GPG_PASSPHRASE: ${{ secrets.MAVEN_GPG_PASSPHRASE }}
         run: npm run release -- --publish maven
       - if: matrix.target == 'image'
+        uses: docker/setup-qemu-action@v3
+      - if: matrix.target == 'image'
+        uses: docker/setup-buildx-action@v3
+      - if: matrix.target == 'image' || matrix.target == 'chart'
         uses: docker/login-action@v3
         with:
           registry: ${{ vars.IMAGE_REGISTRY }}
@@ -81,3 +87,22 @@ jobs:
         env:
           THEMIS_IMAGE: ${{ vars.THEMIS_IMAGE }}
         run: npm run release -- --publish image
+      - if: matrix.target == 'chart'
+        env:
+          THEMIS_CHARTS: ${{ vars.THEMIS_CHARTS }}
+        run: npm run release -- --publish chart
+
+  # Creates the release on GitHub, with the changelog and the documentation site.
+  announce:
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - env:
+          GH_TOKEN: ${{ github.token }}
+        run: npm run release -- --publish docs

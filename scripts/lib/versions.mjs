@@ -18,12 +18,15 @@ const locations = [
   [
     [
       'README.md',
+      'docs/install.md',
+      'docs/how-to/deploy.md',
+      'examples/tasks/README.md',
       'packages/client/README.md',
       'packages/themisdb/src/*.ts',
       'clients/rust/tools/check.sh',
       'apps/admin/src/pages/overview/*.ts',
     ],
-    /themisdb[-:]/,
+    /themisdb(?:-client)?[-:]/,
   ],
   [['deploy/helm/themisdb/Chart.yaml'], /^(?:version|appVersion): /],
   [['tools/generate/new-package.mjs'], /'/],

@@ -31,6 +31,7 @@ import { traversal } from './models/traversal.ts';
 import { vectorFilter } from './models/vector-filter.ts';
 import { vectorSearch } from './models/vector-search.ts';
 import { backup } from './operations/backup.ts';
+import { growth } from './operations/growth.ts';
 import { idle } from './operations/idle.ts';
 import { memory } from './operations/memory.ts';
 import { restart } from './operations/restart.ts';
@@ -97,6 +98,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     shardCost,
     sqlCost,
     backup,
+    growth,
     idle,
     large,
     memory,

@@ -1,3 +1,4 @@
+export { partialBackupText } from './format/format.ts';
 export { peekHead } from './repository/files.ts';
 export type { Manifest } from './repository/manifest.ts';
 export { BackupRepository, type ChainSummary } from './repository/repository.ts';

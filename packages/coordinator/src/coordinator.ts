@@ -297,6 +297,10 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#beginOn(await this.#views.open(options), options);
   }
 
+  shardsOf(snapshot: Transaction): ReturnType<Store['shardsOf']> {
+    return viewOf((snapshot as StoreTransaction).transactionState.snapshot()).fixed!;
+  }
+
   async acquirePriority(
     conflicted: Transaction,
     before?: PriorityLock,

@@ -32,6 +32,8 @@ export interface RestoreRequest {
   readonly as?: string | undefined;
   /** The point in time. Default: the latest. */
   readonly to_ms?: number | undefined;
+  /** Whether to restore collections of which a partial backup may lack rows. */
+  readonly partial?: boolean | undefined;
 }
 
 export type BackupJobRequest =

@@ -1,6 +1,7 @@
 export { AuditCheck, type AuditHead } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
 export {
+  partialBackupText,
   peekHead,
   type BackupRepository,
   type ChainSummary,

@@ -1,12 +1,9 @@
-import { restoreBackup } from '@themisdb/backup/testing';
-import { TestConnection } from '@themisdb/sql-session/testing';
-import { makeSimEnv } from '@themisdb/testing';
 import { seedsByEffort } from '@themisdb/testing/effort';
 import { afterEach, expect, test, vi } from 'vitest';
 import { damageRuns } from './servers/run-damage.ts';
 import { ServerCluster, type ServerClusterOptions } from './servers/server-cluster.ts';
 import { SqlFailure } from './sql/connection.ts';
-import { Copies } from './testing/copies.ts';
+import { Copies, restoredRows } from './testing/copies.ts';
 import { urlOf, type SimServer } from './world/sim-server.ts';
 
 afterEach(() => void vi.unstubAllGlobals());
@@ -35,21 +32,8 @@ async function withCopies(
     expect(await started.backUp()).toBe(true);
     return { copies: started, rows: await started.sql(started.sources[0]!, contents) };
   });
-  expect(await restoredRows(copies.backups)).toBe(rows);
+  expect(await restoredRows(copies.backups, contents)).toBe(rows);
   return copies;
-}
-
-function restoredRows(backups: readonly string[]): Promise<string> {
-  const env = makeSimEnv(1);
-  return env.run(async () => {
-    const { open } = await restoreBackup(
-      env,
-      backups.map((part) => [part]),
-    );
-    const rows = await new TestConnection(open).query(contents);
-    await open.close();
-    return rows;
-  });
 }
 
 /** The writes of step `n`. Each is valid whatever has become of the earlier ones. */
@@ -199,5 +183,5 @@ test('all copies follow each kind of write and a rename, and notice that their s
     },
   );
   expect(fullBackups).toBe(2);
-  expect(await restoredRows(firstChain.backups)).toBe(firstChain.rows);
+  expect(await restoredRows(firstChain.backups, contents)).toBe(firstChain.rows);
 });

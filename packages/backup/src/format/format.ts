@@ -1,4 +1,5 @@
 import { themisError, type PolicyDefinition } from '@themisdb/protocol';
+import { shardName } from '@themisdb/sharding';
 import type { ValueObject } from '@themisdb/base';
 import type {
   AnalyzerInfo,
@@ -54,6 +55,18 @@ export interface BackupHead {
   readonly written?: readonly number[];
   /** Set if the part has run files. Unless `isLinkable`, some pieces have documents instead, so index entries are missing. */
   readonly runs?: { readonly dataFormat: number; readonly isLinkable: boolean };
+  /** Set if the part is partial; see `backup-scope.ts`. */
+  readonly omitted?: Omission | undefined;
+}
+
+/** The shards that were unavailable, and the ids of the collections that may have rows there. */
+export interface Omission {
+  readonly shards: readonly number[];
+  readonly collections: readonly number[];
+}
+
+export function partialBackupText(shards: readonly number[]): string {
+  return `the backup is partial: it lacks the data of ${shards.map(shardName).join(', ')}, which had no leader`;
 }
 
 /** The definitions of a database at one time. */

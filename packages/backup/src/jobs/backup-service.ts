@@ -22,15 +22,16 @@ import {
   type BackupStatus,
   type RestoreRequest,
 } from '@themisdb/protocol';
+import { partialBackupText } from '../format/format.ts';
 import type { Manifest } from '../repository/manifest.ts';
 import type { BackupRepository } from '../repository/repository.ts';
-import { ageMsMaxOf, withFullBackup, type BackupState } from './backup-state.ts';
+import { ageMsMaxOf, failureOf, withFullBackup, type BackupState } from './backup-state.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
 import { restore, type OnlineRestore } from '../restore/restore.ts';
 import { checkRestore } from '../restore/selection.ts';
 
-export interface BackupServiceDeps extends Pick<BackupDeps, 'database' | 'shardMap'> {
+export interface BackupServiceDeps extends Pick<BackupDeps, 'database'> {
   readonly env: Env;
   readonly users: AuthStore;
   /** Opens the target, with the secrets that its files hold now. Undefined if this node has no target. */
@@ -212,7 +213,7 @@ export class BackupService {
         await this.#store.change((state) => ({
           ...state,
           lastMs: manifest.timeMs,
-          incrementalFailure: undefined,
+          incrementalFailure: failureOf(manifest),
         }));
       return manifest;
     });
@@ -244,7 +245,7 @@ export class BackupService {
   async #backUp(attempt: JobAttempt<RequestOf<'backup'>>): Promise<JobOutcome> {
     const { job, signal } = attempt;
     try {
-      const { number, count, timeMs, files } =
+      const { number, count, timeMs, files, omittedShards } =
         (job.request.full ? undefined : await this.#incremental(signal)) ??
         (await this.#full(attempt));
       const bytes = files.reduce((sum, file) => sum + file.bytes, 0);
@@ -255,7 +256,7 @@ export class BackupService {
         time_ms: timeMs,
       };
       this.#deps.onBackup({ ...job, result });
-      return { result };
+      return { result, ...(omittedShards && { warnings: [partialBackupText(omittedShards)] }) };
     } catch (error) {
       if (signal.aborted) throw error;
       const { code, message } = isThemisError(error)
@@ -285,9 +286,7 @@ export class BackupService {
     // Wait for the incremental backup that may be running, because its verdict concerns the previous chain.
     await this.#incrementals.run(() => Promise.resolve());
     this.#needsFull = false;
-    const { schedule } = await this.#store.change((state) =>
-      withFullBackup(state, manifest.timeMs),
-    );
+    const { schedule } = await this.#store.change((state) => withFullBackup(state, manifest));
     if (schedule === undefined) return manifest;
     const nowMs = retentionNowMs(this.#deps.env.clock);
     await repository

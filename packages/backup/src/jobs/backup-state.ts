@@ -1,4 +1,6 @@
 import type { BackupSchedule, JobFailure } from '@themisdb/protocol';
+import { partialBackupText } from '../format/format.ts';
+import type { Manifest } from '../repository/manifest.ts';
 
 /** The schedule and the latest results. It is stored in shard 1, and is not part of a backup. */
 export interface BackupState {
@@ -22,12 +24,24 @@ export function ageMsMaxOf({ every_ms }: BackupSchedule): number {
   return 2 * every_ms + lateMsMax;
 }
 
-export function withFullBackup(state: BackupState, timeMs: number): BackupState {
+/** A partial backup is reported like a failure, so that `doctor` and the alert name it. */
+export function failureOf({ omittedShards, timeMs }: Manifest): JobFailure | undefined {
+  return (
+    omittedShards && {
+      code: 'NO_LEADER',
+      message: partialBackupText(omittedShards),
+      time_ms: timeMs,
+    }
+  );
+}
+
+export function withFullBackup(state: BackupState, manifest: Manifest): BackupState {
+  const { timeMs } = manifest;
   return {
     ...state,
     lastMs: Math.max(state.lastMs ?? 0, timeMs),
     lastFullMs: timeMs,
     fullFailure: undefined,
-    incrementalFailure: undefined,
+    incrementalFailure: failureOf(manifest),
   };
 }

@@ -14,7 +14,7 @@
 import type { OpenDatabase } from '@themisdb/database';
 import { Cancellation, hasCode, isThemisError, Serial, type Log } from '@themisdb/base';
 import type { Cluster } from '@themisdb/cluster';
-import { shardName, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { shardName, type TokenRange } from '@themisdb/sharding';
 import type { BackupWriter } from '../repository/backup-writer.ts';
 import type { WrittenFile } from '../repository/files.ts';
 import type { BackupFile, Manifest } from '../repository/manifest.ts';
@@ -25,7 +25,6 @@ import { BackupSnapshot, documentsAsOf } from '../snapshot/backup.ts';
 export interface BackupDeps {
   readonly database: OpenDatabase;
   readonly cluster: Pick<Cluster, 'nodes' | 'shards'>;
-  readonly shardMap: () => ShardMap;
   readonly repository: BackupRepository;
   readonly source: string;
   readonly log: Log;
@@ -71,9 +70,14 @@ export async function takeFull(
   const snapshot = await BackupSnapshot.open(database, {});
   const cancellation = new Cancellation().follow(deps.signal);
   const { nodes, shards } = deps.cluster;
-  const map = deps.shardMap();
+  const { map, shards: available } = snapshot.scope;
+  // Another node can open the same snapshot only if all shards respond.
+  const isShared = available.length === map.shards.length;
   const leaders = new Map(
-    map.shards.map((shard) => [shard, shards.get(shard)?.leader ?? nodes.nodeId]),
+    available.map((shard) => [
+      shard,
+      (isShared ? shards.get(shard)?.leader : undefined) ?? nodes.nodeId,
+    ]),
   );
   const tellLeaders = (what: SnapshotRequest['snapshot']): Promise<unknown> => {
     const asked = {
@@ -86,7 +90,7 @@ export async function takeFull(
   try {
     await tellLeaders('open');
     const writer = await repository.begin(snapshot.head, undefined);
-    const files = await new FullBackup(deps, { snapshot, writer, cancellation, map, leaders })
+    const files = await new FullBackup(deps, { snapshot, writer, cancellation, leaders })
       .write()
       .catch(async (error: unknown) => {
         await repository.target.removeFolder(writer.chain).catch(() => undefined);
@@ -106,7 +110,6 @@ interface FullBackupParts {
   readonly snapshot: BackupSnapshot;
   readonly writer: BackupWriter;
   readonly cancellation: Cancellation;
-  readonly map: ShardMap;
   /** The node that led each shard when the snapshot was opened. */
   readonly leaders: ReadonlyMap<number, number>;
 }
@@ -117,11 +120,13 @@ class FullBackup {
   readonly #queues = new Map<number, Serial>();
   readonly #records = new Map<number, number>();
   readonly #total: number;
-  #isLinkable = true;
+  #isLinkable: boolean;
 
   constructor(deps: BackupDeps, parts: FullBackupParts) {
     this.#deps = deps;
     this.#parts = parts;
+    // The entries of a global index need not be on the shard of their row.
+    this.#isLinkable = parts.snapshot.head.omitted === undefined;
     this.#total = parts.snapshot.head.collections.reduce((sum, { count }) => sum + count, 0);
   }
 
@@ -129,10 +134,10 @@ class FullBackup {
     const { snapshot, writer, cancellation } = this.#parts;
     const { signal } = cancellation;
     const header = await writer.write('catalog', snapshot.header(true));
-    const { map } = this.#parts;
+    const { map, shards } = snapshot.scope;
     const pieces = [
       this.#on(this.#ownId, () => writer.write('points', snapshot.points(), { signal })),
-      ...map.shards.map((shard) => this.#writeShard(shard, map.rangesOf(shard), header.file)),
+      ...shards.map((shard) => this.#writeShard(shard, map.rangesOf(shard), header.file)),
     ];
     // Stop all pieces at the first failure, and wait until they have released the snapshot.
     await Promise.all(

@@ -77,6 +77,7 @@ export class BackupWriter {
       timeMs,
       count: written.reduce((sum, { end }) => sum + end.count, 0),
       files: written.map(({ file }) => file),
+      omittedShards: head.omitted?.shards,
       source,
       encryption: this.encryption,
     };

@@ -29,6 +29,8 @@ export interface Manifest {
   readonly count: number;
   /** The files whose contents, in this order, form the backup. */
   readonly files: readonly BackupFile[];
+  /** Set if the backup is partial. */
+  readonly omittedShards?: readonly number[] | undefined;
   /** The identity of the cluster that wrote the backup. Absent if the command line wrote it. */
   readonly source?: string | undefined;
   readonly encryption?: { readonly salt: string; readonly check: string } | undefined;
@@ -63,6 +65,7 @@ const manifestSchema = z.object({
   timeMs: z.number(),
   count: z.int(),
   files: z.array(fileSchema),
+  omittedShards: z.array(z.int()).optional(),
   source: z.string().optional(),
   encryption: z.object({ salt: z.string(), check: z.string() }).optional(),
 });

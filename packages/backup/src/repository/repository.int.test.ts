@@ -35,9 +35,10 @@ async function writeBackup(
   timeMs: number,
   previous?: Manifest,
   source?: string,
+  omitted?: BackupHead['omitted'],
 ): Promise<Manifest> {
   const version = formatTimestamp(timestampOfMs(timeMs));
-  const head = { from: previous?.to, to: version, version, timeMs } as BackupHead;
+  const head = { from: previous?.to, to: version, version, timeMs, omitted } as BackupHead;
   const writer = await repository.begin(head, previous);
   return writer.commit(
     head,
@@ -85,6 +86,18 @@ test('retention keeps the chain that covers its start, and the chains of other c
   await repository.prune('own', { keepFromMs: 1e12, nowMs: 1e12 });
   expect(readdirSync(folder)).toHaveLength(2);
   expect(await partsFor(repository)).toEqual([300]);
+});
+
+test('retention keeps the last complete chain through an outage', async () => {
+  const repository = open();
+  const omitted = { shards: [2], collections: [] };
+  for (const timeMs of [100, 200]) await writeChain(repository, [timeMs]);
+  for (const timeMs of [300, 400]) await writeBackup(repository, timeMs, undefined, 'own', omitted);
+  await repository.prune('own', { keepFromMs: 500, nowMs: 500 });
+  expect(await repository.list()).toMatchObject([
+    { from_ms: 200, is_partial: false },
+    { from_ms: 400, is_partial: true },
+  ]);
 });
 
 test('of two writers that continue the same backup, the second fails', async () => {

@@ -55,6 +55,7 @@ export interface ChainSummary {
   readonly backups: number;
   readonly bytes: number;
   readonly is_encrypted: boolean;
+  readonly is_partial: boolean;
 }
 
 const chainPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-[\da-f]{6}$/;
@@ -89,6 +90,7 @@ export class BackupRepository {
         backups: chain.length,
         bytes: [...chain.sizes.values()].reduce((sum, bytes) => sum + bytes, 0),
         is_encrypted: first.encryption !== undefined,
+        is_partial: first.omittedShards !== undefined,
       });
     }
     return summaries;
@@ -196,12 +198,12 @@ export class BackupRepository {
     return count;
   }
 
-  /** Removes the chains of `source` that are not needed to restore any time from `keepFromMs` on. */
+  /** Removes the chains of `source` that are not needed to restore any time from `keepFromMs` on. A partial chain replaces only partial ones. */
   async prune(
     source: string,
     times: { readonly keepFromMs: number; readonly nowMs: number },
   ): Promise<void> {
-    let isCovered = false;
+    let cover: 'complete' | 'partial' | undefined;
     for (const name of await this.#chainNames()) {
       const isAbandoned = timeOfChain(name) < times.nowMs - unfinishedMsMax;
       if (!isAbandoned && timeOfChain(name) > times.keepFromMs) continue;
@@ -212,12 +214,12 @@ export class BackupRepository {
       }
       const last = await chain.manifest(chain.length);
       if (last.source !== source) continue;
-      if (isCovered) {
+      const kind = last.omittedShards === undefined ? 'complete' : 'partial';
+      if (cover === 'complete' || cover === kind) {
         for (let number = chain.length; number > 0; number--)
           await this.target.remove(manifestName({ chain: name, number }));
         await this.target.removeFolder(name);
-      }
-      isCovered ||= timeOfChain(name) <= times.keepFromMs;
+      } else if (timeOfChain(name) <= times.keepFromMs) cover = kind;
     }
   }
 

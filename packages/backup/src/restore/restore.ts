@@ -34,7 +34,13 @@ import {
 import { hasServerKeys, type EncryptionSpec } from '@themisdb/catalog';
 import type { BackedUpIndex } from '../format/format.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
-import { mustBeVacant, restoredNamespace, select, type Selected } from './selection.ts';
+import {
+  checkCompleteness,
+  mustBeVacant,
+  restoredNamespace,
+  select,
+  type Selected,
+} from './selection.ts';
 import { CollectionSink, UsersSink } from './sinks.ts';
 import { Timeline } from './timeline.ts';
 import { restoreForeignKey } from './foreign-keys.ts';
@@ -108,6 +114,7 @@ class Restore {
       policies = head.policies ?? [];
     }
     const all = select(this.#timeline, request, this.#database.store.catalog());
+    this.#warnings.push(...checkCompleteness(this.#timeline, all, request));
     const selected = all.filter(
       ({ namespace }) => online === undefined || namespace !== systemNamespace,
     );

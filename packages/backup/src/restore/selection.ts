@@ -7,9 +7,11 @@ import {
   type RestoreRequest,
 } from '@themisdb/protocol';
 import { type Catalog, collectionNameOf, sqlSchemaOf, sequenceNamesOf } from '@themisdb/catalog';
-import type { BackedUpCollection } from '../format/format.ts';
+import { partialBackupText, type BackedUpCollection } from '../format/format.ts';
 import { type Neighbour, RestoredNames } from './restored-names.ts';
 import type { CollectionHistory, Timeline } from './timeline.ts';
+
+const namesMax = 10;
 
 /** A collection of the backup, with the definition under which it is restored. */
 export interface Selected extends BackedUpCollection {
@@ -91,6 +93,27 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
       !catalog.find(namespace, spec.name),
   );
   return withoutKnownDatabases([...selected, ...missing], catalog);
+}
+
+/**
+ * Returns a warning if the backup may lack rows of the selected collections.
+ * @throws BACKUP_NOT_FOUND instead, unless the request accepts that.
+ */
+export function checkCompleteness(
+  { incomplete, omittedShards }: Timeline,
+  selected: readonly Selected[],
+  { partial }: RestoreRequest,
+): string[] {
+  const names = selected
+    .filter(({ id }) => incomplete.has(id))
+    .map(({ history: { last } }) => `${last.namespace}/${last.spec.name}`);
+  if (names.length === 0) return [];
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
+  const problem = `${partialBackupText(omittedShards)}, so rows of ${names.slice(0, namesMax).join(', ')}${more} may be missing`;
+  if (partial === true) return [problem];
+  throw themisError('BACKUP_NOT_FOUND', {
+    message: `${problem}; accept that with --partial, or give --to a time of a complete backup, which themisdb backup list shows`,
+  });
 }
 
 /** A database that exists keeps its own properties. Their entries come last, so that a resumed restore has the same order. */

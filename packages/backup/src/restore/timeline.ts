@@ -78,6 +78,9 @@ export class Timeline {
   /** The collections that were dropped, in order. */
   readonly drops: { readonly namespace: string; readonly name: string; readonly timeMs: number }[] =
     [];
+  /** In a partial chain: the omitted shards, and the collections that may have rows there. */
+  omittedShards: readonly number[] = [];
+  readonly incomplete: Set<number> = new Set();
   readonly #histories = new Map<number, CollectionHistory>();
   readonly #upTo: string | undefined;
 
@@ -96,6 +99,8 @@ export class Timeline {
 
   /** Adds the header of the next part. */
   add(head: BackupHead): void {
+    this.omittedShards = head.omitted?.shards ?? [];
+    for (const id of head.omitted?.collections ?? []) this.incomplete.add(id);
     for (const { version, dropped, ...changed } of head.schemaChanges ?? [])
       if (this.reaches(version)) this.#apply(version, dropped, changed);
     if (head.kind === 'full' || this.reaches(head.version)) {

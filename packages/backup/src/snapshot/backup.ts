@@ -70,6 +70,7 @@ import {
   type BackupHead,
 } from '../format/format.ts';
 import { frameHeaderOf, recordsIn, type BackedUpRun } from '../format/run-frames.ts';
+import { BackupScope, positionOf } from './backup-scope.ts';
 
 const changesPerRead = 1000;
 const newline = 10;
@@ -80,7 +81,7 @@ const attemptsMax = 5;
  * Streams one part of a backup, in the format of `format.ts`. Writes can continue meanwhile.
  *
  * @param after The `to` token of the previous part for an incremental backup, or undefined for a full one.
- * @throws CHANGES_TRIMMED if the changes since `after` are no longer retained; take a full backup instead.
+ * @throws CHANGES_TRIMMED if the changes since `after` are no longer retained, or other shards are available; take a full backup instead.
  * @throws INVALID_FIELD if `after` is not part of this database's history.
  * @example
  * for await (const lines of backUp(session, undefined)) await file.write(lines);
@@ -113,6 +114,8 @@ export async function* whileDiskHasRoom({ env, limits, store }: OpenDatabase, li
 export interface BackupOptions {
   /** The `to` token of the previous part. Undefined for a full backup. */
   readonly after?: ResumeToken | undefined;
+  /** A standby continues through an outage, and keeps track of what it lacks. */
+  readonly isForStandby?: boolean | undefined;
 }
 
 /** The share of a full backup that one shard writes. */
@@ -131,6 +134,8 @@ type Piece<Result = void> = AsyncGenerator<string | Uint8Array, Result>;
 /** The consistent state from which one part of a backup is written, whole or in pieces. Close it after use. */
 export class BackupSnapshot {
   readonly head: BackupHead;
+  readonly scope: BackupScope;
+  readonly #period: Period;
   readonly #database: OpenDatabase;
   readonly #transaction: Transaction;
   readonly #collections: readonly CollectionInfo[];
@@ -141,6 +146,8 @@ export class BackupSnapshot {
     bounds: HeadBounds,
     survey: Survey,
   ) {
+    this.scope = bounds.scope;
+    this.#period = bounds.period;
     this.#database = database;
     this.#transaction = transaction;
     this.#collections = allCollections(transaction);
@@ -148,21 +155,35 @@ export class BackupSnapshot {
   }
 
   /** @throws The errors of `backUp`. */
-  static async open(database: OpenDatabase, { after }: BackupOptions): Promise<BackupSnapshot> {
+  static async open(
+    database: OpenDatabase,
+    { after, isForStandby = false }: BackupOptions,
+  ): Promise<BackupSnapshot> {
     database.mustBeOpen();
     const { store, env } = database;
-    if (after !== undefined) await mustNotBeAheadOfLog(store, after);
+    const start = after && positionOf(after);
+    if (start !== undefined) await mustNotBeAheadOfLog(store, start);
     const timeMs = env.clock.nowMs();
     // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
     // collection grants.
     const transaction = await store.beginSnapshot({ readOnly: true });
     try {
-      const to = await withHistory(store, await store.changesEnd(transaction));
-      const survey =
-        after === undefined
-          ? {}
-          : await surveyChanges(store, catalogOf(transaction), { after, upTo: to });
-      return new BackupSnapshot(database, transaction, { after, to, timeMs }, survey);
+      const catalog = catalogOf(transaction);
+      const collections = [...catalog.content.entries].map(({ info }) => info).filter(needs);
+      const scope = new BackupScope(store, transaction, collections);
+      if (after !== undefined && !isForStandby) scope.mustContinue(after);
+      const version = await store.changesEnd(transaction);
+      // Only all shards together can name the history.
+      const upTo = scope.omitted ? version : await withHistory(store, version);
+      const period = { after: start, upTo, omitsShards: scope.omitted?.shards };
+      const survey = after === undefined ? {} : await surveyChanges(store, catalog, period);
+      const to = isForStandby ? upTo : scope.tokenAt(upTo);
+      return new BackupSnapshot(
+        database,
+        transaction,
+        { after, to, timeMs, scope, period },
+        survey,
+      );
     } catch (error) {
       transaction.rollback();
       throw error;
@@ -187,6 +208,9 @@ export class BackupSnapshot {
   async *#missing(known: ReadonlySet<number>): Lines<BackupEnd> {
     const { head } = this;
     const added = this.#collections.filter((each) => isFollowed(each) && !known.has(each.id));
+    // The standby would give up a complete copy for a partial one.
+    if (added.some(({ id }) => head.omitted?.collections.includes(id)))
+      throw this.#database.store.shardsOf(this.#transaction).outages.values().next().value!;
     yield line({ $backup: head });
     yield line({
       $backup: {
@@ -200,12 +224,7 @@ export class BackupSnapshot {
     yield line({ $end: { count: 0 } });
     const kept = new Set(this.collectionIds.filter((id) => known.has(id)));
     if (head.written?.some((id) => kept.has(id)) !== true) return { count: 0 };
-    return yield* changesOf(
-      this.#database.store,
-      catalogOf(this.#transaction),
-      { after: head.from, upTo: head.to },
-      kept,
-    );
+    return yield* changesOf(this.#database.store, catalogOf(this.#transaction), this.#period, kept);
   }
 
   /** Yields the first piece of a divided part, which has only the header. */
@@ -228,7 +247,10 @@ export class BackupSnapshot {
 
   /** Yields a piece with all time series points. */
   points(): Lines {
-    return asPiece(this.#database, pointsOf(this.#transaction, this.#collections));
+    return asPiece(
+      this.#database,
+      pointsOf(this.#transaction, this.#collections, this.scope.ringRanges),
+    );
   }
 
   close(): void {
@@ -236,19 +258,13 @@ export class BackupSnapshot {
   }
 
   async *#body(): Lines<BackupEnd> {
-    const { from, to } = this.head;
+    const { store } = this.#database;
+    const { ringRanges } = this.scope;
     yield line({ $backup: this.head });
-    if (from !== undefined)
-      return yield* changesOf(this.#database.store, catalogOf(this.#transaction), {
-        after: from,
-        upTo: to,
-      });
-    const documents = yield* documentsOf(
-      this.#database.store,
-      this.#transaction,
-      this.#collections,
-    );
-    const points = yield* pointsOf(this.#transaction, this.#collections);
+    if (this.head.kind === 'changes')
+      return yield* changesOf(store, catalogOf(this.#transaction), this.#period);
+    const documents = yield* documentsOf(store, this.#transaction, this.#collections, ringRanges);
+    const points = yield* pointsOf(this.#transaction, this.#collections, ringRanges);
     return { count: documents.count + points.count };
   }
 }
@@ -396,11 +412,13 @@ interface HeadBounds {
   readonly after: ResumeToken | undefined;
   readonly to: ResumeToken;
   readonly timeMs: number;
+  readonly scope: BackupScope;
+  readonly period: Period;
 }
 
 function headOf(store: Store, transaction: Transaction, bounds: HeadBounds): BackupHead {
   const { catalog, readTimestamp } = transaction;
-  const { after, to, timeMs } = bounds;
+  const { after, to, timeMs, scope } = bounds;
   const graphs = catalog.namespaces().flatMap((namespace) =>
     catalog.graphs(namespace).map(({ name, edgeDefinitions, orphanCollections }) => ({
       namespace,
@@ -421,6 +439,7 @@ function headOf(store: Store, transaction: Transaction, bounds: HeadBounds): Bac
     analyzers: catalog.namespaces().flatMap((namespace) => catalog.analyzers(namespace)),
     colocated: catalog.namespaces().filter((namespace) => catalog.isColocated(namespace)),
     ...(store.placement && { policies: store.placement.policies }),
+    ...(scope.omitted && { omitted: scope.omitted }),
   };
 }
 
@@ -524,12 +543,13 @@ async function batchRowsOf(
 async function* pointsOf(
   transaction: Transaction,
   collections: readonly CollectionInfo[],
+  ringRanges?: readonly TokenRange[],
 ): Lines<BackupEnd> {
   let count = 0;
   for (const [n, collection] of collections.entries()) {
     if (collection.model !== 'timeseries') continue;
     yield line({ $collection: n });
-    for await (const batch of transaction.scan(collection)) {
+    for await (const batch of transaction.scan(collection, { ringRanges })) {
       for (const series of batch) {
         for await (const points of transaction.readPoints(collection, series.uuid)) {
           yield line({ $points: backedUpPoints(series.document(), points) });
@@ -564,7 +584,7 @@ function backedUpPoints(series: ValueObject, { times, values }: Points): BackedU
   };
 }
 
-type Period = Pick<ChangesRequest, 'after' | 'upTo'>;
+type Period = Pick<ChangesRequest, 'after' | 'upTo' | 'omitsShards'>;
 
 async function* changesOf(
   store: ChangeFeed,

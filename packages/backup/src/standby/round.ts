@@ -10,8 +10,11 @@
 // Every transaction also writes the position, and its commit is the commit point. Graphs, analyzers and search indexes
 // cannot be part of a transaction, so they follow afterwards.
 //
+// A partial part (`backup-scope.ts`) opens a gap, in which the standby follows only the available shards. The next complete
+// part closes it, with a new copy of the collections that may lack changes.
+//
 // Invariants:
-// Y1. Readers see the primary's rows and tables as of one of its versions.
+// Y1. Outside a gap, readers see the primary's rows and tables as of one of its versions.
 // Y2. A transaction commits only if the position is the one from which it started, so nothing is applied twice.
 import { createHash } from 'node:crypto';
 import { assert, type ValueObject } from '@themisdb/base';
@@ -285,7 +288,7 @@ export class Round {
   async #advance(version?: string): Promise<void> {
     await this.#flush();
     const rounds = this.#position?.rounds ?? 0;
-    const next =
+    const reached =
       version === undefined
         ? { token: this.#head.to, timeMs: Math.floor(this.#head.timeMs), rounds: rounds + 1 }
         : {
@@ -294,6 +297,7 @@ export class Round {
             timeMs: msOfTimestamp(tryTimestamp(version)!),
             rounds,
           };
+    const next = withGap(reached, this.#position, this.#head);
     await this.#write(async (transaction) => {
       for (const { id, postponed } of this.#followers.values())
         if (postponed.size > 0)
@@ -359,6 +363,23 @@ export class Round {
           await schema.createIndex(catalog.find(each.namespace, each.spec.name)!, index);
     });
   }
+}
+
+function withGap(
+  next: Position,
+  last: Position | undefined,
+  { omitted, kind }: BackupHead,
+): Position {
+  if (omitted === undefined || kind === 'full') return next;
+  const {
+    token,
+    partEnd = token,
+    gap = { after: partEnd, collections: [] },
+    timeMs,
+    rounds,
+  } = last!;
+  const collections = [...new Set([...gap.collections, ...omitted.collections])];
+  return { ...next, timeMs, rounds, gap: { ...gap, collections } };
 }
 
 function withoutSubscriptions(spec: Selected['spec']): Selected['spec'] {

@@ -15,6 +15,7 @@ import {
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
+import type { BackupHead } from '../format/format.ts';
 import { readHead } from '../restore/part-reader.ts';
 import {
   BackupSnapshot,
@@ -27,6 +28,7 @@ import { Round } from './round.ts';
 import {
   readState,
   writeState,
+  type Gap,
   type Position,
   type PrimaryAddress,
   type StandbyState,
@@ -40,6 +42,7 @@ export interface PartRequest {
   readonly after?: string | undefined;
   /** See `Position`. */
   readonly partEnd?: string | undefined;
+  readonly gap?: Gap | undefined;
   /** The primary's ids of the collections that the standby has. */
   readonly known: readonly number[];
 }
@@ -76,6 +79,11 @@ function dataOf(catalog: Catalog): CollectionInfo[] {
     .filter((name) => name !== systemNamespace)
     .flatMap((name) => catalog.collections(name))
     .filter(isFollowed);
+}
+
+/** Whether a part continues the standby's copy of a collection, instead of replacing it. */
+function continuesCopy({ omitted }: BackupHead, gap: Gap | undefined, id: number): boolean {
+  return omitted !== undefined || gap?.collections.includes(id) !== true;
 }
 
 /** Both sides of a standby. Except for `part` and `poll`, the methods must run on the leader of shard 1. */
@@ -115,7 +123,7 @@ export class StandbyService implements JobType<number> {
       );
   }
 
-  /** Waits a little for a change. Returns undefined if there is one. @throws The errors of `part`. */
+  /** Waits a little for a change. Returns undefined if there may be one. @throws The errors of `part`. */
   async poll(primary: string, after: string): Promise<IdlePosition | undefined> {
     const { store, env } = this.#deps.database;
     await this.#mustBe(primary);
@@ -123,12 +131,19 @@ export class StandbyService implements JobType<number> {
     await store.waitForChange(after, wait.signal).catch(() => undefined);
     wait.end();
     const timeMs = Math.floor(env.clock.nowMs());
-    const {
-      changes,
-      definitions = [],
-      hasMore,
-      next,
-    } = await store.readChanges({ after, limit: 100, isForBackup: true, omitsDocuments: true });
+    const page = await store
+      .readChanges({
+        after,
+        limit: 100,
+        isForBackup: true,
+        omitsDocuments: true,
+        needs: isFollowed,
+      })
+      .catch((error: unknown) => {
+        if (!hasCode(error, 'NO_LEADER')) throw error;
+      });
+    if (page === undefined) return undefined;
+    const { changes, definitions = [], hasMore, next } = page;
     const isIdle =
       !hasMore &&
       definitions.length === 0 &&
@@ -137,14 +152,23 @@ export class StandbyService implements JobType<number> {
   }
 
   /** Yields the next part for a standby. @throws CHANGES_TRIMMED, or INVALID_FIELD if it has another history. */
-  async *part({ primary, after, partEnd, known }: PartRequest): AsyncGenerator<string> {
+  async *part({ primary, after, partEnd, gap, known }: PartRequest): AsyncGenerator<string> {
     const { database } = this.#deps;
     await this.#mustBe(primary);
-    if (partEnd !== undefined)
-      await database.store.readChanges({ after: partEnd, upTo: partEnd, limit: 1 });
-    const snapshot = await BackupSnapshot.open(database, { after });
+    const snapshot = await BackupSnapshot.open(database, { after, isForStandby: true });
     try {
-      yield* whileDiskHasRoom(database, snapshot.forStandby(new Set(known)));
+      const { head } = snapshot;
+      // These reads verify the history. If a lost shard was recovered as an empty one, the standby has the only copy.
+      for (const token of head.omitted === undefined ? [partEnd, gap?.after] : [])
+        if (token !== undefined)
+          await database.store.readChanges({
+            after: token,
+            upTo: token,
+            limit: 1,
+            needs: isFollowed,
+          });
+      const kept = known.filter((id) => continuesCopy(head, gap, id));
+      yield* whileDiskHasRoom(database, snapshot.forStandby(new Set(kept)));
     } finally {
       snapshot.close();
     }
@@ -272,7 +296,11 @@ export class StandbyService implements JobType<number> {
     } = this.#deps;
     const { primary, position } = await this.state();
     const wayOut = 'see themisdb standby; if the primary is lost, add --force';
-    if (position === undefined || env.clock.nowMs() - position.timeMs > switchoverLagMsMax)
+    if (
+      position === undefined ||
+      position.gap !== undefined ||
+      env.clock.nowMs() - position.timeMs > switchoverLagMsMax
+    )
       throw refused(`the standby has not caught up with the primary; ${wayOut}`);
     await connect(primary!, signal)
       .demote(primary!.id, await this.id())
@@ -335,6 +363,11 @@ export class StandbyService implements JobType<number> {
   async #advanceIfIdle(signal: AbortSignal): Promise<boolean> {
     const { database, connect } = this.#deps;
     const { primary, position } = await this.state();
+    // Only a part can close a gap.
+    if (position?.gap !== undefined) {
+      await database.env.timers.sleep(pollMs, signal);
+      return false;
+    }
     const idle = position && (await connect(primary!, signal).poll(primary!.id, position.token));
     if (idle === undefined) return false;
     await runTransaction(database.store, {}, (transaction) =>
@@ -346,14 +379,10 @@ export class StandbyService implements JobType<number> {
   async #runRound({ report }: JobAttempt, startsOver: boolean, signal: AbortSignal): Promise<void> {
     const { database, connect } = this.#deps;
     const { primary, position, copies: stored = {} } = await this.state();
-    const [copies, after] = startsOver ? [{}, undefined] : [stored, position?.token];
+    const known = startsOver ? [] : Object.keys(stored).map(Number);
+    const { token: after, partEnd, gap } = (startsOver ? undefined : position) ?? {};
     const chunks = connect(primary!, signal)
-      .part({
-        primary: primary!.id,
-        after,
-        partEnd: after && position?.partEnd,
-        known: Object.keys(copies).map(Number),
-      })
+      .part({ primary: primary!.id, after, partEnd, gap, known })
       [Symbol.asyncIterator]();
     // The header is read twice.
     const seen: Uint8Array[] = [];
@@ -364,6 +393,9 @@ export class StandbyService implements JobType<number> {
     };
     try {
       const head = await readHead(() => part(true));
+      const copies = Object.fromEntries(
+        known.filter((id) => continuesCopy(head, gap, id)).map((id) => [id, stored[id]!]),
+      );
       const total =
         head.kind === 'full'
           ? head.collections.reduce((sum, { count }) => sum + count, 0)

@@ -16,10 +16,20 @@ export interface Position {
   readonly token: string;
   /** Set within a part, where `token` does not name its history: the token at the end of that part. */
   readonly partEnd?: string | undefined;
-  /** The primary's time at that token. */
+  /** Set from the first partial part to the next complete one. */
+  readonly gap?: Gap | undefined;
+  /** The primary's time at that token, or at the start of the gap. */
   readonly timeMs: number;
-  /** The number of parts that were applied completely. */
+  /** The number of parts that were applied completely, without partial ones. */
   readonly rounds: number;
+}
+
+/** The changes that a standby has passed over, because shards of the primary were unavailable. */
+export interface Gap {
+  /** The last token that names the history of all shards. */
+  readonly after: string;
+  /** The primary's ids of the collections that may lack changes. */
+  readonly collections: readonly number[];
 }
 
 export interface StandbyState {

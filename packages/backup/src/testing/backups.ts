@@ -41,17 +41,18 @@ export async function takeRunBackup({
   return [part];
 }
 
-interface NewDatabaseOptions extends TestDatabaseOptions, Pick<RestoreOptions, 'upTo'> {}
+interface NewDatabaseOptions
+  extends TestDatabaseOptions, Pick<RestoreOptions, 'upTo' | 'request'> {}
 
 /** Restores a backup into a new database, and opens that database. */
 export async function restoreBackup(
   env: TestDatabase['env'],
   parts: readonly Part[],
-  { upTo, ...options }: NewDatabaseOptions = {},
+  { upTo, request, ...options }: NewDatabaseOptions = {},
 ): Promise<TestDatabase> {
   const { open, files } = await openTestDatabase(env, options);
   try {
-    await restore(open, parts.map(bytesOf), { upTo });
+    await restore(open, parts.map(bytesOf), { upTo, request });
   } finally {
     await open.close();
   }

@@ -18,7 +18,7 @@ export function resultText({
 export function chainsText(target: string, chains: readonly ChainSummary[]): string {
   if (chains.length === 0) return `There is no backup in ${target}.\n`;
   const rows = chains.map((chain) => [
-    timeText(chain.from_ms),
+    timeText(chain.from_ms) + (chain.is_partial ? ' (partial)' : ''),
     timeText(chain.to_ms),
     String(chain.backups - 1),
     byteSize(chain.bytes),

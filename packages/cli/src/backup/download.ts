@@ -18,7 +18,7 @@ export async function downloadBackup(deps: DownloadDeps, isFull: boolean): Promi
   } catch (error) {
     if (previous === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
     deps.terminal.stderr.write(
-      `${error.code === 'INVALID_FIELD' ? 'The last backup belongs to another history of the database' : 'The changes since the last backup are no longer retained'}; taking a full backup.\n`,
+      `${error.code === 'INVALID_FIELD' ? 'The last backup belongs to another history of the database' : 'The changes since the last backup are not available'}; taking a full backup.\n`,
     );
     return download(deps, undefined);
   }
@@ -28,7 +28,7 @@ async function download(
   { client, repository, terminal }: DownloadDeps,
   previous: Manifest | undefined,
 ): Promise<Manifest> {
-  const { peekHead } = await import('@themisdb/server');
+  const { partialBackupText, peekHead } = await import('@themisdb/server');
   const { head, lines } = await peekHead(client.streamBackup({ after: previous?.to }));
   const expected = head.collections.reduce((sum, { count }) => sum + count, 0);
   const progress = new Progress(progressSink(terminal), 'documents');
@@ -43,5 +43,6 @@ async function download(
   const writer = await repository.begin(head, previous);
   const written = await writer.write(head.kind, lines, { onLines });
   progress.end();
+  if (head.omitted) terminal.stderr.write(`warning: ${partialBackupText(head.omitted.shards)}\n`);
   return writer.commit(head, [written]);
 }

@@ -25,6 +25,7 @@ interface RestoreFlags extends TargetFlags {
   readonly namespace?: string;
   readonly as?: string;
   readonly all: boolean;
+  readonly partial?: boolean;
   readonly data: string;
   readonly shards?: number;
 }
@@ -39,6 +40,7 @@ export const setupRestore: Setup = (command, terminal) => {
     )
     .option('--as <name>', 'new name of the restored collection or namespace')
     .option('--all', 'restore all namespaces and users into the running, empty cluster', false)
+    .option('--partial', 'accept a backup that lacks the rows of unavailable shards')
     .option(
       '-d, --data <folder>',
       'when restoring from [target]: new or empty folder to restore into',
@@ -77,9 +79,9 @@ Examples:
 };
 
 function restoreIntoCluster(flags: RestoreFlags, terminal: Terminal): Promise<void> {
-  const { collection, as, to: to_ms, all } = flags;
+  const { collection, as, to: to_ms, all, partial } = flags;
   const namespace = all ? undefined : (flags.namespace ?? 'default');
-  const request: RestoreRequest = { namespace, collection, as, to_ms };
+  const request: RestoreRequest = { namespace, collection, as, to_ms, partial };
   return withClient({ ...flags, namespace: 'default' }, terminal, async (client) => {
     let isSubmitted = false;
     try {
@@ -119,6 +121,7 @@ async function restoreIntoFolder(
     {
       upTo: plan?.upTo,
       shards: flags.shards,
+      partial: flags.partial,
       onProgress: (done) => progress.update(done, plan && Math.min(1, done / (plan.count || 1))),
       onIndex: (name) => note(`building index ${name}`),
     },

@@ -69,12 +69,21 @@ export const setupPromote: Setup = (command, terminal) => {
     .action((flags: ConnectionFlags & { readonly force: boolean; readonly detach: boolean }) =>
       withClient(flags, terminal, async (client) => {
         const { force, detach } = flags;
-        const { up_to } = await client.request<{ up_to?: string }>('POST', '/api/admin/promote', {
-          json: { force, detach },
-          timeoutMs: 600_000,
-        });
+        const { up_to, is_partial } = await client.request<{ up_to?: string; is_partial?: true }>(
+          'POST',
+          '/api/admin/promote',
+          {
+            json: { force, detach },
+            timeoutMs: 600_000,
+          },
+        );
+        const later = is_partial
+          ? ', and the later changes of the shards that stayed available'
+          : '';
         const extent =
-          up_to === undefined ? '' : ` It has the old primary's transactions up to ${up_to}.`;
+          up_to === undefined
+            ? ''
+            : ` It has the old primary's transactions up to ${up_to}${later}.`;
         // A cluster that has handed over has no position, and does not know the address of the other.
         const warning =
           up_to === undefined

@@ -193,6 +193,7 @@ export async function readDistributedChanges(
       if (version !== current.version) current = { version, n: -1, history: digest?.text };
       current = { ...current, n: firstOrdinalOf(shard) - 1 };
       digest?.add(shard, version);
+      if (request.omitsShards?.includes(shard) === true) continue;
       if (events !== undefined) {
         if (version === after.version) continue;
         if (!events.has(version)) events.set(version, []);
@@ -231,7 +232,7 @@ export async function readDistributedChanges(
  */
 async function mustNotNeedAbsentShards(
   view: DistributedView,
-  { namespace, collection, needs }: ChangesRequest,
+  { namespace, collection, needs, omitsShards = [] }: ChangesRequest,
   after: VersionPosition,
 ): Promise<void> {
   const { map, states, outages } = view.fixed!;
@@ -245,7 +246,9 @@ async function mustNotNeedAbsentShards(
     .filter(mayHaveName)
     .map(({ info }) => info)
     .filter((info) => info.namespace === (namespace ?? info.namespace) && needs?.(info) !== false);
-  const holders = map.shards.filter((shard) => wanted.some((info) => mayHold(map, shard, info)));
+  const holders = map.shards.filter(
+    (shard) => !omitsShards.includes(shard) && wanted.some((info) => mayHold(map, shard, info)),
+  );
   // Shard 1 has the schema changes.
   for (const shard of [1, ...holders]) if (outages.has(shard)) throw outages.get(shard)!;
   for (const shard of holders) {

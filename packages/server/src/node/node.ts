@@ -619,7 +619,6 @@ function makeServices(
     cluster,
     database,
     users: access.store,
-    shardMap: () => data.shardMap,
     onBackup: ({ id, result, created_ms }) =>
       audit.count('BACKUP_COMPLETED', {
         who: `job ${id}`,

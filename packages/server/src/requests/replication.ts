@@ -73,6 +73,10 @@ export class Replication {
         name: primary.urls.join(),
         timeMs: position?.timeMs,
         state: position ? 'following' : 'copying',
+        ...(position?.gap && {
+          problem:
+            'shards of the primary are unavailable, so this standby has the later changes of only the other shards',
+        }),
       });
     const jobs = found.length === 0 ? [] : await this.#jobs.list();
     const followers = found.map(({ timeMs, ...follower }): FollowerBody => {

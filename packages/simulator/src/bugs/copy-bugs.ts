@@ -20,8 +20,8 @@ export const copyBugs: readonly PlantedBug[] = [
   ]),
   foundBy(copies, 'copies: a backup does not name its history', [
     'backup/src/snapshot/backup.ts',
-    'await withHistory(store, await store.changesEnd(transaction))',
-    'await store.changesEnd(transaction)',
+    'await withHistory(store, version)',
+    'version',
   ]),
   foundBy(copies, 'copies: a backup lacks the rows that a rewrite has copied', [
     'storage/src/changes/describe-changes.ts',

@@ -1,9 +1,12 @@
 // A source cluster with each kind of copy: a standby, a subscriber and a chain of backups.
+import { restoreBackup } from '@themisdb/backup/testing';
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import type { FollowerBody, ReplicationBody } from '@themisdb/protocol';
+import type { FollowerBody, ReplicationBody, RestoreRequest } from '@themisdb/protocol';
 import type { NodeOptions } from '@themisdb/server/node';
 import { sqlError } from '@themisdb/sql';
+import { TestConnection } from '@themisdb/sql-session/testing';
+import { makeSimEnv } from '@themisdb/testing';
 import type { ServerCluster } from '../servers/server-cluster.ts';
 import { SqlConnection, SqlFailure } from '../sql/connection.ts';
 import { urlOf, type SimServer } from '../world/sim-server.ts';
@@ -72,7 +75,7 @@ export class Copies {
   }
 
   /** Continues the chain, or begins a new one if the source refuses that. Returns false if the source is unavailable. */
-  async backUp(): Promise<boolean> {
+  async backUp(among: readonly SimServer[] = this.sources): Promise<boolean> {
     const last = this.backups.at(-1)?.split('\n', 1)[0];
     const query =
       last === undefined
@@ -80,11 +83,11 @@ export class Copies {
         : `?after=${(JSON.parse(last) as { $backup: { to: string } }).$backup.to}`;
     try {
       const response = await this.#cluster.prng
-        .pick(this.sources)
+        .pick(among)
         .serve({ method: 'GET', path: `/api/admin/backup${query}`, headers: {} });
-      if (response.status === 400 && last !== undefined) {
+      if ([400, 410].includes(response.status) && last !== undefined) {
         this.backups = [];
-        return await this.backUp();
+        return await this.backUp(among);
       }
       if (response.status !== 200) return false;
       if (this.backups.push(await response.text()) === 1) this.fullBackups++;
@@ -177,4 +180,20 @@ export class Copies {
       },
     };
   }
+}
+
+/** Restores a chain into a new database, and runs a query there. */
+export function restoredRows(
+  backups: readonly string[],
+  query: string,
+  request?: RestoreRequest,
+): Promise<string> {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
+    const parts = backups.map((part) => [part]);
+    const { open } = await restoreBackup(env, parts, { request });
+    const rows = await new TestConnection(open).query(query);
+    await open.close();
+    return rows;
+  });
 }

@@ -32,6 +32,7 @@ import type {
 import type { Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
 import type { Watches } from './watch.ts';
+import type { ShardMap } from '@themisdb/sharding';
 import type { Placement } from './placement.ts';
 
 /**
@@ -63,6 +64,11 @@ export interface Store {
   readonly fragments: { readonly shards: number; runner: FragmentRunner | undefined };
   readonly storedCode: StoredCodeHost;
   readonly placement: Placement | undefined;
+  /** For a transaction of `beginSnapshot` on all shards: the owners of the ring, and the error of each unavailable shard. */
+  shardsOf(snapshot: Transaction): {
+    readonly map: ShardMap;
+    readonly outages: ReadonlyMap<number, Error>;
+  };
   /**
    * Gives the retry of a conflicted transaction priority: other commits that would change what it read or
    * wrote must wait. Pass the returned lock to `begin`, and call the lock's `end` after the last attempt.
@@ -222,6 +228,8 @@ export interface ChangesRequest {
   readonly collection?: string | undefined;
   /** The caller ignores the collections for which this is false, so a shard that holds only those may be unavailable. */
   readonly needs?: ((collection: CollectionInfo) => boolean) | undefined;
+  /** Shards whose changes are left out, and which may therefore be unavailable. */
+  readonly omitsShards?: readonly number[] | undefined;
   /**
    * For a reader that wants only the entities at one ring token. If `shard` still owns it, no other log is read.
    * Pass a new `shard` only after a page without `hasMore`.

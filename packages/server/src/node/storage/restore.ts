@@ -6,6 +6,8 @@ import { embedded, envOf, openData } from './open.ts';
 import { whileRestoring } from './restore-marker.ts';
 
 export interface RestoreIntoOptions extends Omit<RestoreOptions, 'online' | 'request'> {
+  /** See `RestoreRequest.partial`. */
+  readonly partial?: boolean | undefined;
   /** The number of shards of the new database, which may differ from the original's. Default 1. */
   readonly shards?: number | undefined;
 }
@@ -30,12 +32,12 @@ export async function restoreInto(
 async function restoreOn(
   env: Env,
   parts: readonly Part[],
-  { shards, ...options }: RestoreIntoOptions,
+  { shards, partial, ...options }: RestoreIntoOptions,
 ): Promise<Restored> {
   const data = await openData('', { env, isRestoring: true, shards });
   const database = embedded(data);
   try {
-    const restored = await restore(database, parts, options);
+    const restored = await restore(database, parts, { ...options, request: { partial } });
     await data.store.checkpoint();
     return restored;
   } finally {

@@ -90,6 +90,7 @@ const chain = z
     backups: z.int(),
     bytes: z.int(),
     is_encrypted: z.boolean(),
+    is_partial: z.boolean(),
   })
   .meta({ id: 'BackupChain' });
 
@@ -171,6 +172,13 @@ export const backupJobRoutes: readonly Route[] = [
           to_ms: time.optional().meta({
             description: 'The point in time, in milliseconds since 1970. Default: the latest.',
           }),
+          partial: z
+            .boolean()
+            .optional()
+            .meta({
+              description:
+                'Whether to restore collections of which a partial backup may lack rows.',
+            }),
         })
         .meta({ id: 'RestoreRequest' }),
     },

@@ -113,7 +113,16 @@ export const replicationRoutes: readonly Route[] = [
       }),
     },
     responses: {
-      200: { description: 'The cluster is a primary.', schema: z.object({ up_to: upTo }) },
+      200: {
+        description: 'The cluster is a primary.',
+        schema: z.object({
+          up_to: upTo,
+          is_partial: z
+            .boolean()
+            .optional()
+            .meta({ description: 'Set if it also has later changes, of only some shards.' }),
+        }),
+      },
     },
     errors: ['BAD_REQUEST'],
     async handle(ctx, { body }) {
@@ -126,7 +135,10 @@ export const replicationRoutes: readonly Route[] = [
         body.detach === true ? 'detach' : body.force === true ? 'failover' : 'switchover',
         ctx.signal,
       );
-      return json(200, { up_to: position && new Date(position.timeMs).toISOString() });
+      return json(200, {
+        up_to: position && new Date(position.timeMs).toISOString(),
+        is_partial: position?.gap && true,
+      });
     },
   }),
   defineRoute({
@@ -153,6 +165,7 @@ export const replicationRoutes: readonly Route[] = [
         primary,
         after: z.string().optional(),
         partEnd: z.string().optional(),
+        gap: z.strictObject({ after: z.string(), collections: z.array(z.int()) }).optional(),
         known: z.array(z.int()),
       }),
     },

@@ -137,6 +137,8 @@ export interface Disk {
   makeDirectory(path: string): Promise<void>;
   /** Renames a file atomically, replacing the target if it exists. A real disk also renames folders. */
   rename(from: string, to: string): Promise<void>;
+  /** Gives a file a second name, which must be free. Some file systems refuse that with `DISK_IO`. */
+  link(from: string, to: string): Promise<void>;
   /** Removes a file, or a folder recursively. Succeeds if the path does not exist. */
   remove(
     path: string,

@@ -36,7 +36,7 @@ export * from './value.ts';
 export * from './digits.ts';
 export * from './serial.ts';
 export * from './short-lived-map.ts';
-export * from './text-file.ts';
+export * from './whole-files.ts';
 export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
 

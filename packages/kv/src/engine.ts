@@ -35,7 +35,7 @@ export interface KvEngine {
   /** Present in engines that store layers. Call the function `piecesOf`, which serves every engine. */
   piecesOf?(range: KvRange, options: ReadOptions): KvPiece[];
   /** Does the slow part of an `ingest` of this file in advance, so that other writes do not wait for it. */
-  prepareIngest?(file: Uint8Array): Promise<void>;
+  prepareIngest?(run: PackedRun): Promise<void>;
   /** The sorted runs of a region, relative to their limit. Above 1, loads should slow down for the merges. */
   congestion?(region: Uint8Array): number;
   /**
@@ -155,6 +155,8 @@ export interface PackedRun {
   readonly file: Uint8Array;
   /** Set if the file is to be read as `link` would with this header. */
   readonly header?: Uint8Array | undefined;
+  /** A durable copy of the file that never changes. The engine may share it instead of writing its own. */
+  readonly path?: string | undefined;
 }
 
 /** The entries and tombstones that one layer of an engine has in a range. */

@@ -34,7 +34,7 @@ export {
 } from './runs/block.ts';
 export { liveBlocks } from './runs/merge.ts';
 export { RadixSort } from './runs/radix-sort.ts';
-export { checksumOf, describeRun, readRun, RunWriter } from './runs/run-format.ts';
+export { checksumOf, describeRun, readRun, verifyRun, RunWriter } from './runs/run-format.ts';
 export {
   packEntries,
   packRuns,

@@ -45,9 +45,7 @@ export function prepareFiles(engine: KvEngine, batch: KvBatch): Promise<unknown>
   if (!batch.some(isBulkWrite)) return undefined;
   // After an error, the write makes another attempt, and reports its own.
   return Promise.allSettled(
-    batch.map(
-      async (write) => write.type === 'ingest' && (await engine.prepareIngest?.(write.file)),
-    ),
+    batch.map(async (write) => write.type === 'ingest' && (await engine.prepareIngest?.(write))),
   );
 }
 

@@ -118,7 +118,7 @@ export async function makeReplica(
   // A replica that was never added to a group has no state to rebuild.
   if (isLost || (rebuild && installing === undefined && log.state.replicaId > 0)) {
     const sources = [...new Set([...sourcesOf(log, membership()), ...(options.peers ?? [])])];
-    await fetchState({ env, log, shard, transport, sources, signal });
+    await fetchState({ env, log, machine, shard, transport, sources, signal });
   }
   await finishInstall({ env, log, machine, shard, signal, failsIfFull: options.rebuild });
   await removeSnapshotFiles(env.disk, shard);

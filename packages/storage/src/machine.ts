@@ -17,7 +17,7 @@ import { readPrepared, recover } from './log/recovery.ts';
 import { sharedFlush } from './log/shared-flush.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
-import { writesOfRun } from './format/regions.ts';
+import { keepsFile, writesOfRun } from './format/regions.ts';
 import { ShardRepair } from './log/range-repair.ts';
 
 /** Implements `StateMachine`, the interface through which the log drives a shard. */
@@ -104,6 +104,10 @@ export class ShardMachine implements StateMachine {
       await sharedFlush(engine);
       await this.#reload();
     });
+  }
+
+  keepsFile(run: PackedRun): boolean {
+    return keepsFile(run, this.#context.limits);
   }
 
   emptyState(membership: Uint8Array): PackedRun {

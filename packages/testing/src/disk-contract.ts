@@ -133,6 +133,16 @@ function names(check: Check): void {
     await file.close();
   });
 
+  check('a link outlives the first name, and replaces nothing', async (disk) => {
+    await (await create(disk, 'from', bytes(1))).close();
+    await disk.link('from', 'to');
+    await expect(disk.link('from', 'to')).rejects.toMatchObject({ code: 'DISK_IO' });
+    await disk.remove('from', { gradually: true });
+    const file = await disk.open('to', {});
+    expect(await file.read(0, 9)).toEqual(bytes(1));
+    await file.close();
+  });
+
   check('remove deletes files and whole folders, and ignores missing paths', async (disk) => {
     await disk.makeDirectory('a/b');
     await (await create(disk, 'a/b/f', bytes(1))).close();

@@ -306,7 +306,6 @@ export class BackupService {
     report,
   }: JobAttempt<RestoreRequest, RestoreCheckpoint>): Promise<JobOutcome> {
     if (checkpoint === undefined) await this.#flush(signal);
-    report({ phase: 'verifying', done: 0 });
     const plan = await this.repository(signal).plan(checkpoint?.timeMs ?? request.to_ms, signal);
     if (checkpoint === undefined) await save({ timeMs: plan.timeMs });
     const online: OnlineRestore = {

@@ -24,6 +24,8 @@ export interface WriteOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** A reader holds back this much until it is verified. */
+const blockBytes = 16 * 2 ** 20;
 const tailBytes = 256;
 const newline = 10;
 /** How far a writer may get ahead of its rate limit, or make up for lost time. */
@@ -54,38 +56,77 @@ export async function writeFile(
     if (!/^\{"\$end":\{[^{}]*\}\}$/.test(last)) throw endedEarly();
     end = (JSON.parse(last) as { $end: BackupEnd }).$end;
   }
-  const [cipher, hash] = [protection.cipher(), protection.checksum()];
-  let bytes = 0;
+  const cipher = protection.cipher();
+  const checksums = new BlockChecksums(protection);
   async function* stored(): AsyncGenerator<Uint8Array> {
     for await (const compressed of isCompressed(name)
       ? through(inspected(), createGzip(compression))
       : inspected()) {
       const chunk = cipher(compressed);
-      hash.update(chunk);
-      bytes += chunk.length;
+      checksums.add(chunk);
       yield chunk;
     }
   }
   await target.write(name, stored());
-  return { file: { name, bytes, sha256: hash.digest('hex') }, end: end! };
+  return { file: { name, bytes: checksums.bytes, sha256: checksums.finish() }, end: end! };
 }
 
-/** Yields the stored bytes of a file. @throws BACKUP_CORRUPT, at the end, if the checksum differs. */
+/** The checksums of the blocks of a file. The last block is shorter than the others, and may be empty. */
+class BlockChecksums {
+  readonly completed: string[] = [];
+  bytes = 0;
+  readonly #protection: FileProtection;
+  #hash: ReturnType<FileProtection['checksum']>;
+
+  constructor(protection: FileProtection) {
+    this.#protection = protection;
+    this.#hash = protection.checksum();
+  }
+
+  add(chunk: Uint8Array): void {
+    for (let at = 0; at < chunk.length;) {
+      const piece = chunk.subarray(at, at + blockBytes - (this.bytes % blockBytes));
+      this.#hash.update(piece);
+      at += piece.length;
+      this.bytes += piece.length;
+      if (this.bytes % blockBytes === 0) this.finish();
+    }
+  }
+
+  /** Ends the current block. */
+  finish(): readonly string[] {
+    this.completed.push(this.#hash.digest('hex'));
+    this.#hash = this.#protection.checksum();
+    return this.completed;
+  }
+}
+
+/** Yields the stored bytes of a file, each only after its block is verified. @throws BACKUP_CORRUPT */
 export async function* checkedBytes(
   target: BackupTarget,
   { name, sha256 }: BackupFile,
   protection: FileProtection,
 ): AsyncGenerator<Uint8Array> {
-  const hash = protection.checksum();
+  const checksums = new BlockChecksums(protection);
+  const held: Uint8Array[] = [];
+  let verified = 0;
+  const release = (): Uint8Array[] => {
+    for (; verified < checksums.completed.length; verified++)
+      if (checksums.completed[verified] !== sha256[verified])
+        throw damagedFile(target, name, 'is damaged: its checksum differs');
+    return held.splice(0);
+  };
   for await (const chunk of target.read(name)) {
-    hash.update(chunk);
-    yield chunk;
+    checksums.add(chunk);
+    // The end of this chunk may belong to the next block.
+    if (verified < checksums.completed.length) yield* release();
+    held.push(chunk);
   }
-  if (hash.digest('hex') === sha256) return;
-  throw damagedFile(target, name, 'is damaged: its checksum differs');
+  checksums.finish();
+  yield* release();
 }
 
-/** Yields the lines of a file. Verify the file first, because its checksum is known only at its end. */
+/** Yields the verified lines of a file. @throws BACKUP_CORRUPT */
 export async function* readFile(
   target: BackupTarget,
   file: BackupFile,

@@ -8,8 +8,8 @@ export interface BackupFile {
   /** The path within the target. */
   readonly name: string;
   readonly bytes: number;
-  /** The checksum of the stored bytes: an HMAC if the file is encrypted. */
-  readonly sha256: string;
+  /** The checksum of each block of the stored bytes: an HMAC if the file is encrypted. */
+  readonly sha256: readonly string[];
 }
 
 /** The description of one full or incremental backup. */
@@ -42,7 +42,7 @@ export interface StoredManifest extends Manifest {
   isSignedBy(keys: BackupKeys): boolean;
 }
 
-const format = 2;
+const format = 3;
 const envelope = z.object({
   format: z.int(),
   backup: z.unknown(),
@@ -53,7 +53,7 @@ const envelope = z.object({
 export const fileSchema: z.ZodType<BackupFile> = z.object({
   name: z.string().regex(/^(\w[\w.-]*\/)?\w[\w.-]*$/),
   bytes: z.int(),
-  sha256: z.string(),
+  sha256: z.array(z.string()),
 });
 
 const manifestSchema = z.object({

@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
+import { createHash, Hash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FolderTarget } from '../targets/folder-target.ts';
 import { manifestName } from './backup-writer.ts';
 import type { Manifest } from './manifest.ts';
@@ -98,6 +98,37 @@ test('retention keeps the last complete chain through an outage', async () => {
     { from_ms: 200, is_partial: false },
     { from_ms: 400, is_partial: true },
   ]);
+});
+
+test('a restore hashes each byte once, and gets none of a damaged block', async () => {
+  const repository = open();
+  const version = formatTimestamp(timestampOfMs(1));
+  const head = { to: version, version, timeMs: 1 } as BackupHead;
+  const writer = await repository.begin(head, undefined);
+  const lines = ['\n'.repeat(17 * 2 ** 20), '{"$end":{"count":0}}\n'];
+  const written = await writer.write('test', lines, { hasRuns: true });
+  await writer.commit(head, [written]);
+  let read = 0;
+  const restore = async (): Promise<void> => {
+    read = 0;
+    for await (const { length } of (await repository.plan(undefined)).parts[0]!()) read += length;
+  };
+  const update = vi.spyOn(Hash.prototype, 'update');
+  await restore();
+  const hashed = update.mock.calls.reduce((sum, [data]) => sum + Buffer.byteLength(data), 0);
+  update.mockRestore();
+  expect(read).toBe(written.file.bytes);
+  expect(hashed / read).toBeCloseTo(1);
+
+  const path = join(folder, written.file.name);
+  const stored = readFileSync(path);
+  stored[2 ** 24]! ^= 1;
+  writeFileSync(path, stored);
+  await expect(restore()).rejects.toThrow('its checksum differs');
+  expect(read).toBeLessThanOrEqual(2 ** 24);
+  writeFileSync(path, stored.subarray(0, 2 ** 24));
+  await expect(restore()).rejects.toThrow('truncated');
+  expect(read).toBe(0);
 });
 
 test('of two writers that continue the same backup, the second fails', async () => {

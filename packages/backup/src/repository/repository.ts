@@ -35,7 +35,7 @@ interface Chain {
   manifest(number: number): Promise<StoredManifest>;
 }
 
-/** The verified backups that lead to one point in time. */
+/** The backups that lead to one point in time. Their bytes are verified as they are read. */
 export interface RestorePlan {
   readonly parts: readonly Part[];
   /** The last version to restore. */
@@ -106,16 +106,11 @@ export class BackupRepository {
       if (last.source !== source) continue;
       await this.#authenticate(last);
       const numbers = Array.from({ length: chain.length }, (_, n) => n + 1);
-      const missing = [
-        ...numbers
-          .map((number) => manifestName({ chain: chain.name, number }))
-          .filter((name) => !chain.sizes.has(name)),
-        ...[...(await chain.manifest(1)).files, ...last.files]
-          .filter(({ name, bytes }) => chain.sizes.get(name) !== bytes)
-          .map(({ name }) => name),
-      ];
-      if (missing.length > 0)
-        throw damagedFile(this.target, missing[0]!, 'is missing or truncated');
+      const missing = numbers
+        .map((number) => manifestName({ chain: chain.name, number }))
+        .find((name) => !chain.sizes.has(name));
+      if (missing !== undefined) throw damagedFile(this.target, missing, 'is missing');
+      this.#mustHaveFiles(chain, [await chain.manifest(1), last]);
       return last;
     }
     return undefined;
@@ -165,12 +160,13 @@ export class BackupRepository {
   }
 
   /**
-   * Selects and verifies the backups for a restore to a time, by default the latest.
+   * Selects the backups for a restore to a time, by default the latest.
    * @throws BACKUP_NOT_FOUND
    */
   async plan(toMs: number | undefined, signal?: AbortSignal): Promise<RestorePlan> {
-    const manifests = await this.#manifestsOf(await this.#chainFor(toMs ?? Infinity), toMs);
-    await this.#verify(manifests, { signal });
+    const chain = await this.#chainFor(toMs ?? Infinity);
+    const manifests = await this.#manifestsOf(chain, toMs);
+    this.#mustHaveFiles(chain, manifests);
     const upTo = toMs === undefined ? undefined : formatTimestamp(timestampOfMs(toMs + 1) - 1n);
     const timeMs = Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs);
     const [from, to] = [timeMs, toMs ?? timeMs].map((ms) => new Date(ms).toISOString());
@@ -292,6 +288,12 @@ export class BackupRepository {
       manifests.push(manifest);
     }
     return manifests;
+  }
+
+  #mustHaveFiles({ sizes }: Chain, manifests: readonly Manifest[]): void {
+    for (const { name, bytes } of manifests.flatMap(({ files }) => files))
+      if (sizes.get(name) !== bytes)
+        throw damagedFile(this.target, name, 'is missing or truncated');
   }
 
   async #authenticate(manifest: StoredManifest): Promise<void> {

@@ -164,7 +164,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   await then.close();
 });
 
-test('damaged or missing files and an occupied target are rejected before anything is written', async () => {
+test('a damaged header, a missing file and an occupied target are rejected before anything is written', async () => {
   const file = join(
     target,
     filesIn(target).find((name) => name.includes('full'))!,

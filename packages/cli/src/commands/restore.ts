@@ -56,7 +56,7 @@ export const setupRestore: Setup = (command, terminal) => {
       `
 Without a target, the running cluster restores from its setting backup.target, and never overwrites a collection.
 With a folder or s3://bucket/prefix as the target, this command writes a new data folder for a server. The target
-can also be a file downloaded from the web console. Except for such a file, all checksums are verified first.
+can also be a file downloaded from the web console. Except for such a file, all checksums are verified.
 
 Examples:
   $ npx themisdb restore --collection orders --to 2026-12-17T18:00:00Z

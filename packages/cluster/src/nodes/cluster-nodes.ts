@@ -430,7 +430,8 @@ export class ClusterNodes {
   }
 
   #takeIntroduction(body: Uint8Array, { peer }: CallContext): Uint8Array {
-    this.#mustServe();
+    // A joining node that has lost a snapshot during its installation cannot start without the addresses.
+    if (this.hasOthers || this.isSecured) this.#mustServe();
     if (this.#members === undefined) {
       if (!this.isSecured || this.isAdmitted(peer.nodeId)) this.setHints(parsed(body));
       else this.#mustKnowMember(peer.nodeId);

@@ -42,7 +42,7 @@ export interface PlacedShard {
   readonly isLeaderless?: boolean;
 }
 
-/** A new replica needs this many times its size on disk, because it is downloaded before it is installed. */
+/** A new replica needs up to this many times its size on disk, because its small runs are copied at the installation. */
 export const roomPerByte = 2;
 
 export interface Move {

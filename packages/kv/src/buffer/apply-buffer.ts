@@ -17,6 +17,7 @@ import type {
   KvRange,
   KvSnapshot,
   KvStats,
+  PackedRun,
   ReadOptions,
   ScanOptions,
 } from '../engine.ts';
@@ -211,8 +212,8 @@ class ApplyBuffer implements KvEngine {
     ];
   }
 
-  async prepareIngest(file: Uint8Array): Promise<void> {
-    await this.#engine.prepareIngest?.(file);
+  async prepareIngest(run: PackedRun): Promise<void> {
+    await this.#engine.prepareIngest?.(run);
   }
 
   async prune(region: Uint8Array, keep: (block: KvBlock) => KvBlock): Promise<void> {

@@ -19,6 +19,7 @@ import type {
   KvRange,
   KvSnapshot,
   KvStats,
+  PackedRun,
   ReadOptions,
   ScanOptions,
   DamagedRange,
@@ -231,10 +232,10 @@ class LayeredEngine implements KvEngine {
       );
   }
 
-  async prepareIngest(bytes: Uint8Array): Promise<void> {
+  async prepareIngest({ file: bytes, path }: PackedRun): Promise<void> {
     const store = this.#store;
     store.mustBeOpen();
-    const file = await store.files.create(bytes);
+    const file = await store.files.create(bytes, path);
     if (store.isClosed || this.#prepared.has(bytes)) return await store.discard(file);
     const take = (): RunFile => {
       timer.cancel();

@@ -7,6 +7,7 @@ import {
   type DiskFile,
   emptyBytes,
   orElse,
+  writeFile,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { KvBlock } from '../engine.ts';
@@ -117,18 +118,17 @@ export class RunFiles {
     for (const id of ids) await this.#disk.remove(this.pathOf(id));
   }
 
-  /** Resolves when the file and its name are durable. After an error, it is removed. */
-  async create(bytes: Uint8Array): Promise<RunFile> {
+  /**
+   * Resolves when the file and its name are durable. After an error, it is removed.
+   * @param copy See `PackedRun.path`.
+   */
+  async create(bytes: Uint8Array, copy?: string): Promise<RunFile> {
     const disk = this.#disk;
     const file = new RunFile(this.#nextId++, describeRun(bytes));
     try {
-      const handle = await disk.open(this.pathOf(file.id), { create: true });
-      try {
-        await handle.write(0, bytes);
-        await handle.datasync();
-      } finally {
-        await handle.close();
-      }
+      const path = this.pathOf(file.id);
+      if (copy === undefined) await writeFile(disk, path, bytes);
+      else await disk.link(copy, path).catch(() => writeFile(disk, path, bytes));
       await disk.syncDirectory(this.#folder);
     } catch (error) {
       await this.remove(file);

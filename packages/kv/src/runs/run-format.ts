@@ -477,6 +477,12 @@ export async function damagedPartsOf(
   return hasIntactEnd ? parts : [...parts, { start: filterAt, ...allKeys }];
 }
 
+/** Checks all checksums of a run file, as `damagedPartsOf` does. @throws DATA_CORRUPT */
+export async function verifyRun(file: Uint8Array, pause: () => Promise<void>): Promise<void> {
+  if ((await damagedPartsOf(file, describeRun(file), pause)).length > 0)
+    throw failedChecksum(unnamed);
+}
+
 /** The length of the file that has this summary. */
 export function fileLengthOf(summary: RunSummary): number {
   const out = new ByteWriter();

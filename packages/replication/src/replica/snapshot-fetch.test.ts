@@ -52,6 +52,7 @@ async function withFetch(
   } as unknown as RawNode;
   const fetching = new SnapshotFetch({
     env,
+    machine: { keepsFile: () => true } as never,
     shard: 1,
     transport: transport as RaftTransport,
     step: (run) => run(core),

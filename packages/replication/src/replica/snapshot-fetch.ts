@@ -14,21 +14,21 @@ interface Incoming {
   busyMs: number;
 }
 
-/** Installing a chunk reads, checks, writes and syncs it, which takes about this many times as long as storing it. */
-const installCost = 1.25;
+/** Installing a chunk reads and links it, which takes about this many times as long as storing it. */
+const installCost = 0.5;
 
 /**
  * Downloads the snapshot that a leader announces, before the core sees the announcement. A newer
  * announcement cancels the current download.
  */
 export class SnapshotFetch {
-  readonly #context: Pick<ReplicaContext, 'env' | 'shard' | 'transport' | 'step'>;
+  readonly #context: Pick<ReplicaContext, 'env' | 'machine' | 'shard' | 'transport' | 'step'>;
   #incoming: Incoming | undefined;
   #isInstalling = false;
   #installedBytes = 0;
   #isClosed = false;
 
-  constructor(context: Pick<ReplicaContext, 'env' | 'shard' | 'transport' | 'step'>) {
+  constructor(context: Pick<ReplicaContext, 'env' | 'machine' | 'shard' | 'transport' | 'step'>) {
     this.#context = context;
   }
 
@@ -47,7 +47,7 @@ export class SnapshotFetch {
    * Handles an announcement from node `from`. The core receives `message` once the download is complete.
    */
   take(from: number, message: Message, snapshot: Snapshot): void {
-    const { env, shard, transport } = this.#context;
+    const { env, machine, shard, transport } = this.#context;
     // Ignore announcements during an installation. The leader is notified when it finishes, and may
     // then find another snapshot unnecessary.
     if (this.#isInstalling) return;
@@ -61,7 +61,7 @@ export class SnapshotFetch {
     previous?.stop.abort();
     const stop = new AbortController();
     const incoming =
-      previous?.id === id ? previous.snapshot : new IncomingSnapshot(env, { shard, id });
+      previous?.id === id ? previous.snapshot : new IncomingSnapshot(env, { shard, id }, machine);
     const current: Incoming = {
       id,
       snapshot: incoming,

@@ -30,7 +30,7 @@ export async function discardState(deps: {
   const place = { index: 0, term: 0, confState: emptyMembership.confState };
   const entries = machine.emptyState(encodeMembership(emptyMembership));
   const file = await retryWhileDiskIsFull(deps, () =>
-    writeSnapshotFile(env.disk, shard, { head: { id: 'nothing', ...place }, entries }),
+    writeSnapshotFile(env, shard, { head: { id: 'nothing', ...place }, entries }),
   );
   await log.saveState({ installing: { ...place, file }, changedAt: 0, vote: 0 });
   await finishInstall(deps);

@@ -1,4 +1,4 @@
-import { entriesOfBlock, readRun, type KvEntry } from '@themisdb/kv';
+import { describeRun, entriesOfBlock, readRun, type KvEntry, type PackedRun } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { makeSimEnv } from '@themisdb/testing';
 import { votersOnly } from '../contract/conf-state.ts';
@@ -11,6 +11,9 @@ const confState = votersOnly([1]);
 const entries = [1, 2, 3, 4].map((n) => {
   return { key: Uint8Array.of(n), value: new Uint8Array(600).fill(n) };
 });
+
+/** The runs that begin with an even key get files of their own. */
+const machine = { keepsFile: ({ file }: PackedRun) => describeRun(file).first[0]! % 2 === 0 };
 
 /** Serves one entry per chunk, starting after the requested key. */
 const transport: Pick<RaftTransport, 'fetchSnapshot'> = {
@@ -31,7 +34,7 @@ test.each([
 ] as const)('a fetch that failed with $code at $operation resumes without gaps', async (fault) => {
   const env = makeSimEnv(1);
   await env.run(async () => {
-    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
+    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' }, machine);
     const fetch = (): Promise<unknown> =>
       incoming.fetch(transport as RaftTransport, 2, new AbortController().signal);
     env.disk.fail(fault);
@@ -52,10 +55,27 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   async (seed) => {
     const env = makeSimEnv(seed);
     await env.run(async () => {
-      const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
+      const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' }, machine);
       await incoming.fetch(transport as RaftTransport, 2, new AbortController().signal);
       env.crash();
-      expect(await env.disk.exists(incoming.file)).toBe(true);
+      expect(await isSnapshotIntact(env.disk, incoming.file)).toBe(true);
+    });
+  },
+);
+
+test.each(['is gone', 'is damaged', 'is cut short'])(
+  'a snapshot whose run file %s is not intact',
+  (how) => {
+    const env = makeSimEnv(1);
+    return env.run(async () => {
+      const { disk } = env;
+      const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' }, machine);
+      await incoming.fetch(transport, 2, new AbortController().signal);
+      const { path } = disk.files().at(-1)!;
+      if (how === 'is gone') await disk.remove(path);
+      else if (how === 'is damaged') disk.flipBit(path, 300, 1);
+      else disk.plant(path, disk.peek(path).subarray(0, 300));
+      expect(await isSnapshotIntact(disk, incoming.file)).toBe(false);
     });
   },
 );
@@ -70,7 +90,7 @@ test.each([3, 5])('a snapshot of four entries that claims to have %i is incomple
     },
   };
   return env.run(async () => {
-    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
+    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' }, machine);
     const { signal } = new AbortController();
     await expect(incoming.fetch(lying as RaftTransport, 2, signal)).rejects.toMatchObject({
       code: 'DATA_CORRUPT',
@@ -106,7 +126,7 @@ test.each([
     },
   };
   return env.run(async () => {
-    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' });
+    const incoming = new IncomingSnapshot(env, { shard: 1, id: 'x' }, machine);
     const { signal } = new AbortController();
     await expect(incoming.fetch(wrong as RaftTransport, 2, signal)).rejects.toMatchObject({
       code: 'DATA_CORRUPT',

@@ -1,13 +1,23 @@
-import { describeRun, type PackedRun } from '@themisdb/kv';
-import { compareBytes, hasCode, type Disk, type DiskFile, type Env } from '@themisdb/base';
+import { describeRun, verifyRun, type PackedRun } from '@themisdb/kv';
+import {
+  compareBytes,
+  hasCode,
+  readFile,
+  writeFile,
+  type Disk,
+  type DiskFile,
+  type Env,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { SentRun } from '@themisdb/storage';
+import type { SentRun, StateMachine } from '@themisdb/storage';
 import type { RaftTransport } from '../contract/contract.ts';
 import {
   decodeChunk,
   encodeChunk,
   encodeEnd,
   encodeHead,
+  verifiedChunk,
+  type Chunk,
   type SnapshotHead,
 } from './snapshot-chunks.ts';
 
@@ -23,32 +33,41 @@ const unsyncedBytesMax = 2 * 2 ** 20;
  * is complete and durable, so an interrupted fetch changes nothing. The next attempt resumes where the
  * last one ended. After a disk error the download restarts with a new file, because the old file's
  * contents are unknown.
+ *
+ * A run that the engine keeps as a file is stored beside its chunk, in a file of its own. The installation gives that file
+ * a second name, so its bytes are verified once and written once.
  */
 export class IncomingSnapshot {
   readonly file: string;
   /** The estimated share that has been downloaded. */
   share = 0;
   readonly #disk: Disk;
+  readonly #timers: Env['timers'];
+  readonly #machine: Pick<StateMachine, 'keepsFile'> | undefined;
   readonly #shard: number;
   readonly #id: string | undefined;
   #head: SnapshotHead | undefined;
   #position = 0;
+  #runBytes = 0;
   #count = 0;
   #after: Uint8Array | undefined;
 
   constructor(
-    env: Pick<Env, 'disk'>,
+    env: Pick<Env, 'disk' | 'timers'>,
     place: { readonly shard: number; readonly id: string | undefined },
+    machine?: Pick<StateMachine, 'keepsFile'>,
   ) {
+    this.#timers = env.timers;
+    this.#machine = machine;
     this.#disk = env.disk;
     this.#shard = place.shard;
     this.#id = place.id;
     this.file = snapshotFile(place.shard, place.id ?? 'rebuild');
   }
 
-  /** The number of bytes downloaded so far. */
+  /** The size of the runs that were downloaded so far. */
   get bytes(): number {
-    return this.#position;
+    return this.#runBytes;
   }
 
   /** Resolves with the snapshot's header once the whole snapshot is durable. */
@@ -75,8 +94,12 @@ export class IncomingSnapshot {
       const request = { shard: this.#shard, id, after: this.#after };
       let synced = this.#position;
       for await (const bytes of transport.fetchSnapshot(from, request, signal)) {
-        const isEnd = this.#check(bytes);
-        await this.#write(file, bytes);
+        const chunk = await verifiedChunk(bytes, () => this.#timers.yield());
+        const isEnd = this.#check(chunk);
+        await this.#write(
+          file,
+          chunk.type === 'run' ? await this.#storeRun(chunk.run, bytes) : bytes,
+        );
         if (!isEnd && this.#position - synced < unsyncedBytesMax) continue;
         synced = this.#position;
         await file.datasync();
@@ -94,12 +117,22 @@ export class IncomingSnapshot {
 
   async #forget(): Promise<void> {
     this.#head = this.#after = undefined;
-    this.#position = this.#count = this.share = 0;
-    await this.#disk.remove(this.file);
+    this.#position = this.#runBytes = this.#count = this.share = 0;
+    await removeFiles(this.#disk, (snapshot) => snapshot === this.file);
   }
 
-  #check(bytes: Uint8Array): boolean {
-    const chunk = decodeChunk(bytes);
+  /** Returns what remains to be written of the chunk. */
+  async #storeRun(run: SentRun, chunk: Uint8Array): Promise<Uint8Array> {
+    this.#runBytes += run.file.length;
+    if (this.#machine?.keepsFile(run) !== true) return chunk;
+    const path = runFile(this.file, this.#position);
+    // The engine may share the file of an earlier attempt.
+    await this.#disk.remove(path);
+    await writeFile(this.#disk, path, run.file);
+    return chunk.subarray(0, -run.file.length);
+  }
+
+  #check(chunk: Chunk): boolean {
     if (chunk.type === 'run') {
       this.#checkRun(chunk.run);
       this.share = Math.max(this.share, chunk.run.share ?? 0);
@@ -142,11 +175,11 @@ export class IncomingSnapshot {
  * Writes a small, locally built snapshot for `finishInstall`. Resolves with its path once it is durable.
  */
 export async function writeSnapshotFile(
-  disk: Disk,
+  env: Pick<Env, 'disk' | 'timers'>,
   shard: number,
   { head, entries }: { readonly head: SnapshotHead; readonly entries: PackedRun },
 ): Promise<string> {
-  const incoming = new IncomingSnapshot({ disk }, { shard, id: head.id });
+  const incoming = new IncomingSnapshot(env, { shard, id: head.id });
   const chunks = [
     encodeHead(head),
     encodeChunk({ ...entries, position: entries.region }),
@@ -165,8 +198,12 @@ export function snapshotFile(shard: number, id: string): string {
   return `${folder}/${shard}-${id}`;
 }
 
+function runFile(snapshot: string, chunkPosition: number): string {
+  return `${snapshot}.${chunkPosition}`;
+}
+
 /**
- * Reads the entries of a complete snapshot file.
+ * Reads the runs of a complete snapshot file, without verifying them again.
  * @throws DATA_CORRUPT if the file is truncated or damaged.
  */
 export async function* readSnapshotFile(
@@ -176,6 +213,7 @@ export async function* readSnapshotFile(
 ): AsyncIterable<PackedRun> {
   const file = await disk.open(path, { readOnly: true });
   try {
+    let runBytes = 0;
     for (let position = 0; ;) {
       const head = await file.read(position, lengthBytes);
       if (head.length < lengthBytes)
@@ -183,9 +221,17 @@ export async function* readSnapshotFile(
       const length = new DataView(head.buffer, head.byteOffset).getUint32(0);
       const chunk = decodeChunk(await file.read(position + lengthBytes, length));
       if (chunk.type === 'end') return;
-      if (chunk.type === 'run') yield chunk.run;
+      if (chunk.type === 'run') {
+        const own = runFile(path, position);
+        const run =
+          chunk.run.file.length > 0
+            ? chunk.run
+            : { ...chunk.run, path: own, file: await readFile(disk, own) };
+        yield run;
+        runBytes += run.file.length;
+        onProgress?.(runBytes);
+      }
       position += lengthBytes + length;
-      onProgress?.(position);
     }
   } finally {
     await file.close();
@@ -195,7 +241,8 @@ export async function* readSnapshotFile(
 /** Whether the snapshot file exists and is complete and undamaged. */
 export async function isSnapshotIntact(disk: Disk, path: string): Promise<boolean> {
   try {
-    for await (const _ of readSnapshotFile(disk, path));
+    for await (const { file } of readSnapshotFile(disk, path))
+      await verifyRun(file, () => Promise.resolve());
     return true;
   } catch (error) {
     if (hasCode(error, 'FILE_NOT_FOUND', 'DATA_CORRUPT')) return false;
@@ -204,9 +251,13 @@ export async function isSnapshotIntact(disk: Disk, path: string): Promise<boolea
 }
 
 /** Removes the shard's abandoned and installed snapshot files, except `keep`. */
-export async function removeSnapshotFiles(disk: Disk, shard: number, keep?: string): Promise<void> {
+export function removeSnapshotFiles(disk: Disk, shard: number, keep?: string): Promise<void> {
+  return removeFiles(disk, (each) => each.startsWith(snapshotFile(shard, '')) && each !== keep);
+}
+
+async function removeFiles(disk: Disk, isRemoved: (snapshot: string) => boolean): Promise<void> {
   for (const name of await disk.list(folder)) {
     const path = `${folder}/${name}`;
-    if (name.startsWith(`${shard}-`) && path !== keep) await disk.remove(path, { gradually: true });
+    if (isRemoved(path.split('.', 1)[0]!)) await disk.remove(path, { gradually: true });
   }
 }

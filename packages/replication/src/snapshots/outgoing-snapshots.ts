@@ -97,8 +97,9 @@ export class OutgoingSnapshots {
         signal.throwIfAborted();
         this.#mustHold(held);
         count += describeRun(chunk.file).entries;
-        yield encodeChunk(chunk);
-        await this.#pause(chunk.file.length, clock.monotonicMs() - sinceMs, signal);
+        const bytes = encodeChunk(chunk);
+        yield bytes;
+        await this.#pause(bytes.length, clock.monotonicMs() - sinceMs, signal);
         sinceMs = clock.monotonicMs();
       }
       this.#mustHold(held);

@@ -1,5 +1,6 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import type { StateMachine } from '@themisdb/storage';
 import type { RaftTransport } from '../contract/contract.ts';
 import { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { ReplicaLog } from '../log/replica-log.ts';
@@ -14,6 +15,7 @@ const pauseMs = 500;
 export async function fetchState(deps: {
   readonly env: Env;
   readonly log: ReplicaLog;
+  readonly machine?: StateMachine;
   readonly shard: number;
   readonly transport: RaftTransport;
   /** The ids of the nodes to try. */
@@ -28,7 +30,7 @@ export async function fetchState(deps: {
     signal.throwIfAborted();
     const from = sources[attempt % sources.length]!;
     try {
-      const incoming = new IncomingSnapshot(env, { shard, id: undefined });
+      const incoming = new IncomingSnapshot(env, { shard, id: undefined }, deps.machine);
       const { index, term, confState } = await incoming.fetch(transport, from, signal);
       // A node outside the group serves an empty snapshot at index 0.
       if (index > 0 && index >= log.cache.before.index) {

@@ -5,7 +5,13 @@ import { makeMessage, type Entry, type Message, type MessageType } from '@themis
 import { votersOnly } from '../contract/conf-state.ts';
 import { decodeFrame, encodeFrame } from './message-codec.ts';
 import { decodeState, encodeState, type ReplicaState } from '../log/state-record.ts';
-import { decodeChunk, encodeChunk, encodeEnd, encodeHead } from '../snapshots/snapshot-chunks.ts';
+import {
+  decodeChunk,
+  verifiedChunk,
+  encodeChunk,
+  encodeEnd,
+  encodeHead,
+} from '../snapshots/snapshot-chunks.ts';
 import { sentRun } from '../testing/sent-run.ts';
 
 const seeds = seedsByEffort(2, 5, 10);
@@ -128,7 +134,7 @@ test('a state record survives a round trip', () => {
   );
 });
 
-test('every flipped bit of a chunk is found', () => {
+test('every flipped bit of a chunk is found', async () => {
   const entries = [{ key: Uint8Array.of(1, 2), value: Uint8Array.of(3) }];
   const confState = votersOnly([1]);
   const head = { id: 'x', index: 5, term: 2, confState };
@@ -142,7 +148,9 @@ test('every flipped bit of a chunk is found', () => {
     for (let bit = 0; bit < 8 * chunk.length; bit++) {
       const damaged = chunk.slice();
       damaged[bit >> 3]! ^= 1 << (bit & 7);
-      expect(() => decodeChunk(damaged)).toThrow(expect.objectContaining({ code: 'DATA_CORRUPT' }));
+      await expect(verifiedChunk(damaged, async () => {})).rejects.toMatchObject({
+        code: 'DATA_CORRUPT',
+      });
     }
   }
 });

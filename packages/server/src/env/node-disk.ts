@@ -1,6 +1,7 @@
 import { accessSync, constants, mkdirSync, readSync, statSync, write } from 'node:fs';
 import {
   access,
+  link,
   mkdir,
   open,
   readdir,
@@ -51,6 +52,7 @@ export function makeNodeDisk(root: string): Disk {
       await attempt('makeDirectory', path, mkdir(native(path), { recursive: true, mode: 0o700 }));
     },
     rename: async (from, to) => attempt('rename', from, rename(native(from), native(to))),
+    link: async (from, to) => attempt('link', from, link(native(from), native(to))),
     async remove(path, options) {
       assert(path !== '', 'the root folder cannot be removed');
       if (options?.gradually === true) await removal.tryRemove(native(path)).catch(() => undefined);

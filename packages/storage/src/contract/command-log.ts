@@ -98,6 +98,8 @@ export interface StateMachine {
    * crash.
    */
   install(runs: AsyncIterable<PackedRun>): Promise<void>;
+  /** Whether `install` stores this run as a file, and so makes use of its `path`. */
+  keepsFile(run: PackedRun): boolean;
   /** Returns a snapshot for `install` that contains only the given membership. */
   emptyState(membership: Uint8Array): PackedRun;
   readonly repair: RangeRepair;

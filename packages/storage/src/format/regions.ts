@@ -24,16 +24,17 @@ export function sentFileBytes({ bulkBytesMin }: StoreLimits): number {
   return 4 * bulkBytesMin;
 }
 
-/** Returns the writes that add the entries of a run file. Small regions are not worth a file. */
-export function writesOfRun(
-  { region, file, header }: PackedRun,
-  { bulkBytesMin }: StoreLimits,
-): LoggedWrite[] {
+/** Whether a run is stored as a file. Small regions are not worth one. */
+export function keepsFile({ region, file }: PackedRun, { bulkBytesMin }: StoreLimits): boolean {
   const of = spaceOf(region);
-  if (
+  return (
     of === space.staged ||
     (file.length >= bulkBytesMin / 4 && of !== space.meta && of !== space.txn)
-  )
-    return [{ type: 'ingest', region, file, header }];
-  return unpackRun({ region, file, header });
+  );
+}
+
+/** Returns the writes that add the entries of a run file. */
+export function writesOfRun(run: PackedRun, limits: StoreLimits): LoggedWrite[] {
+  const { region, file, header, path } = run;
+  return keepsFile(run, limits) ? [{ type: 'ingest', region, file, header, path }] : unpackRun(run);
 }

@@ -29,6 +29,7 @@ export interface SimDiskOptions {
  * started.
  */
 export class SimDisk implements Disk, DiskOperationRunner {
+  bytesWritten = 0;
   readonly #scheduler: SimScheduler;
   readonly #prng: Prng;
   readonly #trace: Trace;
@@ -84,6 +85,16 @@ export class SimDisk implements Disk, DiskOperationRunner {
     });
   }
 
+  async link(from: string, to: string): Promise<void> {
+    assertDiskPath(to);
+    return this.perform('link', from, to, () => {
+      this.#mustBeFolder('link', parentPath(to));
+      if (this.#tree.get(to) !== undefined) throw simError('DISK_IO', 'link', to);
+      this.#tree.link(to, this.#openInode(from, false));
+      return done;
+    });
+  }
+
   async remove(path: string): Promise<void> {
     assert(path !== '', 'the root folder cannot be removed');
     return this.perform('remove', path, '', () => {
@@ -123,7 +134,7 @@ export class SimDisk implements Disk, DiskOperationRunner {
   }
 
   usedBytes(): number {
-    return this.#tree.files().reduce((sum, [, inode]) => sum + inode.size, 0);
+    return this.#tree.inodes().reduce((sum, inode) => sum + inode.size, 0);
   }
 
   /** Multiplies the duration of all later operations by `factor`. */
@@ -172,7 +183,7 @@ export class SimDisk implements Disk, DiskOperationRunner {
     this.#life++;
     this.#trace.add(`${this.#scheduler.nowMs} disk crash`);
     this.#tree.crash(prng);
-    for (const [, inode] of this.#tree.files()) inode.crash(prng);
+    for (const inode of this.#tree.inodes()) inode.crash(prng);
   }
 
   /** Simulates a process kill: like `crash`, but all written data survives. */

@@ -13,6 +13,7 @@ export type DiskOperation =
   | 'exists'
   | 'makeDirectory'
   | 'rename'
+  | 'link'
   | 'remove'
   | 'availableBytes'
   | 'syncDirectory';

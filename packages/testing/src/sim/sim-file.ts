@@ -7,6 +7,7 @@ export interface DiskOperationRunner {
   /** Incremented at each crash. */
   readonly life: number;
   /** Space left for files to grow into. */
+  bytesWritten: number;
   freeBytes(): number;
   /**
    * Runs one operation. `start` applies the change immediately and returns a function that produces the
@@ -55,6 +56,7 @@ export class SimFile implements DiskFile {
   }
 
   write(position: number, bytes: Uint8Array): Promise<void> {
+    this.#disk.bytesWritten += bytes.length;
     const note = bytesNote(position, bytes);
     return this.#change(
       'write',

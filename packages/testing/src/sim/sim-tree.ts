@@ -40,6 +40,11 @@ export class SimTree {
     return [...this.#current].filter((entry): entry is [string, SimInode] => entry[1] !== 'folder');
   }
 
+  /** Lists each file once, however many names it has. */
+  inodes(): SimInode[] {
+    return [...new Set(this.#current.values())].filter((node) => node !== 'folder');
+  }
+
   link(path: string, node: TreeNode): void {
     this.#change(parentPath(path), (names) => names.set(path, node));
   }

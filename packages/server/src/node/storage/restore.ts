@@ -1,4 +1,4 @@
-import { restore, type Part, type Restored, type RestoreOptions } from '@themisdb/backup';
+import { readHead, restore, type Part, type Restored, type RestoreOptions } from '@themisdb/backup';
 import { readdir } from 'node:fs/promises';
 import { silentLog, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -25,6 +25,8 @@ export async function restoreInto(
   options: RestoreIntoOptions = {},
 ): Promise<Restored> {
   await mustBeEmpty(folder);
+  // A backup whose start cannot be read leaves the folder untouched.
+  await readHead(parts[0]!);
   const env = envOf(folder, { log: silentLog });
   return whileRestoring(env.disk, () => restoreOn(env, parts, options));
 }

@@ -1,12 +1,9 @@
 // A source cluster with each kind of copy: a standby, a subscriber and a chain of backups.
-import { restoreBackup } from '@themisdb/backup/testing';
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import type { FollowerBody, ReplicationBody, RestoreRequest } from '@themisdb/protocol';
+import type { FollowerBody, ReplicationBody } from '@themisdb/protocol';
 import type { NodeOptions } from '@themisdb/server/node';
 import { sqlError } from '@themisdb/sql';
-import { TestConnection } from '@themisdb/sql-session/testing';
-import { makeSimEnv } from '@themisdb/testing';
 import type { ServerCluster } from '../servers/server-cluster.ts';
 import { SqlConnection, SqlFailure } from '../sql/connection.ts';
 import { urlOf, type SimServer } from '../world/sim-server.ts';
@@ -180,20 +177,4 @@ export class Copies {
       },
     };
   }
-}
-
-/** Restores a chain into a new database, and runs a query there. */
-export function restoredRows(
-  backups: readonly string[],
-  query: string,
-  request?: RestoreRequest,
-): Promise<string> {
-  const env = makeSimEnv(1);
-  return env.run(async () => {
-    const parts = backups.map((part) => [part]);
-    const { open } = await restoreBackup(env, parts, { request });
-    const rows = await new TestConnection(open).query(query);
-    await open.close();
-    return rows;
-  });
 }

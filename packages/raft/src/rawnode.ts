@@ -205,6 +205,11 @@ export class RawNode {
     return this.#raft.step(makeMessage(MessageType.ForgetLeader, {}));
   }
 
+  /** Makes a leader a follower of nobody, without waiting for its next check of the quorum. */
+  stepDown(): void {
+    if (this.#raft.isLeader) becomeFollower(this.#raft, this.#raft.term, NONE);
+  }
+
   /** Makes a leader send the entries that `Storage.entries` has withheld. */
   sendPendingEntries(): void {
     if (this.#raft.isLeader) broadcastNewEntries(this.#raft);

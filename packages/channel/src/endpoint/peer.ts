@@ -48,6 +48,8 @@ export interface Peer {
     options?: CallOptions,
   ): Promise<DuplexResponse>;
   send(operation: string, body: Uint8Array): boolean;
+  /** Breaks the channel, if it is up. The next attempt waits at least `pauseMs`. */
+  disconnect(pauseMs: number): void;
   /** Calls `listener` on every change of state, with the error that brought the channel down. */
   onChange(listener: (state: PeerState, error: ThemisError | undefined) => void): void;
   close(): Promise<void>;
@@ -122,6 +124,12 @@ export class ConnectingPeer implements Peer {
 
   onChange(listener: (state: PeerState, error: ThemisError | undefined) => void): void {
     this.#listeners.push(listener);
+  }
+
+  disconnect(pauseMs: number): void {
+    if (this.#channel === undefined) return;
+    this.#nextAtMs = this.#options.env.clock.monotonicMs() + pauseMs;
+    this.#connection!.destroy();
   }
 
   async close(): Promise<void> {
@@ -230,7 +238,7 @@ export class ConnectingPeer implements Peer {
     if (this.#state === 'up' && nowMs - this.#upAtMs >= backoffMaxMs) this.#failures = 0;
     this.#failures++;
     const capMs = Math.min(backoffMinMs * 2 ** this.#failures, backoffMaxMs);
-    const delayMs = env.random.float() * capMs;
+    const delayMs = Math.max(env.random.float() * capMs, this.#nextAtMs - nowMs);
     this.#nextAtMs = nowMs + delayMs;
     this.#timer = env.timers.after(delayMs, () => this.#connect());
     if (!this.#mayBeStarting(error, nowMs)) this.#logDown(error);

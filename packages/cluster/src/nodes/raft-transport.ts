@@ -97,6 +97,10 @@ export class ChannelTransport implements RaftTransport {
     this.#flush(to, heartbeat);
   }
 
+  disconnect(node: number, pauseMs: number): void {
+    this.#options.peerOf(node)?.disconnect(pauseMs);
+  }
+
   async *fetchSnapshot(
     from: number,
     request: SnapshotRequest,

@@ -19,6 +19,8 @@ export interface RaftTransport {
    * and needlessly wake its idle (quiesced) Raft groups.
    */
   sendHeartbeat(to: number, heartbeat: NodeHeartbeat): void;
+  /** Breaks the connection to a node, which fails the calls that wait for it, and connects again after a pause. */
+  disconnect?(node: number, pauseMs: number): void;
   /**
    * Streams the chunks of a snapshot from node `from`, resuming after the key `request.after`. The
    * iteration fails if that node no longer holds the snapshot or the connection closes.

@@ -69,6 +69,13 @@ export class Group {
     return replicaOn(this.#membership, node);
   }
 
+  /** Always false in a joint configuration. */
+  isQuorum(replicas: readonly number[]): boolean {
+    const { voters, votersOutgoing } = this.#membership.confState;
+    const present = voters.filter((id) => replicas.includes(id)).length;
+    return votersOutgoing.length === 0 && 2 * present > voters.length;
+  }
+
   isActive(replica: number, asOfMs?: number): boolean {
     return replica === this.#log.state.replicaId || this.activity.isActive(replica, asOfMs);
   }

@@ -104,7 +104,7 @@ export class Quiescence {
     const isFresh =
       node.matches > matches &&
       machine.applied.index >= sleep.index &&
-      this.#isQuorum([log.state.replicaId, ...sleep.peers.keys()]);
+      this.#context.group.isQuorum([log.state.replicaId, ...sleep.peers.keys()]);
     return isFresh ? node.matchedAfterMs : Number.NEGATIVE_INFINITY;
   }
 
@@ -191,7 +191,7 @@ export class Quiescence {
       if (member?.match !== state.lastIndex || member.state !== 'replicate') return undefined;
       followers.set(id, node);
     }
-    return this.#isQuorum([log.state.replicaId, ...followers.keys()]) ? followers : undefined;
+    return group.isQuorum([log.state.replicaId, ...followers.keys()]) ? followers : undefined;
   }
 
   #follow({ from, messages }: RaftBatch): void {
@@ -235,23 +235,11 @@ export class Quiescence {
     if (isStopped) return;
     this.#assertUnchanged(sleep);
     this.#deps.startTicking();
-    if (sleep.leader === undefined) return this.#catchUpLeader(sleep);
+    if (sleep.leader === undefined) return;
     if (sender !== undefined && sleep.peers.has(sender)) return;
     this.#catchUpFollower(sleep.leader.node);
     // Wake the leader too, because it may not have received the message that woke this follower.
     if (sender !== undefined) for (const id of sleep.peers.keys()) this.#deps.send(id, []);
-  }
-
-  /**
-   * Handles an idle leader that wakes because too many followers have gone silent. It is given the ticks of
-   * the election timeout that has already passed, so that it steps down without waiting for another one.
-   */
-  #catchUpLeader({ peers }: Sleep): void {
-    const { heartbeats, step } = this.#deps;
-    const heard = [this.#context.log.state.replicaId];
-    for (const [id, node] of peers) if (!heartbeats.isSilent(node)) heard.push(id);
-    if (heard.length > peers.size || this.#isQuorum(heard)) return;
-    step((core) => tickTimes(core, this.#ticks.election));
   }
 
   /** Gives a waking follower the ticks that it missed while it was quiesced (invariant 2). */
@@ -276,12 +264,6 @@ export class Quiescence {
     const rank = voters.filter((id) => id < log.state.replicaId).length;
     const turn = (rank + shard) % Math.max(1, voters.length);
     return 1 + turn * Math.max(1, Math.floor(this.#ticks.election / (voters.length + 1)));
-  }
-
-  #isQuorum(replicas: readonly number[]): boolean {
-    const { voters, votersOutgoing } = this.#context.group.membership.confState;
-    const present = voters.filter((id) => replicas.includes(id)).length;
-    return votersOutgoing.length === 0 && 2 * present > voters.length;
   }
 
   #assertUnchanged({ term, index }: Sleep): void {

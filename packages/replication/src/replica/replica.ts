@@ -152,7 +152,7 @@ export class RaftReplica implements Replica {
       node,
       markUrgent: () => this.#loop.markUrgent(),
     });
-    this.#roles = new Roles(context, { reads: this.#reads, proposals: this.proposals });
+    this.#roles = new Roles(context, { reads: this.#reads, proposals: this.proposals, heartbeats });
     context.group.onChange = () => {
       heartbeats.membersChanged();
       quiescence.wake();
@@ -337,6 +337,7 @@ export class RaftReplica implements Replica {
     this.#loop.greet(this.#peers.toGreet());
     const hasLed = this.isElected;
     this.#loop.step((core) => {
+      if (hasLed && this.#hasLostQuorum) core.stepDown();
       core.tick();
       this.#forgetSilentLeader(core);
       this.#leaveJointMembers(core, nowMs);
@@ -479,6 +480,16 @@ export class RaftReplica implements Replica {
     this.#roles.notifyListeners();
     this.#renewal = undefined;
     this.#loop.resume();
+  }
+
+  /** Whether most voters have been silent for an election timeout. The core's periodic check takes up to two. */
+  get #hasLostQuorum(): boolean {
+    const { group } = this.#context;
+    const { heartbeats } = this.#deps.ticker;
+    const heard = group.membership.confState.voters.filter(
+      (id) => group.isActive(id) || !heartbeats.isSilent(heartbeats.peer(group.nodeOf(id)!)),
+    );
+    return group.jointMs === undefined && !group.isQuorum(heard);
   }
 
   /**

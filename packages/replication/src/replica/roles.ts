@@ -1,6 +1,7 @@
 import { assert } from '@themisdb/base/shared-state';
 import { StateType, type Ready, type SoftState } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
+import type { NodeHeartbeats } from '../transport/node-heartbeats.ts';
 import type { Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
 
@@ -9,15 +10,21 @@ export class Roles {
   readonly #context: ReplicaContext;
   readonly #reads: Reads;
   readonly #proposals: Proposals;
+  readonly #heartbeats: NodeHeartbeats;
   readonly #listeners = new Set<() => void>();
 
   constructor(
     context: ReplicaContext,
-    deps: { readonly reads: Reads; readonly proposals: Proposals },
+    deps: {
+      readonly reads: Reads;
+      readonly proposals: Proposals;
+      readonly heartbeats: NodeHeartbeats;
+    },
   ) {
     this.#context = context;
     this.#reads = deps.reads;
     this.#proposals = deps.proposals;
+    this.#heartbeats = deps.heartbeats;
   }
 
   onChange(listener: () => void): () => void {
@@ -77,8 +84,10 @@ export class Roles {
   }
 
   #changed({ lead, raftState }: SoftState, term: number): void {
-    const { state } = this.#context;
+    const { state, group } = this.#context;
     const hasLed = state.leading !== undefined;
+    const deposed = hasLed || lead === state.leader ? undefined : group.nodeOf(state.leader);
+    if (deposed !== undefined) this.#heartbeats.peer(deposed).isDeposed = true;
     state.leader = lead;
     if (raftState === StateType.Leader)
       state.leading ??= { term, index: state.lastIndex, isReady: false };

@@ -59,6 +59,10 @@ export class PeerNode {
   last: NodeHeartbeat | undefined;
   heardTick: number = Number.NEGATIVE_INFINITY;
   heardMs: number = Number.NEGATIVE_INFINITY;
+  /** The tick at which the peer last echoed a new heartbeat, which shows that both directions work. */
+  answeredTick: number = Number.POSITIVE_INFINITY;
+  /** Whether a replica here has given the peer up as its leader since then. */
+  isDeposed = false;
   /** The tick at which the peer last resumed after a pause, other than a restart. */
   resumedTick: number = Number.NEGATIVE_INFINITY;
   /**
@@ -80,7 +84,7 @@ export class PeerNode {
 export interface NodeHeartbeatsDeps {
   readonly env: Pick<Env, 'clock' | 'random'>;
   readonly timing: Timing;
-  readonly transport: Pick<RaftTransport, 'sendHeartbeat'>;
+  readonly transport: Pick<RaftTransport, 'sendHeartbeat' | 'disconnect'>;
   /** Lists the other nodes of all groups. Called only after `membersChanged`. */
   readonly listPeers: () => ReadonlySet<number>;
   /** Called when a heartbeat arrives from a node that is new, was silent, or has restarted. */
@@ -137,7 +141,8 @@ export class NodeHeartbeats {
   /** Counts a tick, and wakes the groups that depend on a silent node. */
   tick(): void {
     this.#now++;
-    for (const peer of this.#peers.values()) {
+    for (const [node, peer] of this.#peers) {
+      if (peer.isDeposed) this.#disconnectIfDead(node, peer);
       if (!this.isSilent(peer)) continue;
       peer.followed.wake();
       peer.led.wake();
@@ -164,10 +169,26 @@ export class NodeHeartbeats {
     else if (2 * (this.#now - peer.heardTick) >= this.#ticks.election) peer.resumedTick = this.#now;
     if (hasReturned) this.#deps.onReturn(node);
     if (heartbeat.asksToWake) peer.led.wake();
+    if (heartbeat.echo.sentMs !== peer.last?.echo.sentMs) {
+      peer.answeredTick = this.#now;
+      peer.isDeposed = false;
+    }
     peer.last = heartbeat;
     peer.heardTick = this.#now;
     peer.heardMs = this.#deps.env.clock.monotonicMs();
     this.#compare(peer, heartbeat);
+  }
+
+  /**
+   * Requests to a failed leader would wait for the timeout of its connection, long after the election. The pause lets the
+   * other groups that it leads notice the failure, so that their requests do not wait for the next connection.
+   */
+  #disconnectIfDead(node: number, peer: PeerNode): void {
+    if (this.#now - peer.answeredTick < 1.5 * this.#ticks.election) return;
+    const { transport, timing } = this.#deps;
+    peer.answeredTick = Number.POSITIVE_INFINITY;
+    // A node that has left all groups stops its heartbeats.
+    if (this.#sharing?.has(node) === true) transport.disconnect?.(node, 2 * timing.heartbeatMs);
   }
 
   #compare(peer: PeerNode, { hash, echo }: NodeHeartbeat): void {

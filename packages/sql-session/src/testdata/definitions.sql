@@ -372,3 +372,19 @@ SELECT * FROM views();
 --> ["rows_from","(,2) (101,1)","t"]
 --> ["scalar_function","(numeric1)","t"]
 --> ["unused_window","(1) (2)","t"]
+CREATE DOMAIN score AS int;
+--> CREATE DOMAIN
+CREATE TABLE replaced (a int CONSTRAINT is_low CHECK (a < 5), b int CONSTRAINT is_single UNIQUE, c score[] CONSTRAINT is_kept CHECK (c IS NOT NULL));
+--> CREATE TABLE
+CREATE TABLE old_oids AS SELECT conname::text, oid::int8 AS own, conindid::int8 AS of_index FROM pg_constraint WHERE conrelid = 'replaced'::regclass;
+--> SELECT 3
+ALTER TABLE replaced DROP CONSTRAINT is_low, ADD CONSTRAINT is_low CHECK (a < 9), DROP CONSTRAINT is_single, ADD CONSTRAINT is_single UNIQUE (a);
+--> ALTER TABLE
+SELECT o.conname, own = oid::int8, of_index = conindid::int8 FROM old_oids o JOIN pg_constraint c ON c.conname = o.conname ORDER BY 1;
+--> SELECT 3 (conname 25, ?column? 16, ?column? 16)
+--> ["is_kept","t","t"]
+--> ["is_low","f","t"]
+--> ["is_single","f","f"]
+INSERT INTO replaced VALUES (1, 1, '{1}') RETURNING pg_typeof(c[1])::text, pg_typeof(c[1:1])::text;
+--> INSERT 0 1 (pg_typeof 25, pg_typeof 25)
+--> ["score","score[]"]

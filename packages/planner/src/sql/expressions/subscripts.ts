@@ -103,6 +103,10 @@ export function bindSubscripts(
     ...callFunction(isSlice ? 'array_slice' : 'array_subscript', [value, ...bounds], site),
     type: isSlice ? arrayTypeOf(element) : element,
     typmod,
+    declared:
+      value.declared?.isArray === true
+        ? { ...value.declared, isArray: isSlice || undefined }
+        : undefined,
   };
 }
 

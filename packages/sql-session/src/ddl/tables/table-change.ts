@@ -72,6 +72,7 @@ export class TableChange {
   readonly #cascadingColumns = new Set<string>();
   /** The indexes that go, each with whether that happens with CASCADE. */
   readonly #droppedIndexes = new Map<DraftIndex, boolean>();
+  readonly #droppedConstraints: string[] = [];
   readonly commands: pg.AlterTableCmd[] = [];
   /** The columns whose values are converted to another type. */
   readonly #retyped = new Set<string>();
@@ -378,7 +379,7 @@ export class TableChange {
       (each) => each.name !== name || each.constraint === undefined,
     );
     draft.foreignKeys = draft.foreignKeys.filter((key) => foreignKeyName(draft.name, key) !== name);
-    if (count() < before) return;
+    if (count() < before) return void this.#droppedConstraints.push(name);
     const message = `constraint "${name}" of relation "${draft.name}" does not exist`;
     if (!mayBeMissing) throw sqlError('42704', message);
     draft.ddl.notice(`${message}, skipping`);
@@ -420,6 +421,7 @@ export class TableChange {
     await altering.catch((error: unknown) => failBuild(error, { ...old, columns, sql }));
     for (const [from, to] of draft.renamedParts)
       await ddl.keepOid(old, ['index', 'constraint'], from, to);
+    await this.#renewOids();
     for (const table of referring)
       await ddl.collections.alter(table.name, {
         foreignKeys: table.foreignKeys!,
@@ -433,6 +435,23 @@ export class TableChange {
     if (checksDependents) await this.#releaseSequences(sequences);
     await dropOrphans(sequences, ddl);
     if (checksDependents) await this.#checkByQuery(columns, sql);
+  }
+
+  /** A constraint that the statement has dropped and added again is a new object. Storage numbers the parts that lack an oid. */
+  async #renewOids(): Promise<void> {
+    const { ddl } = this.draft;
+    const parts = this.#droppedConstraints
+      .filter((name) => this.draft.hasConstraint(name))
+      .flatMap((name) => [
+        `constraint:${name}`,
+        ...([...this.#droppedIndexes.keys()].some((index) => index.name === name)
+          ? [`index:${name}`]
+          : []),
+      ]);
+    if (parts.length === 0) return;
+    const table = ddl.current(this.#old)!;
+    const kept = Object.entries(table.partOids ?? {}).filter(([part]) => !parts.includes(part));
+    await ddl.session.schema.alterCollection(table, { partOids: Object.fromEntries(kept) });
   }
 
   /** Checks the users of the sequences that go with their columns, and with CASCADE drops them. */

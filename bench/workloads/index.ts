@@ -44,6 +44,7 @@ import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
 import { tpch, tpchLarge } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
+import { wholeTable } from './sql/whole-table.ts';
 import { sortedRuns } from './sql/sorted-runs.ts';
 import { large } from './operations/large.ts';
 import { live } from './cluster/live.ts';
@@ -66,6 +67,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     policy,
     hotRows,
     bulk,
+    wholeTable,
     sortedRuns,
     sqlAndAql,
     tpch,

@@ -1,0 +1,92 @@
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Prng } from '@themisdb/base';
+import { familyCpuSeconds } from '../../harness/cpu-time.ts';
+import { psql, sqlUrlOf } from '../../harness/programs.ts';
+import { startThemis } from '../../harness/themis.ts';
+import type { Result, Workload } from '../../harness/workload.ts';
+import { mustStartPostgres } from '../../peers/postgres.ts';
+
+const rowsPerCustomer = 10;
+
+const table = (name: string, reference = ''): string => `CREATE TABLE ${name} (id uuid PRIMARY KEY,
+  customer int NOT NULL ${reference}, quantity int CHECK (quantity > 0), placed timestamptz, price numeric(10,2), note text)`;
+
+function orderLines(rows: number): string {
+  const prng = new Prng(1);
+  return Array.from({ length: rows }, (_, n) =>
+    [
+      randomUUID(),
+      prng.below(Math.ceil(rows / rowsPerCustomer)),
+      prng.between(1, 9),
+      new Date(1.7e12 + 31 * prng.below(1e9)).toISOString().replace('T', ' ').replace('Z', '+00'),
+      (prng.below(100_000) / 100).toFixed(2),
+      `a few words about order ${n}\n`,
+    ].join('\t'),
+  ).join('');
+}
+
+/** Each step runs once on a fresh server, so it includes the compilation of its code. */
+export const wholeTable: Workload = {
+  name: 'whole-table',
+  title: 'loads and statements on all rows of an ordinary table, in CPU time for a row',
+  defaults: { rows: 500_000 },
+  async *run(context) {
+    const { rows, folder } = context;
+    const postgres = await mustStartPostgres(context);
+    const themis = await startThemis(context);
+    const file = join(folder, 'orders.txt');
+    writeFileSync(file, orderLines(rows));
+    const sides = [
+      { system: 'ThemisDB', url: sqlUrlOf(themis), pid: themis.pid },
+      { system: 'PostgreSQL', url: postgres.url, pid: postgres.pid },
+    ];
+    async function* step(what: string, ...statements: string[]): AsyncIterable<Result> {
+      for (const { system, url, pid } of sides) {
+        const before = familyCpuSeconds(pid);
+        await psql(url, ...statements);
+        await untilQuiet(pid);
+        yield { system, what, value: (1e6 * (familyCpuSeconds(pid) - before)) / rows, unit: 'µs' };
+      }
+    }
+    try {
+      for (const { url } of sides)
+        await psql(
+          url,
+          'CREATE TABLE customers (id int PRIMARY KEY)',
+          table('orders'),
+          table('copies'),
+          table('referring', 'REFERENCES customers'),
+        );
+      yield* step('load', `\\copy orders FROM ${file}`);
+      yield* step('first scan', 'SELECT sum(quantity * price), max(placed) FROM orders');
+      yield* step('index build', 'CREATE INDEX ON orders (placed)');
+      for (const { url, pid } of sides) {
+        await psql(
+          url,
+          `INSERT INTO customers SELECT generate_series(0, ${rows} / ${rowsPerCustomer})`,
+        );
+        await untilQuiet(pid);
+      }
+      yield* step('load with a foreign key', `\\copy referring FROM ${file}`);
+      yield* step('INSERT … SELECT', 'INSERT INTO copies TABLE orders');
+      yield* step(
+        'UPDATE and VACUUM',
+        'UPDATE orders SET quantity = quantity + 1',
+        'VACUUM orders',
+      );
+      yield* step('DELETE and VACUUM', 'DELETE FROM orders', 'VACUUM orders');
+    } finally {
+      await themis.stop();
+      await postgres.stop();
+    }
+  },
+};
+
+/** Waits for the work that a statement has left to the background, such as merges. */
+async function untilQuiet(pid: number): Promise<void> {
+  for (let last = -Infinity; familyCpuSeconds(pid) - last > 0.03; await sleep(500))
+    last = familyCpuSeconds(pid);
+}

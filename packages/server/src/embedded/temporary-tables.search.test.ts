@@ -9,6 +9,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { open } from './open.ts';
 
 const count = byEffort(1_500, 1_500, 100_000);
+/** The first tables load and compile code, which also stays on the heap. */
+const warmUpCount = 300;
 
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');
@@ -27,10 +29,9 @@ test(`${count} temporary tables leave less than 10 MiB behind`, async () => {
     rmSync(folder, { recursive: true, force: true });
   });
   await client.connect();
-  // The first statement loads the parser of SQL.
-  await client.query('SELECT 1');
-  const before = heapBytes();
-  for (let n = 0; n < count; n++) {
+  let before = 0;
+  for (let n = 0; n < warmUpCount + count; n++) {
+    if (n === warmUpCount) before = heapBytes();
     const [create, fill] = [`CREATE TEMP TABLE w${n} (a int)`, `INSERT INTO w${n} VALUES (1)`];
     if (n % 2 === 0) await client.query(`BEGIN; ${create} ON COMMIT DROP; ${fill}; COMMIT`);
     else for (const text of [create, fill, `DROP TABLE w${n}`]) await client.query(text);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServerProcess } from '@themisdb/testing/server-process';
+import { ours, type Result } from '../../harness/workload.ts';
 
 export type Counts = Record<string, number>;
 
@@ -14,6 +15,11 @@ export type Meter = (
   nodes: readonly ServerProcess[],
   folder: string,
 ) => Promise<() => Promise<Counts>>;
+
+export function withLimit(what: string, count: number, limit: number | undefined): Result {
+  if (limit === undefined) return ours(what, count, '');
+  return ours(what, count, '', `limit ${limit}${count > limit ? ', MISSED' : ''}`);
+}
 
 function add(counts: Counts, name: string, amount = 1): void {
   counts[name] = (counts[name] ?? 0) + amount;
@@ -45,6 +51,11 @@ const metricNames = new Map([
   ['themis_log_syncs_total', 'log syncs'],
   ['themis_engine_gets_total', 'keys read'],
   ['themis_engine_operations_total', 'keys written'],
+  ['themis_sql_parses_total', 'parses'],
+  ['themis_query_plans_total', 'plans'],
+  ['themis_statement_repeats_total', 'repeats'],
+  ['themis_lock_requests_total', 'lock requests'],
+  ['themis_rocksdb_iterators_total', 'iterators'],
 ]);
 
 export const metrics: Meter = async (nodes) => {

@@ -23,6 +23,7 @@ import {
   type Shard,
   type Store,
   type StoredCodeHost,
+  type LockCounts,
   type StoreStats,
   syncAtHome,
   type Timestamp,
@@ -122,6 +123,7 @@ export class Coordinator implements Store, ChangeFeed {
   placement: Placement | undefined;
   readonly #options: CoordinatorOptions;
   readonly #shards: Map<number, Shard>;
+  readonly lockCounts: LockCounts = { requests: 0, repeats: 0 };
   readonly #replicas = new Map<number, ShardStore>();
   readonly #first: ShardStore;
   readonly #snapshots: SnapshotProvider;
@@ -189,6 +191,7 @@ export class Coordinator implements Store, ChangeFeed {
     const schemaCommitter = new SchemaCommitter({ env, shards, first, snapshots, placement });
     this.#schema = this.#makeSchema(schemaCommitter);
     this.#pessimisticDeps = {
+      counts: this.lockCounts,
       queuedLocksOf: (state) => this.#holderOf(state),
       ...this.#viewDeps,
       env,

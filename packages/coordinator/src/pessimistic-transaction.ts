@@ -16,6 +16,7 @@ import { defaultNamespace, retryError, retryReasonOf, type Uuid } from '@themisd
 import {
   revealsState,
   validatedError,
+  type LockCounts,
   type LockMode,
   type LockWait,
   type Placement,
@@ -71,6 +72,7 @@ import { OptimisticTableLocks, tryLockAtHome } from './locks/table-locks.ts';
 
 export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
   readonly committer: TransactionCommitter;
+  readonly counts: LockCounts;
   map(): ShardMap;
   placement(): Placement | undefined;
   /** Returns the locks for which the retry of an optimistic transaction has waited. */
@@ -359,6 +361,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     try {
       for (let error = firstError; ;) {
         await prepareRetry(error);
+        this.#deps.counts.repeats++;
         const attempt = this.#attempt(work, conflicts >= 2);
         try {
           return await attempt;

@@ -342,6 +342,7 @@ class Engine implements KvEngine {
       engine: 'rocksdb',
       gets: this.#gets,
       scans: this.#scans,
+      iterators: this.#scans,
       batches: this.#batches,
       operations: this.#operations,
       snapshotsOpen: this.#snapshots.size,

@@ -205,6 +205,8 @@ export interface KvStats {
   readonly engine: string;
   readonly gets: number;
   readonly scans: number;
+  /** The scans that no cache has served. Present only if the engine stores files. */
+  readonly iterators?: number;
   readonly batches: number;
   readonly operations: number;
   readonly snapshotsOpen: number;

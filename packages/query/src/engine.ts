@@ -276,6 +276,10 @@ class Engine implements QueryEngine {
     });
   }
 
+  get plansMade(): number {
+    return this.#planner.plansMade;
+  }
+
   get resultCache(): ResultCacheStats {
     return this.#results.stats;
   }

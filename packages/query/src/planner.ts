@@ -119,6 +119,7 @@ export class Planner {
   readonly statistics: Statistics;
   readonly indexKinds: readonly PlannedIndexKind[];
   readonly samples: Samples;
+  plansMade = 0;
   readonly #clock: Clock;
   readonly #store: Store;
   readonly #limits: QueryLimits;
@@ -240,6 +241,7 @@ export class Planner {
     let step;
     while (!(step = reads.during(() => planning.next())).done) yield;
     const made = { ...step.value, reads };
+    this.plansMade++;
     if (made.unsampled.length === 0) {
       const key = forCatalog(planKey(request), catalog);
       const selected = made.prunings.map((pruning) => pruning.selected);

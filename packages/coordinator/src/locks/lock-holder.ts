@@ -12,6 +12,7 @@ import {
 import { themisError, retryError, retryReasonOf } from '@themisdb/protocol';
 import type {
   KeyLock,
+  LockCounts,
   LockMode,
   LockRequest,
   LockResult,
@@ -37,6 +38,7 @@ import {
 export interface LockHolderDeps {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly shards: ReadonlyMap<number, Shard>;
+  readonly counts?: LockCounts;
 }
 
 export interface LockHolderOptions {
@@ -185,6 +187,7 @@ export class LockHolder {
       read,
       isConfirmed: isRevealed,
     };
+    if (this.#deps.counts !== undefined) this.#deps.counts.requests++;
     const first = this.#send(shard, request);
     const isAnswered = !(first instanceof Promise) && first.status !== 'waiting';
     return andThen(

@@ -90,6 +90,8 @@ export interface QueryEngine {
    * @throws QUERY_NOT_FOUND if no running query has this id.
    */
   kill(id: string): void;
+  /** The number of times that a query was planned. */
+  readonly plansMade: number;
   readonly resultCache: ResultCacheStats;
   /** Undefined if the engine does not spill to disk. */
   readonly spill: SpillFiles | undefined;

@@ -261,7 +261,7 @@ export class ServerMetrics {
   }
 
   watchSessions(
-    { sessions, database }: SqlEngine,
+    { sessions, database, cache }: SqlEngine,
     statements: { readonly lockWaitMs: number },
   ): void {
     const { registry } = this;
@@ -289,6 +289,22 @@ export class ServerMetrics {
       'themis_lock_wait_seconds_total',
       'Time that finished statements have spent waiting for locks.',
       () => statements.lockWaitMs / 1000,
+    );
+    registry.counted('themis_sql_parses_total', 'SQL texts parsed.', () => cache.parses);
+    registry.counted(
+      'themis_query_plans_total',
+      'Queries planned.',
+      () => database.queries.plansMade,
+    );
+    registry.counted(
+      'themis_lock_requests_total',
+      'Requests for locks that were sent to shards.',
+      () => database.store.lockCounts.requests,
+    );
+    registry.counted(
+      'themis_statement_repeats_total',
+      'Statements that were undone and repeated within their transaction.',
+      () => database.store.lockCounts.repeats,
     );
   }
 
@@ -330,6 +346,11 @@ export class ServerMetrics {
     registry.counted('themis_log_records_total', 'Records logged.', () => stats.wal().records);
     registry.counted('themis_engine_gets_total', 'Keys looked up.', () => stats.engine().gets);
     registry.counted('themis_engine_scans_total', 'Scans started.', () => stats.engine().scans);
+    registry.counted(
+      'themis_rocksdb_iterators_total',
+      'Scans that no cache has served.',
+      () => stats.engine().iterators ?? 0,
+    );
     registry.counted(
       'themis_engine_operations_total',
       'Keys written or removed.',

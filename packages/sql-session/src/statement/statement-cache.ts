@@ -53,6 +53,8 @@ export type ParseSql = (text: string) => Awaitable<readonly ParsedStatement[]>;
 /** The syntax trees and descriptions of recent statements, by their text. All sessions of a node share it. */
 export class StatementCache {
   readonly shapes: Shapes = new Shapes();
+  /** The number of texts that were parsed. */
+  parses = 0;
   readonly #load: () => Promise<SqlParser>;
   readonly #parse: ParseSql;
   readonly #entries = new LRUCache<string, Entry>({
@@ -84,6 +86,7 @@ export class StatementCache {
     return (
       this.#entries.get(text)?.statements ??
       andThen(this.#parse(text), (statements) => {
+        this.parses++;
         // A schema change is seldom repeated, and costs far more than its parse.
         if (statements.every(({ tree }) => schemaChangeOf(tree) === undefined))
           this.#change(text, (entry) => (entry.statements = statements));

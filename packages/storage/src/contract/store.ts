@@ -179,6 +179,7 @@ export interface Store {
 
   readonly lastCommit: Timestamp;
   stats(): StoreStats;
+  readonly lockCounts: Readonly<LockCounts>;
   /** See `DiskAdmission.isThreatened`. */
   readonly isDiskThreatened?: boolean;
   /** Flushes the engine and truncates the log. */
@@ -314,6 +315,13 @@ export interface ChangesPage {
   readonly shard?: number;
   /** Whether more changes follow `next`. */
   readonly hasMore: boolean;
+}
+
+export interface LockCounts {
+  /** The requests for locks that transactions have sent to shards. */
+  requests: number;
+  /** The attempts of statements that were undone and repeated. */
+  repeats: number;
 }
 
 export interface StoreStats {

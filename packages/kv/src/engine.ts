@@ -224,6 +224,7 @@ export interface KvRunStats {
   /** The bytes of all files that were written since the start. */
   readonly bytesWritten: number;
   readonly cacheBytes: number;
+  readonly deltaCacheBytes: number;
   readonly folds: number;
   readonly merges: number;
 }

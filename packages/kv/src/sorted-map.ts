@@ -1,4 +1,5 @@
-import { compareBytes } from '@themisdb/base';
+import { compareBytes, concatBytes, emptyBytes } from '@themisdb/base';
+import type { KvEntry, KvRange, ScanOptions } from './engine.ts';
 import { KeySearch } from './key-search.ts';
 
 const chunkEntriesMax = 128;
@@ -202,5 +203,26 @@ export class SortedMap<V> {
     const keep = isLast ? chunkEntriesMax - 8 : entries.length >> 1;
     const right = entries.splice(keep);
     this.#chunks.splice(index + 1, 0, { owner: this.#generation, entries: right });
+  }
+}
+
+const zeroByte = Uint8Array.of(0);
+
+/** Implements `KvEngine.scan` on a map that does not change meanwhile. */
+export function* scanMap(
+  map: SortedMap<Uint8Array>,
+  range: KvRange,
+  { limit = Infinity, reverse = false, batchEntries = 256, keysOnly = false }: ScanOptions,
+): Generator<KvEntry[], void> {
+  let { gte, lt } = range;
+  for (let left = limit; left > 0; left -= batchEntries) {
+    const batch = map.read(gte, lt, Math.min(left, batchEntries), reverse);
+    if (batch.length === 0) return;
+    const isLast = batch.length < batchEntries;
+    const last = batch.at(-1)!.key;
+    yield keysOnly ? batch.map(({ key }) => ({ key, value: emptyBytes })) : batch;
+    if (isLast) return;
+    if (reverse) lt = last;
+    else gte = concatBytes(last, zeroByte);
   }
 }

@@ -40,8 +40,12 @@ export async function* overlayScan(
   };
 
   // Each deletion may hide one stored entry.
-  const limit = writes.reduce((sum, { type }) => sum + (type === 'delete' ? 1 : 0), left);
-  for await (const stored of engine.scan(range, merge(options, { limit }))) {
+  const hidden = writes.reduce((sum, { type }) => sum + (type === 'delete' ? 1 : 0), 0);
+  const below = {
+    limit: left + hidden,
+    batchEntries: batchEntries + Math.min(hidden, 4 * batchEntries),
+  };
+  for await (const stored of engine.scan(range, merge(options, below))) {
     for (const entries = overlay(stored.slice()); entries.length > 0 && left > 0;)
       yield cut(entries);
     if (left === 0) return;

@@ -1,15 +1,15 @@
 import { hasCode, Serial, type Awaitable, type Env, type TimerHandle } from '@themisdb/base';
 import { assert, failShared } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
-import type { KvEngine, KvSnapshot, DamageListener } from '../engine.ts';
+import type { KvEngine, DamageListener } from '../engine.ts';
+import { DeltaCache, type DeltaCacheOptions, type NumberedSnapshot } from './delta-cache.ts';
 import { Edit } from './edit.ts';
 import type { Manifest } from './manifest.ts';
 import { type RunFile, type RunFiles, isDamagedRun } from './run-files.ts';
 import type { Span } from './inner-keys.ts';
 
 /** A snapshot of the inner engine, and the manifest that belongs to it. */
-export interface View {
-  readonly snapshot: KvSnapshot;
+export interface View extends NumberedSnapshot {
   readonly manifest: Manifest;
   holders: number;
 }
@@ -24,12 +24,13 @@ const sweep = { everyMs: 500, bytesMin: 2 ** 20, roundsMax: 20 };
  * 1. A file and its name are durable before a batch names it. The manifest changes in the same batch as the keys that
  *    go with the change, so every prefix of the batches is consistent.
  * 2. A file is removed only after the batch that dropped it is flushed, and no view has a manifest that names it.
- * 3. While a manifest is being written, new views get the earlier manifest and an earlier snapshot.
+ * 3. While a batch is being written, new views get the earlier manifest and an earlier snapshot.
  */
 export class LayerStore {
   readonly env: Env;
   readonly inner: KvEngine;
   readonly files: RunFiles;
+  readonly deltas: DeltaCache;
   manifest: Manifest;
   /** Grows with every call of the engine, so that background work can tell whether it is in the way. */
   calls = 0;
@@ -49,11 +50,13 @@ export class LayerStore {
 
   constructor(
     given: Pick<LayerStore, 'env' | 'inner' | 'files' | 'manifest'> & { lastId: number },
+    options: DeltaCacheOptions,
     onEdited: (edit: Edit) => void,
   ) {
     this.env = given.env;
     this.inner = given.inner;
     this.files = given.files;
+    this.deltas = new DeltaCache(this, options);
     this.manifest = given.manifest;
     this.#lastId = given.lastId;
     this.#onEdited = onEdited;
@@ -69,7 +72,12 @@ export class LayerStore {
 
   /** Adds a holder to a view, by default the current one. */
   hold(given: View | undefined = this.#frozen): View {
-    const view = given ?? { snapshot: this.inner.snapshot(), manifest: this.manifest, holders: 0 };
+    const view = given ?? {
+      snapshot: this.inner.snapshot(),
+      batches: this.deltas.batches,
+      manifest: this.manifest,
+      holders: 0,
+    };
     if (view.holders++ === 0) this.#views.add(view);
     return view;
   }
@@ -86,7 +94,7 @@ export class LayerStore {
       if (this.failure !== undefined) throw this.failure;
       const edit = new Edit(this.inner, this.manifest, () => ++this.#lastId);
       await fill(edit);
-      const frozen = (this.#frozen = edit.manifest === this.manifest ? undefined : this.hold());
+      const frozen = (this.#frozen = this.hold());
       try {
         await this.inner.write(edit.writes);
       } catch (error) {
@@ -94,10 +102,11 @@ export class LayerStore {
         for (const file of edit.references.keys())
           if (file.extents === 0) this.#drop(file, this.manifest.number);
         this.#flushedManifest = -1;
+        this.deltas.clear();
         throw error;
       } finally {
         this.#frozen = undefined;
-        if (frozen !== undefined) this.release(frozen);
+        this.release(frozen);
       }
       this.#publish(edit);
     });
@@ -131,6 +140,7 @@ export class LayerStore {
 
   #publish(edit: Edit): void {
     const { number } = (this.manifest = edit.manifest);
+    this.deltas.noteBatch(edit.writes);
     for (const [file, change] of edit.references) {
       assert(file.droppedIn === Infinity, 'invariant 2: a dropped file is never named again');
       file.addedIn = Math.min(file.addedIn, number);

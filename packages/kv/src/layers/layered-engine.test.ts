@@ -25,7 +25,9 @@ const tiny: LayersOptions = {
   regionBytes: () => 1,
   hasFilter: (region) => region[0]! % 2 === 1,
   isFolded: (region) => region[0] !== 0xff,
+  isIndex: (key) => key[0] !== 0xff,
   cacheBytes: 100_000,
+  deltaCacheBytes: 12_000,
   foldKeys: 6,
   fileBytes: 120,
   blockBytes: 30,
@@ -395,6 +397,48 @@ test.each([false, true])(
     });
   },
 );
+
+test.each([
+  ['without layers', 1e6, 1e7, true],
+  ['beside folds', 200, 1e7, true],
+  ['that does not fit', 1e6, 20_000, false],
+])('short scans of a changing index %s', async (_, foldKeys, deltaCacheBytes, isCached) => {
+  const env = makeSimEnv(1);
+  const { prng } = env;
+  await env.run(async () => {
+    const inner = slow(makeMemoryEngine(), env);
+    const engine = await withLayers(inner, env, {
+      ...tiny,
+      fileBytes: 1e6,
+      trimKeys: 64,
+      foldKeys,
+      deltaCacheBytes,
+    });
+    const model = makeMemoryEngine();
+    const snapshots: [KvSnapshot, KvSnapshot][] = [];
+    const compare = async ([ours, theirs]: [KvSnapshot, KvSnapshot]): Promise<void> => {
+      const start = prng.below(500);
+      const range = { gte: keyOf(1, start), lt: keyOf(1, start + 100) };
+      const reverse = prng.chance(0.5);
+      expect(await contents(engine, range, { reverse, snapshot: ours })).toBe(
+        await contents(model, range, { reverse, snapshot: theirs }),
+      );
+    };
+    for (let n = 0; n < 500; n++) {
+      const batch: KvBatch = [
+        { type: 'put', key: keyOf(1, prng.below(600)), value: Uint8Array.of(n) },
+        { type: 'delete', key: keyOf(1, prng.below(600)) },
+      ];
+      await engine.write(batch);
+      await model.write(batch);
+      snapshots.push([engine.snapshot(), model.snapshot()]);
+      await compare(prng.pick(snapshots.slice(-3)));
+      expect(engine.stats().runs!.deltaCacheBytes).toBeLessThanOrEqual(deltaCacheBytes);
+    }
+    expect(inner.stats().scans < 50).toBe(isCached);
+    for (const old of snapshots.slice(-50)) await compare(old);
+  });
+});
 
 test('few hot keys get no layers, a cached block needs no promise, and pruning writes no tombstone', async () => {
   const env = makeSimEnv(1);

@@ -38,7 +38,9 @@ import {
 } from '../runs/block.ts';
 import { BlockMerge, liveBlocks } from '../runs/merge.ts';
 import { piecesOf } from '../runs/pack.ts';
+import { scanMap } from '../sorted-map.ts';
 import { BlockCache } from './block-cache.ts';
+import type { DeltaCacheOptions } from './delta-cache.ts';
 import type { Edit } from './edit.ts';
 import { deltaSpan, isReserved, type Span } from './inner-keys.ts';
 import { LayerStore, type View } from './layer-store.ts';
@@ -63,9 +65,10 @@ const defaults = {
   fileBytes: 8 * 2 ** 20,
   blockBytes: 4096,
   openFilesMax: 1000,
+  deltaCacheBytes: 16 * 2 ** 20,
 };
 
-interface Settings extends MaintenanceOptions {
+interface Settings extends MaintenanceOptions, DeltaCacheOptions {
   /** The folder of the run files, on `Env.disk`. */
   readonly folder: string;
   /** The memory for blocks, block indexes and filters. */
@@ -76,7 +79,8 @@ interface Settings extends MaintenanceOptions {
   readonly openFilesMax: number;
 }
 
-type Tunable = 'foldKeys' | 'fileBytes' | 'blockBytes' | 'trimKeys' | 'openFilesMax';
+type Tunable =
+  'foldKeys' | 'fileBytes' | 'blockBytes' | 'trimKeys' | 'openFilesMax' | 'deltaCacheBytes';
 export type LayersOptions = Omit<Settings, Tunable> & Partial<Pick<Settings, Tunable>>;
 
 /**
@@ -145,7 +149,7 @@ class LayeredEngine implements KvEngine {
 
   constructor(state: ConstructorParameters<typeof LayerStore>[0], settings: Settings) {
     this.#settings = settings;
-    this.#store = new LayerStore(state, (edit) => this.#maintenance.noteEdit(edit));
+    this.#store = new LayerStore(state, settings, (edit) => this.#maintenance.noteEdit(edit));
     this.#maintenance = new Maintenance(this.#store, settings);
   }
 
@@ -194,9 +198,7 @@ class LayeredEngine implements KvEngine {
   scan(range: KvRange, options: ScanOptions = {}): AsyncIterableIterator<KvEntry[]> {
     const view = this.#viewOf(options);
     const isPlain = view?.manifest.partsOf(range)[0]?.range === range;
-    return isPlain
-      ? this.#store.inner.scan(range, merge(options, { snapshot: view.snapshot }))
-      : this.#scanParts(range, options);
+    return isPlain ? this.#scanPlain(view, range, options) : this.#scanParts(range, options);
   }
 
   async *scanBlocks(whole: KvRange, options?: ReadOptions): AsyncIterable<KvBlock> {
@@ -356,6 +358,7 @@ class LayeredEngine implements KvEngine {
         bytes,
         bytesWritten,
         cacheBytes: cache.bytes,
+        deltaCacheBytes: this.#store.deltas.bytes,
         ...this.#maintenance.counts,
       },
     };
@@ -449,6 +452,22 @@ class LayeredEngine implements KvEngine {
     if (runs.length > 0) await edit.addRuns(prefix, runs, (run) => !this.#maintenance.isTaken(run));
   }
 
+  #scanPlain(view: View, range: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {
+    const { deltas, inner } = this.#store;
+    const cached = deltas.find(range, view);
+    return cached === undefined
+      ? inner.scan(range, merge(options, { snapshot: view.snapshot }))
+      : this.#whileOpen(scanMap(cached, range, options));
+  }
+
+  async *#whileOpen(batches: Iterable<KvEntry[]>): AsyncIterableIterator<KvEntry[]> {
+    this.#store.mustBeOpen();
+    for (const batch of batches) {
+      yield batch;
+      this.#store.mustBeOpen();
+    }
+  }
+
   async *#scanParts(whole: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {
     const store = this.#store;
     const view = this.#hold(options);
@@ -457,9 +476,9 @@ class LayeredEngine implements KvEngine {
     try {
       for (const { range, region } of options.reverse === true ? parts.reverse() : parts) {
         if (limit <= 0) return;
-        const rest = merge(options, { limit, snapshot: view.snapshot });
+        const rest = merge(options, { limit });
         for await (const batch of region === undefined
-          ? store.inner.scan(range, rest)
+          ? this.#scanPlain(view, range, rest)
           : this.#scanRegion(view, region, range, rest)) {
           limit -= batch.length;
           yield batch;

@@ -12,6 +12,7 @@ import {
 } from '../runs/block.ts';
 import type { BlockSource } from '../runs/merge.ts';
 import { findInStored, type BlockIndex } from '../runs/run-format.ts';
+import { scanMap } from '../sorted-map.ts';
 import { deltaKey, deltaSpan, keyOfInner, valueInDelta, type Span } from './inner-keys.ts';
 import type { LayerStore, View } from './layer-store.ts';
 import {
@@ -167,7 +168,7 @@ export function sourcesOf(
   const sources: BlockSource[] = [];
   for (const layer of layers) {
     if (layer instanceof Delta) {
-      if (layer.keys > 0) sources.push(deltaBlocks(store, view, layer.id, span, options));
+      if (layer.keys > 0) sources.push(deltaSource(store, view, layer.id, span, options));
       continue;
     }
     const extents = overlapping(layer.extents, span);
@@ -210,6 +211,41 @@ function pieceOfExtent(files: RunFiles, extent: Extent, span: Span): KvPiece {
   };
 }
 
+function deltaSource(
+  store: LayerStore,
+  view: View,
+  generation: number,
+  span: Span,
+  options: ScanOptions | undefined,
+): BlockSource {
+  const range = deltaSpan(generation, span);
+  const cached = options && store.deltas.find(range, view);
+  if (options === undefined || cached === undefined)
+    return deltaBlocks(store, view, generation, span, options);
+  const batches = scanMap(cached, range, {
+    reverse: options.reverse,
+    batchEntries: cachedBatchEntries,
+  });
+  return {
+    next() {
+      const step = batches.next();
+      return step.done === true ? step : { value: decode(generation, step.value) };
+    },
+  };
+}
+
+/** A further batch of a cached delta costs only a search in memory. */
+const cachedBatchEntries = 32;
+
+function decode(generation: number, batch: readonly KvEntry[]): KvBlock {
+  return blockOf(
+    batch.map(({ key, value }) => ({
+      key: keyOfInner(key),
+      value: valueInDelta(generation, value),
+    })),
+  );
+}
+
 async function* deltaBlocks(
   { inner }: LayerStore,
   view: View,
@@ -217,16 +253,10 @@ async function* deltaBlocks(
   span: Span,
   options: ScanOptions | undefined,
 ): AsyncGenerator<KvBlock, void> {
-  const decode = (batch: readonly KvEntry[]): KvBlock =>
-    blockOf(
-      batch.map(({ key, value }) => ({
-        key: keyOfInner(key),
-        value: valueInDelta(generation, value),
-      })),
-    );
   let { gte, lt } = deltaSpan(generation, span);
   if (options === undefined) {
-    for await (const batch of boundedScan(inner, { gte, lt }, view)) yield decode(batch);
+    for await (const batch of boundedScan(inner, { gte, lt }, view))
+      yield decode(generation, batch);
     return;
   }
   const { reverse } = options;
@@ -238,7 +268,7 @@ async function* deltaBlocks(
       { gte, lt },
       { snapshot: view.snapshot, reverse, limit, batchEntries },
     )) {
-      yield decode(batch);
+      yield decode(generation, batch);
       left -= batch.length;
       if (reverse === true) lt = batch.at(-1)!.key;
       else gte = keyAfter(batch.at(-1)!.key);

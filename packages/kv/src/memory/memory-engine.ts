@@ -14,7 +14,7 @@ import type {
 } from '../engine.ts';
 import { eachOperation, operationCount } from '../puts.ts';
 import { unpackRun } from '../runs/pack.ts';
-import { SortedMap } from '../sorted-map.ts';
+import { scanMap, SortedMap } from '../sorted-map.ts';
 import { isRemovalMarker } from '../runs/block.ts';
 
 export interface MemoryEngineOptions {
@@ -38,8 +38,6 @@ export interface MemoryEngine extends KvEngine {
 export function makeMemoryEngine(options: MemoryEngineOptions = {}): MemoryEngine {
   return new Engine(new SortedMap(), options.crashable ?? false);
 }
-
-const zeroByte = new Uint8Array(1);
 
 class Snapshot implements KvSnapshot {
   readonly map: SortedMap<Uint8Array>;
@@ -93,18 +91,9 @@ class Engine implements MemoryEngine {
     this.#scans++;
     const isOwnView = options.snapshot === undefined;
     const view = isOwnView ? this.#view().fork() : this.#view(options);
-    const { reverse = false, batchEntries = 256, keysOnly = false } = options;
-    let left = options.limit ?? Infinity;
-    let { gte, lt } = range;
-    while (left > 0) {
+    for (const batch of scanMap(view, range, options)) {
+      yield batch;
       this.#mustBeOpen();
-      const batch = view.read(gte, lt, Math.min(left, batchEntries), reverse);
-      if (batch.length === 0) return;
-      left -= batch.length;
-      const last = batch[batch.length - 1]!.key;
-      if (reverse) lt = last;
-      else gte = concatBytes(last, zeroByte);
-      yield keysOnly ? batch.map(({ key }) => ({ key, value: emptyBytes })) : batch;
     }
   }
 

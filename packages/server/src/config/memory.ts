@@ -17,7 +17,7 @@ export interface MemoryPlan {
   readonly memtableBytes: number;
   /** The pool for request bodies, queries, cursors and transactions. */
   readonly workingBytes: number;
-  /** The engine's cache of keys and short ranges. */
+  /** The engine's caches of keys, short ranges and the deltas of indexes. */
   readonly readCacheBytes: number;
   /** The cache of scanned records. RocksDB's filters and block indexes are deducted from it. */
   readonly columnCacheBytes: number;

@@ -130,6 +130,7 @@ export class SimServer {
           fileBytes: 4096,
           blockBytes: 256,
           trimKeys: 4,
+          deltaCacheBytes: 2 ** 17,
           cacheBytes: 2 ** 20,
         },
         openEngine: () => Promise.resolve(this.#engine),

@@ -4,7 +4,7 @@ import type { StoreLimits } from './limits.ts';
 import type { LoggedWrite } from './command.ts';
 
 /** The regions of the key layout, for `withLayers` and `packRuns`. */
-export const regions: Pick<LayersOptions, 'regionBytes' | 'hasFilter' | 'isFolded'> = {
+export const regions: Pick<LayersOptions, 'regionBytes' | 'hasFilter' | 'isFolded' | 'isIndex'> = {
   regionBytes: regionBytesOf,
   hasFilter(region) {
     const of = spaceOf(region) === space.staged ? region[stagedPrefixBytes - 5] : spaceOf(region);
@@ -12,6 +12,8 @@ export const regions: Pick<LayersOptions, 'regionBytes' | 'hasFilter' | 'isFolde
   },
   // Search indexes, whose shard numbers have the highest bit set, merge their own segments.
   isFolded: (region) => region[0]! < 0x80 && isEntitySpace(spaceOf(region)),
+  isIndex: (key) =>
+    key[0]! < 0x80 && (spaceOf(key) === space.index || spaceOf(key) === space.placed),
 };
 
 /** Whether a key space holds records, index entries or claims. */

@@ -63,6 +63,9 @@ import { NodeShards, type ShardMember } from './node-shards.ts';
 import type { NodeData } from '../../contract/node-data.ts';
 import { Integrity, type ScrubOptions } from './integrity.ts';
 
+/** The part of `readCacheBytes` that holds the deltas of indexes. */
+const deltaCacheShare = 1 / 3;
+
 export interface OpenOptions {
   /** The namespace in which names are looked up. Default `default`. */
   readonly namespace?: string | undefined;
@@ -182,6 +185,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       ...regions,
       folder: 'state/runs',
       cacheBytes: memory.runCacheBytes,
+      deltaCacheBytes: memory.readCacheBytes * deltaCacheShare,
       ...options.layers,
     };
     return withApplyBuffer(isMemory ? await engine : await withLayers(await engine, env, layers), {
@@ -409,7 +413,7 @@ async function openRocks(
   await env.disk.makeDirectory('state');
   return await openRocksDB({
     path: env.disk.nativePath('state'),
-    cacheBytes: memory.readCacheBytes,
+    cacheBytes: Math.floor(memory.readCacheBytes * (1 - deltaCacheShare)),
     writeBufferBytes: Math.min(memory.memtableBytes, reserve?.bufferBytes ?? Infinity),
     findsDeletedRanges: reserve?.isNear === true,
     regionPrefixBytes: ownedPrefixBytes,

@@ -192,6 +192,7 @@ export class Coordinator implements Store, ChangeFeed {
     this.#schema = this.#makeSchema(schemaCommitter);
     this.#pessimisticDeps = {
       counts: this.lockCounts,
+      localLocks: (shard) => this.#replicas.get(shard)?.context.locks,
       queuedLocksOf: (state) => this.#holderOf(state),
       ...this.#viewDeps,
       env,

@@ -25,16 +25,14 @@ import {
   type TransactionLocks,
   type TransactionOptions,
   type WaitPolicy,
-  type WriteIntent,
+  type LockIntent,
 } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import {
   CommittedRecord,
   keyBytes,
   KeySpace,
-  keyText,
   lockModes,
-  modeOfWrite,
   onShard,
   schemaChanged,
   space,
@@ -42,13 +40,10 @@ import {
   StoreTransaction,
   tableKey,
   textOnShard,
-  tokenOfKey,
-  virtualShard,
   type KeyText,
   type TransactionContext,
   type TransactionState,
 } from '@themisdb/storage/internal';
-import type { ShardMap } from '@themisdb/sharding';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';
 import { awaitRemovals } from './locks/await-removals.ts';
@@ -67,13 +62,12 @@ import {
   type SchemaTransactionDeps,
   isAnnotation,
 } from './schema/schema-transaction.ts';
-import { StatementLocks } from './locks/statement-locks.ts';
+import { StatementLocks, type StatementLocksDeps } from './locks/statement-locks.ts';
 import { OptimisticTableLocks, tryLockAtHome } from './locks/table-locks.ts';
 
-export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps {
+export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps, StatementLocksDeps {
   readonly committer: TransactionCommitter;
   readonly counts: LockCounts;
-  map(): ShardMap;
   placement(): Placement | undefined;
   /** Returns the locks for which the retry of an optimistic transaction has waited. */
   queuedLocksOf(state: TransactionState): LockHolder | undefined;
@@ -109,8 +103,8 @@ const migrationPollMs = 20;
  *    the write set. If the locks were lost to a change of leader, a range move or an expired lease, the commit
  *    fails with WRITE_CONFLICT.
  *
- * A write by key at READ COMMITTED locks its row first, and gets the newest version in the same call (`lockForWrite`).
- * That version may be only proposed; see `LockTable.releaseWith`.
+ * A write or a locking read by key at READ COMMITTED locks its row first, and gets the newest version in the same call
+ * (`lockByKey`). That version may be only proposed; see `LockTable.releaseWith`.
  *
  * A function or trigger runs nested statements. The enclosing statement first locks its work so far. The nested one then
  * takes steps 1 to 4 on its own, after which the enclosing one returns to its snapshot. Repeating that one undoes both.
@@ -131,6 +125,7 @@ const migrationPollMs = 20;
  * P5. A key that a nested statement has locked is checked against the snapshot of an enclosing statement that writes it.
  * P6. The intent lock on a table precedes the locks on the rows that it refers to. A staged removal holds only table
  *     locks, so a row that was locked before the wait for it could be gone afterwards.
+ * P7. A row is in `HeldRows` only while a lock that excludes its writers has been held since it was read.
  *
  * `docs/internals/locks.md` describes the model that checks these rules.
  */
@@ -223,12 +218,18 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#beginLocking();
   }
 
-  runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result> {
+  runStatement<Result>(
+    work: () => Awaitable<Result>,
+    wait: LockWait,
+    isRevealing = false,
+  ): Awaitable<Result> {
     const state = this.transactionState;
     state.mustBeOpen();
     if (this.#rows.isActive) return perform(this.#runNested(work, wait));
     state.resetSlice();
     this.#rows.beginStatement(wait);
+    if (isRevealing && this.#proposedVersion > 0n)
+      return this.#confirmReads().then(() => this.runStatement(work, wait));
     // An attempt reports every failure as a rejection.
     const first = this.#attempt(work, false);
     return first instanceof Promise ? first.catch((this.#repeat<Result>).bind(this, work)) : first;
@@ -266,29 +267,26 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#proposedVersion = 0n;
   }
 
-  override lockForWrite(
+  override lockByKey(
     collection: CollectionInfo,
     uuid: Uuid,
-    { isRemoval, isBlind }: WriteIntent,
+    { mode, isBlind }: LockIntent,
   ): Awaitable<void> {
     const state = this.transactionState;
     const { id } = collection;
-    if (
-      !this.#isReadCommitted ||
-      !this.#rows.isActive ||
-      this.#rows.isNesting ||
-      this.schema.hasChanges ||
-      state.hasLayers
-    )
-      return;
-    const key = state.recordKey(collection, uuid);
-    const text = keyText(key);
+    if (!this.#isReadCommitted || !this.#rows.isActive || !this.#rows.readsStoredRows) return;
+    const { key, text } = state.placeOf(collection, uuid);
     if (state.writeBuffer.records.get(text) !== undefined) return;
     const view = this.#view;
-    const shard = view.isSole ? virtualShard : view.shardOf(tokenOfKey(key)!);
     view.use(id);
+    const held = this.#rows.heldRow(id, key, text, mode);
+    if (held !== undefined) {
+      state.lockedRow = new CommittedRecord(collection, key, held);
+      return;
+    }
+    const shard = this.#rows.shardOf(key);
     const intent = this.#rows.intentOn(id, shard);
-    const lock = { key: textOnShard(text, shard), modes: modeOfWrite(isRemoval) };
+    const lock = { key: textOnShard(text, shard), modes: lockModes[mode] };
     this.#rows.essential.add(shard);
     const { signal, timeoutMs, onWait } = this.#rows.wait;
     const how = {
@@ -321,7 +319,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const { version } = (state.lockedRow = new CommittedRecord(collection, key, value));
     if (version > state.after) state.after = version;
     if (isProposed === true && version > this.#proposedVersion) this.#proposedVersion = version;
-    if (isBlind && !this.#unconfirmed.includes(shard)) this.#unconfirmed.push(shard);
+    if (!isBlind) row.view.noteDefinitionsChecked();
+    else if (!this.#unconfirmed.includes(shard)) this.#unconfirmed.push(shard);
   };
 
   /** Waits until everything that blind writes have read is known to be committed (rule E1). */
@@ -414,8 +413,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     else if (this.#rows.isActive) this.#rows.request(collection, uuid, mode, policy);
   }
 
-  override isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
-    return this.#rows.isSkipped(collection, uuid);
+  override isSkipped(collection: CollectionInfo, uuid: Uuid, mode: LockMode): boolean {
+    return this.#rows.isSkipped(collection, uuid, mode);
   }
 
   override savepoint(): Savepoint {
@@ -425,6 +424,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       release: () => this.transactionState.forgetMark(),
       rollback: () => {
         this.#rollbackTo(writes);
+        this.#rows.forgetHeldRows();
         this.#rows.onEvicted(writes.writes.buffer);
         // Staged definitions stay in the catalog until the transaction ends, and so do their locks.
         const { hasStaged } = this.schema;
@@ -676,7 +676,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 }
 
 /** A row that is read together with its lock. */
-interface LockedRead extends Pick<WriteIntent, 'isBlind'> {
+interface LockedRead extends Pick<LockIntent, 'isBlind'> {
   readonly view: DistributedView;
   readonly shard: number;
   readonly collection: CollectionInfo;

@@ -26,7 +26,7 @@ export { asAccess, eachAccess, sameSteps } from './plan/attribute-access.ts';
 export { type BatchStep, keysParameter, stepPlan } from './plan/batch-steps.ts';
 export type { BoundPlan } from './plan/bound-plan.ts';
 export { binary, reference } from './plan/build.ts';
-export { writeByKey, type WriteByKey } from './plan/by-key.ts';
+export { keepsFirstRow, statementByKey, type StatementByKey } from './plan/by-key.ts';
 export { coveredBy } from './plan/covering.ts';
 export type { Explanation, PlanTree, QueryWarning } from './plan/explanation.ts';
 export { withFullCount } from './plan/full-count.ts';

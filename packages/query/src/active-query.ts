@@ -345,7 +345,7 @@ export class ActiveQuery implements QueryRun {
     const transaction = this.#host.begin(request, prepared, begin);
     const { definitions, modifies } = prepared.plan;
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
-    if (prepared.program.write?.isBlind !== true) transaction.mustSeeCommitted();
+    if (prepared.program.byKey?.isBlind !== true) transaction.mustSeeCommitted();
     this.#execution?.close();
     const { clock } = settings.env;
     const profiled = prepared.ast.mode === 'profile' || request.options?.profile === true;

@@ -400,7 +400,7 @@ class Engine implements QueryEngine {
       asOf,
       readOnly: !plan.modifies,
       isAutocommit: true,
-      isSpeculative: program.write !== undefined && isolation === undefined,
+      isSpeculative: plan.modifies && program.byKey !== undefined && isolation === undefined,
     });
     const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);
     return request.authorize === undefined ? begun : request.authorize(begun);

@@ -29,6 +29,13 @@ test('with one shard, a follower adds one round trip to each update and to the c
     expect(await roundTrips(given, followers[0]!, threeUpdates)).toBe(5);
   }));
 
+test('an update after a locking read takes no round trip', () =>
+  withSqlCluster({ latencyMs }, async (given) => {
+    const statements = ['BEGIN', 'SELECT n FROM t WHERE id = 1 FOR UPDATE', increment(1), 'COMMIT'];
+    expect(await roundTrips(given, given.leader, statements)).toBe(2);
+    expect(await roundTrips(given, given.followers[0]!, statements)).toBe(4);
+  }));
+
 test('with eight shards, three updates take at most ten round trips on every node', () =>
   withSqlCluster({ latencyMs, shards: 8 }, async (given) => {
     for (const server of given.cluster.servers)

@@ -32,3 +32,4 @@ export { runShipped } from './session/run-shipped.ts';
 export type { ShippedResult, ShippedStatement } from './statement/shipping.ts';
 
 export type { DatabaseCounters } from './system-catalog/database-counters.ts';
+export { parseRequest } from './session/json-script.ts';

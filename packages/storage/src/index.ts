@@ -137,3 +137,4 @@ export type { Redaction } from './changes/redact-responses.ts';
 export * from './contract/rules.ts';
 
 export type { IdCounter } from './contract/id-source.ts';
+export { rowLockModes } from './commit/lock-modes.ts';

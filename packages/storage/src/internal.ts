@@ -35,6 +35,7 @@ export {
   KeySpace,
   rangeOf,
   spaceOf,
+  spaceOfText,
   ownerOf,
   changeOfKey,
   transactionOf,
@@ -108,7 +109,13 @@ export { checkInsert } from './transaction/write/check-insert.ts';
 export { BuildPositions } from './log/build-positions.ts';
 export { beingChanged } from './catalog/migrations.ts';
 export { advisoryLeaseMs, lockLeaseMs, tableKey } from './participant/lock-table.ts';
-export { lockModes, modeOfWrite, type LockModes } from './commit/lock-modes.ts';
+export {
+  lockModes,
+  conflictsOf,
+  modeOfWrite,
+  withWeaker,
+  type LockModes,
+} from './commit/lock-modes.ts';
 export { indexOwnRows } from './transaction/bulk/index-own-rows.ts';
 export type { PendingEntry, PendingRecord, WriteBufferMark } from './commit/write-buffer.ts';
 export { makeRowEncoder } from './transaction/bulk/row-encoder.ts';

@@ -29,7 +29,10 @@ import {
   lockModes,
   metaName,
   sinceWithoutReads,
+  space,
+  spaceOfText,
   tableKey,
+  withWeaker,
   type KeyText,
   type LockModes,
   type TextRange,
@@ -110,6 +113,10 @@ export class LockHolder {
     this.#session = options.session ?? this.#id;
   }
 
+  get session(): string {
+    return this.#session;
+  }
+
   /** Sets the option `session`. Each shard learns it with the next request or heartbeat. */
   joinSession(session: string): void {
     this.#session = session;
@@ -149,7 +156,9 @@ export class LockHolder {
   }
 
   holds(shard: number, key: KeyText, modes: LockModes): boolean {
-    return ((this.#shards.get(shard)?.held.get(key) ?? 0) & modes) === modes;
+    const held = this.#shards.get(shard)?.held.get(key) ?? 0;
+    // The modes of a table have no order, and those of an advisory lock are released separately.
+    return ((spaceOfText(key) === space.meta ? held : withWeaker(held)) & modes) === modes;
   }
 
   /**

@@ -1,8 +1,24 @@
-import { assert, awaited, merge, perform, type Awaitable, type Task } from '@themisdb/base';
+import {
+  assert,
+  awaited,
+  equalBytes,
+  merge,
+  perform,
+  type Awaitable,
+  type Task,
+} from '@themisdb/base';
 import { themisError, retryReasonOf, type Uuid } from '@themisdb/protocol';
 import { type CollectionInfo, referrersOf } from '@themisdb/catalog';
-import type { KeyLock, LockMode, LockWait, TransactionLocks, WaitPolicy } from '@themisdb/storage';
+import type {
+  KeyLock,
+  LockMode,
+  LockWait,
+  ShardStore,
+  TransactionLocks,
+  WaitPolicy,
+} from '@themisdb/storage';
 import {
+  conflictsOf,
   keyBytes,
   keyText,
   lockModes,
@@ -10,6 +26,7 @@ import {
   schemaChanged,
   tableKey,
   textOnShard,
+  tokenOfKey,
   virtualShard,
   type KeyText,
   type LockModes,
@@ -21,10 +38,17 @@ import {
 import type { ShardMap } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
+import { HeldRows } from './held-rows.ts';
 import type { LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';
 import { excludeWriters, mustHaveSameRows } from './table-locks.ts';
+
+export interface StatementLocksDeps {
+  map(): ShardMap;
+  /** Returns the lock table of this node's replica of a shard. It is empty on a follower. */
+  localLocks(shard: number): ShardStore['context']['locks'] | undefined;
+}
 
 /** The transaction whose statements take the locks. */
 interface Owner
@@ -46,7 +70,7 @@ export class StatementLocks implements TableLocks {
   readonly written: Map<number, number> = new Map();
   /** How the running statement waits. */
   wait: LockWait = {};
-  readonly #deps: { map(): ShardMap };
+  readonly #deps: StatementLocksDeps;
   readonly #owner: Owner;
   readonly #holder: LockHolder;
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
@@ -56,10 +80,16 @@ export class StatementLocks implements TableLocks {
     | {
         readonly rows: Partial<Record<WaitPolicy, WantedLocks>>;
         readonly tables: Set<number>;
+        /** Their versions in the snapshot, as far as they are at hand. */
+        readonly fetched: HeldRows;
         count: number;
       }
     | undefined;
+  /** The rows that leaders have refused to the running statement. */
   #skipped: Set<KeyText> | undefined;
+  /** The rows that the running attempt has found in a local lock table. */
+  #seenLocked: Set<KeyText> | undefined;
+  #heldRows: HeldRows | undefined;
   /** Whether the statement has removed a row. A trigger can have it locked before the search for its dependents. */
   #hasRemoval = false;
   /** The ranges that have passed step 3 since the last new lock. */
@@ -69,7 +99,7 @@ export class StatementLocks implements TableLocks {
   declare private nested?:
     { readonly keys: Set<KeyText>; depth: number; hasReturned: boolean } | undefined;
 
-  constructor(deps: { map(): ShardMap }, owner: Owner, holder: LockHolder) {
+  constructor(deps: StatementLocksDeps, owner: Owner, holder: LockHolder) {
     this.#deps = deps;
     this.#owner = owner;
     this.#holder = holder;
@@ -117,7 +147,7 @@ export class StatementLocks implements TableLocks {
 
   endAttempt(): void {
     const state = this.#owner.transactionState;
-    this.#unlocked = state.lockedRow = state.obstacles = undefined;
+    this.#unlocked = state.lockedRow = state.obstacles = this.#seenLocked = undefined;
     if (this.nested?.depth === 0) this.nested = undefined;
     else if (this.nested !== undefined) this.nested.hasReturned = false;
     this.#forgetRequests();
@@ -153,23 +183,75 @@ export class StatementLocks implements TableLocks {
   /** Implements `Transaction.lockRow`. */
   request(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
     const state = this.#owner.transactionState;
+    const { key, text } = state.placeOf(collection, uuid);
+    const { lockedRow } = state;
+    if (lockedRow && equalBytes(lockedRow.recordKey, key) && this.#holds(key, text, mode))
+      return this.#keepRow(text, lockedRow.bytes);
     const { transactionWritesMax } = state.context.limits;
-    this.#requested ??= { rows: {}, tables: new Set(), count: 0 };
+    this.#requested ??= { rows: {}, tables: new Set(), fetched: new HeldRows(), count: 0 };
     if (this.#holder.mark + ++this.#requested.count > transactionWritesMax)
       throw themisError('TRANSACTION_TOO_LARGE', {
         message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
       });
     this.#requested.tables.add(collection.id);
-    (this.#requested.rows[policy] ??= new WantedLocks()).add(
-      keyText(state.recordKey(collection, uuid)),
-      lockModes[mode],
-    );
+    const read = state.lastRead?.get(uuid);
+    if (read?.envelope !== undefined && read.place.collectionId === collection.id)
+      this.#requested.fetched.add(text, read.envelope);
+    (this.#requested.rows[policy] ??= new WantedLocks()).add(text, lockModes[mode]);
   }
 
-  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
-    return (
-      this.#skipped?.has(keyText(this.#owner.transactionState.recordKey(collection, uuid))) === true
-    );
+  /** Implements `Transaction.isSkipped`. A subquery that runs several times in one attempt chooses the same rows. */
+  isSkipped(collection: CollectionInfo, uuid: Uuid, mode: LockMode): boolean {
+    if (!this.isActive) return false;
+    const { key, text } = this.#owner.transactionState.placeOf(collection, uuid);
+    if (this.#skipped?.has(text) === true || this.#seenLocked?.has(text) === true) return true;
+    if (this.#requested?.rows['skip locked']?.modes.has(text) === true) return false;
+    const shard = this.shardOf(key);
+    const table = this.#deps.localLocks(shard);
+    const conflicting = conflictsOf(lockModes[mode]);
+    if (table?.isHeldByOther(textOnShard(text, shard), conflicting, this.#holder.session) !== true)
+      return false;
+    (this.#seenLocked ??= new Set()).add(text);
+    return true;
+  }
+
+  /** Returns the stored version of a row if a locking read has returned it, and its lock includes `mode`. */
+  heldRow(id: number, key: Uint8Array, text: KeyText, mode: LockMode): Uint8Array | undefined {
+    const envelope = this.#heldRows?.envelopes.get(text);
+    return envelope && this.written.has(id) && this.#holds(key, text, mode) ? envelope : undefined;
+  }
+
+  forgetHeldRows(): void {
+    this.#heldRows = undefined;
+  }
+
+  /** Whether the rows that the statement reads are either in the write buffer, or as their shards store them. */
+  get readsStoredRows(): boolean {
+    const { schema, transactionState } = this.#owner;
+    return !this.isNesting && !schema.hasChanges && !transactionState.hasLayers;
+  }
+
+  shardOf(key: Uint8Array): number {
+    const view = this.#view;
+    return view.isSole ? virtualShard : view.shardOf(tokenOfKey(key)!);
+  }
+
+  #holds(key: Uint8Array, text: KeyText, mode: LockMode): boolean {
+    const shard = this.shardOf(key);
+    return this.#holder.holds(shard, textOnShard(text, shard), lockModes[mode]);
+  }
+
+  /** Establishes invariant P7. */
+  #keepRow(text: KeyText, envelope: Uint8Array): void {
+    if (this.#holds(keyBytes(text), text, 'share'))
+      (this.#heldRows ??= new HeldRows()).add(text, envelope);
+  }
+
+  /** Keeps the requested rows, once they are locked and known to be unchanged. */
+  #keepRequestedRows(): void {
+    const { lockedRow } = this.#owner.transactionState;
+    if (this.#requested === undefined || lockedRow !== undefined || !this.readsStoredRows) return;
+    for (const [text, envelope] of this.#requested.fetched.envelopes) this.#keepRow(text, envelope);
   }
 
   /** Notes that a table is written, and returns its intent lock unless another shard has it (invariant P3). */
@@ -248,6 +330,7 @@ export class StatementLocks implements TableLocks {
       throw error;
     }
     if (isChanged) throw restart('row changed');
+    this.#keepRequestedRows();
     this.#unlocked = writeBuffer.position;
     this.#forgetRequests();
   }

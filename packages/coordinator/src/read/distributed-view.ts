@@ -290,6 +290,11 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#hasUncheckedDefinitions ||= mustCheck && (this.#options.maxLagMs ?? 0) === 0;
   }
 
+  /** Notes that a confirmed leader has checked `schema`, as it does for a read. */
+  noteDefinitionsChecked(): void {
+    this.#hasUncheckedDefinitions = false;
+  }
+
   /** Notes the collection to which a key belongs, and returns its id. */
   useKey(key: Uint8Array): number | undefined {
     const id = collectionOfKey(this.catalog, key);

@@ -46,11 +46,11 @@ const required: Record<
   remove: 'entity:write',
   putPoints: 'entity:write',
   removePoints: 'entity:write',
-  lockForWrite: 'entity:write',
+  lockByKey: 'entity:write',
   lockRow: 'entity:write',
   noteObstacle: 'entity:write',
   mustSeeCommitted: null,
-  isSkipped: null,
+  isSkipped: 'entity:write',
   guard: null,
   mustUse: null,
   mustStillRead: null,
@@ -116,7 +116,12 @@ async function call(transaction: Transaction, method: string): Promise<void> {
   const target =
     { insertRows: { collection }, statement: { writes: [{ collection }] } }[method] ?? collection;
   const index = { paths: [] };
-  const result = await Reflect.get(transaction, method).call(transaction, target, index);
+  const result = await Reflect.get(transaction, method).call(
+    transaction,
+    target,
+    index,
+    method === 'lockByKey' ? { mode: 'update' } : undefined,
+  );
   await result?.next?.();
 }
 

@@ -41,7 +41,7 @@ import type {
   StoredRecord,
   Transaction,
   WaitPolicy,
-  WriteIntent,
+  LockIntent,
   WriteOptions,
   WriteResult,
   StatementOptions,
@@ -603,14 +603,19 @@ export class AuthorizedTransaction
     this.inner.lockRow(this.#checked(collection, 'w', noItems), uuid, mode, policy);
   }
 
+  isSkipped(collection: CollectionInfo, uuid: Uuid, mode: LockMode): boolean {
+    return this.inner.isSkipped(this.#checked(collection, 'w', noItems), uuid, mode);
+  }
+
   noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
     this.inner.noteObstacle(this.#checked(collection, '?'), uuid, document);
   }
 
-  lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void> {
-    // The row may be hidden. If it is not, the write locks it.
+  lockByKey(collection: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void> {
+    // The row may be hidden. If it is not, the statement locks it afterwards.
     if (this.#check(collection, '?')) return undefined;
-    return this.inner.lockForWrite(entryOf(collection), uuid, intent);
+    if (intent.mode !== 'remove') this.#check(collection, 'w', noItems);
+    return this.inner.lockByKey(entryOf(collection), uuid, intent);
   }
 }
 

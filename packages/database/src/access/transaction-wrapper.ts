@@ -1,6 +1,5 @@
 import type { Awaitable } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { Uuid } from '@themisdb/protocol';
 import type {
   CommandSnapshot,
   IdempotencyRecord,
@@ -89,10 +88,6 @@ export abstract class TransactionWrapper implements TransactionControl {
 
   mustSeeCommitted(): void {
     this.inner.mustSeeCommitted();
-  }
-
-  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
-    return this.inner.isSkipped(collection, uuid);
   }
 
   savepoint(): Savepoint {

@@ -1,38 +1,73 @@
-import { runsCode, type WriteIntent } from '@themisdb/storage';
+import { rowLockModes, runsCode, type LockIntent, type LockMode } from '@themisdb/storage';
 import { isMovable, needsSession } from '@themisdb/expression';
 import type { Expression } from './expression.ts';
-import type { Pipeline, ScanNode } from './node.ts';
+import type { Pipeline, PlanNode, ScanNode } from './node.ts';
 import { conjuncts } from './rewrite.ts';
 import { variablesOf } from './variables.ts';
+import { hasEffect } from './write-events.ts';
 
-/** An SQL statement that writes one row, and whose only condition is that row's primary key. */
-export interface WriteByKey extends WriteIntent {
+/** An SQL statement that writes or locks one row, and whose only condition is that row's primary key. */
+export interface StatementByKey extends LockIntent {
   /** The lookup of the row. An insert has none. */
   readonly scan: ScanNode | undefined;
 }
 
-/** Recognizes a write by key, which can lock its row before it reads it. */
-export function writeByKey(root: Pipeline): WriteByKey | undefined {
+/** Recognizes a statement that can lock its row before it reads it. */
+export function statementByKey(root: Pipeline): StatementByKey | undefined {
   const scan = root[0]?.type === 'scan' ? root[0] : undefined;
-  const [write, ...rest] = root
+  const [action, ...rest] = root
     .slice(scan === undefined ? 0 : 1)
-    .filter(({ type }) => type !== 'let');
-  if (write?.type !== 'modify' || write.options.isStatement !== true) return undefined;
-  if ((write.options.partitions ?? write.options.actions) !== undefined) return undefined;
+    .filter((node) => node.type !== 'let' && !keepsFirstRow(node));
   if (!rest.every(({ type }) => type === 'return')) return undefined;
-  const { operation, collection, document } = write;
+  if (scan !== undefined && !isByKeyOnly(scan)) return undefined;
+  if (action?.type === 'filter') {
+    const mode = scan && awaitedMode(root, action.condition, scan);
+    return mode && { scan, mode, isBlind: false };
+  }
+  if (action?.type !== 'modify' || action.options.isStatement !== true) return undefined;
+  if ((action.options.partitions ?? action.options.actions) !== undefined) return undefined;
+  const { operation, collection, document } = action;
+  const mode = operation === 'remove' ? 'remove' : 'no key update';
   if (operation === 'insert')
     return scan === undefined
-      ? { scan, isRemoval: false, isBlind: rest.length === 0 && !runsCode(collection) }
+      ? { scan, mode, isBlind: rest.length === 0 && !runsCode(collection) }
       : undefined;
-  if (scan?.collection.id !== collection.id || !isByKeyOnly(scan)) return undefined;
+  if (scan?.collection.id !== collection.id) return undefined;
   const isBlind =
     root.length === 2 &&
     !runsCode(collection) &&
     document !== undefined &&
     isMovable(document) &&
     !needsSession(document);
-  return { scan, isRemoval: operation === 'remove', isBlind };
+  return { scan, mode, isBlind };
+}
+
+/** Whether a node is a LIMIT that has no effect on a single row. */
+export function keepsFirstRow(node: PlanNode): boolean {
+  if (node.type !== 'limit' || node.offset !== undefined || node.fullCount) return false;
+  const { count } = node;
+  return count.type === 'Number' && Number.isInteger(count.value) && (count.value as number) >= 1;
+}
+
+/** Returns the mode of a locking clause without NOWAIT and SKIP LOCKED. See bind-locking.ts. */
+function awaitedMode(
+  root: Pipeline,
+  condition: Expression,
+  { collection }: ScanNode,
+): LockMode | undefined {
+  const [node, ...otherCalls] = root.filter(hasEffect);
+  if (node?.type !== 'let' || otherCalls.length > 0) return undefined;
+  if (condition.type !== 'Reference' || condition.name !== node.variable) return undefined;
+  const call = node.value;
+  if (call.type !== 'Call' || call.routine.signature.name !== 'lock_row') return undefined;
+  // A statement that calls the function itself has not been checked for the privilege.
+  if (collection.use?.privileges?.includes('w') === false) return undefined;
+  const [id, , mode, policy] = call.arguments.map((each) =>
+    each.type === 'Number' || each.type === 'String' ? each.value : undefined,
+  );
+  return id === collection.id && policy === 'wait'
+    ? rowLockModes.find((each) => each === mode)
+    : undefined;
 }
 
 function isByKeyOnly({ access, collection, filters, variable }: ScanNode): boolean {

@@ -1,3 +1,4 @@
+import { andThen, type Value } from '@themisdb/base';
 import { Columns, type Vector } from '@themisdb/columnar';
 import { type EvaluationContext, truthy } from '@themisdb/expression';
 import type { AnyBatch, AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
@@ -22,13 +23,21 @@ export function testOf(conditions: Conditions): Test | undefined {
 }
 
 export function makeFilter(nodeId: number, conditions: Conditions): ColumnOperator {
+  const test = testOf(conditions)!;
   return {
     nodeId,
     columns: 'passes',
+    mapRow: (row, run) => andThen(run.evaluateFor(test, row), keptIf, row, run),
     async *open(input, run) {
       for await (const batch of input) yield* filterBatch(batch, conditions, run);
     },
   };
+}
+
+function keptIf(passes: Value, row: Row, run: Run): Row | undefined {
+  if (passes === true) return row;
+  run.counters.filtered++;
+  return undefined;
 }
 
 /** Yields the rows of a batch that pass. */

@@ -83,10 +83,22 @@ async function computeSome(
   return rows.length;
 }
 
-/** LET with a value that is computed asynchronously, for one row after another. */
-export function makeAwaitingLet(nodeId: number, register: number, value: Evaluate): Operator {
+/**
+ * LET with a value that is computed asynchronously, for one row after another.
+ *
+ * @param isEager Whether the call may be made before anyone asks for its row.
+ */
+export function makeAwaitingLet(
+  nodeId: number,
+  register: number,
+  value: Evaluate,
+  isEager: boolean,
+): Operator {
   return {
     nodeId,
+    mapRow: isEager
+      ? (row, run) => andThen(value(row, run.context), stored, row, register)
+      : undefined,
     async *open(input, run) {
       for await (const batch of input) {
         for (const row of batch) {

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Catalog } from '@themisdb/catalog';
-import type { WriteIntent, StatementOptions } from '@themisdb/storage';
+import type { LockIntent, StatementOptions } from '@themisdb/storage';
 import {
   canRunOnShard,
   isColocatedJoin,
@@ -17,8 +17,9 @@ import {
   type SubqueryNode,
   variablesOf,
   variablesOfPipeline,
-  writeByKey,
-  type WriteByKey,
+  keepsFirstRow,
+  statementByKey,
+  type StatementByKey,
   reference,
   type Expression,
   type Effects,
@@ -78,8 +79,8 @@ export interface Program {
   readonly parameters: readonly { readonly name: string; readonly register: number }[];
   /** The ids of the subqueries that can throw `SubqueryTooLarge`. Each runs at most once. */
   readonly joinableSubqueries: readonly number[];
-  /** Set if the plan is a write by key. */
-  readonly write: WriteIntent | undefined;
+  /** Set if the plan is a write or a locking read by key. */
+  readonly byKey: LockIntent | undefined;
   readonly effects: Effects;
   /** Set if the writes of the plan form one statement. In AQL, those to other collections than tables stand alone. */
   readonly statement: Pick<StatementOptions, 'writes' | 'reportsRows'> | undefined;
@@ -91,9 +92,9 @@ export interface Program {
  * @throws The errors of the expression compiler, with the `span` in their details.
  */
 export function lowerPlan(plan: Plan, schema: Schema): Program {
-  const write = writeByKey(plan.root);
+  const byKey = statementByKey(plan.root);
   const effects = effectsOf(plan.root, schema.catalog);
-  const lowering = new Lowering(schema, effects, write);
+  const lowering = new Lowering(schema, effects, byKey);
   const parameters = plan.parameters.map((name) => ({
     name,
     register: lowering.layout.declare(`@${name}`),
@@ -112,7 +113,7 @@ export function lowerPlan(plan: Plan, schema: Schema): Program {
         reportsRows: effects.writes.some(({ options }) => options.ignoreErrors),
       }
     : undefined;
-  return { chain, layout, parameters, joinableSubqueries, write, effects, statement };
+  return { chain, layout, parameters, joinableSubqueries, byKey, effects, statement };
 }
 
 interface OwnShards {
@@ -165,19 +166,19 @@ class Lowering implements LoweringTools {
   readonly semiJoins = new Set<number>();
   readonly catalog: Catalog;
   readonly indexKinds: Schema['indexKinds'];
-  readonly #write: WriteByKey | undefined;
+  readonly #byKey: StatementByKey | undefined;
   readonly #fragment: OwnShards | undefined;
   readonly #effects: Effects;
 
   constructor(
     { catalog, indexKinds }: Schema,
     effects: Effects,
-    write?: WriteByKey,
+    byKey?: StatementByKey,
     fragment?: OwnShards,
   ) {
     this.#effects = effects;
     this.#fragment = fragment;
-    this.#write = write;
+    this.#byKey = byKey;
     this.indexKinds = indexKinds;
     this.catalog = catalog;
   }
@@ -250,7 +251,7 @@ class Lowering implements LoweringTools {
           node,
           this,
           isConsumed,
-          node === this.#write?.scan ? this.#write : undefined,
+          node === this.#byKey?.scan ? this.#byKey : undefined,
         );
       case 'gather':
         return this.#lowerGather(node, isConsumed);
@@ -284,7 +285,7 @@ class Lowering implements LoweringTools {
         if (node.through !== undefined)
           return makeCallingLet(node.id, register, input.value, node.through);
         return node.awaits === true
-          ? makeAwaitingLet(node.id, register, input.value)
+          ? makeAwaitingLet(node.id, register, input.value, this.#byKey !== undefined)
           : makeLet(node.id, register, input);
       }
       case 'derived':
@@ -370,13 +371,7 @@ class Lowering implements LoweringTools {
         const { fullCount } = node;
         const count = this.compile(node.count);
         const offset = this.maybe(node.offset);
-        const keepsFirst =
-          offset === undefined &&
-          !fullCount &&
-          node.count.type === 'Number' &&
-          Number.isInteger(node.count.value) &&
-          (node.count.value as number) >= 1;
-        return makeLimit(node.id, { offset, count, fullCount, keepsFirst });
+        return makeLimit(node.id, { offset, count, fullCount, keepsFirst: keepsFirstRow(node) });
       }
       case 'collect':
         return this.#lowerCollect(node);

@@ -6,6 +6,8 @@ const writers: Writer[] = ['blind', 'revealing', 'scanning'];
 const scenes = writers.flatMap((a, i) =>
   writers.slice(i).flatMap((b, j) => writers.slice(i + j).map((c) => [a, b, c])),
 );
+// Locking reads meet each kind of writer.
+for (const writer of writers) scenes.unshift(['selecting', 'sharing', writer]);
 
 test('no interleaving of three transactions loses an update or reveals an uncommitted one', () => {
   const results = scenes.map((scene) => searchEarlyRelease(scene));

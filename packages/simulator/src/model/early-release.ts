@@ -4,9 +4,10 @@ import { explore, type Exploration, type Step } from './explore.ts';
 
 /**
  * `blind` increments the row by key. `revealing` then shows the value to its client, in a row or in an error.
- * `scanning` reads a snapshot first, and locks the row afterwards.
+ * `scanning` reads a snapshot first, and locks the row afterwards. `selecting` locks and shows the row as SELECT … FOR
+ * UPDATE does, and increments the value that it has kept without a further call. `sharing` begins with FOR KEY SHARE.
  */
-export type Writer = 'blind' | 'revealing' | 'scanning';
+export type Writer = 'blind' | 'revealing' | 'scanning' | 'selecting' | 'sharing';
 
 /** The rules of the protocol. Leaving out any one of them must break an invariant. */
 export const releaseRules = [
@@ -16,6 +17,8 @@ export const releaseRules = [
   'E3: a dropped proposal ends the grants that depend on it',
   'E3: a change of leader ends all grants',
   'E4: other holders wait for the proposed version',
+  'P7: a weak lock keeps no row',
+  'P7: a released lock keeps no row',
 ] as const;
 export type ReleaseRule = (typeof releaseRules)[number];
 
@@ -23,10 +26,13 @@ export type ReleaseRule = (typeof releaseRules)[number];
 type Counter = readonly number[];
 
 interface Run {
-  readonly phase: 'reading' | 'locking' | 'repeating' | 'revealing' | 'committing' | 'ended';
+  readonly phase:
+    'reading' | 'locking' | 'repeating' | 'revealing' | 'holding' | 'committing' | 'ended';
   readonly seen: Counter;
   readonly hasGrant: boolean;
   readonly hasRevealed: boolean;
+  /** Whether the increment is going to use `seen` in place of a new read. */
+  readonly keepsRow?: boolean;
 }
 
 interface State {
@@ -104,7 +110,11 @@ function writerSteps({ shard, runs }: State, has: Has, writer: Writer, id: numbe
   ];
   switch (run.phase) {
     case 'reading':
-      return step({ phase: 'locking', seen: visible });
+      return step({
+        phase: 'locking',
+        seen: visible,
+        keepsRow: writer === 'sharing' && !has('P7: a weak lock keeps no row'),
+      });
     case 'locking': {
       if (runs.some(({ hasGrant }) => hasGrant)) return [];
       if (writer === 'scanning')
@@ -112,8 +122,16 @@ function writerSteps({ shard, runs }: State, has: Has, writer: Writer, id: numbe
           hasGrant: true,
           phase: isSame(run.seen, newest) ? 'committing' : 'repeating',
         });
-      const seen = has('a lock by key returns the newest version') ? newest : run.seen;
-      return step({ hasGrant: true, seen, phase: writer === 'blind' ? 'committing' : 'revealing' });
+      const seen =
+        has('a lock by key returns the newest version') && run.keepsRow !== true
+          ? newest
+          : run.seen;
+      return step({
+        hasGrant: true,
+        hasRevealed: false,
+        seen,
+        phase: writer === 'blind' ? 'committing' : 'revealing',
+      });
     }
     case 'repeating':
       if (newest !== visible && has('E4: other holders wait for the proposed version')) return [];
@@ -121,7 +139,17 @@ function writerSteps({ shard, runs }: State, has: Has, writer: Writer, id: numbe
     case 'revealing':
       if (!run.hasGrant) return step({ phase: 'ended' });
       if (newest !== visible && has('E1: a value is revealed after it is applied')) return [];
-      return step({ phase: 'committing', hasRevealed: true });
+      return step({ phase: writer === 'selecting' ? 'holding' : 'committing', hasRevealed: true });
+    case 'holding':
+      // The transaction either updates the row, or returns to a savepoint and locks the row again.
+      return [
+        ...step({ phase: 'committing' }),
+        ...step({
+          phase: 'locking',
+          hasGrant: false,
+          keepsRow: !has('P7: a released lock keeps no row'),
+        }),
+      ];
     case 'committing':
       if (!run.hasGrant && has('E2: a commit needs its grant')) return step({ phase: 'ended' });
       return step({ phase: 'ended', hasGrant: false }, [...shard.log, [...run.seen, id]]);

@@ -42,7 +42,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
         ->  Nested Loop (actual rows=5 loops=1)
               ->  Index Scan Backward using orders_pkey on orders o (actual rows=5 loops=1)
                     Filter: (o.user_id IS NOT NULL)
-                    Rows Read: 96
+                    Rows Read: 24
               ->  Key Lookup using users_pkey on users u (actual rows=5 loops=1)
                     Index Cond: (u.id = o.user_id)
                     Rows Read: 5

@@ -1,11 +1,13 @@
 /** Runs the statements of a request one after the other in a session, as the simple query protocol does. */
-import { isThemisError } from '@themisdb/base';
+import { isThemisError, type Awaitable } from '@themisdb/base';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
 import { hasStoredCode } from '@themisdb/storage';
 import { needsLocks } from '../routines/execution.ts';
 import { Portal } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
+import type { AdHocStatement } from '../statement/statement-cache.ts';
+import type { SqlEngine } from './engine.ts';
 import { execute, paramsOf } from './json-values.ts';
 import type { RequestSession, SqlRequest } from './request-session.ts';
 import type { SqlSession } from './session.ts';
@@ -23,12 +25,21 @@ export function boundaryOf({ tree }: ParsedStatement): 'begin' | 'end' | undefin
   return tree.TransactionStmt.chain === true ? 'begin' : boundaries[tree.TransactionStmt.kind!];
 }
 
+/** A text with parameters has no template, and is not searched for literals. */
+export function parseRequest(
+  { cache }: SqlEngine,
+  text: string,
+  params: readonly unknown[] = [],
+): Awaitable<readonly AdHocStatement[]> {
+  return params.length > 0 ? cache.parse(text) : cache.parseAdHoc(text);
+}
+
 /** @throws 42601 if there is no statement, or if a script has parameters. */
 export async function statementsOf(
   session: SqlSession,
   { text, parsing, params = [], stream, liveRowsMax }: SqlRequest,
-): Promise<readonly ParsedStatement[]> {
-  const all = await session.parse(text, parsing);
+): Promise<readonly AdHocStatement[]> {
+  const all = await session.parse(text, parsing ?? parseRequest(session.engine, text, params));
   if (all.length === 0) throw sqlError('42601', 'the text contains no statement');
   if (all.length > 1 && (params.length > 0 || (stream ?? liveRowsMax) !== undefined))
     throw sqlError(
@@ -57,7 +68,7 @@ export function mustBeStreamable({ kind, columns }: PreparedStatement): void {
  */
 export async function runScript(
   { session, notices }: RequestSession,
-  all: readonly ParsedStatement[],
+  all: readonly AdHocStatement[],
   request: SqlRequest,
 ): Promise<SqlResponse> {
   const { text, params = [], stream, notation } = request;
@@ -66,10 +77,10 @@ export async function runScript(
   let hasResult = false;
   let committed = 0;
   try {
-    for (const [i, parsed] of all.entries()) {
+    for (const i of all.keys()) {
       session.timeout.restart();
       if (slice.isOver) await slice.next();
-      const statement = await session.prepareParsed(text, parsed, []);
+      const statement = await session.prepareAdHoc(text, all, i);
       const { prepared } = statement;
       if (stream) mustBeStreamable(prepared);
       const values = paramsOf(prepared, params, session.context, false);

@@ -190,7 +190,7 @@ async function runStatement(
   let statement: SessionStatement;
   let params: Value[];
   try {
-    statement = await read(() => session.prepareParsed(text, parsed, []));
+    statement = await read(() => session.prepareAdHoc(text, [parsed], 0));
     params = paramsOf(statement.prepared, values, session.context, liveRowsMax !== undefined);
   } catch (error) {
     if (isJoined || stream || caller.idempotency === undefined) throw error;

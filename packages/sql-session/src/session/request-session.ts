@@ -10,7 +10,7 @@ import type { RowSink } from './delivery.ts';
 
 export interface SqlRequest {
   readonly text: string;
-  /** The parsing of `text`, if the caller has begun it. */
+  /** The result of `parseRequest`, if the caller has it already. */
   readonly parsing?: Promise<readonly ParsedStatement[]>;
   readonly monitor?: SqlSessionOptions['monitor'];
   readonly audited?: SqlSessionOptions['audited'];

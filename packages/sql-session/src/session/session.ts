@@ -9,7 +9,6 @@ import {
   andThen,
   Cancellation,
   isThemisError,
-  orElse,
   BugBoundary,
   repeatWhile,
   settle,
@@ -40,7 +39,7 @@ import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
 import { Executor } from '../statement/executor.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { PortalRegistry } from '../statement/portal-registry.ts';
-import type { Template } from '../statement/shapes/shape.ts';
+import type { AdHocStatement } from '../statement/statement-cache.ts';
 import {
   fixedRows,
   prepareShared,
@@ -298,17 +297,9 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.statements.close('');
     this.portals.close('');
     this.activity.begin(text);
-    const runAsWritten = (): Awaitable<void> =>
-      andThen(this.parse(text), (all) =>
-        all.length > 1
-          ? this.#runScript(text, all, sink)
-          : this.#runParsed(text, all[0], true, sink),
-      );
     return this.work(() =>
-      andThen(this.#tryShare(text), (statement) =>
-        statement === undefined
-          ? runAsWritten()
-          : this.#runPortal(new Portal(statement, []), true, sink),
+      andThen(this.parse(text, this.engine.cache.parseAdHoc(text)), (all) =>
+        all.length > 1 ? this.#runScript(text, all, sink) : this.#runParsed(text, all, 0, sink),
       ),
     );
   }
@@ -317,35 +308,44 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   prepareOnce(text: string, declared: Declared): Awaitable<SessionStatement> {
     if (declared.length > 0) return this.prepare(text, declared);
     return this.work(() =>
-      andThen(this.#tryShare(text), (statement) => statement ?? this.prepare(text, declared)),
+      andThen(this.parse(text, this.engine.cache.parseAdHoc(text)), (all) =>
+        all.length > 1 ? this.prepare(text, declared) : this.prepareAdHoc(text, all, 0),
+      ),
     );
   }
 
-  /** See statement/shapes/shape.ts. Returns undefined if the text has yet to be prepared as written. */
-  #tryShare(source: string): Awaitable<SessionStatement | undefined> {
-    const finding = this.engine.cache.shapes.templateOf(source, (text) => this.parse(text));
-    return andThen(finding, (template) => {
-      if (template === undefined) return undefined;
-      return orElse(
-        () => this.#prepareTemplate(source, template),
+  /** Prepares one of the statements of a text, by means of its template if it can. See statement/shapes/shape.ts. */
+  prepareAdHoc(
+    source: string,
+    all: readonly AdHocStatement[],
+    index: number,
+  ): Awaitable<SessionStatement> {
+    const given = all[index];
+    const hasOwnTree = given?.template === undefined;
+    const prepareAsWritten = (): Awaitable<SessionStatement> =>
+      andThen(hasOwnTree ? all : this.parse(source), (written) =>
+        this.prepareParsed(source, written[index], []),
+      );
+    // The statements of a script that was parsed as a whole can still share plans.
+    const finding = hasOwnTree && all.length > 1 ? this.engine.cache.withTemplate(given!) : given;
+    return andThen(finding, (parsed) => {
+      if (parsed?.template === undefined) return prepareAsWritten();
+      const { template } = parsed;
+      this.mustBeUsable(parsed);
+      return settle(
+        () =>
+          this.#withCatalog((transaction) => prepareShared(this, parsed, template, transaction)),
+        (prepared) =>
+          prepared === undefined
+            ? prepareAsWritten()
+            : { source, parsed, prepared, isSessionCommand: false, prepareAsWritten },
         async (error) => {
           if (!isThemisError(error)) throw error;
-          const asWritten = await this.prepare(source, []);
+          const asWritten = await prepareAsWritten();
           if (/^(0A|42)/.test(sqlstateOf(error))) template.decline();
           return asWritten;
         },
-      );
-    });
-  }
-
-  #prepareTemplate(source: string, template: Template): Awaitable<SessionStatement | undefined> {
-    return andThen(this.parse(template.text), (all) => {
-      const parsed = { tree: all[0]!.tree, text: template.original, offset: 0 };
-      this.mustBeUsable(parsed);
-      return andThen(
-        this.#withCatalog((transaction) => prepareShared(this, parsed, template, transaction)),
-        (prepared): SessionStatement | undefined =>
-          prepared && { source, parsed, prepared, isSessionCommand: false, isShared: true },
+        undefined,
       );
     });
   }
@@ -358,25 +358,25 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     return isNewest ? prepare(undefined) : this.block.use(prepare);
   }
 
-  async #runScript(text: string, all: readonly ParsedStatement[], sink: ResultSink): Promise<void> {
+  async #runScript(text: string, all: readonly AdHocStatement[], sink: ResultSink): Promise<void> {
     const slice = this.session.timeSlice();
-    for (const [i, parsed] of all.entries()) {
+    for (const i of all.keys()) {
       this.timeout.restart();
       if (slice.isOver) await slice.next();
-      await this.#runParsed(text, parsed, i === all.length - 1, sink);
+      await this.#runParsed(text, all, i, sink);
     }
   }
 
   #runParsed(
     text: string,
-    parsed: ParsedStatement | undefined,
-    isLast: boolean,
+    all: readonly AdHocStatement[],
+    index: number,
     sink: ResultSink,
   ): Awaitable<void> {
-    return andThen(this.prepareParsed(text, parsed, []), (statement) => {
+    return andThen(this.prepareAdHoc(text, all, index), (statement) => {
       if (statement.prepared.parameterTypes.length > 0)
         throw sqlError('42P02', 'there is no parameter $1');
-      return this.#runPortal(new Portal(statement, []), isLast, sink);
+      return this.#runPortal(new Portal(statement, []), index >= all.length - 1, sink);
     });
   }
 
@@ -395,8 +395,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** The trees of a long text are charged until the present work ends. */
   parse(
     text: string,
-    parsing: Awaitable<readonly ParsedStatement[]> = this.engine.cache.parse(text),
-  ): Awaitable<readonly ParsedStatement[]> {
+    parsing: Awaitable<readonly AdHocStatement[]> = this.engine.cache.parse(text),
+  ): Awaitable<readonly AdHocStatement[]> {
     if (!(parsing instanceof Promise)) return parsing;
     return this.#caller.wait(parsing).then((all) => {
       this.#chargeTransient(

@@ -33,7 +33,6 @@ export interface ExecutorOwner extends BlockOwner {
   /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
   arrive(mayLag: boolean): void;
   syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
-  prepare(text: string, declared: Declared): Awaitable<SessionStatement>;
   prepareParsed(
     source: string,
     parsed: ParsedStatement | undefined,
@@ -162,9 +161,9 @@ export class Executor {
   /** Returns whether an outdated definition may have caused an error. */
   async #refresh(portal: Portal, error: unknown, catalogVersion: number): Promise<boolean> {
     const owner = this.#owner;
-    const { source, parsed, prepared, isShared } = portal.statement;
-    if (retryReasonOf(error) === 'result type changed' && isShared === true) {
-      const asWritten = await owner.prepare(source, []);
+    const { source, parsed, prepared, prepareAsWritten } = portal.statement;
+    if (retryReasonOf(error) === 'result type changed' && prepareAsWritten !== undefined) {
+      const asWritten = await prepareAsWritten();
       if (!portal.mayChangeColumns && !haveSameColumns(asWritten.prepared, prepared)) return false;
       portal.statement = asWritten;
       return true;
@@ -287,11 +286,7 @@ export class Executor {
   readonly #runInBlock = (_: void, portal: Portal): Awaitable<void> => {
     const { kind } = portal.statement.prepared;
     if (portal.statement.prepared.isProcedural === true) return this.#runProcedural(portal);
-    return this.#owner.block.run(
-      kind === 'read' ? startReading : this.#runToEnd,
-      portal,
-      kind === 'ddl',
-    );
+    return this.#owner.block.run(kind === 'read' ? startReading : this.#runToEnd, portal, kind);
   };
 
   async #runProcedural(portal: Portal): Promise<void> {

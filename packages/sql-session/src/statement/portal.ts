@@ -26,7 +26,7 @@ export interface SessionStatement {
   /** Whether the session runs the statement itself, as it does SET and COMMIT. */
   readonly isSessionCommand: boolean;
   /** Set if the tree is that of a template. See shapes/shape.ts. */
-  readonly isShared?: true;
+  readonly prepareAsWritten?: () => Awaitable<SessionStatement>;
 }
 
 /** An estimate of the memory that the text, the tree and the plan of a statement take. */

@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import { andThen, thresholds, type Awaitable } from '@themisdb/base';
+import { andThen, isThemisError, orElse, thresholds, type Awaitable } from '@themisdb/base';
 import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
 import {
@@ -10,7 +10,13 @@ import {
 } from '@themisdb/catalog';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
 import type { ClusterFigure } from '../system-catalog/monitor.ts';
-import { Shapes } from './shapes/shape.ts';
+import { splitScript, type ScriptPart } from './shapes/script.ts';
+import { Shapes, type Template } from './shapes/shape.ts';
+
+/** A statement of a text that is run once. If it has a template, the tree is that of the template. */
+export interface AdHocStatement extends ParsedStatement {
+  readonly template?: Template;
+}
 
 /** The facts about a query that hold for one search path and list of declared types. */
 export interface Description extends Pick<
@@ -95,6 +101,63 @@ export class StatementCache {
     );
   }
 
+  /** Like `parse`, but uses the trees of templates where it can. See shapes/shape.ts. */
+  parseAdHoc(text: string): Awaitable<readonly AdHocStatement[]> {
+    if (text.length > thresholds.cachedTextLengthMax || text.includes('\0'))
+      return this.parse(text);
+    const parts = /;\s*\S/.test(text) ? splitScript(text) : undefined;
+    if (parts !== undefined && parts.length > 1) return this.#parseScript(text, parts);
+    return andThen(this.withTemplate({ text, offset: 0 }), (shared) =>
+      shared === undefined ? this.parse(text) : [shared],
+    );
+  }
+
+  /** Returns undefined if a statement has no template, or is not valid. */
+  withTemplate(
+    { text, offset }: Omit<ParsedStatement, 'tree'>,
+    isInScript = false,
+  ): Awaitable<AdHocStatement | undefined> {
+    const parseTemplate = (template: Template | undefined): Awaitable<AdHocStatement | undefined> =>
+      template &&
+      orElse<AdHocStatement | undefined>(
+        () =>
+          andThen(this.parse(template.text), (all) => ({
+            tree: all[0]!.tree,
+            text: template.original,
+            offset,
+            template,
+          })),
+        (error) => {
+          template.decline();
+          throw error;
+        },
+      );
+    return orElse(
+      () =>
+        andThen(
+          this.shapes.templateOf(text, (source) => this.parse(source), isInScript),
+          parseTemplate,
+        ),
+      ignoreInvalid,
+    );
+  }
+
+  /** Parses the whole script unless each part has a tree of its own. A syntax error is therefore reported before any part runs. */
+  async #parseScript(
+    text: string,
+    parts: readonly ScriptPart[],
+  ): Promise<readonly AdHocStatement[]> {
+    const statements: AdHocStatement[] = [];
+    for (const part of parts) {
+      const parsed = part.isQuery
+        ? await this.withTemplate(part, true)
+        : (await orElse(() => this.parse(part.text), ignoreInvalid))?.[0];
+      if (parsed === undefined) return await this.parse(text);
+      statements.push({ ...parsed, offset: part.offset });
+    }
+    return statements;
+  }
+
   /** @param variant Identifies everything besides the text and the catalog on which the description depends. */
   description(text: string, variant: string): Description | undefined {
     return this.#entries.get(text)?.descriptions.get(variant);
@@ -116,4 +179,8 @@ export class StatementCache {
     this.#entries.delete(text);
     this.#entries.set(` ${text}`.slice(1), entry);
   }
+}
+
+function ignoreInvalid(error: unknown): undefined {
+  if (!isThemisError(error)) throw error;
 }

@@ -30,6 +30,7 @@ import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import type { PortalRegistry } from './portal-registry.ts';
 import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
+import type { PreparedStatement } from './statement.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
 import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
@@ -386,11 +387,15 @@ export class TransactionBlock implements ConstraintModes {
   run<Result, Input = undefined>(
     work: Work<Result, Input>,
     input?: Input,
-    isDdl: boolean = false,
+    kind?: PreparedStatement['kind'],
   ): Awaitable<Result> {
-    if (isDdl && this.locks !== undefined)
+    if (kind === 'ddl' && this.locks !== undefined)
       this.#owner.session.schemaTransaction = this.#begun!.transaction;
-    return this.#validated(this.#authorized(work, input!), this.locks);
+    return this.#validated(
+      this.#authorized(work, input!),
+      this.locks,
+      kind === 'read' || kind === 'lock',
+    );
   }
 
   #authorized<Result, Input>(work: Work<Result, Input>, input: Input): () => Awaitable<Result> {
@@ -403,6 +408,7 @@ export class TransactionBlock implements ConstraintModes {
   #validated<Result>(
     work: () => Awaitable<Result>,
     locks?: Transaction['locks'],
+    isRevealing?: boolean,
   ): Awaitable<Result> {
     this.mustNotBeAborted();
     const begun = this.#begun!;
@@ -413,7 +419,9 @@ export class TransactionBlock implements ConstraintModes {
     if (!transaction.readOnly) transaction.refreshCatalog();
     try {
       const working =
-        locks === undefined ? work() : locks.runStatement(work, this.#owner.lockWait());
+        locks === undefined
+          ? work()
+          : locks.runStatement(work, this.#owner.lockWait(), isRevealing);
       const result = andThen(working, this.#finishUse<Result>, begun);
       return result instanceof Promise
         ? result.catch(this.#failUse.bind(this, transaction))

@@ -14,6 +14,9 @@ export const lockModes: Readonly<Record<LockMode, LockModes>> = {
   probe: 128,
 };
 
+/** The modes of SQL's locking clauses. */
+export const rowLockModes: readonly LockMode[] = ['key share', 'share', 'no key update', 'update'];
+
 const { share, 'no key update': noKeyUpdate, update, remove, intent, barrier, probe } = lockModes;
 const exclusive = update | remove;
 
@@ -29,6 +32,11 @@ export function conflictsOf(modes: LockModes): LockModes {
     ((modes & intent) === 0 ? 0 : share | barrier) |
     ((modes & barrier) === 0 ? 0 : intent)
   );
+}
+
+/** Adds the weaker modes to those that are held on a row. From `key share` to `remove`, each mode includes the earlier ones. */
+export function withWeaker(modes: LockModes): LockModes {
+  return modes | ((1 << (32 - Math.clz32(modes & (2 * remove - 1)))) - 1);
 }
 
 /** Returns the mode that a write to a record or to a unique value needs. */

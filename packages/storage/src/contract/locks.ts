@@ -49,8 +49,14 @@ export interface TransactionLocks {
    * of them has changed since the statement's snapshot, `read committed` undoes the statement and runs it again
    * on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
    * `work` can run further statements, each of which has its own snapshot and its locks when it returns.
+   *
+   * @param isRevealing Set if `work` is sure to call `mustSeeCommitted`. The statement then waits before its first attempt.
    */
-  runStatement<Result>(work: () => Awaitable<Result>, wait: LockWait): Awaitable<Result>;
+  runStatement<Result>(
+    work: () => Awaitable<Result>,
+    wait: LockWait,
+    isRevealing?: boolean,
+  ): Awaitable<Result>;
   /** Locks the work of the running statement so far. Call it before taking a savepoint within a statement. */
   settle(): Awaitable<void>;
   /** Locks a table on all shards, within a statement. The lock excludes writers, but never readers. */
@@ -152,9 +158,9 @@ export interface Erasure {
   readonly operation: 'drop' | 'truncate';
 }
 
-/** The write for which a row is locked before it is read. */
-export interface WriteIntent {
-  readonly isRemoval: boolean;
+/** The lock that a row gets before it is read. */
+export interface LockIntent {
+  readonly mode: LockMode;
   /** Whether the client learns nothing of the row's values, unless the statement fails. */
   readonly isBlind: boolean;
 }

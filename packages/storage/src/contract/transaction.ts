@@ -16,7 +16,7 @@ import type {
   TransactionLocks,
   TransactionSchema,
   WaitPolicy,
-  WriteIntent,
+  LockIntent,
 } from './locks.ts';
 import type { SearchHit, SearchRequest } from './search-index.ts';
 import type {
@@ -180,7 +180,7 @@ export interface ScanRequest {
    * scan may still return other entities of those shards. Default: the whole ring.
    */
   readonly ringRanges?: readonly TokenRange[] | undefined;
-  /** Rows per batch; a hint. */
+  /** Rows per batch; a hint. A small number applies only to the first batch. */
   readonly batchRows?: number | undefined;
   /** Receives each change in the number of rows that shards have read, but that the scan has not returned. */
   readonly onReadAhead?: ((change: number) => void) | undefined;
@@ -515,11 +515,13 @@ interface TransactionWrites {
    * end of the statement, and any other one validates it at the commit.
    */
   lockRow(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
+  /** Whether the running statement is known to get no lock on a row with the policy `skip locked`. */
+  isSkipped(collection: CollectionInfo, uuid: Uuid, mode: LockMode): boolean;
   /**
-   * Announces that the statement will write a row if it exists. At READ COMMITTED, this locks the row, and `get` then
+   * Announces that the statement will write or lock a row if it exists. At READ COMMITTED, this locks the row, and `get` then
    * returns its newest version, so that the statement need not be repeated. It has no effect otherwise.
    */
-  lockForWrite(collection: CollectionInfo, uuid: Uuid, intent: WriteIntent): Awaitable<void>;
+  lockByKey(collection: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void>;
   /**
    * Notes a row because of which an SQL statement fails or skips a write. If an open transaction has removed it, or one of
    * the unique values of `document`, validation waits for that transaction and has the statement repeated, where possible.
@@ -582,8 +584,6 @@ export interface TransactionControl {
    * proposed, `runStatement` waits for its commit, and repeats the running statement.
    */
   mustSeeCommitted(): void;
-  /** Whether an earlier attempt of the running statement found the row locked, with the policy `skip locked`. */
-  isSkipped(collection: CollectionInfo, uuid: Uuid): boolean;
   /** Marks the writes so far. Savepoints nest: use one only after all later ones have been released. */
   savepoint(): Savepoint;
   /** Resolves when the writes are durable and visible. Without writes, it validates the reads. */

@@ -360,6 +360,10 @@ export function spaceOf(key: Uint8Array): number {
   return key[4]!;
 }
 
+export function spaceOfText(key: KeyText): number {
+  return key.charCodeAt(4);
+}
+
 /**
  * Returns the id that a key contains: the collection id of a record or an old version, the index id of an
  * index entry, a claim or a global entry.

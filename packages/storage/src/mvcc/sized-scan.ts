@@ -1,11 +1,15 @@
 import { concatBytes } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 
-/** Scans entries of unknown size. A small first batch determines how many entries the later batches have. */
+/**
+ * Begins a scan with a small batch. Without `options.batchEntries`, the size of its entries determines how many the later
+ * batches have.
+ */
 export async function* sizedScan(
   engine: Pick<KvEngine, 'scan'>,
   range: KvRange,
   options: ScanOptions,
+  rowsAtFirst: number = sampledRows,
 ): AsyncIterableIterator<KvEntry[]> {
   const limit = options.limit ?? Infinity;
   const sample: KvEntry[] = [];
@@ -23,15 +27,15 @@ export async function* sizedScan(
     {
       ...options,
       limit: options.limit && limit - rowsAtFirst,
-      batchEntries: rowsPerRead(
-        sample.reduce((sum, { value }) => sum + value.length, 0) / rowsAtFirst,
-      ),
+      batchEntries:
+        options.batchEntries ??
+        rowsPerRead(sample.reduce((sum, { value }) => sum + value.length, 0) / rowsAtFirst),
     },
   );
 }
 
 /** Rows to read first in a collection whose record size is not known yet. */
-const rowsAtFirst = 32;
+const sampledRows = 32;
 
 /** Returns how many rows of a size make up a read of about 1 MiB. */
 export function rowsPerRead(rowBytes: number): number {

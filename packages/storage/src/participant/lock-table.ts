@@ -92,6 +92,14 @@ export class LockTable {
     return this.#owners.has(key);
   }
 
+  /** Whether another session holds one of the `conflicting` modes on a key. */
+  isHeldByOther(key: KeyText, conflicting: LockModes, ownSession: string | undefined): boolean {
+    for (const { modes, holders } of this.#owners.of(key))
+      if ((modes & conflicting) !== 0)
+        for (const { session } of holders) if (session !== ownSession) return true;
+    return false;
+  }
+
   /**
    * Returns the holder of a request, and extends its lease.
    * @throws WRITE_CONFLICT if the request names a grant that has ended.
@@ -253,9 +261,7 @@ export class LockTable {
     // Reading the records of a bulk insert would unpack it, which is slow.
     if (bulkTable !== undefined && (reads?.size ?? 0) === 0 && !this.#hasLocksIn(bulkTable)) return;
     const check = (key: KeyText, conflicting: LockModes): void => {
-      for (const { modes, holders } of this.#owners.of(key))
-        if ((modes & conflicting) !== 0)
-          for (const { session } of holders) if (session !== own?.session) throw lockedOut(key);
+      if (this.isHeldByOther(key, conflicting, own?.session)) throw lockedOut(key);
     };
     const tables = new Set<number>();
     writeBuffer.records.forEach(({ text, parts }) => {

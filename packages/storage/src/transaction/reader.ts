@@ -28,6 +28,8 @@ import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 
 const lastReadMax = 1000;
+/** A scan that needs more than its first batch continues with at least this many rows at a time. */
+const laterRowsMin = 32;
 const noValue = new Uint8Array(0);
 
 export function readRecord(
@@ -296,7 +298,10 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   const batches =
     options.batchEntries === undefined
       ? sizedScan(engine, range, options)
-      : engine.scan(range, options);
+      : options.batchEntries <
+          Math.min(laterRowsMin, request.limit ?? Infinity, rowsAtOnce ?? Infinity)
+        ? sizedScan(engine, range, { ...options, batchEntries: laterRowsMin }, options.batchEntries)
+        : engine.scan(range, options);
   let left = request.limit ?? Infinity;
   try {
     if (left <= 0) return;

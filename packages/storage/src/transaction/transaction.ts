@@ -17,7 +17,7 @@ import type {
   TransactionLocks,
   TransactionSchema,
   WaitPolicy,
-  WriteIntent,
+  LockIntent,
 } from '../contract/locks.ts';
 import type { TransactionCode } from '../contract/stored-code.ts';
 import { keyText, ownedPrefixBytes, type KeyText } from '../format/keys.ts';
@@ -398,11 +398,11 @@ export class StoreTransaction implements Transaction {
     if (!state.readOnly) state.guards.add(keyText(state.recordKey(collection, uuid)));
   }
 
-  lockForWrite(_collection: CollectionInfo, _uuid: Uuid, _intent: WriteIntent): Awaitable<void> {}
+  lockByKey(_collection: CollectionInfo, _uuid: Uuid, _intent: LockIntent): Awaitable<void> {}
 
   mustSeeCommitted(): void {}
 
-  isSkipped(_collection: CollectionInfo, _uuid: Uuid): boolean {
+  isSkipped(_collection: CollectionInfo, _uuid: Uuid, _mode: LockMode): boolean {
     return false;
   }
 
@@ -588,16 +588,12 @@ class SnapshotView extends StoreTransaction {
     this.#whole.lockRow(collection, uuid, mode, policy);
   }
 
-  override lockForWrite(
-    collection: CollectionInfo,
-    uuid: Uuid,
-    intent: WriteIntent,
-  ): Awaitable<void> {
-    return this.#whole.lockForWrite(collection, uuid, intent);
+  override lockByKey(collection: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void> {
+    return this.#whole.lockByKey(collection, uuid, intent);
   }
 
-  override isSkipped(collection: CollectionInfo, uuid: Uuid): boolean {
-    return this.#whole.isSkipped(collection, uuid);
+  override isSkipped(collection: CollectionInfo, uuid: Uuid, mode: LockMode): boolean {
+    return this.#whole.isSkipped(collection, uuid, mode);
   }
 
   override mustSeeCommitted(): void {

@@ -342,6 +342,8 @@ function keyConditions(
   { attribute: name, value, many }: PrimaryAccess,
   { collection, variable }: ScanNode,
 ): Expression[] {
+  // The filter from which a list of composite keys was derived shows them.
+  if (value.type === 'Array' && collection.sql?.primaryKey !== undefined) return [];
   const values = operandsOf(value, 'key', 'keys').slice(1);
   const columns = values.length === 0 ? [name] : collection.sql!.primaryKey!.columns;
   return columns.map((column, i) =>

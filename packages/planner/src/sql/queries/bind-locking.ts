@@ -1,6 +1,6 @@
 // FOR UPDATE and its relatives. A filter after LIMIT names each result row to the transaction, which locks the rows
-// at the end of the statement. For SKIP LOCKED, a filter before LIMIT leaves out the rows that an earlier attempt of
-// the statement found locked.
+// at the end of the statement. For SKIP LOCKED, a filter before LIMIT leaves out the rows that are known to be
+// locked. A statement by key locks its row in advance; see plan/by-key.ts.
 import { uuidOfKey } from '@themisdb/sharding';
 import { arrayOf, constant, isNull, variable, type Typed } from '../expressions/typed.ts';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
@@ -79,10 +79,18 @@ export function bindLocking(select: pg.SelectStmt, site: Site): PlanNode[] {
         [...context.routines].some(({ sql }) => sql!.routine!.volatility === 'volatile')
       )
         site.nodes!.push(...unlessWritten(row, context));
+      const mode = constant(modes[clause.strength!]!, types.text);
       if (policy === 'skip locked')
-        site.nodes!.push(context.filter(callFunction('is_row_available', row, site).expression));
-      const how = [modes[clause.strength!]!, policy].map((text) => constant(text, types.text));
-      return [context.filter(callFunction('lock_row', [...row, ...how], site).expression)];
+        site.nodes!.push(
+          context.filter(
+            callFunction('is_row_available', [...row, mode], { ...site, nodes: undefined })
+              .expression,
+          ),
+        );
+      const how = [mode, constant(policy, types.text)];
+      const nodes: PlanNode[] = [];
+      const isLocked = callFunction('lock_row', [...row, ...how], { ...site, nodes });
+      return [...nodes, context.filter(isLocked.expression)];
     });
   });
 }

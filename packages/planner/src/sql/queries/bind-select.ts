@@ -117,8 +117,13 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
   if (!isAggregating(select, scope, context)) {
     if (hasWindowCall(select.targetList)) refuseLocking(select, 'window functions');
     const locking = bindLocking(select, input);
+    const inputEnd = nodes.length;
     const result = finish(select, targets, site, true);
-    result.nodes.push(...locking);
+    // As in PostgreSQL, the rows that OFFSET skips are locked too.
+    const offsetAt = nodes.findLastIndex(
+      (node) => node.type === 'limit' && node.offset !== undefined,
+    );
+    nodes.splice(offsetAt < inputEnd ? nodes.length : offsetAt, 0, ...locking);
     return { ...result, isRowByRow: result.isRowByRow && context.volatileCalls === volatileCalls };
   }
   refuseLocking(select, select.groupClause ? 'GROUP BY clause' : 'aggregate functions');

@@ -48,7 +48,9 @@ export async function fetchPart(
   start: number,
   { transaction }: Run,
 ): Promise<(StoredRecord | undefined)[]> {
-  if (uuids.length === 1) return [await transaction.get(collection, uuids[0]!)];
+  // A transaction that can write keeps the result of `getMany`, for the writes and locks that follow.
+  if (uuids.length === 1 && transaction.readOnly)
+    return [await transaction.get(collection, uuids[0]!)];
   const records = await transaction.getMany(
     collection,
     uuids.slice(start, start + (partRows.get(collection) ?? firstPartRows)),

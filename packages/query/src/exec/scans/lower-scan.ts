@@ -1,7 +1,7 @@
 import { thresholds } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog } from '@themisdb/catalog';
-import type { IndexEntry, SearchHit, StoredRecord, WriteIntent } from '@themisdb/storage';
+import type { IndexEntry, SearchHit, StoredRecord, LockIntent } from '@themisdb/storage';
 import { type Evaluate, isMovable } from '@themisdb/expression';
 import {
   type Access,
@@ -81,7 +81,7 @@ export function lowerScan(
   node: ScanNode,
   lowering: LoweringTools,
   isConsumed: boolean,
-  lock?: WriteIntent,
+  lock?: LockIntent,
 ): AnyOperator {
   const { access, collection } = node;
   if (access.type === 'hash') return lowerHashJoin(node, lowering, isConsumed);

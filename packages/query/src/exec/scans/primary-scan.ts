@@ -1,7 +1,7 @@
 import { andThen, isArray, type Awaitable, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { StoredRecord, WriteIntent } from '@themisdb/storage';
+import type { StoredRecord, LockIntent } from '@themisdb/storage';
 import { type Evaluate, type EvaluationContext, settle, type Steps } from '@themisdb/expression';
 import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from '../entity-id.ts';
 import type { Test } from '../filter.ts';
@@ -15,8 +15,8 @@ export interface PrimaryScanDeps {
   readonly attribute: '_key' | '_id' | '_urn';
   readonly value: Evaluate;
   readonly many: boolean;
-  /** Set if the statement writes the row whenever it exists. */
-  readonly lock: WriteIntent | undefined;
+  /** Set if the statement writes or locks the row whenever it exists. */
+  readonly lock: LockIntent | undefined;
   readonly reader: Reader<StoredRecord>;
   readonly test: Test | undefined;
 }
@@ -48,7 +48,7 @@ function lockAndFetch(
   const uuid = uuidOf(deps, key);
   if (uuid === undefined) return undefined;
   const { collection, lock } = deps;
-  const locking = lock && transaction.lockForWrite(collection, uuid, lock);
+  const locking = lock && transaction.lockByKey(collection, uuid, lock);
   return locking instanceof Promise
     ? locking.then(transaction.get.bind(transaction, collection, uuid))
     : transaction.get(collection, uuid);

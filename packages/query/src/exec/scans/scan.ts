@@ -145,9 +145,9 @@ export function fullScan(collection: CollectionInfo, firstRows?: number): Source
   return { open: (...given) => inGrowingBatches(source.open(...given), firstRows) };
 }
 
-/** The batch size for storage if about `rows` rows are needed. For many, storage chooses it. */
+/** The size of storage's first batch if about `rows` rows are needed. For many, storage chooses it. */
 export function firstBatchRows(rows: number | undefined): number | undefined {
-  return rows === undefined || rows > 256 ? undefined : Math.min(Math.max(rows, 32), 128);
+  return rows === undefined || rows > 256 ? undefined : Math.min(Math.max(rows, 8), 128);
 }
 
 /** Splits the first batches, so that a consumer that ends early has not worked on many more items than it needed. */

@@ -19,13 +19,17 @@ export interface SplitText {
   readonly hasComments: boolean;
 }
 
-const firstWord = /^(?:select|insert|update|delete|with)$/i;
 const keyword = /^(?:null|true|false)$/i;
 const decimalNumber = /^(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 /** Other escapes and other kinds of quotes are left to the parser. */
 const simpleString = /^(?:'(?:[^']|'')*'|[eE]'(?:[^'\\]|''|\\\\)*')$/;
 /** The end of a text after which a minus is a sign, and not a subtraction or a part of another operator. */
 const beforeSign = /(?:[(,[] ?|[=<>+*/%-] |[\w" ]=|\b(?:between|and|then|else) )-$/i;
+
+/** Whether a query or a write begins with this word. */
+export function isQueryWord(word: string): boolean {
+  return /^(?:select|insert|update|delete|with)$/i.test(word);
+}
 
 /** Returns undefined unless the text is a single query or write without parameters. It need not be valid. */
 export function splitLiterals(source: string): SplitText | undefined {
@@ -45,7 +49,7 @@ export function splitLiterals(source: string): SplitText | undefined {
       return { text: source.slice(0, semicolon), pieces, literals, hasComments };
     }
     if (semicolon !== undefined || token.kind === 'parameter') return undefined;
-    if (end === 0 && !firstWord.test(text)) return undefined;
+    if (end === 0 && !isQueryWord(text)) return undefined;
     if (text === ';') semicolon = start;
     else {
       if (start > end && end > 0) piece += ' ';

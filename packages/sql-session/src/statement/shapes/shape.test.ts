@@ -1,8 +1,11 @@
-import { isThemisError, type Thresholds } from '@themisdb/base';
+import { isThemisError, type ThemisError, type Thresholds } from '@themisdb/base';
+import { embeddedCaller, Session, unrestricted, type OpenDatabase } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
 import { loadSqlParser, toSqlError } from '@themisdb/sql';
 import { describe, expect, test } from 'vitest';
+import { embeddedSql } from '../../session/json-statement.ts';
 import { withCountingSql } from '../../testing/rows-read.ts';
+import { TestConnection } from '../../testing/sql-connection.ts';
 import { TestSql } from '../../testing/sql.ts';
 import { Shapes } from './shape.ts';
 
@@ -157,7 +160,7 @@ test('a literal is read again if its column changes after the statement was prep
     const { session } = new TestSql(open);
     const execute = async (text: string, change: string): Promise<unknown> => {
       const statement = await session.prepareOnce(text, []);
-      expect(statement.isShared).toBe(true);
+      expect(statement.prepareAsWritten).toBeDefined();
       await sql.rows(change);
       await session.execute(session.portals.bind('', statement, []), Infinity, true, { rows() {} });
       return await session.finish();
@@ -170,3 +173,62 @@ test('a literal is read again if its column changes after the statement was prep
       details: { location: text.indexOf('b = 1') },
     });
   }));
+
+describe('scripts and the JSON interface', () => {
+  /** Returns the rows, or the error with its position. */
+  function jsonSql(open: OpenDatabase): (text: string) => Promise<unknown> {
+    const runner = embeddedSql(new TestSql(open).session.engine);
+    const session = new Session(open, embeddedCaller('default', unrestricted));
+    return (text) =>
+      runner.run(session, text, []).catch((error: ThemisError) => [error.message, error.details]);
+  }
+
+  test('share parses and plans too', () =>
+    withDatabase({}, async ({ open }) => {
+      await new TestSql(open).rows(...setup);
+      const connection = new TestConnection(open);
+      const json = jsonSql(open);
+      const script = (i: number): string =>
+        `BEGIN; UPDATE t SET v = ';${i}' WHERE id = ${i};; SELECT 1; SELECT v FROM t WHERE id = ${i}; COMMIT; -- end`;
+      const round = async (i: number): Promise<void> => {
+        expect(await connection.must(script(i + 10))).toBe('COMMIT');
+        expect(await json(script(i))).toMatchObject({ rows: [[`;${i}`]] });
+        expect(await json(`SELECT s FROM t WHERE id = ${i}`)).toMatchObject({ rows: [[i]] });
+      };
+      const counts = (): number[] => [
+        connection.session.engine.cache.parses,
+        open.queries.plansMade,
+      ];
+      for (const i of [1, 2]) await round(i);
+      const before = counts();
+      for (const i of [3, 4, 5]) await round(i);
+      expect(counts()).toEqual(before);
+      await connection.must(`SHOW timezone; ${script(6)}\n${script(7)}`);
+      expect(open.queries.plansMade).toBe(before[1]);
+    }));
+
+  test('give the same results, errors and positions with and without sharing', async () => {
+    const scripts = [
+      `SELECT id FROM t WHERE id = «'1'|'one'»`,
+      `SELECT 'é'; SELECT id FROM t WHERE id = «'1'|'one'»`,
+      `SHOW timezone; SELECT id FROM t WHERE id = «1|2» AND missing`,
+      `DELETE FROM t WHERE id = «1|2»; COMMIT; SELECT id FROM t WHERE id = «1|2» AND AND`,
+      `DELETE FROM t WHERE id = «1|2»; COMMIT; COMMIT «|COMMIT»`,
+      `DELETE FROM t WHERE id = «3|4»; SELECT «1|'open»`,
+      `SELECT 'é' FROM t WHERE id = «1|2»; BEGIN`,
+      `SELECT 1; SET TIME ZONE «'Asia/Tokyo'|'nowhere'»; SELECT count(*) FROM t WHERE at = '2026-01-01 09:00'`,
+      `SELECT 1; SELECT id FROM t WHERE id = 5 / «1|0»`,
+      `ALTER TABLE t ALTER s TYPE «int|bigint»; UPDATE t SET s = «'99998'|'99999'» WHERE id = 5 RETURNING s`,
+    ].flatMap(pairOf);
+    const run = async (thresholds: Partial<Thresholds>): Promise<unknown[]> => {
+      const outcomes: unknown[] = [];
+      await withDatabase({ thresholds }, async ({ open }) => {
+        await new TestSql(open).rows(...setup);
+        const json = jsonSql(open);
+        for (const text of [...scripts, ...scripts]) outcomes.push([text, await json(text)]);
+      });
+      return outcomes;
+    };
+    expect(await run({ literalChangesMin: 0 })).toEqual(await run({ cachedTextLengthMax: 0 }));
+  });
+});

@@ -85,10 +85,16 @@ export class Shapes {
     return this.#shapes.size;
   }
 
-  /** Returns undefined if the statement is to be prepared as written. @throws The errors of `parse`. */
+  /**
+   * Returns undefined if the statement is to be prepared as written.
+   *
+   * @param isInScript Its text alone then finds no cached tree, so a template is useful even without parameters.
+   * @throws The errors of `parse`.
+   */
   templateOf(
     source: string,
     parse: (text: string) => Awaitable<readonly ParsedStatement[]>,
+    isInScript = false,
   ): Awaitable<Template | undefined> {
     const split =
       source.length > thresholds.cachedTextLengthMax ? undefined : splitLiterals(source);
@@ -98,11 +104,12 @@ export class Shapes {
     const shape = known ?? this.#add(key, split, source);
     if (shape.state === 'declined') return undefined;
     const varies = countChanges(shape, split.literals);
-    if (!varies && !(split.hasComments && known !== undefined)) return undefined;
-    if (shape.state === 'analysed') return templateFor(shape, split);
+    const isAlwaysUseful = split.hasComments || isInScript;
+    if (!varies && !(isAlwaysUseful && known !== undefined)) return undefined;
+    if (shape.state === 'analysed') return templateFor(shape, split, isAlwaysUseful);
     return andThen(parse(source), ([parsed]) => {
       analyse(shape, split, parsed!);
-      return templateFor(shape, split);
+      return templateFor(shape, split, isAlwaysUseful);
     });
   }
 
@@ -151,7 +158,11 @@ function analyse(shape: Shape, { text, literals }: SplitText, { tree }: ParsedSt
   shape.state = createsTable ? 'declined' : 'analysed';
 }
 
-function templateFor(shape: Shape, split: SplitText): Template | undefined {
+function templateFor(
+  shape: Shape,
+  split: SplitText,
+  isAlwaysUseful: boolean,
+): Template | undefined {
   if (shape.state === 'declined') return undefined;
   const { pieces, literals } = split;
   const parameters: Parameter[] = [];
@@ -166,7 +177,7 @@ function templateFor(shape: Shape, split: SplitText): Template | undefined {
   }
   // The optimizer does not see the values of more parameters.
   if (parameters.length > thresholds.separateParametersMax) return undefined;
-  if (parameters.length === 0 && !split.hasComments) return undefined;
+  if (parameters.length === 0 && !isAlwaysUseful) return undefined;
   return new Template(shape, text, split.text, parameters);
 }
 

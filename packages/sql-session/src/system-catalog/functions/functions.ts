@@ -13,7 +13,7 @@ import { denial, withResolved } from '@themisdb/database';
 import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
-import type { LockMode, WaitPolicy } from '@themisdb/storage';
+import { rowLockModes, type LockMode, type WaitPolicy } from '@themisdb/storage';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { tablespaceOid, fixedSchemaOid } from '../names/oids.ts';
 import { availableExtensions } from '../extensions.ts';
@@ -209,7 +209,7 @@ define<[number, string, LockMode, WaitPolicy]>(
   ([id, key, mode, policy], catalog) => {
     const { statement, whole } = catalog;
     const table = statement!.transaction && whole.byId(id);
-    if (table !== undefined && /^(key share|share|(no key )?update)$/.test(mode))
+    if (table !== undefined && rowLockModes.includes(mode))
       statement!.transaction!.lockRow(
         asLockable(table, catalog),
         uuidOfKey(table, key),
@@ -220,12 +220,18 @@ define<[number, string, LockMode, WaitPolicy]>(
   },
   { volatility: 'volatile', needs: 'session' },
 );
-define<[number, string]>(
+define<[number, string, LockMode]>(
   'is_row_available',
-  '(int8, text) → bool',
-  ([id, key], { statement, whole }) => {
+  '(int8, text, text) → bool',
+  ([id, key, mode], catalog) => {
+    const { statement, whole } = catalog;
     const table = statement!.transaction && whole.byId(id);
-    return table === undefined || !statement!.transaction!.isSkipped(table, uuidOfKey(table, key));
+    if (table === undefined || !rowLockModes.includes(mode)) return true;
+    return !statement!.transaction!.isSkipped(
+      asLockable(table, catalog),
+      uuidOfKey(table, key),
+      mode,
+    );
   },
   { volatility: 'volatile', needs: 'session' },
 );

@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { isThemisError, type Value } from '@themisdb/base';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
-import { isSchemaChange, runJsonStatement, type SqlRequest } from '@themisdb/sql-session';
+import {
+  isSchemaChange,
+  parseRequest,
+  runJsonStatement,
+  type SqlRequest,
+} from '@themisdb/sql-session';
 import { monitorOf } from '../../../requests/monitoring.ts';
 import { auditErasures, observeStatements } from '../../../requests/sql-requests.ts';
 import { dataWrite, leader, routedByRingToken, type Placement } from '../../routing/placement.ts';
@@ -38,11 +43,14 @@ export const sqlColumns: z.ZodType = z.array(z.object({ name: z.string(), type: 
 /** The placement and the handler of a request share one parse. */
 const parsed = new WeakMap<RequestContext, Promise<readonly ParsedStatement[]>>();
 
-function parse(ctx: RequestContext, text: string): Promise<readonly ParsedStatement[]> {
+function parse(
+  ctx: RequestContext,
+  { query, params }: SqlBody,
+): Promise<readonly ParsedStatement[]> {
   if (!parsed.has(ctx))
     parsed.set(
       ctx,
-      Promise.resolve().then(() => ctx.services.sql.cache.parse(text)),
+      Promise.resolve().then(() => parseRequest(ctx.services.sql, query, params)),
     );
   return parsed.get(ctx)!;
 }
@@ -50,11 +58,12 @@ function parse(ctx: RequestContext, text: string): Promise<readonly ParsedStatem
 /** Chooses the node that runs a statement. `ringToken` is the position of its shard key, if it has one. */
 export async function placementOfSql(
   ctx: RequestContext,
-  { query, consistency }: SqlBody,
+  body: SqlBody,
   ringToken?: bigint,
 ): Promise<Placement> {
+  const { query, consistency } = body;
   // The handler reports a syntax error.
-  const statements = await parse(ctx, query).catch((error: unknown) =>
+  const statements = await parse(ctx, body).catch((error: unknown) =>
     isThemisError(error) ? [] : Promise.reject(error as Error),
   );
   if (statements.some(isSchemaChange)) {
@@ -89,7 +98,7 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
   const lasting = ctx.transactionId === undefined ? ctx : withoutDeadline(ctx);
   return {
     text: body.query,
-    parsing: parse(ctx, body.query),
+    parsing: parse(ctx, body),
     params: body.params as readonly Value[] | undefined,
     notation: body.notation,
     timeZone: body.time_zone,

@@ -3,3 +3,4 @@ export { TestConnection } from './sql-connection.ts';
 export { TestSql } from './sql.ts';
 
 export { randomDdl } from './random-ddl.ts';
+export { runTpcc, tpccSchema, tpccViolations, type TpccQuery } from './tpcc.ts';

@@ -56,11 +56,11 @@ Each workload uses those of these options that apply to it:
   --rounds N           the number of repetitions, failovers or restarts
   --rows N             the number of documents
   --scale X            the scale factor of TPC-H, or a factor for the number of requests in a round
-  --warm-up N          the rounds of requests before a measurement
+  --warm-up N          the rounds of requests, or the seconds of an outside driver, before a measurement
   --only A,B           the kinds of request to measure
   --nodes N, --shards N,N, --processes N,N    the layouts to compare
   --megabytes N        the amount of data to move, or the memory budget
-  --document-bytes N, --clients N             the documents and clients during a move
+  --document-bytes N, --clients N             the documents during a move, and the number of clients
   --load-share X       the load during a move, as a fraction of the peak (otherwise 10 writes/s for each client)
   --kill-leaders       kill the leaders of both shards during a move
   --no-postgres        leave PostgreSQL out of the workloads on a single server

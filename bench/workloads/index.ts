@@ -39,6 +39,8 @@ import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
+import { django, orm, queue, sysbench, tpcc } from './sql/transactions.ts';
+import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
@@ -63,6 +65,12 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     followers,
     subscriptionCost,
     pgbenchRates,
+    tpcc,
+    sysbench,
+    orm,
+    queue,
+    django,
+    givingWay,
     triggerCost,
     policy,
     hotRows,

@@ -2,6 +2,7 @@ import { makeDocument } from '@themisdb/testing/bulk-rows';
 import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
 import { freePortRange, ServerProcess } from '@themisdb/testing/server-process';
+import { pgbench, run, sqlUrlOf } from '../../harness/programs.ts';
 import { load } from '../../harness/percentiles.ts';
 import type { Context, Workload, Result } from '../../harness/workload.ts';
 import { importDocuments, smallRows } from '../../harness/prepare.ts';
@@ -23,9 +24,9 @@ const works: readonly (readonly [what: string, inFlight: number, call: Call])[] 
 
 export const processes: Workload = {
   name: 'processes',
-  title: `one node with ${smallRows} documents, by the number of its processes`,
+  title: `CPU time for a request to one node with ${smallRows} documents, by the number of its processes`,
   async *run(context) {
-    for (const count of context.processes) yield* await measure(context, count);
+    for (const count of context.processes.toReversed()) yield* await measure(context, count);
   },
 };
 
@@ -48,6 +49,17 @@ async function measure({ folder, command, seconds }: Context, count: number): Pr
     timeoutMs: 600_000,
   });
   const results: Result[] = [];
+  const system = count === 1 ? 'one process' : `ThemisDB, ${count} processes`;
+  /** @param send Sends requests for some seconds, and returns their number. */
+  const add = async (what: string, send: (seconds: number) => Promise<number>): Promise<void> => {
+    await send(seconds);
+    const before = server.cpuSeconds();
+    const startMs = performance.now();
+    const calls = await send(seconds);
+    const note = `${Math.round((1000 * calls) / (performance.now() - startMs))} calls/s`;
+    const value = (1e6 * (server.cpuSeconds() - before)) / calls;
+    results.push({ system, what, value, unit: 'µs', note });
+  };
   try {
     server.start();
     await server.untilReady();
@@ -55,18 +67,15 @@ async function measure({ folder, command, seconds }: Context, count: number): Pr
     for (const [what, inFlight, call] of works) {
       const once = async (): Promise<void> =>
         void (await call(client, Math.floor(Math.random() * smallRows)));
-      await load(inFlight, seconds / 2, once);
-      const before = server.cpuSeconds();
-      const { perSecond, calls } = await load(inFlight, seconds, once);
-      const note = `${Math.round((1e6 * (server.cpuSeconds() - before)) / calls)} µs of CPU time per call`;
-      results.push({
-        system: `ThemisDB, processes: ${count}`,
-        what: `${what}, ${inFlight} in flight`,
-        value: perSecond,
-        unit: 'calls/s',
-        note,
-      });
+      await add(what, async (duration) => (await load(inFlight, duration, once)).calls);
     }
+    // Unlike the SDK, a connection cannot choose the process that has a row.
+    await run('pgbench', '-i', sqlUrlOf(server));
+    await add(
+      'lookup in SQL',
+      async (duration) =>
+        duration * (await pgbench(sqlUrlOf(server), '-S', '-Mprepared', '-c16', `-T${duration}`)),
+    );
     return results;
   } finally {
     await client.close();

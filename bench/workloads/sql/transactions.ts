@@ -34,6 +34,16 @@ function define({ name, title, defaults, driver, limits }: Definition): Workload
     defaults: { clients: 8, ...defaults },
     async *run(context) {
       const { seconds, clients, warmUp, folder } = context;
+      async function load(system: string, url: string, pid: number): Promise<Result> {
+        const before = familyCpuSeconds(pid);
+        await driver.prepare(url);
+        return {
+          system,
+          what: 'CPU time of the load',
+          value: (await settledCpuSeconds(pid)) - before,
+          unit: 's',
+        };
+      }
       async function* measure(
         system: string,
         url: string,
@@ -50,7 +60,7 @@ function define({ name, title, defaults, driver, limits }: Definition): Workload
       const themis = await startThemis(context);
       try {
         const url = sqlUrlOf(themis);
-        await driver.prepare(url);
+        yield await load('ThemisDB', url, themis.pid);
         await driver.send(url, warmUp, clients);
         const end = await metrics([themis.server], folder);
         const count = yield* measure('ThemisDB', url, themis.pid);
@@ -64,7 +74,7 @@ function define({ name, title, defaults, driver, limits }: Definition): Workload
       if (context.noPostgres) return;
       const { url, pid, stop } = await mustStartPostgres(context);
       try {
-        await driver.prepare(url);
+        yield await load('PostgreSQL', url, pid);
         await psql(url, 'VACUUM ANALYZE');
         await driver.send(url, postgresWarmUpSeconds, clients);
         yield* measure('PostgreSQL', url, pid);
@@ -89,7 +99,8 @@ function numberIn(output: string, pattern: RegExp): number {
 
 /** go-tpc reports most failures only in its output. The end of a run interrupts the open transactions. */
 async function goTpc(url: string, ...args: readonly string[]): Promise<string> {
-  const connection = ['-dpostgres', '-Upostgres', '-Dpostgres', `-P${new URL(url).port}`];
+  const { port, username } = new URL(url);
+  const connection = ['-dpostgres', `-U${username}`, '-Dpostgres', `-P${port}`];
   const output = await run(
     'go-tpc',
     'tpcc',
@@ -119,8 +130,8 @@ export const tpcc: Workload = define({
 });
 
 function readWrite(url: string, ...args: readonly string[]): Promise<string> {
-  const { hostname: host, port } = new URL(url);
-  const connection = Object.entries({ host, port, user: 'postgres', db: 'postgres' }).map(
+  const { hostname: host, port, username: user } = new URL(url);
+  const connection = Object.entries({ host, port, user, db: 'postgres' }).map(
     ([name, value]) => `--pgsql-${name}=${value}`,
   );
   return run(

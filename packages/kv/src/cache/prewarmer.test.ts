@@ -41,23 +41,6 @@ test('a region that is often missed is read as a whole, and its neighbour is not
   expect(await isCached(engine, key(0, 'b'))).toBe(false);
 });
 
-test('short scans count as misses', async () => {
-  const engine = await open();
-  for (let n = 0; n < 1500; n += 100)
-    for await (const batch of engine.scan({ gte: key(n), lt: key(n + 100) }))
-      expect(batch).not.toEqual([]);
-  expect(await isCached(engine, key(3999))).toBe(true);
-});
-
-test('scans that find nothing count as misses', async () => {
-  const engine = await open();
-  for (let n = 0; n < 100; n++) {
-    const [gte, lt] = ['x', 'y'].map((end) => utf8Encode(utf8Decode(key(n)) + end));
-    for await (const batch of engine.scan({ gte, lt })) expect(batch).toEqual([]);
-  }
-  expect(await isCached(engine, key(3999))).toBe(true);
-});
-
 test('a region that does not fit is left alone', async () => {
   const engine = await open(1_000_000);
   await engine.write([put(key(9999), 'x'.repeat(700_000))]);

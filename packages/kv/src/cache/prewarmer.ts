@@ -35,7 +35,7 @@ const stepBytes = 256 * 1024;
 
 /**
  * Loads a region into the cache in the background if it is often missed, seldom written, and fits in the
- * free space. A region is the set of keys with one prefix, such as a collection or an index. Without
+ * free space. A region is the set of keys with one prefix, such as a collection. Without
  * prewarming, caching a million entities would take two million misses, each waiting for another thread.
  */
 export class Prewarmer {
@@ -48,8 +48,8 @@ export class Prewarmer {
     this.#options = options;
   }
 
-  /** Records that `entries` entries near `key` had to be read from the underlying engine. */
-  missed(key: Uint8Array, entries: number): void {
+  /** Records that a key had to be read from the underlying engine. */
+  missed(key: Uint8Array): void {
     const { prefixBytes } = this.#options;
     if (this.#isBusy || key.length < prefixBytes) return;
     const hash = hashKey(key, prefixBytes);
@@ -58,7 +58,7 @@ export class Prewarmer {
       if (this.#regions.size === regionsMax) this.#forgetLeastMissed();
       this.#regions.set(hash, (region = { misses: 0, missesDue: missesMin }));
     }
-    region.misses += entries;
+    region.misses++;
     if (region.misses >= region.missesDue)
       this.#consider(region, key.slice(0, prefixBytes)).catch(failShared);
   }

@@ -83,16 +83,6 @@ const pointsShare = 0.4;
  */
 const resumeEntriesMin = 32;
 const resumeRunsTried = 4;
-/**
- * Only scans up to this length count as misses for prewarming. Longer scans fill the cache well enough
- * on their own.
- */
-const lookUpEntriesMax = 256;
-/**
- * The number of misses that one uncached scan counts as. Opening a native iterator costs as much as this many
- * point reads, even if the range is empty, as it usually is when an index lookup asks every shard.
- */
-const missesPerScan = 16;
 const pauseEntries = 4096;
 
 class CachedEngine implements KvEngine {
@@ -387,8 +377,6 @@ class CachedEngine implements KvEngine {
       if (isFilling && isStopped) filler.stop();
       else if (isFilling) filler.finish();
     }
-    if (!isStopped && entries <= lookUpEntriesMax)
-      this.#prewarmer?.missed(gte, entries + missesPerScan);
     if (resume === undefined) rest.finish();
     else if (rest.reverse) rest.hi = resume;
     else rest.lo = resume;
@@ -458,7 +446,7 @@ class CachedEngine implements KvEngine {
   }
 
   #admitKey(key: Uint8Array, value: Uint8Array | undefined, since: number): void {
-    if (value !== undefined) this.#prewarmer?.missed(key, 1);
+    if (value !== undefined) this.#prewarmer?.missed(key);
     const hash = hashKey(key);
     if (this.#isOff || !this.#points.isWanted(hash)) return;
     if (!this.#log.keyTouchedSince(since, key)) this.#points.add(key, hash, value, since);

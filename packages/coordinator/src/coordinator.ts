@@ -65,6 +65,7 @@ import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import type { LockHolder } from './locks/lock-holder.ts';
 import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
+import { awaitTables } from './locks/await-tables.ts';
 import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
 import { RangeMoves } from './moves/range-moves.ts';
 import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
@@ -574,6 +575,7 @@ export class Coordinator implements Store, ChangeFeed {
       scanColumns,
       awaitRemovals: (state, keys) =>
         awaitRemovalsOptimistically(this.#pessimisticDeps, state, keys),
+      awaitTables: (state, writes) => awaitTables(this.#replicas, state, writes),
       bulk: {
         shards: this.#shards,
         scanRegion,

@@ -281,7 +281,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     view.use(id);
     const held = this.#rows.heldRow(id, key, text, mode);
     if (held !== undefined) {
-      state.lockedRow = new CommittedRecord(collection, key, held);
+      state.statements.lockedRow = new CommittedRecord(collection, key, held);
       return;
     }
     const shard = this.#rows.shardOf(key);
@@ -316,7 +316,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     if (status === 'stale') return failRead(schemaChanged(), row);
     // The absence of a row is read from the snapshot, whose leadership check covers it.
     if (value === undefined) return this.mustSeeCommitted();
-    const { version } = (state.lockedRow = new CommittedRecord(collection, key, value));
+    const { version } = (state.statements.lockedRow = new CommittedRecord(collection, key, value));
     if (version > state.after) state.after = version;
     if (isProposed === true && version > this.#proposedVersion) this.#proposedVersion = version;
     if (!isBlind) row.view.noteDefinitionsChecked();

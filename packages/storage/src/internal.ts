@@ -113,6 +113,7 @@ export {
   lockModes,
   conflictsOf,
   modeOfWrite,
+  optimisticTableConflicts,
   withWeaker,
   type LockModes,
 } from './commit/lock-modes.ts';

@@ -92,6 +92,8 @@ export class StatementLocks implements TableLocks {
   #heldRows: HeldRows | undefined;
   /** Whether the statement has removed a row. A trigger can have it locked before the search for its dependents. */
   #hasRemoval = false;
+  /** A statement waits in advance only once, so that a series of table locks cannot starve it. */
+  #hasAwaitedTable = false;
   /** The ranges that have passed step 3 since the last new lock. */
   #settled: Set<string> | undefined;
 
@@ -114,7 +116,7 @@ export class StatementLocks implements TableLocks {
     assert(!this.isActive, 'an enclosing statement is suspended');
     this.wait = wait;
     this.#skipped = this.#settled = undefined;
-    this.#hasRemoval = false;
+    this.#hasRemoval = this.#hasAwaitedTable = false;
   }
 
   /** Whether the running statement is nested in another, or has had one nested in it. */
@@ -125,7 +127,7 @@ export class StatementLocks implements TableLocks {
   /** Sets the running statement aside, after `lockAll`. Returns the function that resumes it. */
   suspend(): () => void {
     const state = this.#owner.transactionState;
-    const { lockedRow, obstacles } = state;
+    const { lockedRow, obstacles } = state.statements;
     const [wait, skipped] = [this.wait, this.#skipped];
     const nested = (this.nested ??= { keys: new Set(), depth: 0, hasReturned: false });
     const hasRemoval = this.#hasRemoval;
@@ -136,7 +138,7 @@ export class StatementLocks implements TableLocks {
       nested.hasReturned = true;
       this.#hasRemoval = hasRemoval;
       [this.wait, this.#skipped, this.#settled] = [wait, skipped, undefined];
-      Object.assign(state, { lockedRow, obstacles });
+      Object.assign(state.statements, { lockedRow, obstacles });
       this.beginAttempt();
     };
   }
@@ -147,7 +149,11 @@ export class StatementLocks implements TableLocks {
 
   endAttempt(): void {
     const state = this.#owner.transactionState;
-    this.#unlocked = state.lockedRow = state.obstacles = this.#seenLocked = undefined;
+    this.#unlocked =
+      state.statements.lockedRow =
+      state.statements.obstacles =
+      this.#seenLocked =
+        undefined;
     if (this.nested?.depth === 0) this.nested = undefined;
     else if (this.nested !== undefined) this.nested.hasReturned = false;
     this.#forgetRequests();
@@ -184,7 +190,7 @@ export class StatementLocks implements TableLocks {
   request(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
     const state = this.#owner.transactionState;
     const { key, text } = state.placeOf(collection, uuid);
-    const { lockedRow } = state;
+    const { lockedRow } = state.statements;
     if (lockedRow && equalBytes(lockedRow.recordKey, key) && this.#holds(key, text, mode))
       return this.#keepRow(text, lockedRow.bytes);
     const { transactionWritesMax } = state.context.limits;
@@ -249,9 +255,31 @@ export class StatementLocks implements TableLocks {
 
   /** Keeps the requested rows, once they are locked and known to be unchanged. */
   #keepRequestedRows(): void {
-    const { lockedRow } = this.#owner.transactionState;
+    const { lockedRow } = this.#owner.transactionState.statements;
     if (this.#requested === undefined || lockedRow !== undefined || !this.readsStoredRows) return;
     for (const [text, envelope] of this.#requested.fetched.envelopes) this.#keepRow(text, envelope);
+  }
+
+  /** Whether a local lock table shows that the first write to a table will have to wait. */
+  isLockedOut(id: number, shard: number, key: KeyText): boolean {
+    if (!this.isActive || this.#hasAwaitedTable || this.written.has(id)) return false;
+    const conflicting = conflictsOf(lockModes.intent);
+    return (
+      this.#deps.localLocks(shard)!.isHeldByOther(key, conflicting, this.#holder.session) &&
+      // The other session may be waiting for this one on another shard.
+      this.#holder.onTable(id).length === 0
+    );
+  }
+
+  /** Waits for the intent lock on a table. @throws WRITE_CONFLICT at READ COMMITTED, to get a new snapshot. */
+  async awaitTable(shard: number, key: KeyText): Promise<void> {
+    const { mark } = this.#holder;
+    this.#hasAwaitedTable = true;
+    await this.#holder.acquire(shard, [{ key, modes: lockModes.intent }], this.wait);
+    // Table locks begin on shard 1. Anywhere else, a second intent lock could deadlock with them (invariant P3).
+    if (shard !== 1) this.#holder.releaseTo(mark);
+    if (this.#owner.transactionState.options.isolation === 'read committed')
+      throw restart('row changed');
   }
 
   /** Notes that a table is written, and returns its intent lock unless another shard has it (invariant P3). */
@@ -268,11 +296,11 @@ export class StatementLocks implements TableLocks {
   lockAll(): Awaitable<void> {
     const unlocked = this.#unlocked;
     if (unlocked === undefined) return undefined;
-    const { writeBuffer, guards, constraintReads, lockedRow } = this.#owner.transactionState;
+    const { writeBuffer, guards, constraintReads, statements } = this.#owner.transactionState;
     const isLocked =
       (this.#requested ?? constraintReads) === undefined &&
       guards.size === 0 &&
-      writeBuffer.onlyUpdates(lockedRow, unlocked);
+      writeBuffer.onlyUpdates(statements.lockedRow, unlocked);
     return isLocked ? undefined : perform(this.#lockSince(unlocked));
   }
 
@@ -359,7 +387,7 @@ export class StatementLocks implements TableLocks {
   /** Establishes invariant P5: a lock that a nested statement has taken reports no change, so its key is checked as a range. */
   #noteNested(locks: WantedLocks | undefined, ranges: TextRange[]): void {
     const { keys, depth, hasReturned } = this.nested!;
-    const { lockedRow } = this.#owner.transactionState;
+    const { lockedRow } = this.#owner.transactionState.statements;
     for (const key of locks?.modes.keys() ?? []) {
       if (hasReturned && keys.has(key) && key !== (lockedRow && keyText(lockedRow.recordKey)))
         ranges.push({ gte: key, lt: `${key}\0` as KeyText });

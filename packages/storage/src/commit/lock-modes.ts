@@ -34,6 +34,9 @@ export function conflictsOf(modes: LockModes): LockModes {
   );
 }
 
+/** The locks on a table that exclude its optimistic writers. */
+export const optimisticTableConflicts: LockModes = conflictsOf(intent) & ~barrier;
+
 /** Adds the weaker modes to those that are held on a row. From `key share` to `remove`, each mode includes the earlier ones. */
 export function withWeaker(modes: LockModes): LockModes {
   return modes | ((1 << (32 - Math.clz32(modes & (2 * remove - 1)))) - 1);

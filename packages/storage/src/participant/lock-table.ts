@@ -3,7 +3,13 @@ import { assert } from '@themisdb/base/shared-state';
 import { retryError } from '@themisdb/protocol';
 import { keyBytes, keyText, space, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
 import { Footprint } from '../commit/footprint.ts';
-import { conflictsOf, lockModes, modeOfWrite, type LockModes } from '../commit/lock-modes.ts';
+import {
+  conflictsOf,
+  lockModes,
+  modeOfWrite,
+  optimisticTableConflicts,
+  type LockModes,
+} from '../commit/lock-modes.ts';
 import type { Effects } from '../commit/validation.ts';
 import { HoldersByMode } from './holders-by-mode.ts';
 import type { LockRequest } from './shard.ts';
@@ -273,8 +279,7 @@ export class LockTable {
     });
     // A pessimistic transaction has its intent lock on one shard only, and must be able to commit on the others.
     if (locking?.isPessimistic !== true)
-      for (const id of tables)
-        check(tableKey(this.#keys, id), conflictsOf(lockModes.intent) & ~lockModes.barrier);
+      for (const id of tables) check(tableKey(this.#keys, id), optimisticTableConflicts);
     // Readers are never blocked. A writer must not rely on a row that is being deleted, such as the target of a
     // foreign key, because the deleting transaction has already looked for dependent rows.
     if (locking === undefined && tables.size === 0 && points === undefined) return;

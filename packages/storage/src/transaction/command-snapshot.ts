@@ -100,7 +100,7 @@ export class VisibleWrites implements CommandSnapshot {
     // This numbers the rows of a bulk insert, so it must come first.
     const { records, entries } = state.writeBuffer;
     this.#state = state;
-    this.last = state.lastCommand;
+    this.last = state.statements.lastCommand;
     this.records = new VisibleItems(records, this.last);
     this.entries = new VisibleItems(entries, this.last);
     this.layers = state.layers?.slice() ?? noItems;
@@ -109,7 +109,7 @@ export class VisibleWrites implements CommandSnapshot {
     this.engine = state.hasLayers
       ? withStagedReads(state.context.engine, this.layers)
       : state.context.engine;
-    state.snapshots = [...state.snapshots, this];
+    state.statements.snapshots = [...state.statements.snapshots, this];
   }
 
   /** Establishes V3 for writes that are about to leave the buffer. */
@@ -150,6 +150,8 @@ export class VisibleWrites implements CommandSnapshot {
   }
 
   close(): void {
-    this.#state.snapshots = this.#state.snapshots.filter((each) => each !== this);
+    this.#state.statements.snapshots = this.#state.statements.snapshots.filter(
+      (each) => each !== this,
+    );
   }
 }

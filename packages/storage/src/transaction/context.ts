@@ -1,9 +1,11 @@
+import type { Awaitable } from '@themisdb/base';
 import type { TokenRange } from '@themisdb/sharding';
 import type { KvBlock, PackedRun } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import type { KeyText } from '../format/keys.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { TransactionState } from './state.ts';
+import type { WriteEvent } from '../contract/stored-code.ts';
 import type { Stager } from '../contract/staging.ts';
 import type { WriteBufferMark } from '../commit/write-buffer.ts';
 import type { StorageContext } from '../commit/context.ts';
@@ -12,6 +14,8 @@ import type { StorageContext } from '../commit/context.ts';
 export interface TransactionContext extends StorageContext {
   /** See `Transaction.noteObstacle`. @throws WRITE_CONFLICT after a wait. */
   awaitRemovals?(state: TransactionState, keys: readonly KeyText[]): Promise<void>;
+  /** Waits for the locks on tables that a statement is about to write. @throws WRITE_CONFLICT if it has to start again. */
+  awaitTables?(state: TransactionState, writes: readonly WriteEvent[]): Awaitable<void>;
   /** Returns the version of the writes. */
   commit(state: TransactionState): Promise<Timestamp>;
   /** The services for bulk work. Only the coordinator provides them. */

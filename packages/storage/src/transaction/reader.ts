@@ -49,8 +49,11 @@ export function readRecord(
     if (known?.place.collectionId === collection.id && seesAllLayers(state, visible))
       return recordOf(known.envelope, collection, key);
   }
-  if (state.lockedRow !== undefined && equalBytes(state.lockedRow.recordKey, key))
-    return state.lockedRow;
+  if (
+    state.statements.lockedRow !== undefined &&
+    equalBytes(state.statements.lockedRow.recordKey, key)
+  )
+    return state.statements.lockedRow;
   // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
   if (!state.readOnly && state.context.keyFilters.isSurelyAbsent(key)) return undefined;
   const reading = (visible ?? state).engine.get(key, { snapshot: state.snapshot() });

@@ -4,7 +4,6 @@ import {
   thresholds,
   TimeSlice,
   type Lease,
-  noItems,
   type Awaitable,
 } from '@themisdb/base';
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
@@ -19,7 +18,7 @@ import type {
   WriteOrigin,
 } from '../contract/transaction.ts';
 import type { KeyText } from '../format/keys.ts';
-import type { CommittedRecord, VersionCell } from '../format/record.ts';
+import type { VersionCell } from '../format/record.ts';
 import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { PendingPoints } from '../series/pending-points.ts';
@@ -32,20 +31,16 @@ import {
   type PendingEntry,
   type PendingRecord,
   type WriteBufferMark,
-  type Commands,
 } from '../commit/write-buffer.ts';
 import { DeferredConstraints, type PendingViolations } from './write/deferred-constraints.ts';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import { withStagedReads } from './bulk/staged-reads.ts';
-import type { WriteStatement } from './write/write-statement.ts';
-import type { VisibleWrites } from './command-snapshot.ts';
+import { StatementState } from './statement-state.ts';
 import type { StoredCode } from './write/stored-code.ts';
 import type { CollectionRules } from '../contract/rules.ts';
 
-const obstaclesMax = 1000;
-
 /** The state shared by the read, write and commit paths of one transaction. */
-export class TransactionState implements Commands {
+export class TransactionState {
   readonly context: TransactionContext;
   /** Reads the committed data together with all `layers`. */
   engine: TransactionContext['engine'];
@@ -59,14 +54,7 @@ export class TransactionState implements Commands {
   reads: ReadSet | undefined;
   /** The reads of constraint checks at snapshot isolation, which the commit validates. */
   constraintReads: ReadSet | undefined;
-  /** See `Transaction.noteObstacle`. */
-  obstacles: KeyText[] | undefined;
-  /** The statement that is writing. Undefined also while it waits for stored code. */
-  statement: WriteStatement | undefined;
-  /** The highest command number so far. */
-  lastCommand = 0;
-  /** The open snapshots, oldest first. */
-  snapshots: readonly VisibleWrites[] = noItems;
+  readonly statements: StatementState = new StatementState();
   readonly origin: WriteOrigin = { writer: undefined, clock: undefined };
   /** Set once the transaction has run a function or a trigger. */
   declare code?: StoredCode;
@@ -90,8 +78,6 @@ export class TransactionState implements Commands {
   preferredToken: bigint | undefined;
   /** The result of the last small multi-get, cached for the writes that usually follow. */
   lastRead: ReadonlyMap<Uuid, FetchedRecord> | undefined;
-  /** The newest version of the row that the running statement has locked before reading it. */
-  lockedRow: CommittedRecord | undefined;
   status: 'open' | 'committing' | 'committed' | 'rolled-back' = 'open';
   #settling: Promise<void> | undefined;
   #slice: TimeSlice | undefined;
@@ -128,7 +114,7 @@ export class TransactionState implements Commands {
   }
 
   get writeBuffer(): WriteBuffer {
-    return (this.#writeBuffer ??= new WriteBuffer(this));
+    return (this.#writeBuffer ??= new WriteBuffer(this.statements));
   }
 
   get constraints(): DeferredConstraints {
@@ -142,12 +128,7 @@ export class TransactionState implements Commands {
   /** Moves long queues of the statement and of deferred constraints to temporary files. Call it between two rows. */
   spillQueues(): Promise<void> | undefined {
     const share = thresholds.stagedShare / 2;
-    return this.statement?.spillQueues(share) ?? this.#constraints?.spillAbove(share);
-  }
-
-  /** Outside a statement, each write is a command. */
-  numberWrite(): number {
-    return this.statement?.command ?? ++this.lastCommand;
+    return this.statements.writing?.spillQueues(share) ?? this.#constraints?.spillAbove(share);
   }
 
   rulesOf(collection: CollectionInfo): CollectionRules | undefined {
@@ -202,7 +183,12 @@ export class TransactionState implements Commands {
   /** Returns the newest layer of a collection, unless a savepoint or a snapshot needs it as it is. */
   extensibleLayer(id: number): StagedLayer | undefined {
     return this.layers
-      ?.slice(Math.max(this.#newestMark?.layers ?? 0, this.snapshots.at(-1)?.layers.length ?? 0))
+      ?.slice(
+        Math.max(
+          this.#newestMark?.layers ?? 0,
+          this.statements.snapshots.at(-1)?.layers.length ?? 0,
+        ),
+      )
       .findLast(({ collectionId }) => collectionId === id);
   }
 
@@ -214,7 +200,7 @@ export class TransactionState implements Commands {
   ): void {
     const { writeBuffer } = this;
     const mark = this.#newestMark?.buffer;
-    for (const snapshot of this.snapshots) snapshot.keep(records, entries, layer);
+    for (const snapshot of this.statements.snapshots) snapshot.keep(records, entries, layer);
     writeBuffer.records.evict(records, mark?.records);
     writeBuffer.entries.evict(entries, mark?.entries);
     writeBuffer.bytes = 0;
@@ -229,7 +215,7 @@ export class TransactionState implements Commands {
       this.points === undefined
         ? this.writes - writeBuffer.records.size
         : this.stagedWrites + records.length;
-    this.lastRead = this.lockedRow = undefined;
+    this.lastRead = this.statements.lockedRow = undefined;
     if (mark !== undefined) this.heldTables?.onEvicted?.(mark);
   }
 
@@ -253,12 +239,6 @@ export class TransactionState implements Commands {
   /** Keys that must not have changed at commit, whatever the isolation. */
   get guards(): Set<KeyText> {
     return (this.#guards ??= new Set());
-  }
-
-  /** Has no effect outside an SQL statement. */
-  noteObstacle(key: KeyText): void {
-    if (this.statement?.isSql === true && (this.obstacles ??= []).length < obstaclesMax)
-      this.obstacles.push(key);
   }
 
   /** The change in the number of entities, by collection. */

@@ -222,21 +222,21 @@ export class StoreTransaction implements Transaction {
   validate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
-    const { obstacles } = state;
+    const { obstacles } = state.statements;
     if (obstacles === undefined) return state.view.validate?.();
-    state.obstacles = undefined;
+    state.statements.obstacles = undefined;
     return this.awaitRemovals(obstacles).then(() => this.validate());
   }
 
   noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
     const state = this.#state;
     const key = state.recordKey(collection, uuid);
-    state.noteObstacle(keyText(key));
+    state.statements.noteObstacle(keyText(key));
     if (document === undefined || collection.encryption !== undefined) return;
     for (const index of collection.indexes.filter(({ unique }) => unique)) {
       const encoder = state.context.encoderOf(index);
       for (const entry of encoder.entriesOf(document, key.subarray(ownedPrefixBytes)))
-        state.noteObstacle(keyText(encoder.claimOf(entry.key).key));
+        state.statements.noteObstacle(keyText(encoder.claimOf(entry.key).key));
     }
   }
 
@@ -361,7 +361,12 @@ export class StoreTransaction implements Transaction {
   }
 
   statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
-    return this.writer.statement(options, work);
+    const waiting =
+      options.writes && this.#state.context.awaitTables?.(this.#state, options.writes);
+    const { writer } = this;
+    return waiting === undefined
+      ? writer.statement(options, work)
+      : waiting.then((writer.statement<Result>).bind(writer, options, work));
   }
 
   openSnapshot(): CommandSnapshot {
@@ -452,7 +457,7 @@ export class StoreTransaction implements Transaction {
   async commit(): Promise<Timestamp> {
     const state = this.#state;
     if (state.violations !== undefined) await this.#checkDeferred();
-    if (state.obstacles !== undefined) await this.validate();
+    if (state.statements.obstacles !== undefined) await this.validate();
     state.mustBeOpen();
     if (state.awaitedLock !== undefined) {
       // Fail the commit, because a batch operation may have reported the lock conflict only as the

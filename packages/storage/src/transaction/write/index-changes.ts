@@ -170,7 +170,7 @@ export function checkOwners(
     if (!isFree && !isOwn) {
       if (tryDeferClaim(state, draft, change)) return false;
       state.noteRead(text);
-      state.noteObstacle(text);
+      state.statements.noteObstacle(text);
       const holderKey = holderOf(state, draft.collection, holder, stored);
       throw valueTaken(change, draft, holderKey);
     }
@@ -211,8 +211,8 @@ function tryDeferClaim(
     claimValue(state, collection, after!.uuid, declared);
   const action = { table, name, deferrable: deferrable!, variant: 'unique', run };
   if (state.constraints.tryDefer(action, row)) return true;
-  if (state.statement?.isQueueing !== true) return false;
-  state.statement.check(declared, row, run);
+  if (state.statements.writing?.isQueueing !== true) return false;
+  state.statements.writing.check(declared, row, run);
   return true;
 }
 
@@ -242,7 +242,7 @@ async function claimValue(
   if (holder === undefined) return bufferChanges(state, [claim], false);
   if (equalBytes(holder, claim.value!)) return;
   state.noteRead(text);
-  (state.obstacles ??= []).push(text);
+  (state.statements.obstacles ??= []).push(text);
   throw (
     state.rulesOf(collection)?.duplicate?.(declared, row) ??
     valueTaken(claim, { collection, key: row['_key'] as string }, undefined)

@@ -51,7 +51,7 @@ export function tryAwaitDefaults(
   // A session must draw from its sequences itself, so that `currval` knows the values. It also holds the state
   // of a sequence that its transaction has created or changed.
   const hasSession =
-    state.statement?.isSql === true ||
+    state.statements.writing?.isSql === true ||
     omitted.some(
       ({ sequence }) =>
         sequence === undefined || host.schema?.excludesWriters(sequence.id) === true,

@@ -70,7 +70,7 @@ export class StoredCode implements TransactionCode {
   }
 
   defaultOf(write: WriteEvent, column: string): Awaitable<Value> {
-    const caller = this.#state.statement?.options ?? {};
+    const caller = this.#state.statements.writing?.options ?? {};
     return this.apart(() => this.#runner.defaultOf(write, column, caller));
   }
 
@@ -79,11 +79,11 @@ export class StoredCode implements TransactionCode {
   }
 
   announce(write: WriteEvent): Awaitable<void> {
-    return this.#state.statement!.begin(write);
+    return this.#state.statements.writing!.begin(write);
   }
 
   conclude(write: WriteEvent): void {
-    this.#state.statement!.end(write);
+    this.#state.statements.writing!.end(write);
   }
 
   makeRoom(): Promise<void> | undefined {
@@ -101,7 +101,7 @@ export class StoredCode implements TransactionCode {
   /** Writes one row of the running statement, between its BEFORE and its AFTER triggers. */
   *write(write: TriggeredWrite): Task<WriteResult> {
     const state = this.#state;
-    const statement = state.statement!;
+    const statement = state.statements.writing!;
     const { collection, step } = write;
     const { writes } = state;
     this.#rowsInProgress++;
@@ -170,14 +170,14 @@ export class StoredCode implements TransactionCode {
   apart<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
     const state = this.#state;
     const {
-      statement,
+      statements: { writing: statement },
       reads,
       origin: { clock, writer },
     } = state;
     // In a cascade, reads count as those of a constraint, and would be locked.
     const isChecking = reads !== undefined && reads === state.constraintReads;
     if (isChecking) state.reads = undefined;
-    state.statement = undefined;
+    state.statements.writing = undefined;
     const { catalog } = state.view;
     const checked = (result: Result): Result => {
       // Only a catalog with the transaction's own changes has a negative version.
@@ -189,7 +189,7 @@ export class StoredCode implements TransactionCode {
       () => andThen(work(), checked),
       () => {
         if (isChecking) state.reads = state.constraintReads ??= new ReadSet();
-        state.statement = statement;
+        state.statements.writing = statement;
         state.origin.clock = clock;
         state.origin.writer = writer;
       },

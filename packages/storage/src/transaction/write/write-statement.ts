@@ -75,7 +75,7 @@ export class WriteStatement {
   #writes: readonly OpenWrite[] = noItems;
 
   constructor(state: TransactionState, writer: TransactionWriter, options: StatementOptions) {
-    this.command = ++state.lastCommand;
+    this.command = ++state.statements.lastCommand;
     this.options = options;
     this.isQueueing = options.reportsRows !== true;
     this.#state = state;
@@ -94,7 +94,7 @@ export class WriteStatement {
   run<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
     const state = this.#state;
     const { session, writes = noItems } = this.options;
-    state.statement = this;
+    state.statements.writing = this;
     if (session !== undefined) state.origin.clock = session;
     const begun = writes.some(hasTriggers)
       ? () => andThen(perform(this.#beginAll(writes)), work)
@@ -319,7 +319,7 @@ export class WriteStatement {
   }
 
   #close(): void {
-    this.#state.statement = undefined;
+    this.#state.statements.writing = undefined;
     this.#queue?.close();
     this.#late?.queue.close();
     this.#triggers?.close();

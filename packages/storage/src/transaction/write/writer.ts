@@ -234,12 +234,13 @@ export class TransactionWriter {
     if (!this.#state.rulesOf(write.collection)!.kinds.includes('checks by code')) return admit;
     return async (row) => {
       await admit?.(row);
-      await this.#state.statement!.withTriggers((triggers) => triggers.check(write, row));
+      await this.#state.statements.writing!.withTriggers((triggers) => triggers.check(write, row));
     };
   }
 
   #contextOf(operation: PrepareContext['operation'], before?: ValueObject): PrepareContext {
-    const { statement, origin } = this.#state;
+    const { origin } = this.#state;
+    const statement = this.#state.statements.writing;
     return { operation, before, isTyped: statement?.isTyped, origin };
   }
 
@@ -248,7 +249,7 @@ export class TransactionWriter {
     event: WriteEvent | undefined,
     write: () => Awaitable<WriteResult>,
   ): Awaitable<WriteResult> {
-    const { statement } = this.#state;
+    const statement = this.#state.statements.writing;
     if (statement === undefined) return this.statement({}, () => this.#asRow(event, write));
     const run = statement.isQueueing ? write : () => statement.row(write);
     if (event === undefined || !runsCode(event.collection)) return run();
@@ -286,7 +287,7 @@ export class TransactionWriter {
     if (collection.model === 'timeseries' && options.isSeries !== true)
       return insertPoints(this.#state, collection, documents, this.#createSeries);
     const rules = this.#state.rulesOf(collection);
-    if (!allowsBatches(rules, options.isStored ?? this.#state.statement?.isSql))
+    if (!allowsBatches(rules, options.isStored ?? this.#state.statements.writing?.isSql))
       return this.statement({ reportsRows: true }, () =>
         this.#insertEach(collection, documents, admit),
       );
@@ -360,7 +361,7 @@ export class TransactionWriter {
 
   /** See `Transaction.statement`. Within a running statement, `work` becomes a part of it. */
   statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
-    return this.#state.statement === undefined
+    return this.#state.statements.writing === undefined
       ? new WriteStatement(this.#state, this, options).run(work)
       : work();
   }
@@ -503,7 +504,11 @@ export class TransactionWriter {
     { admit, root = collection }: WriteOptions,
   ): Draft | undefined {
     const state = this.#state;
-    if (state.statement?.isTyped !== true || admit !== undefined || root.id !== collection.id)
+    if (
+      state.statements.writing?.isTyped !== true ||
+      admit !== undefined ||
+      root.id !== collection.id
+    )
       return undefined;
     const rows = PartialRows.of(state, collection);
     const old = rows?.tryDecode(before);
@@ -534,7 +539,7 @@ export class TransactionWriter {
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known);
     const { admit, isCascaded, root = collection } = options;
-    const mayMove = root.id !== collection.id && this.#state.statement?.isTyped === true;
+    const mayMove = root.id !== collection.id && this.#state.statements.writing?.isTyped === true;
     if (wanted === undefined || (rules?.runsCode !== true && !mayMove))
       return this.#replaceRow(operation, found, rules, admit, old, known, wanted);
     const completed = rules!.complete(wanted, this.#contextOf(operation, known));
@@ -664,7 +669,7 @@ export class TransactionWriter {
   ): WriteResult {
     const written = { collection, before: result.before, after: result.after };
     if (afterWrite !== undefined && concerns(written))
-      this.#state.statement!.check(afterWrite, written, (row) =>
+      this.#state.statements.writing!.check(afterWrite, written, (row) =>
         afterWrite(this.#transaction, row),
       );
     return result;
@@ -733,7 +738,7 @@ export class TransactionWriter {
       collection,
       options.isStored === true ? undefined : rules,
       given,
-      this.#state.statement?.isTyped === true,
+      this.#state.statements.writing?.isTyped === true,
     );
     const isKnown = options.isAbsent === true;
     const parts = { uuid, key, before: undefined, document, old: undefined, isMade, isKnown };
@@ -895,7 +900,7 @@ export class TransactionWriter {
     const isTaken = pending === undefined ? stored.has(text!) : pending.after !== undefined;
     if (!isTaken) return;
     this.#state.noteRead(text!);
-    this.#state.noteObstacle(text!);
+    this.#state.statements.noteObstacle(text!);
     throw keyExists(collection, key);
   }
 }

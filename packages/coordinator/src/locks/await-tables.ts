@@ -1,0 +1,48 @@
+// A statement usually locks after it has run, so a wait for a table lock would come after it has drawn its sequence values.
+// It waits in advance if this node sees the lock. No guarantee depends on that.
+
+import type { Awaitable } from '@themisdb/base';
+import { retryError } from '@themisdb/protocol';
+import type { ShardStore, WriteEvent } from '@themisdb/storage';
+import {
+  optimisticTableConflicts,
+  tableKey,
+  type TransactionState,
+} from '@themisdb/storage/internal';
+import { StatementLocks } from './statement-locks.ts';
+
+/** Implements `TransactionContext.awaitTables`. */
+export function awaitTables(
+  replicas: ReadonlyMap<number, ShardStore>,
+  state: TransactionState,
+  writes: readonly WriteEvent[],
+): Awaitable<void> {
+  const leader = anyLeader(replicas);
+  if (leader === undefined || leader.locks.isEmpty) return;
+  const { heldTables, options } = state;
+  for (const { collection } of writes) {
+    const key = tableKey(leader.keys, collection.id);
+    if (heldTables instanceof StatementLocks) {
+      if (heldTables.isLockedOut(collection.id, leader.keys.shard, key))
+        return heldTables.awaitTable(leader.keys.shard, key);
+    } else if (
+      options.isAutocommit === true &&
+      options.attempt === 1 &&
+      heldTables === undefined &&
+      leader.locks.isHeldByOther(key, optimisticTableConflicts, undefined)
+    ) {
+      // The next attempt queues for this key.
+      state.lockedKey = key;
+      throw retryError(
+        'table locked',
+        `an SQL transaction has locked "${collection.name}"; run the statement again`,
+      );
+    }
+  }
+}
+
+/** A table lock is taken on all shards, so one lock table is enough. */
+function anyLeader(replicas: ReadonlyMap<number, ShardStore>): ShardStore['context'] | undefined {
+  for (const { context } of replicas.values()) if (context.pipeline.isLeading) return context;
+  return undefined;
+}

@@ -84,6 +84,30 @@ export const published: readonly Section[] = [
     },
   },
   {
+    title: 'Transactions',
+    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `django` has one client and counts pages; no code was tuned on it. `giving-way` is the share of its rate that a client keeps. `processes` is CPU time with two processes.',
+    workloads: {
+      tpcc: {
+        rate: {},
+        'CPU time': { ratio: 0.29 },
+        plans: { value: 0.05 },
+        iterators: { value: 0.1 },
+        'CPU time of the load': {},
+      },
+      sysbench: { rate: {}, 'CPU time': { ratio: 0.25 }, iterators: { value: 0.1 } },
+      orm: { rate: {}, 'CPU time': { ratio: 0.25 }, plans: { value: 0.08 } },
+      queue: { rate: {}, 'CPU time': {}, repeats: { value: 0.8 } },
+      django: { rate: {}, 'CPU time': {}, plans: {} },
+      'giving-way': {
+        'beside a query': { value: 0.33 },
+        'beside a function': { value: 0.33 },
+        'beside a load': { value: 0.33 },
+        'beside a write': { value: 0.33 },
+      },
+      processes: { get: {}, put: {}, aggregate: {}, 'lookup in SQL': {} },
+    },
+  },
+  {
     title: 'Graphs, vectors, texts, series and places',
     text: 'Queries run singly. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
     workloads: {

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ServerProcess } from '@themisdb/testing/server-process';
-import { ours, type Result } from '../../harness/workload.ts';
 
 export type Counts = Record<string, number>;
 
@@ -15,11 +14,6 @@ export type Meter = (
   nodes: readonly ServerProcess[],
   folder: string,
 ) => Promise<() => Promise<Counts>>;
-
-export function withLimit(what: string, count: number, limit: number | undefined): Result {
-  if (limit === undefined) return ours(what, count, '');
-  return ours(what, count, '', `limit ${limit}${count > limit ? ', MISSED' : ''}`);
-}
 
 function add(counts: Counts, name: string, amount = 1): void {
   counts[name] = (counts[name] ?? 0) + amount;

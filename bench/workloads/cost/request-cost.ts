@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
-import { metrics, probe, systemCalls, withLimit, type Counts, type Meter } from './meters.ts';
+import { metrics, probe, systemCalls, type Counts, type Meter } from './meters.ts';
 import { requestKinds, startLayout, warmUp, type RequestKind } from './requests.ts';
 
 const layouts = {
@@ -63,9 +63,10 @@ export const requestCost: Workload = {
       for await (const [request, counts] of countOn(context, layout, kinds))
         yield* Object.entries(counts).map(([name, value]): Result => {
           const [what, limit] = [`${request}: ${name}`, limits[request]?.[name]];
-          if (limit !== undefined) checked++;
-          if (value > (limit ?? Infinity)) missed++;
-          return withLimit(what, value, limit);
+          if (limit === undefined) return ours(what, value, '');
+          checked++;
+          if (value > limit) missed++;
+          return ours(what, value, '', `limit ${limit}${value > limit ? ', MISSED' : ''}`);
         });
     }
     yield ours('counts above their limit', missed, `of ${checked}`);

@@ -5,9 +5,9 @@ import { benchPath } from '../../harness/paths.ts';
 import { sum } from '../../harness/percentiles.ts';
 import { pgbench, psql, run, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
-import type { Result, Workload } from '../../harness/workload.ts';
+import { ours, type Result, type Workload } from '../../harness/workload.ts';
 import { mustStartPostgres } from '../../peers/postgres.ts';
-import { metrics, withLimit, type Counts } from '../cost/meters.ts';
+import { metrics } from '../cost/meters.ts';
 
 interface Driver {
   prepare(url: string): Promise<unknown>;
@@ -19,15 +19,13 @@ interface Driver {
 
 interface Definition extends Omit<Workload, 'run'> {
   readonly driver: Driver;
-  /** The upper limits for one transaction. */
-  readonly limits?: Counts;
 }
 
 const counted = ['parses', 'plans', 'repeats', 'lock requests', 'iterators'];
 /** PostgreSQL only has to fill its caches, whereas V8 also has to compile. */
 const postgresWarmUpSeconds = 3;
 
-function define({ name, title, defaults, driver, limits }: Definition): Workload {
+function define({ name, title, defaults, driver }: Definition): Workload {
   return {
     name,
     title,
@@ -65,7 +63,7 @@ function define({ name, title, defaults, driver, limits }: Definition): Workload
         const end = await metrics([themis.server], folder);
         const count = yield* measure('ThemisDB', url, themis.pid);
         const totals = await end();
-        for (const what of counted) yield withLimit(what, totals[what]! / count, limits?.[what]);
+        for (const what of counted) yield ours(what, totals[what]! / count, '');
         await driver.check?.(url);
       } finally {
         await themis.stop();
@@ -117,7 +115,6 @@ export const tpcc: Workload = define({
   name: 'tpcc',
   title: 'all five transactions of TPC-C on one warehouse, without think times (needs go-tpc)',
   defaults: { warmUp: 60 },
-  limits: { plans: 0.05, iterators: 0.1 },
   driver: {
     prepare: (url) => goTpc(url, 'prepare', '--no-check', '-T2'),
     send: async (url, seconds, clients) =>
@@ -149,7 +146,6 @@ export const sysbench: Workload = define({
   name: 'sysbench',
   title: 'oltp_read_write on 100,000 rows with uniform keys (needs sysbench)',
   defaults: { warmUp: 20 },
-  limits: { iterators: 0.1 },
   driver: {
     prepare: (url) => readWrite(url, 'prepare'),
     send: async (url, seconds, clients) =>
@@ -182,14 +178,12 @@ function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
 export const orm: Workload = define({
   name: 'orm',
   title: 'a request of four statements, with quoted names, comments and literals',
-  limits: { parses: 0.08, plans: 0.08 },
   driver: byPgbench('orm', 'simple'),
 });
 
 export const queue: Workload = define({
   name: 'queue',
   title: 'adding a job to a queue, and taking the oldest with SKIP LOCKED',
-  limits: { repeats: 0.8 },
   driver: byPgbench('queue', 'prepared'),
 });
 

@@ -53,7 +53,12 @@ async function beside(
     if (client.exitCode !== null) throw new Error(`this has ended too early: ${statement}`);
     return result;
   } finally {
-    client.kill('SIGINT');
+    await psql(
+      url,
+      'SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE pid <> pg_backend_pid()',
+    );
+    // psql would send the rest of its input.
+    client.kill();
     await exited;
   }
 }

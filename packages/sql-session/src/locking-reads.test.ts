@@ -19,7 +19,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
         const read = 'SELECT n FROM t WHERE a = 1 AND b = 2';
         for (let i = 0; i < 5; i++) {
           await sql.must('BEGIN');
-          const n = client < 3 ? 'n' : await sql.must(`${read} LIMIT 21 FOR UPDATE`);
+          const n = client < 3 ? 'n' : await sql.must(`${read} LIMIT ${i + 1} FOR UPDATE`);
           await sql.must(`UPDATE t SET n = ${n} + 1 WHERE a = 1 AND b = 2; ${read}; COMMIT`);
         }
       });
@@ -49,6 +49,18 @@ describe.each([1, 3])('on %i shards', (shards) => {
       }
     }));
 });
+
+test('a lookup by key follows the parameters of its LIMIT', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(setup);
+    const outcomes = [];
+    for (const limit of ['2 OFFSET 1', '1 OFFSET 0', '0 OFFSET 0', '1 OFFSET 1', '5 OFFSET 0'])
+      outcomes.push(
+        await sql.query(`SELECT b FROM t WHERE a = 1 AND b = 2 LIMIT ${limit} FOR UPDATE`),
+      );
+    expect(outcomes).toEqual(['', '2', '', '', '2']);
+  }));
 
 test('a list of composite keys is one fetch, without an index scan', () => {
   const engine = makeMemoryEngine();

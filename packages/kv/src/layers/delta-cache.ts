@@ -90,8 +90,8 @@ export class DeltaCache {
   find({ gte, lt }: KvRange, view: NumberedSnapshot): SortedMap<Uint8Array> | undefined {
     if (gte === undefined || lt === undefined) return undefined;
     const delta = this.#deltaOf(gte);
-    if (delta === undefined) return void this.#noteMiss(gte);
-    if (compareBytes(lt, delta.lt) > 0) return undefined;
+    if (delta === undefined) this.#noteMiss(gte);
+    if (delta === undefined || compareBytes(lt, delta.lt) > 0) return undefined;
     this.#deltas.delete(delta.hash);
     this.#deltas.set(delta.hash, delta);
     return delta.versions.findLast(({ batches }) => batches <= view.batches)?.entries;

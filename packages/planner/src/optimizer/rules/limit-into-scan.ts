@@ -1,11 +1,12 @@
-import type { PlanNode, ScanNode } from '../../plan/node.ts';
+import type { LimitNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import type { Rule } from '../rule.ts';
+import type { Known, Parameters } from '../statistics/parameters.ts';
 import { limitAfter, rowsWanted } from './sort-limit.ts';
 
 /** Pushes a LIMIT into the scan that feeds it, so that the scan reads no extra rows. A semi-join needs one match. */
 export const limitIntoScan: Rule = {
   name: 'limit-into-scan',
-  apply(pipeline) {
+  apply(pipeline, { parameters }) {
     let changed = false;
     const out = pipeline.map((node, i): PlanNode => {
       if (node.type === 'join' && node.kind !== 'left') {
@@ -13,6 +14,14 @@ export const limitIntoScan: Rule = {
         if (last === undefined || !canStop(last)) return node;
         changed = true;
         return { ...node, body: node.body.with(-2, { ...last, isFirstMatch: true }) };
+      }
+      if (node.type === 'limit' && keepsOnlyRow(pipeline.slice(0, i), node, parameters)) {
+        changed = true;
+        return {
+          ...node,
+          offset: undefined,
+          count: { type: 'Number', span: node.count.span, value: 1 },
+        };
       }
       if (!canStop(node)) return node;
       const limit = limitAfter(pipeline.slice(i + 1));
@@ -23,6 +32,26 @@ export const limitIntoScan: Rule = {
     return changed ? out : pipeline;
   },
 };
+
+/** ORMs give a lookup by key a LIMIT with parameters. As a constant, it lets the statement take the path by key. */
+function keepsOnlyRow(
+  [scan, ...rest]: Pipeline,
+  { count, offset }: LimitNode,
+  parameters: Parameters,
+): boolean {
+  if (scan?.type !== 'scan' || scan.access.type !== 'primary' || scan.access.many) return false;
+  if (rest.some(({ type }) => type !== 'let') || (count.type === 'Number' && offset === undefined))
+    return false;
+  return parameters.assume(
+    'keeps a row',
+    offset === undefined ? [count] : [count, offset],
+    keepsRow,
+  );
+}
+
+function keepsRow([count, ...offsets]: readonly Known[]): boolean {
+  return typeof count === 'number' && count >= 1 && offsets.every((offset) => offset === 0);
+}
 
 function canStop(node: PlanNode): node is ScanNode {
   if (node.type !== 'scan' || node.limit !== undefined) return false;

@@ -19,6 +19,7 @@ const headlines: readonly Case[] = [
   ['Analytics (TPC-H), cached', 'tpch', 'geometric mean'],
   ['SQL lookup (pgbench)', 'pgbench', 'lookup, prepared'],
   ['SQL transaction (TPC-B)', 'pgbench', 'TPC-B, prepared'],
+  ['SQL transaction (TPC-C)', 'tpcc', 'rate'],
   ['Load a table', 'bulk', 'load, narrow rows'],
 ];
 
@@ -35,10 +36,15 @@ const plotted: readonly Case[] = [
 const topics: readonly Topic[] = [
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
+    text: 'pgbench has 16 clients, Django one, and the other transactions eight. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
     cases: [
       ['Lookup by key, prepared', 'pgbench', 'lookup, prepared'],
       ['TPC-B transaction, prepared', 'pgbench', 'TPC-B, prepared'],
+      ['TPC-C on one warehouse, by go-tpc', 'tpcc', 'rate'],
+      ['sysbench’s `oltp_read_write`', 'sysbench', 'rate'],
+      ['An ORM’s request, with literals', 'orm', 'rate'],
+      ['A job queue with `SKIP LOCKED`', 'queue', 'rate'],
+      ['A page of Django’s admin site, CPU time', 'django', 'CPU time'],
       ['Write with a trigger', 'trigger', 'with the trigger'],
       ['Load a table', 'bulk', 'load, narrow rows'],
       ['Build an index', 'bulk', 'index build, wide rows'],
@@ -103,6 +109,11 @@ const topics: readonly Topic[] = [
       ['Eight shards: read', 'shard-cost', 'get'],
       ['Eight shards: write', 'shard-cost', 'put'],
       ['Eight shards: transfer between two rows', 'shard-cost', 'transfer'],
+      [
+        'Two [processes](how-to/use-all-cores.md) (experimental): SQL lookup',
+        'processes',
+        'lookup in SQL',
+      ],
       ['Nine nodes: read', 'scale-out', 'get'],
       ['Nine nodes: write', 'scale-out', 'put'],
       ['Nine nodes: transfer between two rows', 'scale-out', 'transfer'],

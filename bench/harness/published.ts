@@ -85,7 +85,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Transactions',
-    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `django` has one client and counts pages; no code was tuned on it. `giving-way` is the share of its rate that a client keeps. `processes` is CPU time with two processes.',
+    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `django` has one client and counts pages; no code was tuned on it. `giving-way` is the share of its rate that a client keeps. `processes` is CPU time with two processes. TPC-C misses its target although its counts hold; its profile shows no single cause. Its load consists of `INSERT`s with many rows of literals.',
     workloads: {
       tpcc: {
         rate: {},
@@ -97,7 +97,7 @@ export const published: readonly Section[] = [
       sysbench: { rate: {}, 'CPU time': { ratio: 0.25 }, iterators: { value: 0.1 } },
       orm: { rate: {}, 'CPU time': { ratio: 0.25 }, plans: { value: 0.08 } },
       queue: { rate: {}, 'CPU time': {}, repeats: { value: 0.8 } },
-      django: { rate: {}, 'CPU time': {}, plans: {} },
+      django: { 'CPU time': {}, plans: {} },
       'giving-way': {
         'beside a query': { value: 0.33 },
         'beside a function': { value: 0.33 },

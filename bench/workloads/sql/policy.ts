@@ -36,7 +36,7 @@ export const policy: Workload = {
       for (const table of ['guarded', 'plain'])
         await client.query(`CREATE TABLE ${table} (id serial PRIMARY KEY, who text, n int);
           INSERT INTO ${table} (who, n) SELECT (ARRAY['ann', 'bob'])[1 + g % 2], g FROM generate_series(1, 10000) g;
-          GRANT ALL ON ${table} TO ann`);
+          GRANT ALL ON ${table}, ${table}_id_seq TO ann`);
       await client.query(
         `ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON guarded USING (${condition})`,
       );

@@ -62,7 +62,8 @@ pub enum ErrorCode {
     UserExists,
     /// The role does not exist.
     RoleNotFound,
-    /// A role cannot be removed while it is granted to a user or an API key.
+    /// A role cannot be removed while it is granted to a user or an API key, nor a user who has
+    /// objects or privileges in SQL.
     RoleInUse,
     /// The change would leave no user who can manage users. Create another administrator first.
     LastAdmin,

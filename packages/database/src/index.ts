@@ -125,6 +125,7 @@ export {
   privilegeKindOf,
   privilegesOfKind,
   privilegesOfOwner,
+  objectNamingRole,
   rolesNamedBy,
   schemaEntryOf,
   type Privileges,

@@ -160,7 +160,8 @@ export const errorCatalog = {
   ROLE_IN_USE: {
     kind: 'conflict',
     status: 409,
-    meaning: 'A role cannot be removed while it is granted to a user or an API key.',
+    meaning:
+      'A role cannot be removed while it is granted to a user or an API key, nor a user who has objects or privileges in SQL.',
   },
   LAST_ADMIN: {
     kind: 'conflict',

@@ -180,7 +180,8 @@ class RoleNotFound(NotFoundError):
 
 
 class RoleInUse(ConflictError):
-    """A role cannot be removed while it is granted to a user or an API key."""
+    """A role cannot be removed while it is granted to a user or an API key, nor a user who has
+    objects or privileges in SQL."""
 
     code = "ROLE_IN_USE"
 

@@ -89,6 +89,14 @@ export function rolesNamedBy({ access = {} }: Securable): string[] {
   ].flat();
 }
 
+/** Returns an object of any database that keeps a role from being dropped. */
+export function objectNamingRole(catalog: Catalog, role: string): CollectionInfo | undefined {
+  return catalog
+    .namespaces()
+    .flatMap((each) => catalog.collections(each))
+    .find((each) => rolesNamedBy(each).includes(role));
+}
+
 export function initialGrants(
   kind: string,
   privileges: string = privilegesOfKind[kind]![1],

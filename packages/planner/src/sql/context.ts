@@ -36,6 +36,8 @@ export interface SqlSchema {
   readonly catalog: Catalog;
   /** The schemas in which unqualified names are looked up, after `pg_catalog`. */
   readonly searchPath: readonly string[];
+  /** The schemas that the path lists before `pg_catalog`. Their functions hide built-in ones. */
+  readonly beforeCatalog?: readonly string[];
   /** The schema that `pg_temp` stands for. */
   readonly temporarySchema: string | undefined;
   /** Finds a type that is not built in. @throws 3F000 if the schema does not exist. */

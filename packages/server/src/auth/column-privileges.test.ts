@@ -5,7 +5,7 @@ import { startTenants } from '../testing/tenants.ts';
 const { server, root, ann } = await startTenants({ 'cluster-shards': 3 });
 afterAll(() => server.stop());
 await root.sql(`CREATE TABLE profiles (id serial PRIMARY KEY, name text, rank text DEFAULT 'low'); INSERT INTO profiles DEFAULT VALUES;
-  GRANT SELECT, INSERT (name), UPDATE (name) ON profiles TO ann`);
+  GRANT SELECT, INSERT (name), UPDATE (name) ON profiles TO ann; GRANT USAGE ON profiles_id_seq TO ann`);
 
 type Call = [route: string, body: object];
 const aql = (query: string): Call => ['POST /query/aql', { query }];
@@ -37,6 +37,20 @@ test.each<Call>([
   aql('REMOVE "1" IN profiles'),
 ])('%s with %j needs the whole table', async (...call) => {
   expect((await ann.http(...call)).text).toContain('PERMISSION_DENIED');
+});
+
+test('every writer needs a privilege on the sequence of a serial column', async () => {
+  await root.sql('REVOKE USAGE ON profiles_id_seq FROM ann');
+  for (const name of ['POST', 'INSERT', 'insert_profiles'])
+    expect((await ann.http(...writers[name]!('name'))).text).toContain('PERMISSION_DENIED');
+  await root.sql('GRANT USAGE ON profiles_id_seq TO ann');
+});
+
+test('a user with privileges cannot be removed, because a namesake would inherit them', async () => {
+  await root.sql('CREATE USER leaver; GRANT SELECT (name) ON profiles TO leaver');
+  expect((await root.http('DELETE /api/admin/users/leaver')).text).toContain('ROLE_IN_USE');
+  await root.sql('DROP OWNED BY leaver');
+  expect((await root.http('DELETE /api/admin/users/leaver')).status).toBe(204);
 });
 
 test('a column privilege with GRANT OPTION is refused', () =>

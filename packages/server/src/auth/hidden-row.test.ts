@@ -384,7 +384,7 @@ test('a call needs USAGE on the schema of the function', async () => {
 test('every writer reaches partitions through their parent, under its privileges and policies', async () => {
   await admin.query(`CREATE TABLE parted (id serial PRIMARY KEY, n int DEFAULT 0 CHECK (n < 9)) PARTITION BY LIST (id);
     CREATE TABLE parted_a PARTITION OF parted FOR VALUES IN (1, 99); CREATE TABLE parted_b PARTITION OF parted FOR VALUES IN (2, 3, 4, 98);
-    INSERT INTO parted VALUES (99); GRANT SELECT, INSERT ON parted TO visitor`);
+    INSERT INTO parted VALUES (99); GRANT SELECT, INSERT ON parted TO visitor; GRANT USAGE ON parted_id_seq TO visitor`);
   const aql = (query: string): Probe => ['POST /query/aql', { query }];
   const merge: Probe = [
     'POST /query/sql',

@@ -81,19 +81,20 @@ describe('on disk', () => {
   });
 
   test('acknowledged writes survive a reopen, and the folder cannot be opened twice', async () => {
-    const first = await open(folder, { log: silentLog });
+    const data = join(folder, 'reopened');
+    const first = await open(data, { log: silentLog });
     const films = await first.createCollection({ name: 'films' });
     await films.createIndex({ type: 'persistent', fields: ['year'] });
     await films.put('alien', { year: 1979 });
-    symlinkSync(folder, `${folder}-link`);
-    onTestFinished(() => rmSync(`${folder}-link`));
-    for (const path of [folder, `${folder}-link`])
+    symlinkSync(data, `${data}-link`);
+    onTestFinished(() => rmSync(`${data}-link`));
+    for (const path of [data, `${data}-link`])
       await expect(open(path, { log: silentLog })).rejects.toMatchObject({ code: 'DATA_LOCKED' });
     await first.close();
     await expect(films.get('alien')).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
     expect(() => first.collection('films').info()).toThrow(/closed/);
 
-    const second = await open(folder, { log: silentLog });
+    const second = await open(data, { log: silentLog });
     expect(await second.collection('films').get('alien')).toMatchObject({ year: 1979 });
     const query = 'FOR f IN films FILTER f.year == 1979 RETURN f._key';
     expect(await second.query(query).all()).toEqual(['alien']);
@@ -224,7 +225,7 @@ test('closing just after a failed statement reports no second error', async () =
 
 test('the copies of an image are complete and independent', async () => {
   const db = closing(await openInMemory());
-  await db.sql(`CREATE ROLE ann; CREATE TABLE t (id serial PRIMARY KEY, body text, v vector(2)); GRANT ALL ON t TO ann;
+  await db.sql(`CREATE ROLE ann; CREATE TABLE t (id serial PRIMARY KEY, body text, v vector(2)); GRANT ALL ON t, t_id_seq TO ann;
     CREATE INDEX ON t USING gin (to_tsvector('english', body)); CREATE INDEX ON t USING hnsw (v vector_l2_ops)`);
   await db.sql(`INSERT INTO t (body, v) VALUES ('red foxes', '[1,1]'), (NULL, NULL)`);
   await (

@@ -89,7 +89,7 @@ test('COPY needs the privilege INSERT on the columns that it lists', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
     await sql.must(
-      'CREATE ROLE ann; CREATE TABLE t (id serial, a int); GRANT INSERT (a) ON t TO ann',
+      'CREATE ROLE ann; CREATE TABLE t (id serial, a int); GRANT INSERT (a) ON t TO ann; GRANT USAGE ON t_id_seq TO ann',
     );
     for (const setup of ['', trigger('BEFORE INSERT ON t FOR EACH ROW', 'NULL')]) {
       await sql.must(`RESET ROLE; ${setup}; SET ROLE ann`);

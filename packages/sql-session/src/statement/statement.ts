@@ -270,7 +270,8 @@ function typesKey(parameterTypes: Declared): string {
 }
 
 function pathKey(catalog: SessionCatalog): string {
-  const { searchPath } = catalog.path;
+  const { searchPath, beforeCatalog } = catalog.path;
+  if (beforeCatalog.length > 0) return JSON.stringify([searchPath, beforeCatalog]);
   return searchPath.length === 1 && searchPath[0] === 'public' ? '' : JSON.stringify(searchPath);
 }
 

@@ -53,7 +53,7 @@ const depthMax = 200;
 const repetitionsMax = 255;
 
 const tokens =
-  /\(\?(?:[:=!]|<[=!])|(?:[*+?]|\{\d+(?:,\d*)?\})\??|\[\^?\]?(?:\[:\w+:\]|\\[^]|[^\]])*\]|\\(?:u[\da-fA-F]{4}|x[\da-fA-F]{2}|[^])|[^]/gu;
+  /\(\?(?:[:=!]|<[=!])|(?:[*+?]|\{\d+(?:,\d*)?\})\??|\[\^?\]?(?:\[:\w+:\]|\\[^]|[^\]\\])*\]|\\(?:u[\da-fA-F]{4}|x[\da-fA-F]{2}|[^])|[^]/gu;
 
 const isWordAt = (text: string, at: number): boolean => /\w/.test(text[at] ?? '');
 const boundaries: Readonly<Record<string, (text: string, at: number) => boolean>> = {
@@ -79,6 +79,34 @@ export function needsBacktracking(pattern: string): boolean {
   );
 }
 
+/**
+ * Whether the longest or the shortest match of a whole pattern wins. As in PostgreSQL, alternatives prefer the longest, and
+ * a sequence follows its first part that has a preference. A quantifier overrides its operand, unless it is a fixed count.
+ */
+export function prefersLongestMatch(pattern: string): boolean {
+  if (pattern.length > instructionsMax || !/[*+?}]\?/.test(pattern)) return true;
+  const outer: { before: boolean | undefined; isLookaround: boolean }[] = [];
+  let sequence: boolean | undefined;
+  let operand: boolean | undefined;
+  for (const token of pattern.replace(/^\(\?[a-z]+\)/, '').match(tokens) ?? []) {
+    if (isQuantifier(token)) {
+      if (!/^\{\d+\}/.test(token)) operand = !/.\?$/.test(token);
+      continue;
+    }
+    sequence = token === '|' || (sequence ?? operand);
+    operand = undefined;
+    if (token.startsWith('(')) {
+      outer.push({ before: sequence, isLookaround: /[=!]$/.test(token) });
+      sequence = undefined;
+    } else if (token === ')') {
+      const group = outer.pop();
+      if (group?.isLookaround === false) operand = sequence;
+      sequence = group?.before;
+    }
+  }
+  return sequence ?? operand ?? true;
+}
+
 function checked(program: Instruction[]): Instruction[] {
   if (program.length > instructionsMax) throw invalid('regular expression is too complex');
   return program;
@@ -88,8 +116,6 @@ class Compiler {
   groupCount = 0;
   /** The slots of loops count down from −1, and those of groups up from 2. */
   loopCount = 0;
-  /** As in PostgreSQL, the first quantifier decides whether the longest or the shortest match wins. */
-  prefersLongest: boolean | undefined;
   readonly #tokens: string[];
   readonly #options: RegexOptions;
   readonly #closedGroups = new Set<number>();
@@ -113,7 +139,6 @@ class Compiler {
     while (this.#tokens.at(-1) === '|') {
       this.#tokens.pop();
       const next = this.#sequence(depth);
-      if (depth === 0) this.prefersLongest = true;
       program = checked([
         { op: 'split', first: 1, second: program.length + 2 },
         ...program,
@@ -195,7 +220,6 @@ class Compiler {
     const isEndless = first === undefined ? !quantifier.startsWith('?') : comma && !second;
     const most = isEndless ? least : Number(second || (first ?? 1));
     if (least > most || most > repetitionsMax) throw invalid('invalid repetition count(s)');
-    if (comma !== '' && this.#lookDepth === 0) this.prefersLongest ??= isGreedy;
     const skip = (by: number): Instruction =>
       isGreedy ? { op: 'split', first: 1, second: by } : { op: 'split', first: by, second: 1 };
     const program: Instruction[] = [];
@@ -349,9 +373,15 @@ class Search {
 export function backtrackingRegex(pattern: string, options: RegexOptions): Regex {
   const compiler = new Compiler(pattern, options);
   const program = compiler.compile();
-  const { groupCount, loopCount, prefersLongest = true } = compiler;
+  const { groupCount, loopCount } = compiler;
   const { ignoresCase } = options;
-  const compiled = { program, groupCount, loopCount, prefersLongest, ignoresCase };
+  const compiled = {
+    program,
+    groupCount,
+    loopCount,
+    prefersLongest: prefersLongestMatch(pattern),
+    ignoresCase,
+  };
   return {
     *test(text, budget) {
       return (yield* new Search(compiled, text, true, budget).find(0)) !== undefined;

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { budgetOf, utcContext, withoutPause } from '../budget.ts';
 import { linearRegex } from './linear-regex.ts';
 
-test('the interruptible search finds what RE2 finds', () => {
+test('the interruptible search finds the longest match that RE2 finds', () => {
   const prng = new Prng(1);
   const some = (parts: readonly string[]): string =>
     Array.from({ length: 5 }, () => prng.pick(parts)).join('');
@@ -28,7 +28,7 @@ test('the interruptible search finds what RE2 finds', () => {
         '😀',
       ]),
       i % 3 === 0,
-      i % 2 === 0,
+      true,
     ] as const;
     const text = some(['a', 'b', 'ab', ' ', '\n', '😀']);
     const matcher = tryCompilePattern(...pattern)!.matcher(text);

@@ -105,7 +105,10 @@ function* search(
       if (longest && found !== undefined && found[0]! < spans[0]!) continue;
       if (step.op === ops.match) {
         found = width === 0 ? spans : spans.with(1, at);
-        if (!longest) break;
+        if (longest) continue;
+        // Only a match that begins further left can still replace the shortest one.
+        while (next.count > 0 && next.spans[next.count - 1]![0] === spans[0]) next.count--;
+        break;
       } else if (
         code >= 0 &&
         (step.op === ops.any || (step.op === ops.anyInLine ? code !== 10 : step.matchRune(code)))
@@ -126,7 +129,7 @@ function* search(
   return found;
 }
 
-/** Returns undefined if the pattern is malformed or too large. */
+/** Finds the leftmost match, and of those the longest or else the shortest. Returns undefined if the pattern is malformed or too large. */
 export function linearRegex(...pattern: Parameters<typeof tryCompilePattern>): Regex | undefined {
   const regex = tryCompilePattern(...pattern);
   if (regex === undefined) return undefined;

@@ -11,6 +11,7 @@ import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
 import {
   backtrackingRegex,
   needsBacktracking,
+  prefersLongestMatch,
   type Regex,
   type Spans,
 } from './backtracking-regex.ts';
@@ -58,7 +59,6 @@ function compileRegex(pattern: string, flags: string): Regex {
   const invalid = /[^cgimnpqstwx]/.exec(flags);
   if (invalid !== null)
     throw invalidParameter(`invalid regular expression option: "${invalid[0]}"`);
-  const plain = pattern.replace(/\\[^1-9]/g, '');
   const spaceless = flags.includes('x')
     ? pattern.replace(/(\\[^]|\[[^\]]*\]?)|\s+|#.*/g, '$1')
     : pattern;
@@ -81,8 +81,7 @@ function compileRegex(pattern: string, flags: string): Regex {
           code === undefined ? (escapes[letter!] ?? whole) : `\\x{${code}}`,
       );
   const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${isMultiline ? '(?m)' : ''}`;
-  // POSIX prefers the longest match, unless the first quantifier is not greedy.
-  const isLongest = !/[*+?}]\?/.test(plain);
+  const isLongest = flags.includes('q') || prefersLongestMatch(spaceless);
   const regex = linearRegex(modes + source, ignoresCase, isLongest);
   if (regex === undefined) throw tooComplex();
   return regex;

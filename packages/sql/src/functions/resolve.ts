@@ -149,26 +149,29 @@ export interface Overload {
 
 /**
  * Chooses among the functions of a user, and those of `resolveFunction` if `extraRoutines` is given. Returns undefined
- * unless one of the former is the best.
+ * unless one of the former is the best. Of two with the same types, the built-in one is hidden only if the other `precedesCatalog`.
  *
  * @throws 42725
  */
-export function chooseOverload<Own extends Overload>(
+export function chooseOverload<Own extends Overload & { readonly precedesCatalog: boolean }>(
   name: string,
   overloads: readonly Own[],
   args: readonly SqlType[],
   extraRoutines: readonly RoutineDefinition[] | undefined,
   location?: number,
 ): Own | undefined {
-  const others = extraRoutines
+  const builtIn = extraRoutines
     ? candidatesOf(
         [...extraRoutines.filter((each) => each.name === name), ...builtIns().named(name)],
         args.length,
       )
     : [];
-  const visible = overloads.filter(
-    (own) => !others.some(({ declared }) => declared.every((type, i) => type === own.declared[i])),
+  const areAlike = (a: Overload, b: Overload): boolean =>
+    a.declared.every((type, i) => type === b.declared[i]);
+  const others = builtIn.filter(
+    (each) => !overloads.some((own) => own.precedesCatalog && areAlike(each, own)),
   );
+  const visible = overloads.filter((own) => !others.some((each) => areAlike(each, own)));
   const best = bestCandidates<Overload>([...others, ...visible], args);
   const chosen = visible.find((own) => best.includes(own));
   if (chosen === undefined || best.length === 1) return chosen;

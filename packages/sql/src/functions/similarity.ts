@@ -1,5 +1,5 @@
 /** Inexact comparisons of texts: the extensions citext, pg_trgm and unaccent. */
-import { compareStrings, normalizeText } from '@themisdb/base';
+import { compareStrings } from '@themisdb/base';
 import { spend } from '../budget.ts';
 import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -10,6 +10,7 @@ import type { List } from '../types/containers.ts';
 import { quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
 import { foldCase } from '../types/strings.ts';
+import { unaccent } from './unaccent.ts';
 
 type Pair = readonly [string, string];
 
@@ -88,25 +89,6 @@ function defineTrigrams(library: Library): void {
     'show_trgm(text) → text[]',
     ([text]) => [...new Set(trigramsOf(text))].sort(compareStrings),
     verySlow,
-  );
-}
-
-/** The characters that Unicode does not decompose, each followed by its replacement. */
-const transliterations = new Map(
-  `ÆAE æae ŒOE œoe ßss ẞSS ØO øo ÐD ðd ĐD đd ÞTH þth ĦH ħh ıi ĸq ĿL ŀl ŁL łl ŊN ŋn ŦT ŧt ŉ'n ƒf ЁЕ ёе ‘' ’' “" ”" «<< »>> ‐- –- —- …... ©(C) ®(R) ×* ÷/ ¡! ¿?`
-    .split(' ')
-    .map((rule) => [rule[0]!, rule.slice(1)]),
-);
-
-function unaccent(text: string): string {
-  return text.replace(
-    /[^\0-\x7f]/gu,
-    (character) =>
-      transliterations.get(character) ??
-      (/[\p{Script=Latin}\p{Script=Greek}]/u.test(character)
-        ? normalizeText(character, 'NFKD')
-        : character
-      ).replace(/[\u0300-\u0362]/g, ''),
   );
 }
 
@@ -190,6 +172,18 @@ export function defineSimilarity(library: Library): void {
           : text[method](collationLocale(collation) ?? 'en'),
       slow,
     );
+  library.define<Pair>(
+    'initcap:collated(text, name) → text',
+    ([text, collation]) => {
+      const locale = collationLocale(collation) ?? 'en';
+      return text.replace(
+        hasOnlyAsciiLetters(collation) ? /([a-z\d])[a-z\d]*/gi : /([\p{L}\p{N}])[\p{L}\p{N}]*/gu,
+        (word, first: string) =>
+          first.toLocaleUpperCase(locale) + word.slice(first.length).toLocaleLowerCase(locale),
+      );
+    },
+    verySlow,
+  );
   library.define<[string, string?]>(
     'unaccent(text, text?) → text',
     ([first, second]) => {

@@ -27,7 +27,7 @@ import {
 } from './decimal.ts';
 import { invalidParameter, quoted, roundHalfEven } from './define.ts';
 import { elementsOf, innerArray, mapArray, wrapsInnerArrays } from '../dimensions.ts';
-import { toFloat, toFloat4, type Float } from './floats.ts';
+import { nearestFloat4, toFloat, toFloat4, type Float } from './floats.ts';
 import { hstoreJson, hstoreOfArray, type Hstore } from './hstore.ts';
 import { toInt2, toInt4, toInt8 } from './integers.ts';
 import type { Interval } from './interval.ts';
@@ -87,7 +87,8 @@ function decimalToInteger(value: Decimal, to: SqlType): Numeric {
 }
 
 function decimalToFloat(value: Decimal, to: SqlType): Float {
-  const near = to === t.float4 ? Math.fround(decimalToNumber(value)) : decimalToNumber(value);
+  const double = decimalToNumber(value);
+  const near = to === t.float4 ? nearestFloat4(double, () => decimalText(value)) : double;
   if (isSpecial(value) || (Number.isFinite(near) && (near !== 0 || signOf(value) === 0)))
     return toFloat(near);
   throw sqlError(
@@ -112,7 +113,7 @@ function defineNumberCasts(): void {
       type,
       t.float4,
       'implicit',
-      type === t.int2 ? undefined : (value) => toFloat4(Number(value)),
+      type === t.int2 ? undefined : (value) => decimalToFloat(value, t.float4),
       false,
     );
     define<Numeric>(

@@ -30,6 +30,24 @@ export function toFloat4(value: number): Float {
 /** The syntax of a decimal number: the sign, the whole digits, the fraction and the exponent. */
 export const numberSyntax: RegExp = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d+))?$/i;
 
+/**
+ * Rounds a decimal number to a real. Its nearest double is enough for that, unless the double lies exactly between two reals;
+ * then the digits decide.
+ */
+export function nearestFloat4(double: number, digits: () => string): number {
+  const even = Math.fround(double);
+  const other = 2 * double - even;
+  if (other === even || !Number.isFinite(other) || Math.fround(other) !== other) return even;
+  const [, , whole, fraction = '', exponent = 0] = numberSyntax.exec(digits())!;
+  // A midpoint is a multiple of 2^-150, so it has at most 150 decimal places. Further digits only break a tie.
+  const end = whole!.length + Number(exponent) + 150;
+  const all = (whole + fraction).padEnd(end, '0');
+  const given = BigInt(all.slice(0, end).slice(-200));
+  const midpoint = BigInt(Math.abs(double) * 2 ** 150) * 5n ** 150n;
+  if (given === midpoint && !/[1-9]/.test(all.slice(end))) return even;
+  return given >= midpoint === Math.abs(other) > Math.abs(even) ? other : even;
+}
+
 /** Parses the spellings of NaN and the infinities. */
 export function trySpecialNumber(word: string): string | undefined {
   if (/^nan$/i.test(word)) return 'NaN';
@@ -37,14 +55,18 @@ export function trySpecialNumber(word: string): string | undefined {
   return word.startsWith('-') ? '-Infinity' : 'Infinity';
 }
 
-function parse(text: string, type: string, round: (value: number) => number): Float {
+function parse(
+  text: string,
+  type: string,
+  round: (value: number, digits: () => string) => number,
+): Float {
   const word = text.trim();
   if (!numberSyntax.test(word)) {
     const special = trySpecialNumber(word);
     if (special === undefined) throw invalidInput(type, text);
     return special;
   }
-  const value = round(Number(word));
+  const value = round(Number(word), () => word);
   if (!Number.isFinite(value) || (value === 0 && /^[^e1-9]*[1-9]/i.test(word)))
     throw sqlError('22003', `${quoted(text)} is out of range for type ${type}`);
   return fromDouble(value);
@@ -68,7 +90,11 @@ function tryRoundedText(value: Float, digits: number, { formats }: SqlContext): 
 }
 
 export function float4Text(value: Float): string {
-  return typeof value === 'string' ? value : format(shortestFloat4(Number(value)), 1e6);
+  if (typeof value === 'string') return value;
+  const shortest = shortestFloat4(Number(value));
+  // Those digits identify the real when they are read as a double, which the input function does not do.
+  const isExact = nearestFloat4(shortest, () => String(shortest)) === Math.fround(shortest);
+  return format(isExact ? shortest : Number(Number(value).toPrecision(8)), 1e6);
 }
 
 /** `Infinity` and `NaN` already sort after all numbers, as strings. */
@@ -82,7 +108,7 @@ export const float4: SqlType = defineType<Float>({
   displayName: 'real',
   category: 'N',
   length: 4,
-  input: (text) => parse(text, 'real', Math.fround),
+  input: (text) => parse(text, 'real', nearestFloat4),
   output: (value, context) => tryRoundedText(value, 6, context) ?? float4Text(value),
   receive: (bytes) => toFloat(viewOf(bytes, 4).getFloat32(0)),
   send: (value) => written(4, (view) => view.setFloat32(0, Number(value))),

@@ -131,7 +131,7 @@ export function bindCollatedCall(
       types.text,
     );
   }
-  if (name !== 'lower' && name !== 'upper') return undefined;
+  if (!['lower', 'upper', 'initcap'].includes(name)) return undefined;
   const builtIn = builtInCollation(collation?.name ?? 'default');
   if (localeOf(operands) === undefined && !hasOnlyAsciiLetters(builtIn)) return undefined;
   return invoke(

@@ -64,7 +64,11 @@ export function inBodyOf<Result>(
   const { schema } = context;
   const schemas = [...searchPath, sqlSchemaOf(entry)];
   const restore = schema.overrideSearchPath?.(schemas);
-  context.schema = { ...schema, searchPath: schemas };
+  context.schema = {
+    ...schema,
+    searchPath: schemas,
+    beforeCatalog: schemas.slice(0, Math.max(0, schemas.indexOf('pg_catalog'))),
+  };
   try {
     return work();
   } finally {
@@ -200,7 +204,10 @@ export function chooseRoutine(
   const [name, qualifier] = namesOf(call.funcname).reverse();
   return chooseOverload(
     name!,
-    visible,
+    visible.map((match) => ({
+      ...match,
+      precedesCatalog: schema.beforeCatalog?.includes(sqlSchemaOf(match.entry)) === true,
+    })),
     args,
     qualifier !== undefined || names.some(Boolean) ? undefined : schema.functions,
     location,

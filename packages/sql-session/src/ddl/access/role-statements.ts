@@ -3,6 +3,7 @@
 import {
   databaseOwner,
   membershipsOf,
+  objectNamingRole,
   rolesNamedBy,
   type RoleEdit,
   type SqlRole,
@@ -244,10 +245,7 @@ export function dropRoles({ roles: specs, missing_ok }: pg.DropRoleStmt, ddl: Dd
       ddl.notice(`role "${name}" does not exist, skipping`);
       continue;
     }
-    const user = catalog
-      .namespaces()
-      .flatMap((each) => catalog.collections(each))
-      .find((each) => rolesNamedBy(each).includes(name));
+    const user = objectNamingRole(catalog, name);
     edit(ddl, (roles) => {
       const members = [...roles.values()].filter(({ memberOf }) => memberOf.includes(name));
       setMembers(

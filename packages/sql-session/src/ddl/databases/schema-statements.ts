@@ -55,12 +55,12 @@ export async function createSchema(
   ddl: Ddl,
 ): Promise<void> {
   const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
-  if (isNewSchema(name, ddl, if_not_exists) && name !== 'public')
-    await changeOwner(
-      await schemaCollection(name, ddl),
-      authrole && (await tryOwner(authrole, ddl)),
-      ddl,
-    );
+  if (isNewSchema(name, ddl, if_not_exists) && !(name === 'public' && if_not_exists === true)) {
+    const schema = await schemaCollection(name, ddl);
+    // Only the `public` of a new database is open to every role.
+    if (name === 'public') await ddl.changeAccess(schema, { grants: [] });
+    await changeOwner(ddl.current(schema)!, authrole && (await tryOwner(authrole, ddl)), ddl);
+  }
   if (schemaElts !== undefined) await createElements(name, ddl);
 }
 

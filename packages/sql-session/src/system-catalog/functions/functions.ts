@@ -7,6 +7,7 @@ import {
   entryWithOid,
   isTemporary,
   ownersOfSequence,
+  sqlNameOf,
 } from '@themisdb/catalog';
 import { fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { denial, withResolved } from '@themisdb/database';
@@ -425,7 +426,7 @@ function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
   return relation;
 }
 
-/** The permission to write a table includes its sequences, but a GRANT on the table does not allow `setval`. */
+/** The permission to write a table includes its sequences, but a GRANT on the table only allows drawing from those of identity columns. */
 function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = false): CollectionInfo {
   const { whole, session, statement } = catalog;
   const { namespace } = session;
@@ -450,8 +451,11 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = fals
     const { principal } = session.caller;
     const table = ownersOfSequence(whole, sequence)[0] ?? sequence;
     const request = { permission: 'entity:write', namespace, collection: table.name } as const;
+    const isIdentity = table.columns?.some(
+      ({ sql }) => sql?.identity !== undefined && sql.sequence === sqlNameOf(sequence),
+    );
     const isAllowed =
-      (isSet
+      (isSet || isIdentity !== true
         ? session.privileges.hasRight(principal, request)
         : session.isAllowed(principal, request) ||
           session.privileges.hasOnColumns(principal, table, 'aw')) ||

@@ -32,11 +32,12 @@ export function bindingSchema(
   context: StatementContext = contextOf(statement),
 ): SqlSchema {
   const names = context.catalog;
-  const { searchPath, temporarySchema } = names.path;
+  const { searchPath, beforeCatalog, temporarySchema } = names.path;
   return {
     namespace: statement.scope.session.namespace,
     catalog,
     searchPath,
+    beforeCatalog,
     temporarySchema,
     userType: (name, schema, isStored) => names.userType(name, schema, isStored),
     routines: (name, schema) => names.routines(name, schema),

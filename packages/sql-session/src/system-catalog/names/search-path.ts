@@ -8,6 +8,8 @@ export interface SearchPath {
   readonly listed: readonly string[];
   /** The schemas in which unqualified names are looked up, after `pg_catalog`. */
   readonly searchPath: readonly string[];
+  /** Empty unless the setting names `pg_catalog`. */
+  readonly beforeCatalog: readonly string[];
   /** Those of them whose objects another session can hide, by creating one in a schema that the setting names earlier. */
   readonly fallbacks: readonly string[];
   readonly temporarySchema: string | undefined;
@@ -61,5 +63,6 @@ export function searchPathOf(
   const fallbacks = searchPath.filter(
     (schema) => schema !== preferred && schema !== temporarySchema,
   );
-  return { listed, searchPath, fallbacks, temporarySchema, existing };
+  const beforeCatalog = listed.slice(0, Math.max(0, listed.indexOf('pg_catalog')));
+  return { listed, searchPath, beforeCatalog, fallbacks, temporarySchema, existing };
 }

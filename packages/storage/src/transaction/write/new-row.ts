@@ -49,9 +49,11 @@ export function tryAwaitDefaults(
   const omitted = state.rulesOf(collection)?.awaitedDefaults?.(given);
   if (omitted === undefined || omitted.length === 0) return undefined;
   // A session must draw from its sequences itself, so that `currval` knows the values. It also holds the state
-  // of a sequence that its transaction has created or changed.
+  // of a sequence that its transaction has created or changed, and checks the privileges of a writer who may have only a GRANT.
   const hasSession =
     state.statements.writing?.isSql === true ||
+    collection.access?.grants !== undefined ||
+    collection.sql?.partitionOf !== undefined ||
     omitted.some(
       ({ sequence }) =>
         sequence === undefined || host.schema?.excludesWriters(sequence.id) === true,

@@ -1,5 +1,7 @@
 import type { TokenRecord, UserRecord } from '@themisdb/auth';
-import type { Grant } from '@themisdb/database';
+import { databaseNameOf } from '@themisdb/catalog';
+import { objectNamingRole, type Grant } from '@themisdb/database';
+import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import { leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -124,9 +126,15 @@ export const userRoutes: readonly Route[] = [
     summary: 'Remove a user, with all API keys and logins.',
     params: { name: 'Name of the user.' },
     responses: { 204: { description: 'Removed.' } },
-    errors: ['USER_NOT_FOUND', 'LAST_ADMIN'],
+    errors: ['USER_NOT_FOUND', 'LAST_ADMIN', 'ROLE_IN_USE'],
     async handle(ctx, { params }) {
-      await ctx.services.users.remove(params['name']!, ctx);
+      const name = params['name']!;
+      const object = objectNamingRole(ctx.services.database.store.catalog(), name);
+      if (object !== undefined)
+        throw themisError('ROLE_IN_USE', {
+          message: `${name} has objects or privileges in the database ${databaseNameOf(object.namespace)}: run REASSIGN OWNED and DROP OWNED there first. ALTER ROLE … NOLOGIN locks the user out at once`,
+        });
+      await ctx.services.users.remove(name, ctx);
       return { ...empty(204), isLeadershipConfirmed: isProven };
     },
   }),

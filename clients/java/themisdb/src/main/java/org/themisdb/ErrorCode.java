@@ -98,7 +98,10 @@ public enum ErrorCode {
   /** The role does not exist. */
   ROLE_NOT_FOUND(ErrorKind.NOT_FOUND, false),
 
-  /** A role cannot be removed while it is granted to a user or an API key. */
+  /**
+   * A role cannot be removed while it is granted to a user or an API key, nor a user who has
+   * objects or privileges in SQL.
+   */
   ROLE_IN_USE(ErrorKind.CONFLICT, false),
 
   /** The change would leave no user who can manage users. Create another administrator first. */

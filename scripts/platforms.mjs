@@ -1,10 +1,15 @@
 // `npm run test:platforms [-- PLATFORM …]`: runs platform-trial.mjs with the package of `npm run pack` on emulated platforms.
 // Record the results in docs/install.md. On Debian for x64, it needs:
 //   apt-get install wine wine64 qemu-user-static libstdc++6-arm64-cross libatomic1-arm64-cross
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root, run } from './lib/prepare.mjs';
+import { setTimeout } from 'node:timers/promises';
+import { ThemisClient } from '@themisdb/client';
+import { root } from './lib/prepare.mjs';
 import { runIn, toolsFolder } from './lib/tools.mjs';
 import { currentVersion } from './lib/versions.mjs';
 
@@ -31,6 +36,42 @@ if (!existsSync(tarball) || !names.every((name) => Object.hasOwn(platforms, name
   process.exit(2);
 }
 
+/** The client runs here, because Node.js under Wine 8 cannot open connections. */
+async function checkServer(url) {
+  const client = new ThemisClient({ url, timeoutMs: 600_000 });
+  await client.sql('DELETE FROM numbers WHERE n > 4990');
+  const { rows } = await client.sql(`SELECT
+    (SELECT count(*) FROM numbers) AS count,
+    (SELECT id FROM notes WHERE to_tsvector('english', body) @@ 'river') AS text,
+    (SELECT id FROM notes ORDER BY embedding <-> '[0,2]' LIMIT 1) AS vector`);
+  await client.close();
+  assert.deepEqual(rows, [{ count: 4990, text: 1, vector: 2 }]);
+  for (const site of ['ui', 'docs']) assert.equal((await fetch(`${url}/${site}/`)).status, 200);
+}
+
+/** Returns the last line of the trial, or throws. */
+async function runTrial(command, cwd) {
+  const env = { ...process.env, WINEPREFIX: join(toolsFolder, 'wine'), WINEDEBUG: '-all' };
+  writeFileSync(join(cwd, 'log'), '');
+  const child = spawn('timeout', ['900', 'sh', '-c', `mkdir -p "$WINEPREFIX" && ${command}`], {
+    cwd,
+    env,
+    stdio: ['ignore', 1, 2],
+  });
+  const ended = once(child, 'exit');
+  const log = () => readFileSync(join(cwd, 'log'), 'utf8');
+  const find = (pattern) => pattern.exec(log())?.[0] ?? assert.fail(log());
+  try {
+    while (child.exitCode === null && child.signalCode === null && !log().includes('is ready'))
+      await setTimeout(500);
+    await checkServer(find(/http:\/\/127\S+/));
+  } finally {
+    writeFileSync(join(cwd, 'stop'), '');
+    await ended;
+  }
+  return find(/^passed .*/m);
+}
+
 for (const name of names) {
   const [runtime, command] = platforms[name];
   const cwd = mkdtempSync(join(tmpdir(), 'themis-platform-'));
@@ -47,12 +88,7 @@ for (const name of names) {
       `runtime@npm:${runtime}`,
     );
     cpSync(join(root, 'scripts/platform-trial.mjs'), join(cwd, 'trial.mjs'));
-    const env = { ...process.env, WINEPREFIX: join(toolsFolder, 'wine'), WINEDEBUG: '-all' };
-    run('sh', ['-c', `touch log && mkdir -p "$WINEPREFIX" && ${command}`], { cwd, env });
-    const log = readFileSync(join(cwd, 'log'), 'utf8');
-    const passed = /^passed .*/m.exec(log)?.[0];
-    console.log(`${name}: ${passed ?? `FAILED\n${log}`}`);
-    if (passed === undefined) process.exitCode = 1;
+    console.log(`${name}: ${await runTrial(command, cwd)}`);
   } finally {
     rmSync(cwd, { recursive: true, force: true });
   }

@@ -89,7 +89,7 @@ const targets = {
     build() {
       runIn('.', 'helm', 'package', 'deploy/helm/themisdb', '--destination', join(out, 'chart'));
       const file = join(out, 'chart', `themisdb-${version}.tgz`);
-      runIn('.', 'helm', 'lint', '--strict', file);
+      runIn('.', 'helm', 'lint', '--strict', '--set', 'image.repository=themisdb', file);
       return ['.', 'helm', 'push', file, process.env.THEMIS_CHARTS || '$THEMIS_CHARTS'];
     },
   },

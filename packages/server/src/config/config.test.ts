@@ -5,6 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { loadConfig, makeConfig } from './config.ts';
 import { configNames, flagOf, variableOf } from './keys.ts';
 import { isLoopbackHost } from './loopback.ts';
+import { redactedSettings } from './redact.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-config-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -187,4 +188,11 @@ describe('a cluster', () => {
       expect.objectContaining({ code: 'UNSAFE_BIND' }),
     );
   });
+});
+
+test('a password is never shown, and is refused where it would not secure the server', () => {
+  const password = 'plum-tractor';
+  expect(redactedSettings(makeConfig({ password }))['password']).toBe('(redacted)');
+  for (const other of [{ certs: 'x' }, { processes: 2 }])
+    expect(() => makeConfig({ password, ...other })).toThrow('only a single server');
 });

@@ -92,7 +92,7 @@ describe('the task list', needsChromium, () => {
     port = await freePortRange(7);
     origins = [`http://localhost:${port + 6}`];
     site = await preview({ root: project, configFile: false, preview: { port: port + 6 } });
-    command = join(project, 'node_modules/themisdb/bin/themis.mjs');
+    command = join(project, 'node_modules/.bin/themisdb');
     nodes = ['', 'node2', 'node3'].map(
       (name, i) => new ServerProcess({ folder: join(project, name), port: port + i, command }),
     );

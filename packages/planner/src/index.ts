@@ -44,13 +44,7 @@ export {
   type TraversalNode,
   type WeightPlan,
 } from './plan/graph/graph-node.ts';
-export {
-  type EdgeSource,
-  type Link,
-  type LinkEnd,
-  tryValueOfKey,
-  vertexId,
-} from './plan/graph/link-table.ts';
+export { type EdgeSource, type Link, type LinkEnd, tryValueOfId } from './plan/graph/link-table.ts';
 export { partsUsed } from './plan/graph/parts-used.ts';
 export { isLocal, keyOf } from './plan/join-keys.ts';
 export {

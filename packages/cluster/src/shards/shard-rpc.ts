@@ -16,6 +16,7 @@ import {
   type EdgeList,
   type EdgeLists,
   type EdgeRequest,
+  type LinkColumn,
   encodeOwned,
   encodeVectors,
   encodeWriteSet,
@@ -207,19 +208,30 @@ const searchRequest = c.via<SearchRequest, Value>(
   },
 );
 const texts = c.list(c.text);
+const linkColumn = c.struct<LinkColumn>({
+  column: c.text,
+  idPrefix: c.text,
+  shardKeyAt: c.optional(c.float),
+});
+const edgeWeights = c.optional(c.list(c.float));
 const edgeRequest = c.struct<EdgeRequest>({
   end: c.text as c.Codec<EdgeRequest['end']>,
   vertices: c.value as c.Codec<readonly string[]>,
+  link: c.optional(c.struct({ _from: linkColumn, _to: linkColumn })),
+  weight: c.optional(c.text),
+  isUnordered: c.optional(c.flag),
 });
 const edgeList: c.Codec<EdgeList> = {
   write(out, edges) {
     texts.write(out, edges.targets);
+    edgeWeights.write(out, edges.weights);
     edges.targets.forEach((_, i) => out.sized(edges.ownerAt(i)));
   },
   read(from) {
     const targets = texts.read(from);
+    const weights = edgeWeights.read(from);
     const owners = targets.map(() => from.sized());
-    return { targets, ownerAt: (position) => owners[position]! };
+    return { targets, weights, ownerAt: (position) => owners[position]! };
   },
 };
 

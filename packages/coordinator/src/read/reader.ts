@@ -133,7 +133,13 @@ export class DistributedReader implements IndexReader {
     request: EdgeRequest,
   ): Promise<EdgeLists> {
     const distributed = viewOf(view.snapshot());
-    const ringRanges = determinesPrefix(view.catalog.byId(collectionId)!, request.end)
+    const collection = view.catalog.byId(collectionId)!;
+    // The shards do not know the columns that this transaction has changed.
+    if (
+      readsDifferently(distributed.committedCatalog.byId(collectionId)?.layout, collection.layout)
+    )
+      return [];
+    const ringRanges = determinesPrefix(collection, request.end)
       ? ringRangesOfPrefixes(request.vertices.map(prefixOfId))
       : distributed.ringOf(collectionId);
     const snapshot = await coverCollection(distributed, collectionId, ringRanges);
@@ -144,7 +150,7 @@ export class DistributedReader implements IndexReader {
     );
     return request.vertices.map((_, i) => {
       const parts = responses.map((lists) => lists[i]);
-      return parts.every((part) => part !== undefined) ? mergeEdges(parts) : undefined;
+      return parts.every((part) => part !== undefined) ? mergeEdges(parts, request) : undefined;
     });
   }
 

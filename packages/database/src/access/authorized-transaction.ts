@@ -17,6 +17,7 @@ import type {
   ColumnPath,
   EdgeLists,
   EdgeRequest,
+  LinkValueOf,
   EncodedRows,
   FragmentReads,
   IndexEntry,
@@ -389,10 +390,14 @@ export class AuthorizedTransaction
     );
   }
 
-  edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
+  edges(
+    collection: CollectionInfo,
+    request: EdgeRequest,
+    valueOf?: LinkValueOf,
+  ): Promise<EdgeLists> {
     return this.#check(collection, 'r')
       ? Promise.resolve([])
-      : this.inner.edges(entryOf(collection), request);
+      : this.inner.edges(entryOf(collection), request, valueOf);
   }
 
   search(

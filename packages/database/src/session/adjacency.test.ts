@@ -44,3 +44,23 @@ test.each([1, 4])('a transaction that writes uses adjacency lists, on %i shards'
     expect(await conflictsWith('b')).toBe(true);
   }),
 );
+
+test('a weight from an adjacency list counts as a read of its edge', () =>
+  withDatabase({}, async ({ env, open: { store } }) => {
+    const links = await store.createCollection('default', { name: 'links', type: 'edge' });
+    const edge = (from: string, w: number) =>
+      objectFrom({ _key: from, _from: `v/${from}`, _to: 'v/z', w });
+    const request = { end: '_from', vertices: ['v/a'], weight: 'w' } as const;
+    const loader = store.begin();
+    const { uuid } = await loader.insert(links, edge('a', 1));
+    await loader.edges(links, request);
+    await loader.commit();
+    await env.timers.sleep(100);
+    const reader = store.begin();
+    expect((await reader.edges(links, request))[0]?.weights).toEqual([1]);
+    await reader.insert(links, edge('b', 1));
+    const writer = store.begin();
+    await writer.replace(links, uuid, edge('a', 2));
+    await writer.commit();
+    await expect(reader.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+  }));

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
-import { Prng } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
-import { withCountingSql } from '../testing/rows-read.ts';
+import { sqlError } from '@themisdb/sql';
+import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
 
 const graph = (vertices: number): string[] =>
   `CREATE TABLE v (id int PRIMARY KEY); INSERT INTO v SELECT generate_series(0, ${vertices - 1});
@@ -9,48 +8,48 @@ const graph = (vertices: number): string[] =>
     ';',
   );
 
-test('visiting each vertex once finds the vertices and least depths of all paths', () =>
-  withCountingSql(2, async ({ sql }) => {
-    await sql.rows(...graph(8));
-    const prng = new Prng(1);
-    const vertex = (): number => Math.floor(8 * prng.float());
-    for (let round = 0; round < byEffort(3, 20, 200); round++) {
+test.each([1, 4])(
+  'a traversal reads each edge once, unless its paths matter, on %i shards',
+  (shards) =>
+    withCountingSql(shards, async ({ sql, measure, env }) => {
       await sql.rows(
-        'DELETE FROM e',
-        `INSERT INTO e VALUES ${Array.from({ length: 9 }, () => `(${vertex()}, ${vertex()})`).join()}`,
+        ...graph(6),
+        'INSERT INTO e SELECT a.id, b.id FROM v a, v b',
+        "SELECT FROM traverse('e', 'v/0')",
       );
-      for (const direction of ['outbound', 'any'])
-        for (const depths of ['0, 2', '1, 2', '1, 3', '1, 4', '2, 3']) {
-          const text = (having: string): string =>
-            `SELECT id, vertex->>'id', min(depth) FROM v, traverse('e', 'v/' || id, ${depths}, '${direction}') GROUP BY 1, 2 ${having} ORDER BY 1, 2`;
-          expect(await sql.rows(text('')), text('')).toEqual(
-            await sql.rows(text('HAVING count(*) > 0')),
-          );
+      await env.timers.sleep(1000);
+      const from = "FROM traverse('e', 'v/0', 1, 3)";
+      const given = "FROM traverse('e', «'v/0'», 1, «3»)";
+      const aql = (rest: string): string =>
+        `SELECT * FROM aql('FOR x IN 1..@max OUTBOUND "v/0" e ${rest}', «'{"max": 3}'»)`;
+      for (const query of [
+        `SELECT DISTINCT vertex ${given.replace('1', '«1»')}`,
+        `SELECT count(DISTINCT vertex->>'id') ${given}`,
+        `SELECT vertex->>'id', min(depth) ${given} GROUP BY 1`,
+        `SELECT vertex->>'id' ${given} UNION SELECT '1'`,
+        `WITH near AS (SELECT * ${given}) SELECT DISTINCT id FROM near JOIN v ON id = (vertex->>'id')::int`,
+        `SELECT id FROM v WHERE id IN (SELECT (vertex->>'id')::int ${given})`,
+        `SELECT EXISTS (SELECT ${given} WHERE vertex->>'id' = '9')`,
+        `SELECT id FROM v WHERE EXISTS (SELECT ${given} WHERE (vertex->>'id')::int = id)`,
+        `SELECT id FROM v WHERE id = 1 AND NOT EXISTS (SELECT FROM traverse('e', 'v/' || id, 1, 3) WHERE vertex->>'id' = '9')`,
+        aql('COLLECT id = x.id RETURN id'),
+        aql('OPTIONS { uniqueVertices: "path" } SORT x.id RETURN DISTINCT x.id'),
+      ])
+        for (const [text, params] of new Map([[withLiterals(query), []], withParameters(query)])) {
+          const { result, rowsRead, recordsFetched } = await measure(text, params);
+          expect.soft(result, text).toMatch(/^SELECT [156]/);
+          expect.soft(rowsRead, text).toBeLessThan(50);
+          expect.soft(recordsFetched, text).toBeLessThan(15);
         }
-    }
-  }));
-
-test('a traversal reads each edge once, unless its paths matter', () =>
-  withCountingSql(1, async ({ sql, measure }) => {
-    await sql.rows(...graph(6), 'INSERT INTO e SELECT a.id, b.id FROM v a, v b');
-    const from = "FROM traverse('e', 'v/0', 1, 3)";
-    for (const text of [
-      `SELECT DISTINCT vertex ${from}`,
-      `SELECT count(DISTINCT vertex->>'id') ${from}`,
-      `SELECT vertex->>'id', min(depth) ${from} GROUP BY 1`,
-      `SELECT id FROM v WHERE id IN (SELECT (vertex->>'id')::int ${from})`,
-      `SELECT * FROM aql('FOR x IN 1..3 OUTBOUND "v/0" e COLLECT id = x.id RETURN id')`,
-    ]) {
-      const { result, rowsRead } = await measure(text);
-      expect.soft(result, text).toMatch(/^SELECT [16]/);
-      expect.soft(rowsRead, text).toBeLessThan(50);
-    }
-    for (const [aggregate, expected] of Object.entries({
-      'max(depth)': '3',
-      'count(DISTINCT edge)': '36',
-    }))
-      expect(await sql.rows(`SELECT ${aggregate} ${from}`)).toEqual([expected]);
-  }));
+      const paths = await sql.outcome("SELECT count(*) FROM traverse('e', 'v/0', $1)", ['2']);
+      expect(paths.rows).toEqual([['35']]);
+      for (const [aggregate, expected] of Object.entries({
+        'max(depth)': '3',
+        'count(DISTINCT edge)': '36',
+      }))
+        expect(await sql.rows(`SELECT ${aggregate} ${from}`)).toEqual([expected]);
+    }),
+);
 
 test('a weighted path is searched from both ends', () =>
   withCountingSql(1, async ({ sql, measure }) => {
@@ -60,4 +59,86 @@ test('a weighted path is searched from both ends', () =>
     );
     expect(result).toMatch(/^SELECT 9/);
     expect(rowsRead).toBeLessThan(50);
+  }));
+
+const lightest =
+  "SELECT sum((edge->>'w')::numeric) FROM shortest_path('e', 'v/0', 'v/11', 'outbound', 'w')";
+const squares = 'a.id, b.id, (a.id - b.id) * (a.id - b.id) FROM v a, v b';
+
+test.each([
+  [1, '(a int REFERENCES v, b int REFERENCES v, w int)'],
+  [4, '(a int REFERENCES v, b int REFERENCES v, w numeric, PRIMARY KEY (a, b))'],
+  [4, '(a int, b int, w int) USING edge'],
+])('a weighted path fetches only its own edges, on %i shards with %s', (shards, definition) =>
+  withCountingSql(shards, async ({ sql, measure, env }) => {
+    await sql.rows(
+      ...graph(12).slice(0, 2),
+      `CREATE TABLE e ${definition}`,
+      definition.endsWith('edge')
+        ? `INSERT INTO e (_from, _to, a, b, w) SELECT 'v/' || a.id, 'v/' || b.id, ${squares}`
+        : `INSERT INTO e SELECT ${squares}`,
+      "SELECT FROM traverse('e', 'v/0')",
+      lightest,
+    );
+    await env.timers.sleep(1000);
+    expect(await sql.rows(lightest)).toEqual(['11']);
+    // The path has 11 edges and 12 vertices, and its ends are read first.
+    expect((await measure(lightest)).recordsFetched).toBeLessThanOrEqual(25);
+    expect(await sql.rows('BEGIN', 'UPDATE e SET w = 0 WHERE a = 1 AND b = 9', lightest)).toEqual([
+      '3',
+    ]);
+    expect((await measure(lightest)).recordsFetched).toBeLessThanOrEqual(35);
+    expect(await sql.rows('COMMIT', lightest)).toEqual(['3']);
+    await sql.rows('UPDATE e SET w = -2 WHERE a = 0 AND b = 5');
+    expect(await sql.outcome(lightest)).toMatchObject({
+      sqlstate: '22023',
+      message: expect.stringContaining('-2: weights must not be negative') as string,
+    });
+  }),
+);
+
+test.each([1, 4])('adjacency lists follow changes of the tables, on %i shards', (shards) =>
+  withCountingSql(shards, async ({ sql, env }) => {
+    await sql.rows(...graph(12), `INSERT INTO e SELECT ${squares}`, lightest);
+    const check = async (text: string, expected: string, ...changes: string[]): Promise<void> => {
+      await env.timers.sleep(1000);
+      expect(await sql.rows('BEGIN', ...changes, text)).toEqual([expected]);
+      expect(await sql.rows('COMMIT', text)).toEqual([expected]);
+      await env.timers.sleep(1000);
+      expect(await sql.rows(text)).toEqual([expected]);
+    };
+    await check(
+      lightest,
+      '5',
+      'ALTER TABLE e RENAME w TO old',
+      'ALTER TABLE e ADD w int DEFAULT 5',
+    );
+    await check(lightest, '11', 'ALTER TABLE e ALTER w TYPE bigint USING old');
+    await check(lightest.replaceAll('v/', 'u/'), '11', 'ALTER TABLE v RENAME TO u');
+  }),
+);
+
+test('a traversal can be cancelled in the middle', () =>
+  withCountingSql(1, async ({ sql, env }) => {
+    await sql.rows(...graph(12), `INSERT INTO e SELECT ${squares}`, lightest);
+    await env.timers.sleep(1000);
+    const running = sql.outcome("SELECT count(*) FROM traverse('e', 'v/0', 1, 20)");
+    for (let turn = 0; turn < 10; turn++) await env.timers.yield();
+    sql.session.cancel(sqlError('57014', 'cancelled'));
+    expect((await running).sqlstate).toBe('57014');
+    expect(await sql.rows(lightest)).toEqual(['11']);
+  }));
+
+test('a recursion looks up a few edges, and builds a hash table for many', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE e AS SELECT g / 4 AS a, g AS b FROM generate_series(1, 4000) g',
+      'CREATE INDEX ON e (a)',
+    );
+    const text =
+      'WITH RECURSIVE r (id) AS (SELECT $1::int UNION SELECT b FROM r JOIN e ON a = id) SELECT id FROM r';
+    expect((await measure(text, ['500'])).rowsRead).toBe(4);
+    const { result, recordsFetched } = await measure(text, ['0']);
+    expect(result).toMatch(/^SELECT 4001/);
+    expect(recordsFetched).toBeLessThan(1100);
   }));

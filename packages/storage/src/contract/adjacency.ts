@@ -1,14 +1,36 @@
+import type { Value } from '@themisdb/base';
+
 /** A request for the outgoing (`_from`) or incoming (`_to`) edges of some vertices. */
 export interface EdgeRequest {
   readonly end: '_from' | '_to';
   /** The `_id`s of the vertices. */
   readonly vertices: readonly string[];
+  /** Set for a table whose rows link two others by foreign keys. */
+  readonly link?: Readonly<Record<'_from' | '_to', LinkColumn>> | undefined;
+  /** The attribute for `EdgeList.weights`. */
+  readonly weight?: string | undefined;
+  /** Whether the caller reads all edges of each vertex, in any order. It then gets longer lists too. */
+  readonly isUnordered?: boolean | undefined;
 }
 
-/** All edges of one vertex, in the order of the index on that end. */
+/** A foreign key whose value determines the `_id` of a vertex. */
+export interface LinkColumn {
+  readonly column: string;
+  /** The name of the vertex collection, and a slash. */
+  readonly idPrefix: string;
+  /** See `keyOfPrimaryKey`. Undefined if the value is the `_key` itself. */
+  readonly shardKeyAt: number | undefined;
+}
+
+/** Returns the value that a table of links stores for a vertex, or undefined if it is not known. */
+export type LinkValueOf = (vertex: string) => Value | undefined;
+
+/** All edges of one vertex, in the order of their record keys, unless the request is unordered. */
 export interface EdgeList {
   /** The `_id` at the other end of each edge. */
   readonly targets: readonly string[];
+  /** The requested weights, if they are loaded. NaN stands for null. If one is negative, only the record has the value. */
+  readonly weights?: readonly number[] | undefined;
   /** Returns the ring token and uuid of an edge, which form the end of its record key. */
   ownerAt(position: number): Uint8Array;
 }

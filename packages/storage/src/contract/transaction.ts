@@ -8,7 +8,7 @@ import type {
   IndexInfo,
   RowLayout,
 } from '@themisdb/catalog';
-import type { EdgeLists, EdgeRequest } from './adjacency.ts';
+import type { EdgeLists, EdgeRequest, LinkValueOf } from './adjacency.ts';
 import type {
   AdvisoryLocks,
   LockMode,
@@ -361,8 +361,14 @@ interface TransactionReads {
    * Reads the edges of many vertices from in-memory adjacency lists, with one request per shard. A list is
    * missing from the result if the transaction has changed the vertex's edges, if it has very many, or if the
    * lists are not loaded yet. They are loaded once traversals have requested enough vertices.
+   *
+   * @param valueOf With `request.link`, a transaction that may write needs this to find the range of a vertex in the index.
    */
-  edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists>;
+  edges(
+    collection: CollectionInfo,
+    request: EdgeRequest,
+    valueOf?: LinkValueOf,
+  ): Promise<EdgeLists>;
   /**
    * Searches a search index, best hits first, including the transaction's own writes. Yields empty
    * batches while the search or index load is in progress, so that the caller can check deadlines. Not

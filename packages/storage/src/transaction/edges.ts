@@ -1,26 +1,31 @@
-import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
-import { keyText } from '../format/keys.ts';
-import { keyRangeOf } from '../index/range.ts';
+import { concatBytes } from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { EdgeList, EdgeLists, EdgeRequest, LinkValueOf } from '../contract/adjacency.ts';
+import { keyText, rangeOf, space, type KeyText } from '../format/keys.ts';
+import { globalRangeOf, keyRangeOf, readsGlobalEntries } from '../index/range.ts';
+import { isEdgeIndex } from '../index/memory/edge-values.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
 
 /**
  * Reads adjacency lists, which hold only committed edges. The list of a vertex stands for its range in the edge index:
- * it is left out if the transaction has written to that range, and the range is added to the read set.
+ * it is left out if the transaction has written to that range, and the range is added to the read set. If the index
+ * lacks the other end or the weight, the same goes for the records of the edges.
  */
 export async function readEdges(
   state: TransactionState,
   collection: CollectionInfo,
   request: EdgeRequest,
+  valueOf: LinkValueOf | undefined,
   visible?: VisibleWrites,
 ): Promise<EdgeLists> {
   const { context, reads } = state;
   const read = (): Promise<EdgeLists> =>
     context.indexReader.edges(state.view, collection.id, request, []);
   if (state.readOnly && reads === undefined) return read();
-  const index = collection.indexes.find((each) => isEdgeIndex(each, request.end));
+  const { end, link, weight, vertices } = request;
+  const index = collection.indexes.find((each) => isEdgeIndex(each, link?.[end].column ?? end));
   const isStaged = (visible ?? state).layers?.some(
     ({ collectionId }) => collectionId === collection.id,
   );
@@ -28,26 +33,28 @@ export async function readEdges(
   const encoder = context.encoderOf(mustBeUsable(state, index));
   const lists = await read();
   state.mustBeOpen();
+  const { entries, records } = visible ?? state.writeBuffer;
+  const prefix = context.keys.owned(space.record, collection.id);
+  const whole = rangeOf(prefix);
+  const isCovered =
+    weight === undefined && index.storedValues.includes(end === '_from' ? '_to' : '_from');
+  const checksRecords =
+    !isCovered &&
+    (reads !== undefined || records.slice(keyText(whole.gte), keyText(whole.lt)).length > 0);
+  const recordKeysOf = (list: EdgeList): KeyText[] =>
+    checksRecords ? list.targets.map((_, i) => keyText(concatBytes(prefix, list.ownerAt(i)))) : [];
+  const entryRangeOf = readsGlobalEntries(index, 1) ? globalRangeOf : keyRangeOf;
   return lists.map((list, i) => {
-    if (list === undefined) return undefined;
-    const keys = keyRangeOf(encoder, { equal: [request.vertices[i]!] });
+    const value = link === undefined ? vertices[i] : valueOf?.(vertices[i]!);
+    if (list === undefined || value === undefined) return undefined;
+    if (value === null) return list;
+    const keys = entryRangeOf(encoder, { equal: [value] });
     const range = { gte: keyText(keys.gte), lt: keyText(keys.lt) };
-    if ((visible ?? state.writeBuffer).entries.slice(range.gte, range.lt).length > 0)
-      return undefined;
+    if (entries.slice(range.gte, range.lt).length > 0) return undefined;
+    const recordKeys = recordKeysOf(list);
+    if (recordKeys.some((key) => records.get(key) !== undefined)) return undefined;
     reads?.addRange(range);
+    for (const key of recordKeys) state.noteRead(key);
     return list;
   });
-}
-
-/** Whether every change of a vertex's list changes the vertex's entries in the index. */
-function isEdgeIndex(index: IndexInfo, end: EdgeRequest['end']): boolean {
-  const { type, state, fields, storedValues } = index;
-  return (
-    type === 'persistent' &&
-    state === 'ready' &&
-    index.global !== true &&
-    fields.length === 1 &&
-    fields[0] === end &&
-    storedValues.includes(end === '_from' ? '_to' : '_from')
-  );
 }

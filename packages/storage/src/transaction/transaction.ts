@@ -11,7 +11,7 @@ import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import { beingChanged } from '../catalog/migrations.ts';
 import { idempotencySuffix, idempotencyToken } from '../changes/idempotency-records.ts';
-import type { EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
+import type { EdgeLists, EdgeRequest, LinkValueOf } from '../contract/adjacency.ts';
 import type {
   LockMode,
   TransactionLocks,
@@ -188,9 +188,15 @@ export class StoreTransaction implements Transaction {
     return reader.scanEntries(this.#state, index, range, request, this.snapshot);
   }
 
-  async edges(collection: CollectionInfo, request: EdgeRequest): Promise<EdgeLists> {
+  async edges(
+    collection: CollectionInfo,
+    request: EdgeRequest,
+    valueOf?: LinkValueOf,
+  ): Promise<EdgeLists> {
     this.#state.mustBeOpen();
-    return this.indexesReadable ? readEdges(this.#state, collection, request, this.snapshot) : [];
+    return this.indexesReadable
+      ? readEdges(this.#state, collection, request, valueOf, this.snapshot)
+      : [];
   }
 
   search(

@@ -61,7 +61,7 @@ export function* choosePaths(
     ...rules,
     onRequest,
     estimator: new Estimator(rules),
-    *plan(pipeline, { runs, isOnce, wanted }) {
+    *plan(pipeline, { runs, isOnce, wanted, mayGrow }) {
       // Similar demands share a plan.
       const size =
         budget.plans > 0
@@ -77,7 +77,7 @@ export function* choosePaths(
             key,
             yield* planBestForm(
               pipeline,
-              { runs: Math.max(1, runs), isOnce, wanted },
+              { runs: Math.max(1, runs), isOnce, wanted, mayGrow },
               context,
               budget,
             ),

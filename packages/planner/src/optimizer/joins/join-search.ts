@@ -31,7 +31,8 @@ const gainMin = 1.1;
 const rowsMax = 1e100;
 
 /** The rows that enter a join. */
-export type JoinInput = Pick<Planned, 'rows' | 'isSingle'> & Pick<Demand, 'runs' | 'isOnce'>;
+export type JoinInput = Pick<Planned, 'rows' | 'isSingle'> &
+  Pick<Demand, 'runs' | 'isOnce' | 'mayGrow'>;
 
 /** The first steps of a plan. */
 interface Prefix extends Omit<Planned, 'nodes' | 'uses'> {
@@ -139,6 +140,7 @@ export class JoinSearch {
         runs: input.runs * outer,
         isOnce,
         share: outer > 0 ? read / outer : 1,
+        mayGrow: input.mayGrow,
         mayEndEarly: wanted < Infinity,
       };
     };

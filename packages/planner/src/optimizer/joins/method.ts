@@ -12,6 +12,8 @@ export interface Demand {
   readonly isOnce: boolean;
   /** The number of rows that are read for each, or Infinity for all. */
   readonly wanted: number;
+  /** Set for the step of a recursion, whose rows can exceed any estimate. */
+  readonly mayGrow?: boolean | undefined;
 }
 
 /** Nodes with their access paths and algorithms. */
@@ -32,7 +34,7 @@ export interface Planned {
 export interface Method extends Planned, Pick<AccessPath, 'sorted' | 'adapt'> {}
 
 /** The use of a step, which depends on the order that it delivers. */
-export interface Load extends Pick<Demand, 'runs' | 'isOnce'> {
+export interface Load extends Pick<Demand, 'runs' | 'isOnce' | 'mayGrow'> {
   /** The share of the rows for one input row that is read. */
   readonly share: number;
   /** Whether the query may end before it has read all rows. */

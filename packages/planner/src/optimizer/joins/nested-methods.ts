@@ -98,7 +98,9 @@ function* planDerived(
     const rounds = node.recursion !== undefined && parts.length === 1 ? assumedRounds : 1;
     const part = yield* context.plan(
       body,
-      rounds === 1 ? demand : { runs: demand.runs * rounds, isOnce: false, wanted: Infinity },
+      rounds === 1
+        ? demand
+        : { runs: demand.runs * rounds, isOnce: false, wanted: Infinity, mayGrow: true },
     );
     if (node.recursion !== undefined && rounds === 1)
       context.estimator.sizes.set(node.recursion.working, part.rows);

@@ -56,7 +56,14 @@ export class ScanMethods {
         hashed !== undefined && path.access.type === 'full' && path.rows >= this.#count;
       return load === undefined || isRisky ? [] : [this.#nestedLoop(path, load)];
     });
-    return hashed === undefined ? loops : [...loops, hashed];
+    if (hashed === undefined) return loops;
+    // An adaptive join starts with lookups too, and builds its table only if the rows turn out to be many.
+    const { lookup } = (hashed.nodes[0] as ScanNode).access as HashAccess;
+    const adapted = (loop: Method): Method =>
+      (loop.nodes[0] as ScanNode).access === lookup?.access
+        ? { ...loop, nodes: hashed.nodes, uses: [...loop.uses, ...hashed.uses] }
+        : loop;
+    return [...(loadOf(0)!.mayGrow === true ? loops.map(adapted) : loops), hashed];
   }
 
   /** The rows for each outer row that pass all filters. */
@@ -111,7 +118,8 @@ export class ScanMethods {
   #hashJoin(load: Load): Method | undefined {
     const { runs, isOnce, mayEndEarly } = load;
     const lookup = cheapest(this.#paths.filter(({ sorted }) => sorted === 0))!;
-    if (isOnce || !this.#isJoined || (runs < 2 && lookup.access.type !== 'full')) return undefined;
+    const isRare = runs < 2 && load.mayGrow !== true;
+    if (isOnce || !this.#isJoined || (isRare && lookup.access.type !== 'full')) return undefined;
     const [table] = (this.#table ??= [hashTableOf(this.#request)]);
     if (table === undefined || (table.losesRoute && runs < thresholds.routedRowsMax))
       return undefined;

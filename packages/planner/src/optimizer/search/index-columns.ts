@@ -1,4 +1,4 @@
-// A search index can keep columns of short scalar values, with which it filters and returns hits without their records.
+// A search index can keep columns of short values, with which it filters and returns hits without their records.
 
 import type { IndexInfo } from '@themisdb/catalog';
 import { isMovable, needsSession } from '@themisdb/expression';

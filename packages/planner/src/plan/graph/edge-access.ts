@@ -1,10 +1,9 @@
 import { assert } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { StoredRecord } from '@themisdb/storage';
+import { isEdgeIndex, vertexId, type StoredRecord } from '@themisdb/storage';
 import { sameSteps } from '../attribute-access.ts';
 import { coveredBy, type Covered } from '../covering.ts';
 import type { EdgePlan, KnownAttribute } from './graph-node.ts';
-import { vertexId } from './link-table.ts';
 
 /** One direction of following edges: from the `near` endpoint to the `far` endpoint. */
 export interface EdgeSide {
@@ -22,6 +21,7 @@ export interface EdgeSide {
   readonly known: readonly KnownAttribute[];
   /** The location of the far endpoint in an index entry. Undefined if it must be read from the edge. */
   readonly farInEntry: Covered | undefined;
+  readonly weight: EdgePlan['weight'];
   /** The location of the weight in an index entry. */
   readonly weightInEntry: Covered | undefined;
 }
@@ -43,7 +43,7 @@ type End = EdgeSide['near'];
  */
 function sideOf({ collection, link, known, weight }: EdgePlan, near: End, far: End): EdgeSide {
   const choices = collection.indexes
-    .filter((index) => isUsable(index, link?.[near].column ?? near))
+    .filter((index) => isEdgeIndex(index, link?.[near].column ?? near))
     .map((index) => ({
       index,
       known: knownFields(index, known),
@@ -56,7 +56,7 @@ function sideOf({ collection, link, known, weight }: EdgePlan, near: End, far: E
     (choice.weightInEntry === undefined ? 0 : 1);
   const [best] = choices.sort((a, b) => worth(b) - worth(a));
   assert(best !== undefined, 'an edge collection has an index on each end');
-  return { collection, near, far, link, skipLoops: false, ...best };
+  return { collection, near, far, link, weight, skipLoops: false, ...best };
 }
 
 /** Returns the index fields after the first, up to the first field whose value is not known. */
@@ -72,23 +72,10 @@ function knownFields(index: IndexInfo, known: readonly KnownAttribute[]): KnownA
 
 /** Whether the edges of a vertex can be found by a column. */
 export function hasEdgeIndex({ indexes }: CollectionInfo, column: string): boolean {
-  return indexes.some((index) => isUsable(index, column));
+  return indexes.some((index) => isEdgeIndex(index, column));
 }
 
 /** The `_id` of the vertex at one end of an edge. It is null if a foreign key is. */
 export function endOf(record: StoredRecord, end: End, link: EdgePlan['link']): string | null {
   return vertexId(link?.[end], record.read({ steps: [link?.[end].column ?? end] }) ?? null);
-}
-
-/** Whether an index starts with the attribute and has exactly one entry per edge. */
-function isUsable(index: IndexInfo, attribute: string): boolean {
-  const [first] = index.paths;
-  return (
-    index.type === 'persistent' &&
-    index.state === 'ready' &&
-    first?.steps.length === 1 &&
-    first.steps[0] === attribute &&
-    index.paths.every(({ expandAfter, expression }) => (expandAfter ?? expression) === undefined) &&
-    (!index.sparse || index.paths.length === 1)
-  );
 }

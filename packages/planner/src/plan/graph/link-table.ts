@@ -1,11 +1,10 @@
 // A table with two foreign keys is a graph: each row is an edge from the row that its first key names to that of the second.
 
 import { tryParseInteger, type Value } from '@themisdb/base';
-import { keyOfPrimaryKey } from '@themisdb/storage';
+import type { LinkColumn } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 
-export interface LinkEnd {
-  readonly column: string;
+export interface LinkEnd extends LinkColumn {
   readonly target: CollectionInfo;
   /** `_key`, or the only column of the target's primary key. */
   readonly referenced: string;
@@ -31,24 +30,24 @@ export function linkOf(
       if (target === undefined || moreColumns || fields || includesShardKey === true)
         return undefined;
       const isKey = referenced === '_key' || target.sql?.primaryKey?.columns.join() === referenced;
-      return isKey ? { column, target, referenced } : undefined;
+      const shardKeyAt = referenced === '_key' ? undefined : target.shardKey === undefined ? -1 : 0;
+      return isKey
+        ? { column, target, referenced, idPrefix: `${target.name}/`, shardKeyAt }
+        : undefined;
     });
   return foreignKeys.length === 2 && _from && _to ? { _from, _to } : undefined;
 }
 
-/** The `_id` of the vertex that a stored value names, or null. Without a link, the value is that id. */
-export function vertexId(end: LinkEnd | undefined, value: Value): string | null {
-  if (end === undefined || value === null) return value as string | null;
-  const { target, referenced } = end;
-  const key =
-    referenced === '_key'
-      ? (value as string)
-      : keyOfPrimaryKey([value], target.shardKey === undefined ? -1 : 0);
-  return `${target.name}/${key}`;
-}
-
-/** Reverses `vertexId`, given the `_key`. Returns undefined if only the vertex itself has the value. */
-export function tryValueOfKey({ target, referenced }: LinkEnd, key: string): Value | undefined {
+/**
+ * Reverses `vertexId`. Returns null if the foreign key cannot refer to the vertex, and undefined if only the vertex itself
+ * has the value.
+ */
+export function tryValueOfId(
+  { target, referenced, idPrefix }: LinkEnd,
+  id: string,
+): Value | undefined {
+  if (!id.startsWith(idPrefix)) return null;
+  const key = id.slice(idPrefix.length);
   if (referenced === '_key') return key;
   const { type } = target.columns!.find(({ name }) => name === referenced)!;
   if (type === 'int') return /^(0|-?[1-9]\d*)$/.test(key) ? tryParseInteger(key) : undefined;

@@ -110,13 +110,17 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
       graph,
       start: '',
       target: '',
+      min: 0,
+      max: Number.MAX_SAFE_INTEGER,
       ...constants,
     };
-    const computed = ['start', 'target'].map((key, i) =>
-      text.includes(`@${key}`) ? held(values[i + 1]!) : undefined,
+    const positions = { start: 1, target: 2, min: 2, max: 3 };
+    const computed = new Map(
+      Object.entries(positions)
+        .filter(([key]) => text.includes(`@${key}`))
+        .map(([key, i]) => [key, held(values[i]!)]),
     );
-    const parameter = (key: string): Expression =>
-      computed[['start', 'target'].indexOf(key)] ?? literal(known[key]!);
+    const parameter = (key: string): Expression => computed.get(key) ?? literal(known[key]!);
     const row = embed(text, known, parameter, site, location);
     return Object.entries(columns).map(([column, type], i) => ({
       name: column,
@@ -142,8 +146,10 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     const text = `LET path = (${path}) FOR i IN 0..LENGTH(path) FILTER i < LENGTH(path) RETURN [i, path[i][0], path[i][1]]`;
     return rowsOf(text, { weight: constantAt(4, '') }, steps);
   }
-  const depthMin = constantAt(2, 1) as number;
-  const depths = `${depthMin}..${constantAt(3, depthMin) as number}`;
+  const depthAt = (i: number, key: string): string | undefined =>
+    values[i] && (typeof values[i].constant === 'number' ? String(values[i].constant) : key);
+  const depthMin = depthAt(2, '@min') ?? '1';
+  const depths = `${depthMin}..${depthAt(3, '@max') ?? depthMin}`;
   return rowsOf(
     `FOR v, e, p IN ${depths} ${directionAt(4)} @start ${source} RETURN [LENGTH(p.edges), v, e]`,
     {},

@@ -1,7 +1,7 @@
-import { PathReader } from '@themisdb/storage';
+import { PathReader, vertexId } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Awaitable, Value } from '@themisdb/base';
-import { vertexId, type EdgeSource, type Link } from '@themisdb/planner';
+import type { EdgeSource, Link } from '@themisdb/planner';
 import { HeldMemory } from '../memory.ts';
 import type { Run } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';

@@ -4,6 +4,7 @@ import type { Value } from '@themisdb/base';
 import {
   decodeExpression,
   encodeExpression,
+  hasPart,
   mapOperands,
   truthy,
   type Evaluate,
@@ -50,11 +51,17 @@ export function lowerSearchFilter(
   };
   const text = encodeExpression(rename(condition));
   const names = [...paths.map((_, i) => `#column${i}`), ...inputs.map((_, i) => `@${i}`)];
+  // Without the time, the condition is the same in each run, and the shards can cache its result.
+  const mayUseTime = hasPart(condition, (part) =>
+    part.type === 'Call'
+      ? part.volatility !== 'immutable'
+      : part.type === 'FunctionCall' && part.name.endsWith('NOW'),
+  );
   return (outer, context) => {
     const values = inputs.map((input) => input(outer, context));
     return {
       paths,
-      condition: [text, names, values, context.nowMs] satisfies Condition,
+      condition: [text, names, values, mayUseTime ? context.nowMs : 0] satisfies Condition,
       isSelective,
     };
   };

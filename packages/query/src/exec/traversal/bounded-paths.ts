@@ -24,7 +24,7 @@ export async function* boundedPaths(
   max: number,
 ): AsyncGenerator<Step, void> {
   const { start, target, graph, forward } = ends;
-  const near = new SearchFrontier(expanderOf(ends, 'backward', undefined, false));
+  const near = new SearchFrontier(expanderOf(ends, 'backward', undefined));
   try {
     await near.begin(target);
     for (let radius = 0; radius < max / 2 && near.edgeSize > 0; radius++) await near.grow();

@@ -22,13 +22,13 @@ export async function* breadthFirst(
         together = Math.min(together * 2, togetherMax);
         for (const first of await expander.expand(parents)) {
           for (let children: Children | undefined = first; children !== undefined;) {
-            yield children.steps;
+            if (children.steps.length > 0) yield children.steps;
             const kept = children.steps.filter(canContinue);
             if (kept.length > 0) {
               for (const step of kept) following.push(step);
               held.push(children);
             } else expander.release(children);
-            children = await children.next?.();
+            children = children.next && (await children.next());
           }
         }
       }

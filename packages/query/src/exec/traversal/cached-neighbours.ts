@@ -18,9 +18,9 @@ export class CachedNeighbours implements Neighbours {
     this.#run = run;
   }
 
-  async read(vertices: readonly string[]): Promise<readonly EdgePage[]> {
+  async read(vertices: readonly string[], isUnordered?: boolean): Promise<readonly EdgePage[]> {
     const missing = vertices.filter((vertex) => !this.#known.has(vertex));
-    const pages = await this.#below.read(missing);
+    const pages = await this.#below.read(missing, isUnordered);
     const found = new Map(missing.map((vertex, i) => [vertex, pages[i]!]));
     for (const [vertex, page] of found) if (page.next === undefined) this.#remember(vertex, page);
     return vertices.map((vertex) => this.#known.get(vertex) ?? found.get(vertex)!);

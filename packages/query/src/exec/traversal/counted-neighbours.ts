@@ -11,10 +11,10 @@ export class CountedNeighbours implements Neighbours {
     this.#reads = reads;
   }
 
-  async read(vertices: readonly string[]): Promise<readonly EdgePage[]> {
+  async read(vertices: readonly string[], isUnordered?: boolean): Promise<readonly EdgePage[]> {
     this.#reads.rounds++;
     this.#reads.vertices += vertices.length;
-    const pages = await this.#neighbours.read(vertices);
+    const pages = await this.#neighbours.read(vertices, isUnordered);
     return pages.map((page) => this.#counted(page, 0));
   }
 

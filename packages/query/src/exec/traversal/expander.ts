@@ -31,6 +31,12 @@ export interface ExpanderDeps {
   readonly prune?: { readonly condition: Evaluate; readonly fields: StepFields } | undefined;
   /** A predicate that can reject steps. */
   readonly mayStep?: ((step: Step) => boolean) | undefined;
+  /** Rejects an edge before a step is made for it, and before the conditions are tested. `weight` is that of the whole path. */
+  readonly mayLeadTo?: ((target: string, parent: Step, weight: number) => boolean) | undefined;
+  /** Like `mayStep`, for the steps that have passed the conditions. */
+  readonly keeps?: ((step: Step) => boolean) | undefined;
+  /** See `Neighbours`. */
+  readonly isUnordered?: boolean | undefined;
 }
 
 export interface ExpanderTools {
@@ -78,8 +84,10 @@ export class Expander {
 
   /** Returns the children of each step, in the order of `steps`. */
   async expand(steps: readonly Step[]): Promise<readonly Children[]> {
-    if (this.#run.checkpoint()) await this.#run.pause();
-    const pages = await this.#neighbours.read(steps.map(({ vertex }) => vertex));
+    const pages = await this.#neighbours.read(
+      steps.map(({ vertex }) => vertex),
+      this.#deps.isUnordered,
+    );
     return this.#children(steps, pages);
   }
 
@@ -97,12 +105,16 @@ export class Expander {
     parents: readonly Step[],
     pages: readonly EdgePage[],
   ): Promise<readonly Children[]> {
+    this.#run.pausable.work(pages.reduce((units, { edges }) => units + 10 * edges.length, 100));
+    if (this.#run.checkpoint()) await this.#run.pause();
     const candidates = await this.#candidates(parents, pages);
     const { uniqueVertices, isWeighted, mayStep, prune } = this.#deps;
     const isGlobal = uniqueVertices === 'global' && !isWeighted;
     // Without conditions, the visited check is the only filter that is needed.
+    const needsNoPath =
+      isGlobal || (uniqueVertices === 'none' && this.#deps.uniqueEdges === 'none');
     const kept =
-      isGlobal && this.#tests.isEmpty && mayStep === undefined
+      needsNoPath && !this.#tests.restrictsPaths && mayStep === undefined
         ? candidates
         : await this.#allowed(candidates);
     if (isGlobal) this.#markVisited(kept);
@@ -120,7 +132,9 @@ export class Expander {
   }
 
   async #allowed(candidates: readonly Step[][]): Promise<Step[][]> {
-    const allowed = await this.#tests.passable(await this.#unique(joined(candidates)));
+    const { keeps } = this.#deps;
+    const passable = await this.#tests.passable(await this.#unique(joined(candidates)));
+    const allowed = keeps === undefined ? passable : passable.filter(keeps);
     // `allowed` has the remaining candidates of all groups in their original order, so a single pass
     // can assign them back to their groups.
     let at = 0;
@@ -128,24 +142,30 @@ export class Expander {
   }
 
   async #candidates(parents: readonly Step[], pages: readonly EdgePage[]): Promise<Step[][]> {
-    const { weight, vertexCollections } = this.#deps.graph;
-    const isVisited = (target: string): boolean =>
-      vertexCollections === undefined || vertexCollections.includes(collectionOf(target));
-    if (this.#deps.isWeighted && weight.attribute !== undefined) {
-      const edges = pages.flatMap((page) => page.edges);
-      await this.#reader.edges(edges.filter((edge) => edge.weight === undefined));
-    }
-    return parents.map((parent, i) =>
-      pages[i]!.edges.filter(({ target }) => isVisited(target)).map((edge) =>
-        nextStep(
-          parent,
-          edge,
-          this.#deps.isWeighted
-            ? weightOf(edge, parent.vertex, weight, this.#run)
-            : weight.otherwise,
-        ),
-      ),
-    );
+    const { graph, isWeighted, mayLeadTo, uniqueVertices } = this.#deps;
+    const { weight, vertexCollections } = graph;
+    if (isWeighted && weight.attribute !== undefined)
+      await this.#reader.edges(
+        pages.flatMap(({ edges }) => edges.filter((edge) => edge.weight === undefined)),
+      );
+    const visited = uniqueVertices === 'global' && !isWeighted ? this.#visited : undefined;
+    return parents.map((parent, i) => {
+      const steps: Step[] = [];
+      for (const edge of pages[i]!.edges) {
+        const { target } = edge;
+        if (
+          vertexCollections?.includes(collectionOf(target)) === false ||
+          visited?.has(target) === true
+        )
+          continue;
+        const added = isWeighted
+          ? weightOf(edge, parent.vertex, weight, this.#run)
+          : weight.otherwise;
+        if (mayLeadTo?.(target, parent, parent.weight + added) !== false)
+          steps.push(nextStep(parent, edge, added));
+      }
+      return steps;
+    });
   }
 
   async #unique(steps: readonly Step[]): Promise<readonly Step[]> {

@@ -5,10 +5,15 @@ interface Entry<Item> {
   readonly number: number;
 }
 
-/** A binary min-heap by weight. Items of equal weight are returned in insertion order. */
+/** A binary min-heap by weight. By default, items of equal weight are returned in insertion order. */
 export class Heap<Item extends { readonly weight: number }> {
   readonly #entries: Entry<Item>[] = [];
+  readonly #winsTie: ((a: Item, b: Item) => boolean) | undefined;
   #entered = 0;
+
+  constructor(winsTie?: (a: Item, b: Item) => boolean) {
+    this.#winsTie = winsTie;
+  }
 
   get size(): number {
     return this.#entries.length;
@@ -26,7 +31,7 @@ export class Heap<Item extends { readonly weight: number }> {
     entries.push(entry);
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (!isBefore(entry, entries[parent]!)) break;
+      if (!this.#isBefore(entry, entries[parent]!)) break;
       entries[at] = entries[parent]!;
       at = parent;
     }
@@ -42,16 +47,18 @@ export class Heap<Item extends { readonly weight: number }> {
     for (;;) {
       let child = at * 2 + 1;
       if (child >= entries.length) break;
-      if (child + 1 < entries.length && isBefore(entries[child + 1]!, entries[child]!)) child++;
-      if (!isBefore(entries[child]!, last)) break;
+      if (child + 1 < entries.length && this.#isBefore(entries[child + 1]!, entries[child]!))
+        child++;
+      if (!this.#isBefore(entries[child]!, last)) break;
       entries[at] = entries[child]!;
       at = child;
     }
     entries[at] = last;
     return top?.item;
   }
-}
 
-function isBefore<Item>(a: Entry<Item>, b: Entry<Item>): boolean {
-  return a.weight < b.weight || (a.weight === b.weight && a.number < b.number);
+  #isBefore(a: Entry<Item>, b: Entry<Item>): boolean {
+    if (a.weight !== b.weight) return a.weight < b.weight;
+    return this.#winsTie?.(a.item, b.item) ?? a.number < b.number;
+  }
 }

@@ -1,7 +1,8 @@
-import type { Value } from '@themisdb/base';
+import type { Awaitable, Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
   edgeUuid,
+  vertexId,
   type EdgeList,
   type EdgeLists,
   type IndexEntry,
@@ -15,8 +16,7 @@ import {
   type EdgeSide,
   type EdgePlan,
   type KnownAttribute,
-  tryValueOfKey,
-  vertexId,
+  tryValueOfId,
   type LinkEnd,
 } from '@themisdb/planner';
 import type { Run } from '../operator.ts';
@@ -24,6 +24,8 @@ import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbou
 
 /** The cost of opening a range, in work units. */
 const rangeUnits = 500;
+/** A response with fewer edges than this has not left out any list for lack of room. */
+const fullResponseEdgesMin = 8000;
 
 /** Reads edges from adjacency lists in memory, or else from the indexes that begin with `_from` and `_to`. */
 export class IndexNeighbours implements Neighbours {
@@ -44,18 +46,25 @@ export class IndexNeighbours implements Neighbours {
     this.#run = run;
   }
 
-  async read(vertices: readonly string[]): Promise<readonly EdgePage[]> {
+  async read(vertices: readonly string[], isUnordered = false): Promise<readonly EdgePage[]> {
     if (vertices.length === 0) return [];
-    const bySide = await Promise.all(this.#sides.map((side) => this.#listsOf(side, vertices)));
-    return Promise.all(
-      vertices.map(async (vertex, i) => {
-        const lists = bySide.map((each) => each[i]);
-        if (lists.every((list) => list !== undefined)) return this.#listedPage(vertex, lists, 0);
-        const stream = this.#edgesOf(vertex);
-        this.#open.add(stream);
-        return this.#page(stream);
-      }),
+    const bySide = await Promise.all(
+      this.#sides.map((side) => this.#listsOf(side, vertices, isUnordered)),
     );
+    const mayBeCut =
+      vertices.length > 1 && bySide.some((lists) => edgesIn(lists) >= fullResponseEdgesMin);
+    const pages = vertices.map((vertex, i): Awaitable<EdgePage> => {
+      const lists = bySide.map((each) => each[i]);
+      if (lists.every((list) => list !== undefined)) return this.#listedPage(vertex, lists, 0);
+      if (mayBeCut && isUnordered)
+        return { edges: [], next: async () => (await this.read([vertex], true))[0]! };
+      const stream = this.#edgesOf(vertex);
+      this.#open.add(stream);
+      return this.#page(stream);
+    });
+    return pages.some((page) => page instanceof Promise)
+      ? Promise.all(pages)
+      : (pages as EdgePage[]);
   }
 
   async close(): Promise<void> {
@@ -64,15 +73,24 @@ export class IndexNeighbours implements Neighbours {
     await Promise.all(left.map((stream) => stream.return()));
   }
 
-  /**
-   * Returns the in-memory adjacency lists of the vertices. These lists hold only the endpoints of each
-   * edge, so none are returned if the query needs other attributes from the edge index, such as a
-   * weight.
-   */
-  async #listsOf(side: EdgeSide, vertices: readonly string[]): Promise<EdgeLists> {
-    if (side.link !== undefined || side.index.paths.length > 1 || side.weightInEntry !== undefined)
-      return [];
-    return this.#run.transaction.edges(side.collection, { end: side.near, vertices });
+  /** Returns no adjacency lists if the index selects the edges, or gives them another order that matters. */
+  async #listsOf(
+    side: EdgeSide,
+    vertices: readonly string[],
+    isUnordered: boolean,
+  ): Promise<EdgeLists> {
+    const { collection, index, known, link, near: end, weightInEntry } = side;
+    if (known.length > 0 || (index.paths.length > 1 && !isUnordered)) return [];
+    // The shards cannot decrypt.
+    const isEncrypted = collection.encryption !== undefined;
+    if (isEncrypted && link !== undefined) return [];
+    const weight = isEncrypted ? undefined : side.weight;
+    const lists = await this.#run.transaction.edges(
+      collection,
+      { end, vertices, link, weight, isUnordered },
+      link && ((vertex) => tryValueOfId(link[end], vertex)),
+    );
+    return weightInEntry === undefined ? lists : lists.map((list) => list?.weights && list);
   }
 
   /** Returns a page of edges from the concatenated adjacency lists, starting at `from`. */
@@ -80,12 +98,12 @@ export class IndexNeighbours implements Neighbours {
     const edges: Edge[] = [];
     const to = from + pageEdges;
     let before = 0;
-    lists.forEach((list, side) => {
-      const { collection, skipLoops } = this.#sides[side]!;
+    lists.forEach((list, n) => {
+      const side = this.#sides[n]!;
       const { targets } = list;
       const end = Math.min(targets.length, to - before);
       for (let i = Math.max(0, from - before); i < end; i++)
-        if (!skipLoops || targets[i] !== vertex) edges.push(new ListedEdge(collection, list, i));
+        if (!side.skipLoops || targets[i] !== vertex) edges.push(new ListedEdge(side, list, i));
       before += targets.length;
     });
     this.#run.counters.scannedIndex += Math.min(before, to) - from;
@@ -129,16 +147,14 @@ export class IndexNeighbours implements Neighbours {
 
   /** The value with which a foreign key refers to a vertex, or null if it cannot. */
   async #valueOf(end: LinkEnd, vertex: string): Promise<Value> {
-    const { target, referenced } = end;
-    if (!vertex.startsWith(`${target.name}/`)) return null;
-    const key = vertex.slice(target.name.length + 1);
-    return (
-      tryValueOfKey(end, key) ??
-      (await this.#run.transaction.get(target, uuidOfKey(target, key)))?.read({
-        steps: [referenced],
-      }) ??
-      null
+    const value = tryValueOfId(end, vertex);
+    if (value !== undefined) return value;
+    const { target, referenced, idPrefix } = end;
+    const record = await this.#run.transaction.get(
+      target,
+      uuidOfKey(target, vertex.slice(idPrefix.length)),
     );
+    return record?.read({ steps: [referenced] }) ?? null;
   }
 
   async #edges(side: EdgeSide, entries: readonly IndexEntry[]): Promise<Edge[]> {
@@ -197,13 +213,17 @@ class IndexedEdge implements Edge {
 class ListedEdge implements Edge {
   readonly collection: CollectionInfo;
   readonly target: string;
-  readonly weight: undefined;
+  readonly weight: Value | undefined;
+  readonly link: Edge['link'];
   record: StoredRecord | undefined;
   readonly #list: EdgeList;
   readonly #position: number;
   #uuid: Uuid | undefined;
 
-  constructor(collection: CollectionInfo, list: EdgeList, position: number) {
+  constructor({ collection, link }: EdgeSide, list: EdgeList, position: number) {
+    const weight = list.weights?.[position] ?? -1;
+    this.weight = weight >= 0 ? weight : Number.isNaN(weight) ? null : undefined;
+    this.link = link;
     this.collection = collection;
     this.target = list.targets[position]!;
     this.#list = list;
@@ -213,6 +233,10 @@ class ListedEdge implements Edge {
   get uuid(): Uuid {
     return (this.#uuid ??= edgeUuid(this.#list, this.#position));
   }
+}
+
+function edgesIn(lists: EdgeLists): number {
+  return lists.reduce((sum, list) => sum + (list?.targets.length ?? 0), 0);
 }
 
 interface ReadSide extends EdgeSide {

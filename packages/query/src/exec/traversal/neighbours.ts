@@ -11,7 +11,7 @@ export interface Edge {
   readonly uuid: Uuid;
   /** `_id` of the vertex at the other end. */
   readonly target: string;
-  /** The value of the weight attribute, if the index covers it. */
+  /** The value of the weight attribute, if the adjacency list or the index has it. */
   readonly weight: Value | undefined;
   /** Loaded only if the query uses the edge's attributes (see `EntityReader`). */
   record: StoredRecord | undefined;
@@ -45,11 +45,12 @@ export interface EdgePage {
  * - `read` returns the first page of each vertex, in the order of `vertices`. A vertex that has no edges or does not
  *   exist gets an empty page.
  * - A page has at most about `pageEdges` edges, so a supernode is only read as far as the traversal needs.
- * - The edges of a vertex have the same order in every run and on every replica.
+ * - The edges of a vertex have the same order in every run and on every replica, unless `isUnordered` is set. A
+ *   caller sets it if it reads all pages, and their order does not affect its result.
  * - `close` releases unfinished pages. Callers must call it in `finally`.
  */
 export interface Neighbours {
-  read(vertices: readonly string[]): Promise<readonly EdgePage[]>;
+  read(vertices: readonly string[], isUnordered?: boolean): Promise<readonly EdgePage[]>;
   close(): Promise<void>;
 }
 

@@ -1,3 +1,4 @@
+import { compareStrings } from '@themisdb/base';
 import type { GraphPlan } from '@themisdb/planner';
 import { SearchFrontier } from './ball.ts';
 import { Expander, type ExpanderDeps, type ExpanderTools } from './expander.ts';
@@ -30,16 +31,25 @@ export function shortestPath(ends: PathEnds, mayStep?: MayStep): Promise<Step | 
 async function lightest(ends: PathEnds, mayStep: MayStep): Promise<Step | undefined> {
   const { start, target } = ends;
   if (start.vertex === target.vertex) return start;
-  const { run } = ends.forward;
-  const there = new WeightedFrontier(start, expanderOf(ends, 'forward', mayStep, true), run);
-  const back = new WeightedFrontier(target, expanderOf(ends, 'backward', mayStep, true), run);
-  let best: { readonly halves: [Step, Step]; readonly weight: number } | undefined;
-  const meet = ({ vertex }: Step): void => {
+  const deps = { graph: ends.graph, mayStep };
+  const there = new WeightedFrontier(start, deps, ends.forward);
+  const back = new WeightedFrontier(target, deps, ends.backward);
+  let best:
+    { readonly halves: [Step, Step]; readonly weight: number; readonly edges: number } | undefined;
+  const meet = (vertex: string): void => {
     const head = there.stepTo(vertex);
     const tail = back.stepTo(vertex);
     if (head === undefined || tail === undefined) return;
     const weight = head.weight + tail.weight;
-    if (best === undefined || weight < best.weight) best = { halves: [head, tail], weight };
+    const edges = head.depth + tail.depth;
+    // Among equally light paths, one with fewer edges has no cycle of weightless edges.
+    const order =
+      best &&
+      (weight - best.weight || edges - best.edges || compareStrings(vertex, best.halves[0].vertex));
+    if (order !== undefined && order >= 0) return;
+    best = { halves: [head, tail], weight, edges };
+    there.weightMax = weight;
+    back.weightMax = weight;
   };
   try {
     while (there.size > 0 && back.size > 0) {
@@ -57,8 +67,8 @@ async function lightest(ends: PathEnds, mayStep: MayStep): Promise<Step | undefi
 async function fewestEdges(ends: PathEnds, mayStep: MayStep): Promise<Step | undefined> {
   const { start, target } = ends;
   if (start.vertex === target.vertex) return start;
-  const there = new SearchFrontier(expanderOf(ends, 'forward', mayStep, false));
-  const back = new SearchFrontier(expanderOf(ends, 'backward', mayStep, false));
+  const there = new SearchFrontier(expanderOf(ends, 'forward', mayStep));
+  const back = new SearchFrontier(expanderOf(ends, 'backward', mayStep));
   try {
     await there.begin(start);
     await back.begin(target);
@@ -92,8 +102,7 @@ export function expanderOf(
   ends: PathEnds,
   way: 'forward' | 'backward',
   mayStep: MayStep,
-  isWeighted: boolean,
 ): Expander {
   const unique = { uniqueVertices: 'global', uniqueEdges: 'none' } as const;
-  return new Expander({ graph: ends.graph, ...unique, isWeighted, mayStep }, ends[way]);
+  return new Expander({ graph: ends.graph, ...unique, isWeighted: false, mayStep }, ends[way]);
 }

@@ -5,7 +5,7 @@ import type { Step } from './step.ts';
 const visitBytes = 100;
 
 /**
- * Yields each vertex in which a path without a repeated edge can end, once, and with its least depth. The steps are
+ * Yields each vertex in which a permitted path can end, once, and with its least depth. The steps are
  * good only for their vertices and depths.
  *
  * From depth 1, the start counts only if it lies on a cycle. With directed edges, a cycle ends with an edge to the
@@ -21,23 +21,36 @@ export async function* reachable(
   /** A branch is named after its vertex at depth 1. */
   const visits = new Map([[start.vertex, { depth: 0, branch: start.vertex }]]);
   let cycleLength = Infinity;
-  const mayStep = ({ vertex, depth, parent }: Step): boolean => {
+  const isFirstVisit = (vertex: string, parent: Step): boolean => {
     const known = visits.get(vertex);
-    const { branch } = visits.get(parent!.vertex)!;
+    const depth = parent.depth + 1;
     if (known === undefined) {
       memory.charge(visitBytes);
-      visits.set(vertex, { depth, branch: depth === 1 ? vertex : branch });
+      visits.set(vertex, { depth, branch: depth === 1 ? vertex : branchOf(parent) });
       return true;
     }
+    if (depth + known.depth >= cycleLength) return false;
     const closesCycle =
-      known.depth === 0 ? !isUndirected || depth === 1 : isUndirected && known.branch !== branch;
-    if (closesCycle) cycleLength = Math.min(cycleLength, depth + known.depth);
+      known.depth === 0
+        ? !isUndirected || depth === 1
+        : isUndirected && known.branch !== branchOf(parent);
+    if (closesCycle) cycleLength = depth + known.depth;
     return false;
   };
+  const branchOf = ({ vertex }: Step): string => visits.get(vertex)!.branch;
+  const options = { uniqueVertices: 'none', uniqueEdges: 'none', isUnordered: true } as const;
+  // An edge that fails a condition does not visit its target.
+  const hasTests = tools.tests.restrictsPaths;
+  const visit = hasTests
+    ? { keeps: (step: Step) => isFirstVisit(step.vertex, step.parent!) }
+    : { mayLeadTo: isFirstVisit };
   try {
-    yield* breadthFirst([start], new Expander({ ...deps, uniqueEdges: 'none', mayStep }, tools));
+    yield* breadthFirst([start], new Expander({ ...deps, ...options, ...visit }, tools));
     const { min, max } = start.origin;
-    if (min === 1 && cycleLength <= max) yield [{ ...start, depth: cycleLength }];
+    if (isUndirected && deps.uniqueEdges === 'none' && visits.size > 1)
+      cycleLength = Math.min(cycleLength, 2);
+    if (min === 1 && cycleLength <= max && deps.uniqueVertices === 'none')
+      yield [{ ...start, depth: cycleLength }];
   } finally {
     memory.release((visits.size - 1) * visitBytes);
   }

@@ -34,8 +34,9 @@ export class StepTests {
     this.#run = run;
   }
 
-  get isEmpty(): boolean {
-    return this.#tests.length === 0;
+  /** Whether `passable` can reject a step. */
+  get restrictsPaths(): boolean {
+    return this.#tests.some(({ at }) => at !== 'last');
   }
 
   /** Returns the steps whose last edge and vertex allow a path to continue through them. */

@@ -44,9 +44,10 @@ async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): 
       const starts = await startsOf(batch, deps, reader, run);
       for (const group of groupsOf(starts, deps)) {
         const expander = new Expander(deps, tools);
-        const walk = deps.visitsOnce
-          ? reachable(group[0]!, deps, tools)
-          : open(group, deps, expander);
+        const walk =
+          deps.visitsOnce && group[0]!.origin.min <= 1
+            ? reachable(group[0]!, deps, tools)
+            : open(group, deps, expander);
         yield* rowsOf(walk, deps, tools, expander.firstReadSize);
       }
     }
@@ -66,10 +67,12 @@ function groupsOf(starts: readonly Step[], { order }: WalkDeps): readonly (reado
 
 function open(
   starts: readonly Step[],
-  { order, uniqueVertices }: WalkDeps,
+  { order, uniqueVertices, visitsOnce }: WalkDeps,
   expander: Expander,
 ): AsyncGenerator<readonly Step[], void> {
-  if (order === 'dfs') return depthFirst(starts, expander);
+  // If the order does not matter, depth first needs the least memory.
+  if (order === 'dfs' || (visitsOnce && uniqueVertices !== 'global'))
+    return depthFirst(starts, expander);
   if (order === 'bfs') return breadthFirst(starts, expander);
   return byWeight(starts, expander, uniqueVertices === 'global');
 }

@@ -1,6 +1,6 @@
+import { compareStrings } from '@themisdb/base';
 import type { Run } from '../operator.ts';
-import { recordBytes } from '../scans/materialize.ts';
-import type { Children, Expander } from './expander.ts';
+import { Expander, type Children, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { Heap } from './heap.ts';
 import { stepBytes, type Step } from './step.ts';
 
@@ -8,18 +8,34 @@ const togetherMax = 64;
 
 /**
  * One side of a bidirectional Dijkstra search, with the lightest known path to each vertex. Several vertices are
- * expanded in one read, and a vertex is expanded again if a lighter path to it turns up.
+ * expanded in one read, and a vertex is expanded again if a lighter path to it turns up. Ties are broken by ids, so
+ * the result does not depend on the order in which edges are read.
  */
 export class WeightedFrontier {
+  /** Heavier paths are of no use. */
+  weightMax: number = Infinity;
   readonly #expander: Expander;
   readonly #run: Run;
+  readonly #attribute: string;
   readonly #steps = new Map<string, Step>();
-  readonly #queue = new Heap<Step>();
+  readonly #queue = new Heap<Step>((a, b) => a.vertex < b.vertex);
   #bytes = 0;
 
-  constructor(centre: Step, expander: Expander, run: Run) {
-    this.#expander = expander;
-    this.#run = run;
+  constructor(centre: Step, deps: Pick<ExpanderDeps, 'graph' | 'mayStep'>, tools: ExpanderTools) {
+    this.#expander = new Expander(
+      {
+        ...deps,
+        uniqueVertices: 'none',
+        uniqueEdges: 'none',
+        isWeighted: true,
+        isUnordered: true,
+        mayLeadTo: (target, _, weight) =>
+          weight <= this.weightMax && weight <= (this.stepTo(target)?.weight ?? Infinity),
+      },
+      tools,
+    );
+    this.#run = tools.run;
+    this.#attribute = deps.graph.weight.attribute!;
     this.#steps.set(centre.vertex, centre);
     this.#queue.push(centre);
   }
@@ -37,33 +53,57 @@ export class WeightedFrontier {
     return this.#queue.near(1)[0]?.weight ?? Infinity;
   }
 
-  /** Expands the nearest vertices, and reports each path that is lighter than the known one. */
-  async grow(onLighter: (step: Step) => void): Promise<void> {
+  /** Expands the nearest vertices, and reports each vertex to which a lighter path was found. */
+  async grow(onLighter: (vertex: string) => void): Promise<void> {
     const parents: Step[] = [];
     for (let left = Math.min(togetherMax, Math.ceil(this.size / 4)); left > 0; left--) {
       const step = this.#queue.pop()!;
       if (this.stepTo(step.vertex) === step) parents.push(step);
     }
+    const lighter: Step[] = [];
     for (const first of await this.#expander.expand(parents))
-      for (let page: Children | undefined = first; page !== undefined; page = await page.next?.()) {
+      for (
+        let page: Children | undefined = first;
+        page !== undefined;
+        page = page.next && (await page.next())
+      ) {
         this.#expander.release(page);
-        for (const step of page.steps) if (this.#relax(step)) onLighter(step);
+        for (const step of page.steps) if (this.#isBetter(step)) lighter.push(this.#keep(step));
         if (this.#run.checkpoint()) await this.#run.pause();
       }
+    for (const step of lighter) {
+      if (this.stepTo(step.vertex) !== step) continue;
+      this.#queue.push(step);
+      onLighter(step.vertex);
+      if (this.#run.pausable.work(10)) await this.#run.pause();
+    }
   }
 
   release(): void {
     this.#run.memory.release(this.#bytes);
   }
 
-  #relax(step: Step): boolean {
-    const known = this.stepTo(step.vertex);
-    if (known !== undefined && known.weight <= step.weight) return false;
-    const bytes = stepBytes + (step.edge?.record === undefined ? 0 : recordBytes);
-    this.#run.memory.charge(bytes);
-    this.#bytes += bytes;
+  #isBetter({ vertex, weight, parent, edge }: Step): boolean {
+    const known = this.stepTo(vertex);
+    if (known === undefined || weight < known.weight) return true;
+    return (
+      weight === known.weight &&
+      parent === known.parent &&
+      compareStrings(edge!.uuid, known.edge!.uuid) < 0
+    );
+  }
+
+  /** Keeps a step without the record of its edge, which is read again if it is on the final path. */
+  #keep(given: Step): Step {
+    const edge = given.edge!;
+    const weight = edge.record?.read({ steps: [this.#attribute] });
+    const step =
+      weight === undefined
+        ? given
+        : { ...given, edge: { ...edge, uuid: edge.uuid, weight, record: undefined } };
+    this.#run.memory.charge(stepBytes);
+    this.#bytes += stepBytes;
     this.#steps.set(step.vertex, step);
-    this.#queue.push(step);
-    return true;
+    return step;
   }
 }

@@ -1,12 +1,13 @@
 import { isNumber } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { WeightPlan } from '@themisdb/planner';
+import { edgeWeight } from '@themisdb/storage';
 import type { Run } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 import { warnOnce } from './warn-once.ts';
 
 /**
- * Returns an edge's weight from its index entry or its record. A non-numeric weight raises a warning, unless
+ * Returns an edge's weight from its list, its index entry or its record. A non-numeric weight raises a warning, unless
  * the query specifies a default weight.
  *
  * @throws AQL_INVALID_ARGUMENT for a negative weight, because paths could then not be produced in order.
@@ -15,7 +16,7 @@ export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): 
   const { attribute, otherwise, isDefaultGiven } = plan;
   if (attribute === undefined) return otherwise;
   const stored = edge.weight ?? edge.record?.read({ steps: [attribute] }) ?? null;
-  const value = typeof stored === 'string' ? decimalWeight(edge, attribute, stored) : stored;
+  const value = edgeWeight(edge.collection, attribute, stored);
   if (!isNumber(value)) {
     if (isDefaultGiven) return otherwise;
     const found =
@@ -32,11 +33,4 @@ export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): 
     message: `An edge of ${edge.collection.name} between ${from} and ${edge.target} has the ${attribute} ${value}: weights must not be negative.`,
     details: { collection: edge.collection.name, attribute, uuid: edge.uuid },
   });
-}
-
-/** A decimal column with many digits stores them as a string. */
-function decimalWeight({ collection }: Edge, attribute: string, digits: string): number | string {
-  const column = collection.columns?.find(({ name }) => name === attribute);
-  const isDecimal = column?.type === 'decimal' || column?.sql?.type === 'numeric';
-  return isDecimal && Number.isFinite(Number(digits)) ? Number(digits) : digits;
 }

@@ -1,6 +1,5 @@
 import { compareBytes, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
-import type { CollectionInfo } from '@themisdb/catalog';
 import { closingError } from '../../contract/errors.ts';
 import {
   keyText,
@@ -12,7 +11,7 @@ import {
 } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { ReadViews } from '../../mvcc/read-views.ts';
-import { Adjacency } from './adjacency.ts';
+import { Adjacency, type AdjacencySource } from './adjacency.ts';
 import type { OwnerRange, RecordWrite } from './record-writes.ts';
 import { SlotTable } from './slot-table.ts';
 
@@ -34,15 +33,16 @@ export class AdjacencyBuild {
   isLoaded = false;
   isStopped = false;
   readonly table: SlotTable = new SlotTable();
-  readonly lists: Adjacency = new Adjacency(this.table);
-  readonly #collection: CollectionInfo;
+  readonly lists: Adjacency;
+  readonly source: AdjacencySource;
   /** The keys written during the load, each with the log index of its first write. */
   readonly #written = new Map<KeyText, number>();
   readonly #cleared: (OwnerRange & { readonly at: number })[] = [];
 
   /** @param onGrown Called after each loaded batch, so that the owner can enforce the memory budget. */
-  constructor(deps: AdjacencyBuildDeps, collection: CollectionInfo, onGrown: () => void) {
-    this.#collection = collection;
+  constructor(deps: AdjacencyBuildDeps, source: AdjacencySource, onGrown: () => void) {
+    this.source = source;
+    this.lists = new Adjacency(this.table, source);
     this.from = deps.views.current.index;
     this.loaded = this.#load(deps, onGrown);
   }
@@ -75,7 +75,7 @@ export class AdjacencyBuild {
     onGrown: () => void,
   ): Promise<void> {
     const view = views.current;
-    const range = rangeOf(keys.owned(space.record, this.#collection.id));
+    const range = rangeOf(keys.owned(space.record, this.source.collection.id));
     view.hold();
     try {
       for await (const batch of engine.scan(range, { snapshot: view.snapshot() })) {
@@ -115,6 +115,6 @@ export class AdjacencyBuild {
   }
 
   #put(slot: number, key: Uint8Array, value: Uint8Array): void {
-    this.lists.put(slot, new CommittedRecord(this.#collection, key, value));
+    this.lists.put(slot, new CommittedRecord(this.source.collection, key, value));
   }
 }

@@ -1,5 +1,8 @@
 import { hasCode } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { readsDifferently } from '../../catalog/row-layout.ts';
+import type { EdgeRequest } from '../../contract/adjacency.ts';
+import type { AdjacencySource } from './adjacency.ts';
 import type { Counters } from '../../format/counters.ts';
 import { AdjacencyBuild, type AdjacencyBuildDeps } from './adjacency-build.ts';
 import type { RecordWrite } from './record-writes.ts';
@@ -20,14 +23,17 @@ const deadMin = 1000;
  */
 const edgesPerVertexAsked = 1000;
 const bytesPerEdge = 120;
+const weightsMax = 4;
 
-/** The adjacency lists of a shard's edge collections. Traversals can run without them. */
+/** The adjacency lists of a shard's edge collections and tables of links. Traversals can run without them. */
 export class AdjacencyCache {
   readonly #deps: AdjacencyCacheDeps;
-  /** The builds of each collection, newest last. The list is empty after an eviction, which is final. */
+  /** The builds of each collection, newest last. */
   readonly #builds = new Map<number, readonly AdjacencyBuild[]>();
   /** For each collection, the number of vertices requested while it had no adjacency lists. */
   readonly #verticesAsked = new Map<number, number>();
+  /** The size for each edge of lists that were evicted. They are loaded again only when that much is free. */
+  readonly #evictedBytesPerEdge = new Map<number, number>();
   #loads: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
@@ -45,23 +51,39 @@ export class AdjacencyCache {
     return this.#builds.size === 0;
   }
 
-  /**
-   * Returns the adjacency lists for the snapshot at log index `at`, if they are loaded. `vertices` is the number of
-   * vertices that the caller wants to read.
-   */
-  find(collectionId: number, at: number, vertices: number): AdjacencyBuild | undefined {
+  /** Returns the lists for the snapshot at log index `at`, if they are loaded. They may lack the requested weight. */
+  find(collectionId: number, at: number, request: EdgeRequest): AdjacencyBuild | undefined {
+    if (this.#isClosed) return undefined;
+    const { link, weight } = request;
+    const builds = this.buildsOf(collectionId).filter(({ source }) => sameLink(source.link, link));
+    const newest = builds.at(-1);
+    const weights = newest?.source.weights ?? [];
+    const added = weight === undefined || weights.includes(weight) ? [] : [weight];
+    if (newest === undefined || (added.length > 0 && weights.length < weightsMax))
+      this.#demand(collectionId, request, [...weights, ...added], builds);
+    return builds.findLast(({ from, isLoaded }) => isLoaded && from <= at);
+  }
+
+  /** Starts a build once it pays. The builds in `kept` serve readers until it is loaded. */
+  #demand(
+    id: number,
+    { link, vertices }: EdgeRequest,
+    weights: readonly string[],
+    kept: readonly AdjacencyBuild[],
+  ): void {
     const { views, counters } = this.#deps;
-    const collection = views.current.catalog.byId(collectionId);
-    if (collection?.type !== 'edge' || this.#isClosed) return undefined;
-    const builds = this.#builds.get(collectionId);
-    if (builds !== undefined)
-      return builds.findLast(({ from, isLoaded }) => isLoaded && from <= at);
-    const asked = (this.#verticesAsked.get(collectionId) ?? 0) + vertices;
-    this.#verticesAsked.set(collectionId, asked);
-    const edges = counters.get(collectionId);
-    if (asked * edgesPerVertexAsked >= edges && this.#deps.canSpare(edges * bytesPerEdge))
-      this.#builds.set(collectionId, [this.#begin(collection)]);
-    return undefined;
+    const collection = views.current.catalog.byId(id);
+    if (collection === undefined || (collection.type !== 'edge' && link === undefined)) return;
+    const asked = (this.#verticesAsked.get(id) ?? 0) + vertices.length;
+    this.#verticesAsked.set(id, asked);
+    const edges = counters.get(id);
+    if (asked * edgesPerVertexAsked < edges) return;
+    const bytes = edges * Math.max(bytesPerEdge, this.#evictedBytesPerEdge.get(id) ?? 0);
+    if (!this.#deps.canSpare(bytes - bytesOf(this.buildsOf(id)))) return;
+    const older = this.#deps.canSpare(bytes) ? kept : [];
+    if (older.length === 0) this.remove(id);
+    this.#verticesAsked.delete(id);
+    this.#builds.set(id, [...older, this.#begin({ collection, link, weights })]);
   }
 
   /** The collections whose writes `note` needs. */
@@ -80,28 +102,30 @@ export class AdjacencyCache {
   }
 
   /**
-   * Forgets dropped collections, and rebuilds lists in which more than half of the edges are superseded. The old build
+   * Forgets dropped or altered collections, and rebuilds lists in which more than half of the edges are superseded. The old build
    * is dropped when its last reader has finished.
    */
   follow(): void {
     const { views } = this.#deps;
     for (const [id, builds] of this.#builds) {
       const collection = views.current.catalog.byId(id);
-      const newest = builds.at(-1);
-      if (collection === undefined) this.remove(id);
+      const newest = builds.at(-1)!;
+      if (collection === undefined || isAltered(builds[0]!, collection)) this.remove(id);
       else if (builds.some(({ lists }) => lists.isFull)) this.#evict(id);
-      else if (newest?.isLoaded !== true) continue;
+      else if (!newest.isLoaded) continue;
       else if (builds.length > 1) {
-        if (views.oldestIndex() >= newest.from) this.#builds.set(id, [newest]);
+        if (views.oldestIndex() < newest.from) continue;
+        for (const build of builds.slice(0, -1)) build.stop();
+        this.#builds.set(id, [newest]);
       } else if (newest.table.dead > Math.max(deadMin, newest.table.living))
-        this.#builds.set(id, [newest, this.#begin(collection)]);
+        this.#builds.set(id, [newest, this.#begin(newest.source)]);
     }
   }
 
   /** Evicts the largest lists. Returns false if there are none. */
   evictLargest(): boolean {
     const [largest] = [...this.#builds].sort(([, a], [, b]) => bytesOf(b) - bytesOf(a));
-    if (largest === undefined || largest[1].length === 0) return false;
+    if (largest === undefined) return false;
     this.#evict(largest[0]);
     return true;
   }
@@ -131,15 +155,16 @@ export class AdjacencyCache {
         bytes: bytesOf(this.buildsOf(id)),
       },
     );
-    for (const build of this.buildsOf(id)) build.stop();
-    this.#builds.set(id, []);
+    const { lists, bytes, table } = this.buildsOf(id)[0]!;
+    this.#evictedBytesPerEdge.set(id, lists.isFull ? Infinity : bytes / Math.max(1, table.count));
+    this.remove(id);
   }
 
-  #begin(collection: CollectionInfo): AdjacencyBuild {
-    const build = new AdjacencyBuild(this.#deps, collection, this.#deps.onGrown);
+  #begin(source: AdjacencySource): AdjacencyBuild {
+    const build = new AdjacencyBuild(this.#deps, source, this.#deps.onGrown);
     const load = build.loaded.catch((error: unknown) => {
       if (build.isStopped || hasCode(error, 'STORE_FAILED')) return;
-      const fields = { collection: collection.name, error: String(error) };
+      const fields = { collection: source.collection.name, error: String(error) };
       this.#deps.env.log.write('error', 'adjacency lists could not be loaded', fields);
     });
     this.#loads = this.#loads.then(() => load);
@@ -149,4 +174,22 @@ export class AdjacencyCache {
 
 function bytesOf(builds: readonly AdjacencyBuild[]): number {
   return builds.reduce((sum, { bytes }) => sum + bytes, 0);
+}
+
+function sameLink(a: EdgeRequest['link'], b: EdgeRequest['link']): boolean {
+  if (a === undefined || b === undefined) return a === b;
+  return (['_from', '_to'] as const).every(
+    (end) =>
+      a[end].column === b[end].column &&
+      a[end].idPrefix === b[end].idPrefix &&
+      a[end].shardKeyAt === b[end].shardKeyAt,
+  );
+}
+
+/** Whether a table's columns have changed since a build began. */
+function isAltered({ source }: AdjacencyBuild, { layout }: CollectionInfo): boolean {
+  const old = source.collection.layout;
+  return (
+    old !== layout && (old?.slots.length !== layout?.slots.length || readsDifferently(old, layout))
+  );
 }

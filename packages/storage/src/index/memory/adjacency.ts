@@ -1,24 +1,31 @@
-import { compareBytes, type Value } from '@themisdb/base';
+import { compareBytes, isNumber, type Value } from '@themisdb/base';
 import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/catalog';
 import { PathReader } from '../../format/codec/path-reader.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { tokenBytes } from '../../format/keys.ts';
+import { edgeWeight, vertexId } from './edge-values.ts';
 import { grown, type SlotTable } from './slot-table.ts';
 
 /** The edges of vertices with a higher degree are read from the on-disk index, one page at a time. */
-const degreeMax = 8192;
-/**
- * Limits the total length of the target ids in one response. The edges of any remaining vertices are read
- * from the on-disk index instead.
- */
-const responseUnitsMax = 1_000_000;
+const degreeMax = 131_072;
+/** The same limit for a reader that may need only the first edges. */
+const orderedDegreeMax = 8192;
+/** Limits the total length of the target ids in one response, which leaves out the remaining vertices. */
+const responseUnitsMax = 4_000_000;
 /**
  * Limits the memory for vertex ids separately, because they are stored on the JavaScript heap, which has
  * its own limit.
  */
 const idBytesMax = 256 * 1024 * 1024;
-const endsReader = new PathReader([{ steps: ['_from'] }, { steps: ['_to'] }]);
+
+/** The attributes that lists hold. */
+export interface AdjacencySource {
+  readonly collection: CollectionInfo;
+  readonly link: EdgeRequest['link'];
+  readonly weights: readonly string[];
+}
 
 /**
  * In-memory adjacency lists for one edge collection, in both directions. Like a segment in memory, they are
@@ -27,6 +34,10 @@ const endsReader = new PathReader([{ steps: ['_from'] }, { steps: ['_to'] }]);
  */
 export class Adjacency {
   readonly #table: SlotTable;
+  readonly #source: AdjacencySource;
+  readonly #reader: PathReader;
+  /** By attribute and slot, encoded as in `EdgeList`. */
+  readonly #weights: Float64Array[];
   readonly #ids: string[] = [];
   readonly #numbers = new Map<string, number>();
   #idBytes = 0;
@@ -40,12 +51,18 @@ export class Adjacency {
   #cells = new Int32Array(256);
   #end = 0;
 
-  constructor(table: SlotTable) {
+  constructor(table: SlotTable, source: AdjacencySource) {
+    const { link, weights } = source;
+    const attributes = [link?._from.column ?? '_from', link?._to.column ?? '_to', ...weights];
+    this.#source = source;
+    this.#reader = new PathReader(attributes.map((name) => ({ steps: [name] })));
+    this.#weights = weights.map(() => new Float64Array(64));
     this.#table = table;
   }
 
   get bytes(): number {
-    return this.#idBytes + 2 * this.#starts.byteLength + this.#cells.byteLength;
+    const weightBytes = this.#weights.length * (this.#weights[0]?.byteLength ?? 0);
+    return weightBytes + this.#idBytes + 2 * this.#starts.byteLength + this.#cells.byteLength;
   }
 
   /** If true, edges may be missing and the lists must be evicted. */
@@ -55,16 +72,30 @@ export class Adjacency {
 
   put(slot: number, record: StoredRecord): void {
     if (this.isFull) return;
-    const ends: Value[] = [null, null];
-    record.readPaths(endsReader, ends, 0);
-    const from = this.#numberOf(ends[0] as string);
-    const to = this.#numberOf(ends[1] as string);
+    const { collection, link, weights } = this.#source;
+    const values = new Array<Value>(2 + weights.length).fill(null);
+    record.readPaths(this.#reader, values, 0);
+    const fromId = vertexId(link?._from, values[0]!);
+    const toId = vertexId(link?._to, values[1]!);
+    if (fromId === null || toId === null) return;
+    const from = this.#numberOf(fromId);
+    const to = this.#numberOf(toId);
     this.#insert(2 * from, slot, to);
     this.#insert(2 * to + 1, slot, from);
+    for (const [i, old] of this.#weights.entries()) {
+      if (slot >= old.length) this.#weights[i] = grown(old, new Float64Array(2 * slot));
+      const weight = edgeWeight(collection, weights[i]!, values[2 + i]!);
+      this.#weights[i]![slot] = isNumber(weight) ? Number(weight) : weight === null ? NaN : -1;
+    }
   }
 
-  read({ end, vertices }: EdgeRequest, isVisible: (slot: number) => boolean): EdgeLists {
+  read(
+    { end, vertices, weight, isUnordered }: EdgeRequest,
+    isVisible: (slot: number) => boolean,
+  ): EdgeLists {
     const cells = this.#cells;
+    const weights = this.#weights.find((_, i) => this.#source.weights[i] === weight);
+    const lengthMax = isUnordered === true ? degreeMax : orderedDegreeMax;
     let units = 0;
     return vertices.map((vertex) => {
       const number = this.#numbers.get(vertex);
@@ -73,16 +104,21 @@ export class Adjacency {
       if (number !== undefined) {
         const list = 2 * number + (end === '_from' ? 0 : 1);
         const length = this.#lengths[list]!;
-        if (length > degreeMax || units > responseUnitsMax) return undefined;
+        if (length > lengthMax) return undefined;
         for (let i = 0, at = this.#starts[list]!; i < length; i++, at += 2) {
           if (!isVisible(cells[at]!)) continue;
           const target = this.#ids[cells[at + 1]!]!;
           units += target.length;
+          if (units > responseUnitsMax) return undefined;
           slots.push(cells[at]!);
           targets.push(target);
         }
       }
-      return { targets, ownerAt: (position) => this.#table.ownerOf(slots[position]!) };
+      return {
+        targets,
+        weights: weights && slots.map((slot) => weights[slot]!),
+        ownerAt: (position) => this.#table.ownerOf(slots[position]!),
+      };
     });
   }
 
@@ -135,17 +171,22 @@ export class Adjacency {
   }
 }
 
-/** Merges the edges of one vertex from several shards into the order that a single shard would return. */
-export function mergeEdges(parts: readonly EdgeList[]): EdgeList {
+/** Merges the edges of one vertex from several shards into the list that a single shard would return. */
+export function mergeEdges(parts: readonly EdgeList[], { isUnordered }: EdgeRequest): EdgeList {
   const filled = parts.filter(({ targets }) => targets.length > 0);
   if (filled.length === 1) return filled[0]!;
-  const edges: { readonly target: string; readonly owner: Uint8Array }[] = [];
+  const edges: { readonly part: EdgeList; readonly at: number; owner: Uint8Array | undefined }[] =
+    [];
   for (const part of filled)
-    part.targets.forEach((target, i) => edges.push({ target, owner: part.ownerAt(i) }));
-  edges.sort((a, b) => compareBytes(a.owner, b.owner));
+    part.targets.forEach((_, at) => edges.push({ part, at, owner: undefined }));
+  const ownerOf = (edge: (typeof edges)[number]): Uint8Array =>
+    (edge.owner ??= edge.part.ownerAt(edge.at));
+  if (isUnordered !== true) edges.sort((a, b) => compareBytes(ownerOf(a), ownerOf(b)));
+  const hasWeights = filled.every(({ weights }) => weights !== undefined);
   return {
-    targets: edges.map(({ target }) => target),
-    ownerAt: (position) => edges[position]!.owner,
+    targets: edges.map(({ part, at }) => part.targets[at]!),
+    weights: hasWeights ? edges.map(({ part, at }) => part.weights![at]!) : undefined,
+    ownerAt: (position) => ownerOf(edges[position]!),
   };
 }
 

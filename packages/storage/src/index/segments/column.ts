@@ -1,161 +1,169 @@
-import { isArray, isNumber, type Value } from '@themisdb/base';
+import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
 import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import type { Comparison } from '../../contract/search-index.ts';
-import type { StoredRecord } from '../../contract/transaction.ts';
-import { grown } from '../memory/slot-table.ts';
 import { CommittedRecord } from '../../format/record.ts';
+import { grown } from '../memory/slot-table.ts';
 
-/** Holds one attribute of every indexed entity version (slot), so that a search does not have to read records. */
-export abstract class Column {
-  isLoaded = false;
-  /** The definition in which the path names the attribute. A table's column may be renamed later. */
-  readonly #collection: CollectionInfo;
-
-  constructor(collection: CollectionInfo) {
-    this.#collection = collection;
-  }
-
-  abstract get bytes(): number;
-  protected abstract store(slot: number, record: StoredRecord): void;
-
-  put(slot: number, record: CommittedRecord): void {
-    const isSame = record.collection.layout === this.#collection.layout;
-    this.store(
-      slot,
-      isSame ? record : new CommittedRecord(this.#collection, record.recordKey, record.envelope),
-    );
-  }
-}
+/** The most characters of a text, or of an array or object when it is written out. */
+const lengthMax = 500;
+/** The memory of a dictionary entry, without its characters. */
+const entryBytes = 64;
+/** The dictionary asks for memory in steps of this size. */
+const growthBytes = 64 * 1024;
+/** In a dictionary of this size, further numbers get no entry. */
+const numberEntriesMax = 256;
+/** A cell below this is a number. Any other cell is this number plus a position in the dictionary. */
+const firstCode: number = 2 ** 52;
 
 /**
- * Has a numeric code for each slot, on which comparisons are fast. They may let non-matching slots through, but never
- * drop a matching one.
+ * Holds one attribute of every slot of a segment, so that a search does not have to read records. Long values, and
+ * values for which there was no room, are unknown.
  */
-export class ComparedColumn extends Column {
+export class Column {
+  isLoaded = false;
+  /** The first entry stands for an unknown value. */
+  readonly dictionary: (Value | undefined)[] = [undefined];
+  /** Whether the dictionary has the values of all slots. */
+  isCoded = true;
+  /** The definition in which the path names the attribute. A table's column may be renamed later. */
+  readonly #collection: CollectionInfo;
   readonly #path: AttributePath;
-  readonly #ofElements: boolean;
-  /**
-   * The code of each slot. It is NaN if the value is unknown, or is an array whose elements are compared
-   * individually.
-   */
-  #codes: Float64Array;
+  readonly #canSpare: (bytes: number) => boolean;
+  readonly #scalarCodes = new Map<Value, number>();
+  readonly #containerCodes = new Map<Value, number>();
+  #cells: Float64Array;
+  #dictionaryBytes = 0;
+  #grantedBytes = growthBytes;
 
   constructor(
     collection: CollectionInfo,
     steps: readonly string[],
-    ofElements: boolean,
     slots: number,
+    canSpare: (bytes: number) => boolean,
   ) {
-    super(collection);
-    this.#ofElements = ofElements;
+    this.#collection = collection;
     this.#path = { steps };
-    this.#codes = new Float64Array(slots).fill(NaN);
+    this.#canSpare = canSpare;
+    this.#cells = new Float64Array(slots).fill(firstCode);
   }
 
   get bytes(): number {
-    return this.#codes.byteLength;
+    return this.#cells.byteLength + this.#dictionaryBytes;
   }
 
-  protected store(slot: number, record: StoredRecord): void {
-    if (slot >= this.#codes.length)
-      this.#codes = grown(this.#codes, new Float64Array(2 * slot + 1));
+  valueAt(slot: number): Value | undefined {
+    const cell = this.#cells[slot]!;
+    return cell < firstCode ? cell : this.dictionary[(cell - firstCode) | 0];
+  }
+
+  put(slot: number, given: CommittedRecord): void {
+    const isSame = given.collection.layout === this.#collection.layout;
+    const record = isSame
+      ? given
+      : new CommittedRecord(this.#collection, given.recordKey, given.envelope);
+    if (slot >= this.#cells.length)
+      this.#cells = grown(this.#cells, new Float64Array(2 * slot + 1).fill(firstCode));
     const value = record.read(this.#path);
-    const hasElements =
-      this.#ofElements && (isArray(value) || (value === null && this.#isInArray(record)));
-    this.#codes[slot] = hasElements ? NaN : codeOf(value);
-  }
-
-  #isInArray(record: StoredRecord): boolean {
     const { steps } = this.#path;
-    return steps.some((_, i) => i > 0 && isArray(record.read({ steps: steps.slice(0, i) })));
+    // A comparison of elements follows its path through arrays.
+    const isInArray =
+      value === null &&
+      steps.some((_, i) => i > 0 && isArray(record.read({ steps: steps.slice(0, i) })));
+    this.#cells[slot] = isInArray ? firstCode : this.#cellOf(value);
   }
 
   /**
-   * Returns the slots that may satisfy the comparison. The candidates are the slots in `given`, or all slots
-   * below `end` if `given` is undefined.
+   * Returns the slots whose values may pass a test.
+   *
+   * @param given Default: all slots below `end`.
+   * @param fails Has a 1 for each entry of the dictionary that fails.
+   * @param accepts Tests the numbers that have no entry.
    */
-  select([, operator, value]: Comparison, given: Int32Array | undefined, end: number): Int32Array {
-    const codes = this.#codes;
+  select(
+    given: Int32Array | undefined,
+    end: number,
+    fails: Uint8Array,
+    accepts?: ValueTest,
+  ): Int32Array {
+    const cells = this.#cells;
     const length = given?.length ?? end;
     if (scratch.length < length) scratch = new Int32Array(length + (length >> 2));
     const out = scratch;
     let count = 0;
-    if (operator === 'IN') {
-      const wanted =
-        isArray(value) && value.length <= listMax
-          ? new Set([NaN, ...value.map(codeOf)])
-          : undefined;
-      for (let i = 0; i < length; i++) {
-        const slot = given === undefined ? i : given[i]!;
-        if (wanted?.has(codes[slot]!) !== false) out[count++] = slot;
-      }
-      return out.slice(0, count);
-    }
-    const code = codeOf(value);
-    const isHashed = operator !== '==' && typeof value === 'string';
-    const low = operator.startsWith('<') ? -Infinity : isHashed ? strings : code;
-    const high = operator.startsWith('>') ? Infinity : isHashed ? others : code;
-    const isAlone = code < -numberMax || Math.abs(code) < numberMax;
-    const excluded = isAlone && !operator.endsWith('=') ? code : NaN;
-    if (given === undefined && isSelective(codes, length, low, high)) {
-      for (let slot = 0; slot < length; slot++) {
-        const own = codes[slot]!;
-        if (!(own > high || own < low || own === excluded)) out[count++] = slot;
-      }
-      return out.slice(0, count);
-    }
-    // This loop avoids branches, because the processor could not predict them.
     for (let i = 0; i < length; i++) {
       const slot = given === undefined ? i : given[i]!;
-      const own = codes[slot]!;
+      const cell = cells[slot]!;
       out[count] = slot;
-      count += 1 ^ (+(own < low) | +(own > high) | +(own === excluded));
+      count += cell < firstCode ? +(accepts?.(cell) ?? true) : 1 ^ fails[(cell - firstCode) | 0]!;
     }
     return out.slice(0, count);
   }
-}
 
-/** Returns a key that is equal only for comparisons that select the same slots. */
-export function selectionKeyOf([steps, operator, value, ofElements]: Comparison): string {
-  const isList = operator === 'IN' && isArray(value) && value.length <= listMax;
-  return JSON.stringify([
-    steps,
-    operator,
-    ofElements,
-    isList ? value.map(codeOf) : [codeOf(value), typeof value],
-  ]);
-}
-
-/** Whether a sample suggests that so few codes are within bounds that branches are predictable. */
-function isSelective(codes: Float64Array, length: number, low: number, high: number): boolean {
-  let [below, above] = [0, 0];
-  const sampled = Math.min(length, 256);
-  for (let slot = 0; slot < sampled; slot++) {
-    below += +(codes[slot]! < low);
-    above += +(codes[slot]! > high);
+  #cellOf(value: Value): number {
+    const isContainer = typeof value === 'object' && value !== null;
+    const codes = isContainer ? this.#containerCodes : this.#scalarCodes;
+    const key = isContainer ? keyOf(value, lengthMax) : value;
+    const length = typeof key === 'string' ? key.length : 0;
+    // A `Map` does not tell -0 from 0.
+    if (key === undefined || length > lengthMax || Object.is(value, -0)) return firstCode;
+    const known = codes.get(key);
+    if (known !== undefined) return firstCode + known;
+    if (
+      typeof value === 'number' &&
+      value < firstCode &&
+      this.dictionary.length >= numberEntriesMax
+    ) {
+      this.isCoded = false;
+      return value;
+    }
+    if (this.#dictionaryBytes >= this.#grantedBytes) {
+      if (!this.#canSpare(growthBytes)) return firstCode;
+      this.#grantedBytes += growthBytes;
+    }
+    this.#dictionaryBytes += entryBytes + length * (isContainer ? 12 : 2);
+    codes.set(key, this.dictionary.length);
+    return firstCode + this.dictionary.push(value) - 1;
   }
-  return Math.max(below, above) > 0.95 * sampled;
 }
 
 let scratch = new Int32Array(0);
-const listMax = 10_000;
-/** All numbers beyond this magnitude share one code per sign. */
-const numberMax = 2 ** 52;
-const strings = numberMax + 1;
-const others = strings + 2 ** 32;
-const hashedUnits = 256;
 
-/**
- * Maps a value to a number. Equal values get equal codes, and codes follow AQL's sort order, except
- * among strings.
- */
-function codeOf(value: Value): number {
-  if (isNumber(value)) return Math.max(-numberMax, Math.min(numberMax, Number(value)));
-  if (value === null) return -numberMax - 3;
-  if (typeof value === 'boolean') return -numberMax - (value ? 1 : 2);
-  if (typeof value !== 'string') return others;
-  let hash = value.length;
-  for (let i = Math.min(value.length, hashedUnits) - 1; i >= 0; i--)
-    hash = Math.imul(hash ^ value.charCodeAt(i), 0x01000193);
-  return strings + (hash >>> 0);
+/** Returns a text that is equal only for identical values, or undefined if it would exceed about `room` characters. */
+export function keyOf(value: Value, room: number): string | undefined {
+  if (room < 0) return undefined;
+  if (typeof value === 'string') return value.length > room ? undefined : JSON.stringify(value);
+  if (typeof value === 'bigint') return `${value}n`;
+  if (typeof value !== 'object' || value === null)
+    return Object.is(value, -0) ? '-0' : String(value);
+  let key = isArray(value) ? '[' : '{';
+  for (const item of isArray(value) ? value : Object.entries(value)) {
+    const part = keyOf(item, room - key.length);
+    if (part === undefined) return undefined;
+    key += `${part},`;
+  }
+  return `${key}]`;
+}
+
+type ValueTest = (value: Value) => boolean;
+
+const listMax = 10_000;
+
+/** Returns a test that every value passes that may satisfy the comparison. */
+export function testOf([, operator, wanted, ofElements]: Comparison): ValueTest {
+  if (operator === 'IN') {
+    if (!isArray(wanted) || wanted.length > listMax) return () => true;
+    const rounded = (value: Value): Value => (isNumber(value) ? Number(value) : value);
+    const members = new Set(wanted.map(rounded));
+    return (value) => members.has(rounded(value)) || (typeof value === 'object' && value !== null);
+  }
+  const below = operator.startsWith('<');
+  const above = operator.startsWith('>');
+  const equal = operator.endsWith('=');
+  return (value) => {
+    if (typeof value === 'number' && typeof wanted === 'number')
+      return value < wanted ? below : value > wanted ? above : equal;
+    if (ofElements && isArray(value)) return true;
+    const order = compareValues(value, wanted);
+    return order < 0 ? below : order > 0 ? above : equal;
+  };
 }

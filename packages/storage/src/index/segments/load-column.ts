@@ -1,15 +1,13 @@
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { Comparison } from '../../contract/search-index.ts';
 import { ownerBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { ReadViews } from '../../mvcc/read-views.ts';
-import { ComparedColumn, type Column } from './column.ts';
+import { Column } from './column.ts';
 import { segmentsAt } from './layout.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentedIndex } from './segmented-index.ts';
-import { ValueColumn } from './value-column.ts';
 
-const columnsMax = 16;
+const columnsMax = 32;
 const batchEntries = 256;
 
 export interface ColumnDeps {
@@ -20,28 +18,6 @@ export interface ColumnDeps {
   readonly canSpare: (bytes: number) => boolean;
 }
 
-/**
- * Returns a segment's column for a filtered attribute, if it is loaded. The first search that filters by the
- * attribute starts loading the column. A column that could not be loaded is never used.
- */
-export function columnOf(
-  deps: ColumnDeps,
-  segment: Segment,
-  [steps, , , ofElements]: Comparison,
-): ComparedColumn | undefined {
-  const name = JSON.stringify([steps, ofElements, fieldOf(deps.collection, steps)]);
-  const known = segment.columns.get(name) as ComparedColumn | undefined;
-  if (known !== undefined) return known.isLoaded ? known : undefined;
-  if (hasRoom(deps, segment, ComparedColumn))
-    startLoading(
-      deps,
-      segment,
-      name,
-      new ComparedColumn(deps.collection, steps, ofElements, segment.count),
-    );
-  return undefined;
-}
-
 /** By segment and column, the records that searches have read because the column was missing. */
 const demands = new WeakMap<Segment, Map<string, number>>();
 const demandsMax = 64;
@@ -49,31 +25,35 @@ const demandsMax = 64;
 const demandShare = 1 / 4;
 
 /**
- * Returns a segment's columns of exact values, if all of them are loaded.
+ * Returns a segment's columns, if all of them are loaded. A column that could not be loaded is never used.
  *
  * @param records The number of records that the caller reads otherwise.
  */
-export function valueColumnsOf(
+export function columnsOf(
   deps: ColumnDeps,
   segment: Segment,
   paths: readonly (readonly string[])[],
   records: number,
-): readonly ValueColumn[] | undefined {
+): readonly Column[] | undefined {
   const { collection, canSpare } = deps;
-  const loaded = paths.flatMap((steps) => {
-    const name = JSON.stringify([steps, 'values', fieldOf(collection, steps)]);
-    const known = segment.columns.get(name) as ValueColumn | undefined;
-    if (known !== undefined) return known.isLoaded ? [known] : [];
-    if (isInDemand(segment, name, records) && hasRoom(deps, segment, ValueColumn))
-      startLoading(
-        deps,
-        segment,
-        name,
-        new ValueColumn(collection, steps, segment.count, canSpare),
-      );
-    return [];
+  const { columns, count } = segment;
+  const added: Column[] = [];
+  const found = paths.map((steps) => {
+    const name = columnNameOf(collection, steps);
+    if (
+      !columns.has(name) &&
+      isInDemand(segment, name, records) &&
+      columns.size < columnsMax &&
+      canSpare(8 * count)
+    ) {
+      const column = new Column(collection, steps, count, canSpare);
+      columns.set(name, column);
+      added.push(column);
+    }
+    return columns.get(name);
   });
-  return loaded.length === paths.length ? loaded : undefined;
+  if (added.length > 0) deps.index.inBackground(() => load(deps, segment, added));
+  return found.every((column): column is Column => column?.isLoaded === true) ? found : undefined;
 }
 
 function isInDemand(segment: Segment, name: string, records: number): boolean {
@@ -89,25 +69,11 @@ function isInDemand(segment: Segment, name: string, records: number): boolean {
   return false;
 }
 
-function hasRoom(
-  deps: ColumnDeps,
-  { columns, count }: Segment,
-  kind: typeof ComparedColumn | typeof ValueColumn,
-): boolean {
-  const existing = [...columns.values()].filter((column) => column instanceof kind);
-  return existing.length < columnsMax && deps.canSpare(8 * count);
-}
-
-function startLoading(deps: ColumnDeps, segment: Segment, name: string, column: Column): void {
-  segment.columns.set(name, column);
-  deps.index.inBackground(() => load(deps, segment, column));
-}
-
 /** Reads the values from the current records. The slots of superseded versions stay unknown, and pass all filters. */
 async function load(
   { views, collection, index }: ColumnDeps,
   segment: Segment,
-  column: Column,
+  columns: readonly Column[],
 ): Promise<void> {
   const { store } = index;
   store.mustBeCurrent();
@@ -126,18 +92,20 @@ async function load(
       while (wanted.length > 0) {
         const some = wanted.splice(-batchEntries);
         const asked = some.map((i) => owners.subarray(i * ownerBytes, (i + 1) * ownerBytes));
-        for (const [n, { key, value }] of (await index.readRecords(asked, snapshot)).entries())
-          column.put(slots[some[n]!]!, new CommittedRecord(collection, key, value!));
+        for (const [n, { key, value }] of (await index.readRecords(asked, snapshot)).entries()) {
+          const record = new CommittedRecord(collection, key, value!);
+          for (const column of columns) column.put(slots[some[n]!]!, record);
+        }
       }
     }
-    column.isLoaded = true;
+    for (const column of columns) column.isLoaded = true;
   } finally {
     view.release();
     pin.release();
   }
 }
 
-/** Returns the position of a table's column in its packed rows. It tells the column from an earlier one of that name. */
-export function fieldOf({ layout }: CollectionInfo, steps: readonly string[]): number | undefined {
-  return layout?.slots.findIndex(({ name }) => name === steps[0]);
+/** Includes the position of a table's column in its packed rows, which tells it from an earlier column of that name. */
+export function columnNameOf({ layout }: CollectionInfo, steps: readonly string[]): string {
+  return JSON.stringify([steps, layout?.slots.findIndex(({ name }) => name === steps[0])]);
 }

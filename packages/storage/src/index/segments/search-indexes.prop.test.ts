@@ -170,7 +170,7 @@ test.each(sampleByEffort([1, 2, 4], 1))(
   },
 );
 
-test('adjacency lists are evicted when they outgrow the memory', async () => {
+test('adjacency lists are evicted when they outgrow the memory, and return when they fit', async () => {
   await withStore(
     5,
     async ({ env, store }) => {
@@ -188,6 +188,9 @@ test('adjacency lists are evicted when they outgrow the memory', async () => {
       expect(await degreeAfter(400)).toBeUndefined();
       expect(await degreeAfter(1)).toBe(401);
       expect(await degreeAfter(2000)).toBeUndefined();
+      await store.truncateCollection(links);
+      await degreeAfter(1);
+      expect(await degreeAfter(1)).toBe(2);
     },
     { indexMemoryBytes: 120_000 },
   );

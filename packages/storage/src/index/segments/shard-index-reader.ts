@@ -16,12 +16,11 @@ import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { TransactionView } from '../../mvcc/read-views.ts';
 import type { ShardState } from '../../mvcc/shard-state.ts';
+import { vertexId } from '../memory/edge-values.ts';
 import { ColumnSearch } from './column-search.ts';
-import { filterSlots } from './filter-slots.ts';
 import { hitOrder } from './hit-order.ts';
 import type { EntityChange, IndexReader } from './index-reader.ts';
 import { segmentsAt, type Layout, type VisibleSegment } from './layout.ts';
-import type { ColumnDeps } from './load-column.ts';
 import {
   isBatch,
   mergeHits,
@@ -68,7 +67,7 @@ export class ShardIndexReader implements IndexReader {
       const canSpare = searchIndexes.canSpare.bind(searchIndexes);
       const columnDeps = { views, collection, index: segmented, canSpare };
       const columns = new ColumnSearch(columnDeps, searchIndexes.kindOf(index), request);
-      const asked = { view, collection, segmented, layout: pin.layout, columnDeps, columns };
+      const asked = { view, collection, segmented, layout: pin.layout, columns };
       for (const step of this.#search(asked, request, changes)) {
         if (step instanceof Promise) await step;
         else yield step ?? [];
@@ -112,7 +111,7 @@ export class ShardIndexReader implements IndexReader {
     changes: readonly EntityChange[],
   ): Promise<EdgeLists> {
     const { adjacency } = this.#context.searchIndexes;
-    const build = adjacency.find(collectionId, view.index, request.vertices.length);
+    const build = adjacency.find(collectionId, view.index, request);
     if (build === undefined) return [];
     const { table, lists } = build;
     const visible = table.visibleAt(view.index);
@@ -121,8 +120,11 @@ export class ShardIndexReader implements IndexReader {
     const replaced = new Set(
       changes.map(({ uuid }) => table.findAt(this.#ownerOf(collection, uuid), 0, view.index)),
     );
-    const path = { steps: [request.end] };
-    const incomplete = new Set(changes.map(({ after }) => after?.read(path)));
+    const link = request.link?.[request.end];
+    const path = { steps: [link?.column ?? request.end] };
+    const incomplete = new Set(
+      changes.map(({ after }) => after && vertexId(link, after.read(path))),
+    );
     return lists
       .read(request, (slot) => visible.has(slot) && !replaced.has(slot))
       .map((list, i) => (incomplete.has(request.vertices[i]) ? undefined : list));
@@ -177,17 +179,19 @@ export class ShardIndexReader implements IndexReader {
 
   /** Prepares the search of each segment, restricted to the slots that can pass the request's filters. */
   *#prepare(
-    { view, collection, layout, columnDeps, columns }: Asked,
+    { view, collection, layout, columns }: Asked,
     request: SearchRequest,
   ): Reads<SegmentSearch[]> {
-    const { among, where = [] } = request;
+    const { among } = request;
     const owners = among && Array.from(among, (uuid) => this.#ownerOf(collection, uuid));
     const searches: SegmentSearch[] = [];
     for (const { segment, visible } of withEntities(yield* segmentsAt(layout, view.index))) {
       const slots = owners && (yield* segment.slotsOf(owners, view.index));
       const few = slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
-      const compared = filterSlots(columnDeps, { segment, visible }, where, few);
-      const search = segment.index.search(request, yield* columns.candidates(segment, compared));
+      const search = segment.index.search(
+        request,
+        yield* columns.candidates(segment, visible, few),
+      );
       searches.push({ segment, search });
     }
     return searches;
@@ -227,7 +231,6 @@ interface Asked {
   readonly collection: CollectionInfo;
   readonly segmented: SegmentedIndex;
   readonly layout: Layout;
-  readonly columnDeps: ColumnDeps;
   readonly columns: ColumnSearch;
 }
 

@@ -126,11 +126,16 @@ export const binKernel: Kernel = ([given, times, origin = firstMonday]) => {
   if (!(width > 0) || !Number.isFinite(start)) return undefined;
   const day = dateOfTimestamp(start);
   const phase = microsOf(day, start - timestampOf(day, 0)) % width;
-  return mapTimes(
-    times,
-    (date, time) => timeAt(date, time - remainderOf(microsOf(date, time) - phase, width)),
-    'timestamp',
-  );
+  // Consecutive rows often share their day and their bin.
+  const last = { date: NaN, from: NaN, bin: NaN };
+  const binOf: Part = (date, time) => {
+    if (date === last.date && time >= last.from && time < last.from + width) return last.bin;
+    last.date = date;
+    last.from = time - remainderOf(microsOf(date, time) - phase, width);
+    last.bin = timeAt(date, last.from);
+    return last.bin;
+  };
+  return mapTimes(times, binOf, 'timestamp');
 };
 
 /** Never negative, and several times as fast as `%` of large doubles. */

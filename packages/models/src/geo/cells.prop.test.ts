@@ -65,6 +65,15 @@ test('the rim of a circle is within its ranges, anywhere on earth', () => {
   }
 });
 
+test('the corners of a polygon are within its ranges', () => {
+  const prng = new Prng(6);
+  for (const shape of Array.from({ length: 300 }, () => randomShape(prng)))
+    for (const { outer } of shape.polygons) {
+      const ranges = runToCompletion(rangesTouching(shape, 0, unmetered));
+      expect(outer.vertices.filter((corner) => !isIn([numberAt(corner)], ranges))).toEqual([]);
+    }
+});
+
 test('positions of cells, areas and insides of rings are those of S2', () => {
   const prng = new Prng(5);
   const arctic = [0, 120, -120, 0].map((longitude) => [longitude, 70]);

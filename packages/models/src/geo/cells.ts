@@ -110,15 +110,38 @@ export function rangesAround(centre: Vector, metres: number): NumberRange[] {
  */
 function blockAround(centre: Vector, radius: number): bigint[] | undefined {
   if (radius > 0.1) return undefined;
-  const sizes = centre.map(Math.abs);
-  const depth = Math.max(...sizes);
-  const axis = sizes.indexOf(depth);
-  const extent = (along: number): NumberRange => {
-    const middle = Math.atan2(along, depth);
-    const half = Math.asin(Math.sin(radius) / Math.hypot(along, depth));
+  return blockOnFace(centre, (axis, other) => {
+    const depth = Math.abs(centre[axis]!);
+    const middle = Math.atan2(centre[other]!, depth);
+    const half = Math.asin(Math.sin(radius) / Math.hypot(centre[other]!, depth));
     return { from: toGrid(Math.tan(middle - half)), to: toGrid(Math.tan(middle + half)) };
-  };
-  const [s, t] = [extent(centre[(axis + 1) % 3]!), extent(centre[(axis + 2) % 3]!)];
+  });
+}
+
+const boxVerticesMax = 1000;
+
+/** Covers the bounding box of a small polygon that fills much of it. On a face of the cube, its edges are straight. */
+function blockOver({ type, polygons, centroid }: GeoShape): bigint[] | undefined {
+  if (type !== 'Polygon' || polygons.length !== 1) return undefined;
+  const { vertices, area } = polygons[0]!.outer;
+  if (vertices.length > boxVerticesMax) return undefined;
+  const radius = Math.max(...vertices.map((vertex) => angle(centroid, vertex)));
+  if (radius > 0.1 || area > 1 || area < radius ** 2 / 2) return undefined;
+  return blockOnFace(centroid, (axis, other) => {
+    const places = vertices.map((vertex) => toGrid(vertex[other]! / Math.abs(vertex[axis]!)));
+    return { from: Math.min(...places) - 10 * tolerance, to: Math.max(...places) + 10 * tolerance };
+  });
+}
+
+/** @param extent The range on the grid of the face across `axis`, in the direction of `other`. */
+function blockOnFace(
+  centre: Vector,
+  extent: (axis: number, other: number) => NumberRange,
+): bigint[] | undefined {
+  const sizes = centre.map(Math.abs);
+  const axis = sizes.indexOf(Math.max(...sizes));
+  const s = extent(axis, (axis + 1) % 3);
+  const t = extent(axis, (axis + 2) % 3);
   if (Math.min(s.from, t.from) <= 0 || Math.max(s.to, t.to) >= 1) return undefined;
   const width = Math.max(s.to - s.from, t.to - t.from);
   if (!(width > 0)) return undefined;
@@ -155,11 +178,15 @@ export function* rangesTouching(
   metres: number,
   meter: Meter,
 ): Steps<NumberRange[]> {
-  const cells = yield* coverOf(shape, Math.max(0, metres) / earthRadius, regionCells, meter);
+  const block = metres > 0 ? undefined : blockOver(shape);
+  const cells =
+    block ?? (yield* coverOf(shape, Math.max(0, metres) / earthRadius, regionCells, meter));
   const ancestors = new Set<number>();
   for (const cell of cells) {
     for (let level = s2.cellid.level(cell) - 1; level >= 0; level--) {
-      ancestors.add(numberOf(s2.cellid.parent(cell, level)));
+      const number = numberOf(s2.cellid.parent(cell, level));
+      if (ancestors.has(number)) break;
+      ancestors.add(number);
     }
   }
   meter.work(100 * ancestors.size);

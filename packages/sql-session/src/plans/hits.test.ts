@@ -12,6 +12,7 @@ const queries: Readonly<Record<string, number>> = {
   [`SELECT tag, count(*), sum(id), max(title) ${from} GROUP BY 1`]: 0,
   [`SELECT count(*) ${from} AND tag + id % 3 < «4»`]: 0,
   [`SELECT * ${from} ORDER BY title DESC LIMIT «10»`]: 10,
+  [`SELECT body ${from.replace('x0', 'w1 or w2 or w3 or w4 or w5')} ORDER BY id DESC LIMIT 2`]: 2,
   [`SELECT meta ${from} AND id % «40» = 1`]: 10,
   [`SELECT ts_rank(words, q) ${from} ORDER BY 1 DESC LIMIT 10`]: 50,
   [`SELECT bm25(words, q) ${from} AND id % 20 = «4» ORDER BY 1 DESC LIMIT 10`]: 20,
@@ -19,6 +20,8 @@ const queries: Readonly<Record<string, number>> = {
   [`SELECT id FROM posts WHERE 1 - (embedding <=> '[1,200]') >= «0.9999» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' > «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE reverse(title) LIKE «'a%'» ${nearest}`]: 50,
+  [`SELECT id FROM posts WHERE meta->>'a' = «'7'» OR meta ? 'b' ${nearest}`]: 20,
+  [`SELECT id FROM posts WHERE tag = «3» AND title > «'tc'» ${nearest}`]: 30,
   [`SELECT id FROM posts WHERE body LIKE «'%nothing'» ${nearest}`]: 0,
   [`SELECT * FROM aql('FOR p IN posts FILTER p.id % 30 == @n LET s = APPROX_NEAR_COSINE(p.embedding, [1, 200])
     FILTER s > 0.9 SORT s DESC LIMIT 10 RETURN p.id', «'{"n": 3}'»)`]: 20,
@@ -40,7 +43,7 @@ test.each(byEffort([4], [1, 4]))(
           await search(query);
       };
       await inBoth(
-        "UPDATE posts SET tag = NULL, title = repeat('za', 150) || id WHERE id % 90 = 1",
+        "UPDATE posts SET tag = NULL, title = repeat('za', 300) || id WHERE id % 90 = 1",
       );
       await sql.rows('BEGIN');
       await inBoth(

@@ -60,3 +60,17 @@ test("distances on a sphere use PostGIS's radius", () =>
         FROM (SELECT 'POINT(0 0)'::geography a, 'POINT(90 0)'::geography b) s`),
     ).toEqual(['10007557|10007557|f']);
   }));
+
+test('a search for an invalid shape does not test every row', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE places AS SELECT ST_MakePoint(g / 100.0, 0)::geography AS at FROM generate_series(1, 1500) g',
+      'CREATE INDEX ON places USING gist (at)',
+    );
+    const { result, rowsRead } = await measure(
+      'SELECT FROM places WHERE ST_Covers($1::geography, at)',
+      ['POLYGON((0 0, 1 1, 1 0, 0 1, 0 0))'],
+    );
+    expect(result).toMatch(/^SELECT 0/);
+    expect(rowsRead).toBeLessThan(1500);
+  }));

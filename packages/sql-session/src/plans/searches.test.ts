@@ -12,6 +12,7 @@ const spellings = [
   `SELECT id FROM posts JOIN websearch_to_tsquery(«'w5'») q ON words @@ q`,
   `SELECT id FROM posts_view, ${words('w5')} q WHERE words @@ q`,
   `WITH s AS (SELECT ${words('w5')} q) SELECT id FROM posts, s WHERE words @@ q`,
+  `SELECT id FROM posts WHERE EXISTS (SELECT 1 FROM ${words('w5')} q WHERE words @@ q)`,
   `SELECT id FROM posts, query_of(«'w5'») q WHERE words @@ q`,
   `SELECT id FROM posts, unnest(«'{w1,w2}'»::text[]) w WHERE words @@ to_tsquery('english', w)`,
   `SELECT id FROM posts, lower(«'C4C'») q WHERE title LIKE '%' || q || '%'`,

@@ -51,17 +51,28 @@ function membership(
 
 function defineVectors(library: Library): void {
   type Vector = readonly number[];
-  const sumOver = (a: Vector, b: Vector, term: (x: number, y: number) => number): number => {
+  const mustMatch = (a: Vector, b: Vector): void => {
     if (a.length !== b.length)
       throw sqlError('22000', `different vector dimensions ${a.length} and ${b.length}`);
+  };
+  const dot = (a: Vector, b: Vector): number => {
+    mustMatch(a, b);
     let sum = 0;
-    for (let i = 0; i < a.length; i++) sum += term(Number(a[i]), Number(b[i]));
+    for (let i = 0; i < a.length; i++) sum += Number(a[i]) * Number(b[i]);
     return sum;
   };
-  const dot = (a: Vector, b: Vector): number => sumOver(a, b, (x, y) => x * y);
+  const sumOfGaps = (a: Vector, b: Vector, isSquared: boolean): number => {
+    mustMatch(a, b);
+    let sum = 0;
+    for (let i = 0; i < a.length; i++) {
+      const gap = Number(a[i]) - Number(b[i]);
+      sum += isSquared ? gap * gap : Math.abs(gap);
+    }
+    return sum;
+  };
   const distances: Readonly<Record<string, (a: Vector, b: Vector) => number>> = {
-    '<-> l2_distance': (a, b) => Math.sqrt(sumOver(a, b, (x, y) => (x - y) * (x - y))),
-    '<+> l1_distance': (a, b) => sumOver(a, b, (x, y) => Math.abs(x - y)),
+    '<-> l2_distance': (a, b) => Math.sqrt(sumOfGaps(a, b, true)),
+    '<+> l1_distance': (a, b) => sumOfGaps(a, b, false),
     '<=> cosine_distance': (a, b) =>
       1 - Math.max(-1, Math.min(1, dot(a, b) / Math.sqrt(dot(a, a) * dot(b, b)))),
     '<#>': (a, b) => -dot(a, b),
@@ -78,7 +89,7 @@ function defineVectors(library: Library): void {
   };
   for (const [symbol, compute] of Object.entries(arithmetic)) {
     library.define<[Vector, Vector]>(`${symbol}(vector, vector) → vector`, ([a, b]) => {
-      sumOver(a, b, compute);
+      mustMatch(a, b);
       return a.map((x, i) => toFloat4(compute(Number(x), Number(b[i]))));
     });
   }

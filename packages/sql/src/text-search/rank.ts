@@ -28,21 +28,31 @@ interface Ranking {
 /** The sum of the reciprocal squares. */
 const seriesLimit = 1.64493406685;
 
-function byFrequency(terms: readonly QueryTerm[], { lexemes, weigh, context }: Ranking): number {
+function byFrequency(
+  lists: readonly (readonly Occurrence[])[],
+  termCount: number,
+  weigh: Ranking['weigh'],
+): number {
   let rank = 0;
-  for (const found of terms.flatMap((term) => occurrencesOf(term, lexemes, context))) {
-    const weights = (found.length === 0 ? [0] : found).map(weigh);
-    const shares = weights.map((weight, i) => fround(weight / (i + 1) ** 2));
-    const best = Math.max(...weights);
-    rank = fround(
-      rank +
-        fround(
-          fround(best + shares.reduce((a, b) => fround(a + b))) - shares[weights.indexOf(best)]!,
-        ) /
-          seriesLimit,
-    );
+  for (const found of lists) {
+    let sum = 0;
+    let best = -1;
+    let shareOfBest = 0;
+    for (let i = 1; i <= Math.max(1, found.length); i++) {
+      const weight = weigh(found[i - 1] ?? 0);
+      const share = fround(weight / (i * i));
+      sum = fround(sum + share);
+      if (weight <= best) continue;
+      best = weight;
+      shareOfBest = share;
+    }
+    rank = fround(rank + fround(fround(best + sum) - shareOfBest) / seriesLimit);
   }
-  return fround(rank / terms.length);
+  return fround(rank / termCount);
+}
+
+function usesProximity({ op }: QueryNode, termCount: number): boolean {
+  return termCount > 1 && (op === '&' || op === '<->');
 }
 
 function byProximity(terms: readonly QueryTerm[], { lexemes, weigh, context }: Ranking): number {
@@ -176,10 +186,16 @@ function rankOfLexemes(
   const terms = termsOf(query)
     .sort((a, b) => compareStrings(a.lexeme, b.lexeme))
     .filter(({ lexeme }, i, all) => lexeme !== all[i - 1]?.lexeme);
-  const needsAll = terms.length > 1 && (query.op === '&' || query.op === '<->');
   let rank = usesCovers
     ? byCovers(ranking, (flags & 4) !== 0)
-    : (needsAll ? byProximity : byFrequency)(terms, ranking);
+    : usesProximity(query, terms.length)
+      ? byProximity(terms, ranking)
+      : byFrequency(
+          terms.flatMap((term) => occurrencesOf(term, lexemes, context)),
+          terms.length,
+          ranking.weigh,
+        );
+  if (flags === 0) return fround(rank);
   const length = [...lexemes.values()].reduce((sum, each) => sum + Math.max(1, each.length), 0);
   const rounded = usesCovers ? Number : fround;
   const divisors = [
@@ -230,9 +246,17 @@ export function positionalRankOf([usesCovers, given, text, flags]: RankCall):
     return undefined;
   const weights = checkedWeights(given ?? undefined);
   const names = [...new Set(terms.map(({ lexeme }) => lexeme))].sort(compareStrings);
+  const isByFrequency = !usesCovers && flags === 0 && !usesProximity(query, names.length);
+  const weigh = (each: Occurrence): number => weights[weightOf(each)]!;
   return {
     lexemes: names,
     of(occurrences) {
+      if (isByFrequency)
+        return byFrequency(
+          occurrences.filter(({ length }) => length > 0),
+          names.length,
+          weigh,
+        );
       const lexemes: Lexemes = new Map();
       for (const [i, found] of occurrences.entries())
         if (found.length > 0)

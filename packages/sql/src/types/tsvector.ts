@@ -85,9 +85,20 @@ export function* eachLexeme(
   vector: string,
   isWanted: (lexeme: string) => boolean = () => true,
 ): Generator<[string, Occurrence[]], void> {
-  for (const [, escaped, listed] of vector.matchAll(/'([^']*(?:''[^']*)*)'(?::(\S+))?/g)) {
-    const lexeme = /['\\]/.test(escaped!) ? escaped!.replace(/(['\\])\1/g, '$1') : escaped!;
-    if (isWanted(lexeme)) yield [lexeme, listed?.split(',').map(parseOccurrence) ?? []];
+  const hasEscapes = vector.includes("''") || vector.includes('\\');
+  for (let start = vector.indexOf("'"); start >= 0;) {
+    let end = vector.indexOf("'", start + 1);
+    while (end >= 0 && vector[end + 1] === "'") end = vector.indexOf("'", end + 2);
+    if (end < 0) return;
+    const escaped = vector.slice(start + 1, end);
+    const lexeme = hasEscapes ? escaped.replace(/(['\\])\1/g, '$1') : escaped;
+    start = vector.indexOf("'", end + 1);
+    if (!isWanted(lexeme)) continue;
+    const listed =
+      vector[end + 1] === ':'
+        ? vector.slice(end + 2, start < 0 ? undefined : start - 1)
+        : undefined;
+    yield [lexeme, listed?.split(',').map(parseOccurrence) ?? []];
   }
 }
 

@@ -39,6 +39,7 @@ interface ScoredLeaves {
 
 /** The number of hits per batch if the query has no limit. */
 const hitsDefault = 1000;
+const spareRankedHits = 200;
 
 /**
  * Finds the documents of one segment that match a query.
@@ -113,11 +114,15 @@ export class TextSearch {
   /** Yields hits best first, one top-k pass at a time, because most readers stop after the first batch. */
   *#bestFirst(wanted: number, scoreMin: number): Generator<readonly SlotHit[] | Pause, void> {
     let last: SlotHit | undefined;
-    for (let max = wanted, floor = scoreMin; ; max *= 4, floor = -Infinity) {
+    // A pass by rank visits every match, so it keeps more hits for ties and filters.
+    const first = this.#rank === undefined ? wanted : wanted + spareRankedHits;
+    let size = wanted;
+    for (let max = first, floor = scoreMin; ; max *= 4, floor = -Infinity) {
       const hits = yield* this.#bestAfter(last, max, floor);
       const isEnd = hits.length < max && floor === -Infinity;
       if (hits.length < max && !isEnd) hits.push({ slot: -1, score: floor });
       last = hits.at(-1);
+      for (; this.#rank !== undefined && hits.length > size; size *= 2) yield hits.splice(0, size);
       yield hits;
       if (isEnd) return;
     }

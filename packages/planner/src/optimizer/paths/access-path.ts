@@ -58,6 +58,19 @@ export interface OrderKey extends FieldOrder {
   readonly equivalents: readonly Expression[];
 }
 
+/** The hits to ask a search for. With further sort keys, one more shows whether the last is tied. */
+export function wantedHits({ keys, limit }: WantedOrder): Expression | undefined {
+  if (limit === undefined || keys.length === 1) return limit;
+  const { span } = limit;
+  return {
+    type: 'Binary',
+    span,
+    operator: '+',
+    left: limit,
+    right: { type: 'Number', span, value: 1 },
+  };
+}
+
 /** The path with the lowest total cost. The first one wins a tie. */
 export function cheapest<Path extends Pick<AccessPath, 'totalCost'>>(
   paths: readonly Path[],

@@ -47,7 +47,19 @@ export function accessPaths(request: PathRequest): readonly AccessPath[] {
   if (scan.hint?.force === true && type === 'full' && context.isOn('use-indexes'))
     throw hintFailed(scan);
   const isServed = paths.some(({ access, sorted }) => sorted === 0 && servesSlowFilter(access));
-  return isServed ? paths : [...paths, writtenPath(request, paths)];
+  return isServed ? withRecheckCost(paths) : [...paths, writtenPath(request, paths)];
+}
+
+/** Fetching a record and matching its text takes this many times as long as a hit from the columns of a text index. */
+const recheckFactor = 8;
+
+/** Makes an ordered index pay for testing a text condition on each of its rows. */
+function withRecheckCost(paths: readonly AccessPath[]): readonly AccessPath[] {
+  if (!paths.some(({ access, covered }) => access.type === 'search' && covered.length > 0))
+    return paths;
+  return paths.map((path) =>
+    path.access.type === 'index' ? { ...path, totalCost: path.totalCost * recheckFactor } : path,
+  );
 }
 
 /** The filters that these indexes serve take much longer to evaluate than a record takes to read. */

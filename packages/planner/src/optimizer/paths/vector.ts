@@ -21,6 +21,7 @@ import { canTestOnColumns } from '../search/index-columns.ts';
 import {
   cheapest,
   isKnown,
+  wantedHits,
   type AccessPath,
   type OrderKey,
   type PathRequest,
@@ -61,7 +62,7 @@ export function vectorPaths(request: PathRequest, found: readonly AccessPath[]):
     {
       access: {
         ...access,
-        wanted: order!.limit,
+        wanted: wantedHits(order!),
         within,
         where: comparisonsOf(request),
         filters: otherFiltersOf(request, access.index),

@@ -1,7 +1,8 @@
+import { isMovable } from '@themisdb/expression';
 import { arrayTypeOf, sqlError, types, type pg } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
-import { variablesOfPipeline } from '../../plan/variables.ts';
+import { expressionsOf, variablesOfPipeline } from '../../plan/variables.ts';
 import { mustBe, resolved, stackedArrays } from './coerce.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from '../context.ts';
 import { applyOperator, compareRows, isIn, mapElements, membershipKeys } from './operators.ts';
@@ -278,6 +279,13 @@ export function bindCondition(condition: pg.Node | undefined, site: Site): void 
     return void nodes.push(context.filter(test));
   }
   const select = bindSubselect(link, site);
+  // A function in FROM that returns one value makes at most one row, so its filters can be those of the outer query.
+  const isOneRow = select.nodes.every(
+    (node) =>
+      (node.type === 'let' || node.type === 'filter') && expressionsOf(node).every(isMovable),
+  );
+  if (isOneRow && !isNegated && site.clause === 'WHERE' && isCorrelated(select.nodes))
+    return void nodes.push(...select.nodes);
   if (!select.isRowByRow || !isCorrelated(select.nodes) || !select.nodes.some(hasEquality)) {
     const test = truthOf(exists(select, site), !isNegated);
     return void nodes.push(context.filter(test));

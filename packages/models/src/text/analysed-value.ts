@@ -99,7 +99,7 @@ export function* eachWord(
   onScalar?: (scalar: Value) => void,
 ): Generator<Word | number, void> {
   let next = 0;
-  const { marker } = analyzer.tokens;
+  const marker = analyzer.tokens.markerOf?.(value);
   if (marker !== undefined) yield { spelling: { term: marker }, position: 0 };
   const open = [
     [typeof value === 'string' ? value : (analyzer.tokens.textOf?.(value) ?? value)].values(),

@@ -61,7 +61,7 @@ export interface Tokenizer {
   /** If present, a value that is not a string is analyzed as this text. */
   readonly textOf?: (value: Value) => string;
   /** A term that every indexed value has before its tokens. A search text does not have it. */
-  readonly marker?: string;
+  readonly markerOf?: (value: Value) => string;
   /** Whether the lowest two bits of each position are a weight of a tsvector. */
   readonly hasWeights?: boolean;
 }

@@ -20,8 +20,9 @@ import type { Token, Tokenizer, TokenStream } from './analyzer.ts';
 import type { Pattern, PatternLeaf } from './leaf.ts';
 import { exactly, startingWith, type TermTest } from './term-test.ts';
 
-/** Every value has this term, so that a search without a required lexeme finds all rows. No lexeme can equal it. */
-const everyRow = '\0';
+/** Every value has one of these terms, so that a search without a required lexeme finds all rows. No lexeme can equal them. */
+const rowMarker = '\0';
+const nullVectorMarker = '\0null';
 
 function* lexemesOfText(text: string, config: string): Generator<Token | number, void> {
   let position = 0;
@@ -49,7 +50,8 @@ export function postgresTokenizer(config: string): Tokenizer {
   const tokens = (text: string): TokenStream =>
     config === 'tsvector' ? lexemesOfVector(text) : lexemesOfText(text, config);
   return Object.assign(tokens, {
-    marker: everyRow,
+    markerOf: (value: Value) =>
+      value === null && config === 'tsvector' ? nullVectorMarker : rowMarker,
     hasWeights: config === 'tsvector',
     textOf: (value: Value) => (value === null ? '' : documentText(value)),
   });
@@ -61,7 +63,7 @@ function testOf({ lexeme, isPrefix }: { lexeme: string; isPrefix: boolean }): Te
 
 /** Like `patternOfLexemes`, but excludes the values that fail the query's phrases, weights or negations. */
 export function patternOfQuery(query: string, { hasWeights }: Tokenizer): Pattern {
-  const pattern = patternOfLexemes(query);
+  const pattern = patternOfLexemes(query, [rowMarker]);
   const test = clausesOfQuery(query).isExact ? undefined : positionalTestOf(query);
   if (test === undefined) return pattern;
   const { leaves, needed } = pattern;
@@ -81,28 +83,38 @@ export function patternOfQuery(query: string, { hasWeights }: Tokenizer): Patter
   return { leaves: [...leaves, failures], needed };
 }
 
-/** A rank that depends only on the positions of some terms. */
+/** A rank that depends only on the positions of some terms, and on the length of the text. */
 export interface TermRank {
-  readonly terms: readonly string[];
-  of(positions: readonly (readonly number[])[]): number;
+  readonly tests: readonly TermTest[];
+  /** Overwrites `positions`. The length includes the marker. */
+  of(positions: Map<string, number[]>, length: number): number;
 }
 
 /** `ts_rank` or `ts_rank_cd`. The planner has made sure that the positions suffice. */
 export function termRankOf(call: RankCall, { hasWeights }: Tokenizer): TermRank {
-  const rank = positionalRankOf(call);
+  const rank = positionalRankOf(call, hasWeights === true);
   assert(rank !== undefined, 'the rank can be computed from positions');
   const occurrencesOf = (positions: readonly number[]): number[] =>
     hasWeights === true
-      ? positions.map((at) => occurrenceAt(at >> 2, at & 3))
+      ? (positions[0] === 0 ? [] : positions).map((at) => occurrenceAt(at >> 2, at & 3))
       : [...new Set(positions.slice(0, repeatsMax).map((at) => occurrenceAt(at)))];
-  return { terms: rank.lexemes, of: (positions) => rank.of(positions.map(occurrencesOf)) };
+  return {
+    tests: rank.terms.map(testOf),
+    of(positions, length) {
+      for (const [term, own] of positions) positions.set(term, occurrencesOf(own));
+      return rank.of(positions, length - 1);
+    },
+  };
 }
 
 /** Matches the values that have the lexemes which a tsquery requires. */
-export function patternOfLexemes(query: string): Pattern {
+export function patternOfLexemes(
+  query: string,
+  markers: readonly string[] = [rowMarker, nullVectorMarker],
+): Pattern {
   const { clauses } = clausesOfQuery(query);
   if (clauses.length === 0)
-    return { leaves: [{ type: 'terms', test: exactly([everyRow]) }], needed: 1 };
+    return { leaves: [{ type: 'terms', test: exactly(markers) }], needed: 1 };
   const leaves = clauses.flatMap((terms, item): PatternLeaf[] => {
     const alternatives = terms.map(
       (term) => ({ type: 'terms', test: testOf(term), item }) as const,

@@ -15,6 +15,9 @@ const queries: Readonly<Record<string, number>> = {
   [`SELECT body ${from.replace('x0', 'w1 or w2 or w3 or w4 or w5')} ORDER BY id DESC LIMIT 2`]: 2,
   [`SELECT meta ${from} AND id % «40» = 1`]: 10,
   [`SELECT ts_rank(words, q) ${from} ORDER BY 1 DESC LIMIT 10`]: 50,
+  [`SELECT ts_rank(words, q, 1) ${from} ORDER BY 1 DESC LIMIT 10`]: 50,
+  [`SELECT ts_rank(words, q) FROM posts, to_tsquery(«'x:*'») q WHERE words @@ q ORDER BY 1 DESC LIMIT 10`]: 50,
+  [`SELECT count(*) ${from.replace('x0', '-x1')}`]: 0,
   [`SELECT bm25(words, q) ${from} AND id % 20 = «4» ORDER BY 1 DESC LIMIT 10`]: 20,
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' < «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE 1 - (embedding <=> '[1,200]') >= «0.9999» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
@@ -94,7 +97,7 @@ test("a filter on the columns of an index follows the session's settings", () =>
 test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
   withSearchedTable(2, async ({ sql, search }) => {
     const prng = new Prng(1);
-    const word = (): string => prng.pick(['cat', 'dog', 'fox', 'the']);
+    const word = (): string => prng.pick(['cat', 'catfish', 'dog', 'fox', 'the']);
     const text = (): string => Array.from({ length: prng.between(1, 8) }, word).join(' ');
     const query = (depth: number): string =>
       depth === 0
@@ -109,10 +112,10 @@ test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
       );
     await sql.rows(`CREATE INDEX ON posts USING gin (${vectors[1]})`);
     const random = Array.from({ length: byEffort(3, 60, 600) }, () => query(prng.between(0, 2)));
-    for (const given of ['cat | dog', 'cat & dog', ...random])
+    for (const given of ['cat | dog', 'cat & dog', 'cat:* & dog', ...random])
       for (const vector of vectors) {
         const weights = prng.pick(['', "'{0.5, 0.1, 0.1, 0.3}', "]);
-        const flags = prng.pick(random.includes(given) ? ['', ', 1', ', 36'] : ['']);
+        const flags = prng.pick(random.includes(given) ? ['', ', 1', ', 2', ', 36'] : ['']);
         const rank = `${prng.pick(['ts_rank', 'ts_rank_cd'])}(${weights}${vector}, q${flags})`;
         const { recordsFetched } = await search(
           `SELECT ${rank} FROM posts, to_tsquery('english', «'${given}'») q WHERE ${vector} @@ q ORDER BY 1 DESC LIMIT 5`,

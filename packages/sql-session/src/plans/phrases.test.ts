@@ -34,7 +34,7 @@ test('a text index evaluates phrases, weights and negations', () =>
       'the',
       ...random,
     ])
-      for (const vector of ['v', a, `setweight(${a}, 'A')`, `${a} || ${b}`]) {
+      for (const vector of ['v', "coalesce(v, '')", a, `setweight(${a}, 'A')`, `${a} || ${b}`]) {
         const search = (table: string) =>
           measure(
             `SELECT id FROM ${table} WHERE ${vector} @@ to_tsquery('english', $1) ORDER BY id`,
@@ -44,7 +44,9 @@ test('a text index evaluates phrases, weights and negations', () =>
         expect(result, `${vector} @@ ${given}`).toBe((await search('plain')).result);
         // The null and the long text may need a recheck.
         if (vector === 'v' || vector === a)
-          expect(rowsRead, given).toBeLessThanOrEqual(Number(result.split(' ')[1]) + 2);
+          expect(rowsRead, given).toBeLessThanOrEqual(
+            Number(result.split(' ')[1]) + (vector === a ? 2 : 0),
+          );
       }
     await sql.rows('COMMIT');
   }));

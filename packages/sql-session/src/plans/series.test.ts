@@ -14,6 +14,7 @@ const atEnds = [
 ];
 
 const others = [
+  `SELECT host, time_bucket(«'1 hour'», time), first(value, time), last(value, time), max(value) FROM cpu GROUP BY 1, 2`,
   'SELECT DISTINCT ON (host) host, time FROM cpu WHERE value < «50» ORDER BY host, time DESC',
   'SELECT DISTINCT ON (host) host, time FROM cpu ORDER BY host, value DESC, time',
   'SELECT DISTINCT ON (value) value, time FROM cpu ORDER BY value, time',
@@ -45,6 +46,8 @@ test.each(byEffort([1], [1, 4]))(
           if (atEnds.includes(query)) expect.soft(rowsRead, text).toBeLessThanOrEqual(28);
         }
       }
+      const differing = `SELECT FROM cpu GROUP BY host, time_bucket('1 hour', time) HAVING first(time, time) <> min(time) OR last(time, time) <> max(time)`;
+      expect(await sql.rows(differing)).toEqual([]);
       // Only an expression over columns counts the values that no kernel has computed, and not below a Gather.
       if (shards > 1) return;
       const valuesWithoutKernel = async (key: string): Promise<number> => {

@@ -1,6 +1,6 @@
 /** `ts_rank` and `ts_rank_cd`. Applications compare ranks with thresholds, so each step rounds as in PostgreSQL. */
 import { compareStrings, isArray } from '@themisdb/base';
-import { spend, utcContext } from '../budget.ts';
+import { Budget, spend, utcContext } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import type { List } from '../types/containers.ts';
@@ -14,7 +14,15 @@ import {
   type Lexemes,
   type Occurrence,
 } from '../types/tsvector.ts';
-import { acceptsWeight, holds, lexemesFor, occurrencesOf, positivePart, termsOf } from './match.ts';
+import {
+  acceptsLexeme,
+  acceptsWeight,
+  holds,
+  lexemesFor,
+  occurrencesOf,
+  positivePart,
+  termsOf,
+} from './match.ts';
 
 const { fround } = Math;
 
@@ -29,7 +37,7 @@ interface Ranking {
 const seriesLimit = 1.64493406685;
 
 function byFrequency(
-  lists: readonly (readonly Occurrence[])[],
+  lists: Iterable<readonly Occurrence[]>,
   termCount: number,
   weigh: Ranking['weigh'],
 ): number {
@@ -176,6 +184,7 @@ function rankOfLexemes(
   weights: readonly number[],
   flags: number,
   context: SqlContext,
+  vectorLength?: number,
 ): number {
   const ranking = {
     query,
@@ -196,7 +205,8 @@ function rankOfLexemes(
           ranking.weigh,
         );
   if (flags === 0) return fround(rank);
-  const length = [...lexemes.values()].reduce((sum, each) => sum + Math.max(1, each.length), 0);
+  const length =
+    vectorLength ?? [...lexemes.values()].reduce((sum, each) => sum + Math.max(1, each.length), 0);
   const rounded = usesCovers ? Number : fround;
   const divisors = [
     (usesCovers ? Math.log : Math.log2)(length + 1),
@@ -220,17 +230,20 @@ export type RankCall = readonly [
 
 /** Computes the rank of a vector that matches the query, from the postings of an index. */
 export interface PositionalRank {
-  readonly lexemes: readonly string[];
-  /** Takes the occurrences of each lexeme. A lexeme without positions has the occurrence 0. */
-  of(occurrences: readonly (readonly Occurrence[])[]): number;
+  /** No lexeme matches two of these. */
+  readonly terms: readonly QueryTerm[];
+  /** Takes the lexemes that match the terms, in any order, and the number of all occurrences in the vector. */
+  of(lexemes: Lexemes, vectorLength: number): number;
 }
 
 /** The rank of one row cannot pause, and compares all pairs of occurrences. */
 const positionalTermsMax = 12;
 
-/** Returns undefined if the rank depends on more than the occurrences of the query's lexemes, or if the call fails. */
-export function positionalRankOf([usesCovers, given, text, flags]: RankCall):
-  PositionalRank | undefined {
+/** Returns undefined if the rank depends on more than the index knows, or if the call fails. */
+export function positionalRankOf(
+  [usesCovers, given, text, flags]: RankCall,
+  knowsLength: boolean,
+): PositionalRank | undefined {
   const query = treeOfQuery(text);
   const terms = termsOf(query);
   const isValid = (weight: unknown): boolean =>
@@ -239,32 +252,39 @@ export function positionalRankOf([usesCovers, given, text, flags]: RankCall):
     query === undefined ||
     positivePart(query) === undefined ||
     terms.length > positionalTermsMax ||
-    terms.some(({ isPrefix }) => isPrefix) ||
-    (flags & ~(4 | 32)) !== 0 ||
+    (flags & ~((knowsLength ? 1 | 2 : 0) | 4 | 32)) !== 0 ||
     (given !== null && (given.length !== 4 || !given.every(isValid)))
   )
     return undefined;
   const weights = checkedWeights(given ?? undefined);
-  const names = [...new Set(terms.map(({ lexeme }) => lexeme))].sort(compareStrings);
-  const isByFrequency = !usesCovers && flags === 0 && !usesProximity(query, names.length);
+  const includes = (wide: QueryTerm, narrow: QueryTerm): boolean =>
+    acceptsLexeme(wide, narrow.lexeme) && (wide.isPrefix || !narrow.isPrefix);
+  const widest = terms.filter(
+    (term, i) =>
+      !terms.some((other, k) => includes(other, term) && (k < i || !includes(term, other))),
+  );
+  const isByFrequency =
+    !usesCovers &&
+    flags === 0 &&
+    widest.length === terms.length &&
+    !usesProximity(query, terms.length);
   const weigh = (each: Occurrence): number => weights[weightOf(each)]!;
   return {
-    lexemes: names,
-    of(occurrences) {
-      if (isByFrequency)
-        return byFrequency(
-          occurrences.filter(({ length }) => length > 0),
-          names.length,
-          weigh,
-        );
-      const lexemes: Lexemes = new Map();
-      for (const [i, found] of occurrences.entries())
-        if (found.length > 0)
-          lexemes.set(
-            names[i]!,
-            found.filter((each) => each !== 0),
+    terms: widest,
+    of(found, vectorLength) {
+      const lexemes =
+        found.size > 1 ? new Map([...found].sort(([a], [b]) => compareStrings(a, b))) : found;
+      return isByFrequency
+        ? byFrequency(lexemes.values(), terms.length, weigh)
+        : rankOfLexemes(
+            usesCovers,
+            query,
+            lexemes,
+            weights,
+            flags,
+            new Budget(utcContext),
+            vectorLength,
           );
-      return rankOfLexemes(usesCovers, query, lexemes, weights, flags, utcContext);
     },
   };
 }

@@ -72,6 +72,19 @@ const widenReal: Conversion = (value) =>
 const narrowReal: Conversion = (value) =>
   typeof value === 'string' ? value : fromDouble(Math.fround(Number(value)));
 
+/** Like `each(narrowReal)`, in one loop over unboxed numbers. */
+const loadVector: Conversion = (stored, context) => {
+  if (!isArray(stored)) return stored;
+  const items = stored.slice();
+  for (let i = 0; i < items.length; i++) {
+    const item = items[i];
+    if (typeof item !== 'number' || Math.abs(item) > 2 ** 52)
+      return each(narrowReal)(stored, context);
+    items[i] = Math.fround(item);
+  }
+  return items;
+};
+
 function numericConversions(typmod: number): Conversions {
   const store: Conversion = (value) => decimalText(value as Decimal);
   const load: Conversion = (stored) => parseDecimal(String(stored as string));
@@ -184,7 +197,7 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
         column: { type: 'array' },
         isOrdered: false,
         store: each((item) => widenReal(narrowReal(item))),
-        load: each(narrowReal),
+        load: loadVector,
       };
     default:
       return {

@@ -10,6 +10,7 @@ import { invertWords } from './invert-words.ts';
 import {
   estimatedMax,
   type InvertedText,
+  type PositionReader,
   type SelectedWords,
   type WordSource,
 } from './inverted-text.ts';
@@ -111,10 +112,14 @@ export class IndexedText implements InvertedText {
       }
       yield* union.add(list);
     }
-    const positionsIn = (slot: number): number[] => {
+    const positionsIn: PositionReader = (slot, byTerm) => {
       const positions: number[] = [];
       forward.read(slot, (word, position) => {
-        if (terms.has(vocabulary.termOf(word)) || words.has(word)) positions.push(position);
+        if (!terms.has(vocabulary.termOf(word)) && !words.has(word)) return;
+        positions.push(position);
+        if (byTerm === undefined) return;
+        const term = vocabulary.terms.terms[vocabulary.termOf(word)]!;
+        if (byTerm.get(term)?.push(position) === undefined) byTerm.set(term, [position]);
       });
       return positions;
     };

@@ -25,8 +25,11 @@ export interface InvertedText {
 export interface SelectedWords {
   readonly postings: PostingList;
   /** Returns a function that lists the positions of the words in a document. Its calls must have ascending slots. */
-  positions(): Reads<(slot: number) => number[]>;
+  positions(): Reads<PositionReader>;
 }
+
+/** @param byTerm Receives the positions of each term. The analyzer must not keep several forms of a term. */
+export type PositionReader = (slot: number, byTerm?: Map<string, number[]>) => number[];
 
 export interface TextTotals {
   /** The number of documents that have words. */

@@ -4,7 +4,7 @@ import type { LeafMatcher, PhrasePart } from '../leaf.ts';
 import { hasSequence, phraseStarts } from '../occurrences.ts';
 import { exactly, type TermTest } from '../term-test.ts';
 import { IntersectionCursor, MinMatchCursor } from './cursor.ts';
-import type { InvertedText } from './inverted-text.ts';
+import type { InvertedText, PositionReader } from './inverted-text.ts';
 import { PostingList, PostingUnion, type PostingCursor } from './posting-list.ts';
 
 /**
@@ -40,7 +40,7 @@ export function* leafPostings(
 export interface Positioned {
   readonly cursors: readonly PostingCursor[];
   /** Returns the positions of the words of each test in a document. Its calls must have ascending slots. */
-  positionsIn(slot: number): number[][];
+  positionsIn(slot: number, byTerm?: Map<string, number[]>): number[][];
 }
 
 export function* positioned(
@@ -50,14 +50,14 @@ export function* positioned(
   meter: Meter,
 ): Reads<Positioned> {
   const cursors: PostingCursor[] = [];
-  const readers: ((slot: number) => number[])[] = [];
+  const readers: PositionReader[] = [];
   for (const test of tests) {
     const selected = yield* text.select(test, end, meter);
     cursors.push(selected.postings.open());
     readers.push(yield* selected.positions());
     if (meter.work(100)) yield;
   }
-  return { cursors, positionsIn: (slot) => readers.map((read) => read(slot)) };
+  return { cursors, positionsIn: (slot, byTerm) => readers.map((read) => read(slot, byTerm)) };
 }
 
 /**

@@ -6,6 +6,7 @@ import type { TermTest } from '../term-test.ts';
 import {
   estimatedMax,
   type InvertedText,
+  type PositionReader,
   type SelectedWords,
   type TextTotals,
   type WordSource,
@@ -200,7 +201,7 @@ export class StoredText implements InvertedText {
     return words.map((word) => (word.block < 0 ? word[part] : read.shift()!));
   }
 
-  *#positionsOf(words: readonly StoredWord[]): Reads<(slot: number) => number[]> {
+  *#positionsOf(words: readonly StoredWord[]): Reads<PositionReader> {
     const decoders: PostingDecoder[] = [];
     for (const some of inGroups(words)) {
       const postings = yield* this.#bytesOf(some, 'postings');
@@ -209,13 +210,16 @@ export class StoredText implements InvertedText {
     }
     const bySlot = new ScoreHeap();
     decoders.forEach((decoder, i) => decoder.next() && bySlot.push(i, decoder.slot));
-    return (slot) => {
+    const terms = words.map(nameOf);
+    return (slot, byTerm) => {
       const found: number[] = [];
       while (bySlot.lowest <= slot) {
         const i = bySlot.pop();
         const decoder = decoders[i]!;
+        const start = found.length;
         for (; decoder.slot <= slot; decoder.next())
           if (decoder.slot === slot) decoder.readPositions(found);
+        if (found.length > start) byTerm?.set(terms[i]!, found.slice(start));
         if (decoder.slot !== noSlot) bySlot.push(i, decoder.slot);
       }
       return decoders.length > 1 ? found.sort((a, b) => a - b) : found;

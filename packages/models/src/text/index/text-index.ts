@@ -12,7 +12,7 @@ import type {
   SlotSet,
   StoredRecord,
 } from '@themisdb/storage';
-import { runToCompletion, type Meter, type Steps } from '../../contract/meter.ts';
+import { runToCompletion, unmetered, type Meter, type Steps } from '../../contract/meter.ts';
 import type { RankCall } from '@themisdb/sql';
 import type { Analyzer } from '../analyzer.ts';
 import { termRankOf } from '../postgres-tokenizers.ts';
@@ -50,7 +50,7 @@ export const textIndex: IndexKind = {
     return { fields, ...plain, params: objectFrom({ analyzer }) };
   },
   segments: {
-    version: 2,
+    version: 3,
     create: (index) => new MemoryTextSegment(index),
     open: (index, blocks) =>
       new TextSegment(
@@ -160,10 +160,16 @@ class TextSegment implements SegmentIndex {
   #rankOf(text: Value, call: RankCall): number {
     const { tokens } = this.#analyzer;
     const rank = termRankOf(call, tokens);
-    const positions = new Map(rank.terms.map((term): [string, number[]] => [term, []]));
-    for (const token of tokens(tokens.textOf!(text)))
-      if (typeof token !== 'number') positions.get(token.term)?.push(token.position);
-    return rank.of([...positions.values()]);
+    const positions = new Map<string, number[]>();
+    let length = 1;
+    for (const token of tokens(tokens.textOf!(text))) {
+      if (typeof token === 'number') continue;
+      const { term, position } = token;
+      length++;
+      if (!rank.tests.some((test) => test.accepts(term, unmetered) === true)) continue;
+      if (positions.get(term)?.push(position) === undefined) positions.set(term, [position]);
+    }
+    return rank.of(positions, length);
   }
 
   protected *scoreOf(

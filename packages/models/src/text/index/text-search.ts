@@ -5,7 +5,6 @@ import { isWanted, type PatternLeaf } from '../leaf.ts';
 import type { TermRank } from '../postgres-tokenizers.ts';
 import type { Scorer } from '../score.ts';
 import { scorersOf } from '../score-text.ts';
-import { exactly } from '../term-test.ts';
 import { BestHits, type HitOrder } from './best-hits.ts';
 import {
   AllSlotsCursor,
@@ -210,12 +209,13 @@ export class TextSearch {
       equalValues(path, this.#query.rank!.path),
     );
     const { text } = this.#prepared.get(ranked!)!;
-    const tests = rank.terms.map((term) => exactly([term]));
-    const { positionsIn } = yield* positioned(tests, text, end, this.#meter);
+    const lengths = yield* text.lengths();
+    const { positionsIn } = yield* positioned(rank.tests, text, end, this.#meter);
     for (const found = this.#open(condition); found.slot < end; found.seek(found.slot + 1)) {
       const { slot } = found;
-      const positions = positionsIn(slot);
-      const score = rank.of(positions);
+      const byTerm = new Map<string, number[]>();
+      const positions = positionsIn(slot, byTerm);
+      const score = this.#visible.has(slot) ? rank.of(byTerm, lengths[slot]!) : -Infinity;
       if (score >= best.scoreMin && accepts(slot, score)) best.add({ slot, score });
       const count = positions.reduce((sum, { length }) => sum + length, 0);
       if (this.#meter.work(100 + 4 * count * count)) yield;

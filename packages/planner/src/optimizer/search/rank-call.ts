@@ -35,7 +35,11 @@ export function rankCallOf(
     filter !== undefined &&
     request.context.parameters.assume(
       'positional rank',
-      [call, ...operands.filter((each) => each !== vector)],
+      [
+        call,
+        literal(asAccess(vector!) !== undefined, span),
+        ...operands.filter((each) => each !== vector),
+      ],
       isPositional,
     );
   if (!isServed) return undefined;
@@ -66,10 +70,10 @@ function isSearchOf(
   );
 }
 
-function isPositional([call, ...operands]: readonly Known[]): boolean {
+function isPositional([call, isStored, ...operands]: readonly Known[]): boolean {
   return (
     call !== undefined &&
     !operands.includes(null) &&
-    positionalRankOf(call as unknown as RankCall) !== undefined
+    positionalRankOf(call as unknown as RankCall, isStored === true) !== undefined
   );
 }

@@ -83,11 +83,9 @@ function isPlainSearch([query]: readonly unknown[]): boolean {
   return typeof query === 'string' && clausesOfQuery(query).isExact;
 }
 
-/** A query that requires no lexeme also finds the rows whose tsvector is null. */
 function isDecidedByPositions([query]: readonly unknown[]): boolean {
   if (typeof query !== 'string') return false;
-  const { clauses, isExact } = clausesOfQuery(query);
-  return isExact || (clauses.length > 0 && positionalTestOf(query) !== undefined);
+  return clausesOfQuery(query).isExact || positionalTestOf(query) !== undefined;
 }
 
 export interface SearchedAttribute {

@@ -120,10 +120,12 @@ export function searchedTexts(vector: Expression, boost: number = 1): SearchedTe
   return texts.map((text) => ({ text: text!, config: config?.value ?? 'tsvector', boost }));
 }
 
-/** Concatenation and `setweight` change the positions and weights that the index has. */
+/** Concatenation and `setweight` change the positions and weights that the index has, and `coalesce` lets a null vector match. */
 function patternOf({ expression }: Typed, query: Typed, context: BindContext): Expression {
   const isAsIndexed =
-    searchedTexts(expression).length === 1 && operandsOf(expression, setWeight).length === 0;
+    searchedTexts(expression).length === 1 &&
+    operandsOf(expression, setWeight).length === 0 &&
+    operandsOf(expression, 'coalesce').length === 0;
   return objectOf([
     [isAsIndexed ? 'TSQUERY' : 'LEXEMES', coerce(query, types.tsquery, context).expression],
   ]);

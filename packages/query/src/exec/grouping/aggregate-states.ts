@@ -4,6 +4,7 @@ import {
   Constant,
   fieldsOf,
   grown,
+  nullNumber,
   Numbers,
   sequence,
   Struct,
@@ -18,6 +19,7 @@ import {
   valueBytes,
 } from '@themisdb/expression';
 import type { CollectNode } from '@themisdb/planner';
+import { builtIn } from '@themisdb/sql';
 import type { AggregateCode } from './aggregate-code.ts';
 import { mapRows } from '../map-rows.ts';
 import type { HeldMemory } from '../memory.ts';
@@ -79,6 +81,35 @@ function withoutRepeats(inputs: Vector, ids: Int32Array): [Vector, Int32Array] {
   if (codes === undefined) return [inputs, ids];
   const firsts = new Int32Array(firstPositions(codes));
   return [inputs.gather(firsts), firsts.map((row) => ids[row]!)];
+}
+
+const timeDirections = new Map([
+  [builtIn('first(anyelement, anycompatible)'), -1],
+  [builtIn('last(anyelement, anycompatible)'), 1],
+]);
+
+/** Of consecutive rows of one group, `first(value, time)` needs only the earliest, and `last` the latest. */
+function withoutLosers(
+  { sql }: AggregateCode,
+  inputs: Vector,
+  ids: Int32Array,
+): [Vector, Int32Array] {
+  const direction =
+    sql === undefined || sql.order !== undefined
+      ? undefined
+      : timeDirections.get(sql.routine.signature);
+  const times = inputs instanceof Struct ? inputs.fields[1] : undefined;
+  if (direction === undefined || !(times instanceof Numbers) || times.kind !== 'timestamp')
+    return [inputs, ids];
+  const { data } = times;
+  if (data.includes(nullNumber)) return [inputs, ids];
+  const rows: number[] = [];
+  for (let i = 0; i < ids.length; i++) {
+    if (i === 0 || ids[i] !== ids[i - 1]) rows.push(i);
+    else if (direction * (data[i]! - data[rows.at(-1)!]!) > 0) rows[rows.length - 1] = i;
+  }
+  const winners = new Int32Array(rows);
+  return [inputs.gather(winners), winners.map((row) => ids[row]!)];
 }
 
 /** COUNT_DISTINCT, with one table of the pairs of group and value. */
@@ -171,7 +202,11 @@ class Accumulators implements AggregateStates {
     const { stage } = this.#step;
     const { grows, ignoresRepeats, sortsBy } = this.#code;
     const isWhole = stage === 'whole';
-    const [inputs, ids] = ignoresRepeats ? withoutRepeats(allInputs, allIds) : [allInputs, allIds];
+    const [inputs, ids] = ignoresRepeats
+      ? withoutRepeats(allInputs, allIds)
+      : isWhole
+        ? [allInputs, allIds]
+        : withoutLosers(this.#code, allInputs, allIds);
     // Vectors are sorted all together, rather than by each accumulator.
     if (sortsBy !== undefined && !ignoresRepeats && stage !== 'partial' && inputs instanceof Struct)
       await this.spill();

@@ -84,7 +84,8 @@ export function makePointColumnScan(
               const end = Math.min(part.times.length, start + columnRowsMax);
               const slices = vectors.map((vector) => vector.slice(start, end));
               const batch = Columns.of([outer], end - start).with(registers, slices);
-              const isSmall = batch.length < thresholds.columnRowsMin;
+              // Rows cost more here than in a table, because each time has to be formatted.
+              const isSmall = 8 * batch.length < thresholds.columnRowsMin;
               yield* filterBatch(isSmall ? batch.rows() : batch, conditions, run);
             }
           }

@@ -37,6 +37,7 @@ const examples: Readonly<Record<string, string>> = {
   'optimize-count': 'FOR d IN docs COLLECT WITH COUNT INTO n RETURN n',
   'use-geo-index': 'FOR d IN docs FILTER GEO_DISTANCE(d.at, [0, 0]) < 200000 RETURN d.n',
   'use-geo-index-for-sort': 'FOR d IN docs SORT GEO_DISTANCE(d.at, [0, 0]) LIMIT 2 RETURN d.n',
+  'match-positive-scores': 'FOR d IN docs LET s = FULLTEXT(d.t, "b") FILTER s > 0 RETURN [d.n, s]',
   'use-text-index': 'FOR d IN docs FILTER PHRASE(d.t, "b") RETURN d.n',
   'use-text-index-for-sort': 'FOR d IN docs SORT FULLTEXT(d.t, "b") DESC LIMIT 2 RETURN d.n',
   'count-words-by-index': 'FOR d IN docs SORT FULLTEXT(d.t, "b"), d.n RETURN d.n',

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { byEffort } from '@themisdb/testing/effort';
+import { withCountingSql } from '../testing/rows-read.ts';
 import { withSearchedTable } from '../testing/searched-table.ts';
 
 const shardCounts = byEffort([4], [1, 4], [1, 4]);
@@ -50,11 +51,17 @@ test.each(shardCounts)('indexes serve a search however it is written, on %i shar
   }),
 );
 
+function codeBlocksIn(page: string, language: string): string[] {
+  const text = readFileSync(join(import.meta.dirname, '../../../../docs', page), 'utf8');
+  return [...text.matchAll(/```(\w+)\n(.*?)```/gs)]
+    .filter((block) => block[1] === language)
+    .map((block) => block[2]!);
+}
+
 /** The SELECT statements in the code blocks of a page that search. */
 function searchesIn(page: string): string[] {
-  const text = readFileSync(join(import.meta.dirname, '../../../../docs', page), 'utf8');
-  return [...text.matchAll(/```sql\n(.*?)```/gs)]
-    .flatMap(([, block]) => block!.split(';'))
+  return codeBlocksIn(page, 'sql')
+    .flatMap((block) => block.split(';'))
     .filter((each) => /^\s*(SELECT|WITH)/.test(each) && /@@|<=>|<->|ST_DWithin/.test(each));
 }
 
@@ -82,3 +89,63 @@ test('the searches in the documentation use their indexes with parameters', () =
       }
     }
   }));
+
+test.each(shardCounts)(
+  'searches in AQL use their indexes with parameters, on %i shards',
+  (shards) =>
+    withCountingSql(shards, async ({ sql, measure, env, open: { store } }) => {
+      const papers = await store.createCollection('default', {
+        name: 'papers',
+        model: 'vector',
+        vector: { field: 'embedding', dimension: 2 },
+      });
+      await store.createIndex(papers, { type: 'text', fields: ['text', 'title'] });
+      await store.createIndex(papers, { type: 'geo', fields: ['location'], geoJson: true });
+      await sql.rows(
+        'CREATE TABLE knows () USING edge',
+        'CREATE TABLE downloads () USING timeseries',
+        `INSERT INTO papers (_key, text, year, embedding, location)
+        SELECT coalesce(('{coffee,rain,king,man,woman,winter,football}'::text[])[g], 'k' || g), 'solar w' || g % 9, 1700 + g,
+          ARRAY[g, 200], ARRAY[g % 90, 50] FROM generate_series(1, 400) g`,
+      );
+      const run = async (query: string): ReturnType<typeof measure> => {
+        const params = { words: 'solar', q: [1, 200], here: [8, 50], since: 0 };
+        const text = `SELECT * FROM aql($$${query}$$, $1)`;
+        const measured = await measure(text, [JSON.stringify(params)]);
+        expect.soft(measured.result, query).toMatch(/^SELECT/);
+        expect.soft(measured.rowsScanned, query).toBe(0);
+        return measured;
+      };
+      for (const page of [
+        'reference/aql.md',
+        'tutorial/searching-texts.md',
+        'tutorial/nearest-vectors.md',
+        'tutorial/graphs-and-places.md',
+      ]) {
+        const searches = codeBlocksIn(page, 'aql').filter((block) =>
+          /FULLTEXT\(|SEARCH |APPROX_NEAR|GEO_DISTANCE/.test(block),
+        );
+        expect(searches, page).not.toEqual([]);
+        for (const query of searches)
+          await run(
+            query
+              .replace('.explain', '')
+              .replace(/(?<!@)\b(articles|novels|words|towns)\b/g, 'papers')
+              .replace(/(FULLTEXT\(n\.text, )[^)]+/g, '$1@words')
+              .replaceAll('[8.8, 53.08]', '@here')
+              .replace('0..49', '0..1'),
+          );
+      }
+      const matches = 'FOR d IN papers FILTER FULLTEXT(d.text, @words)';
+      for (const [query, recordsMax] of Object.entries({
+        [`${matches} COLLECT c = d.year % 3 AGGREGATE s = SUM(d.year) RETURN [c, s]`]: 0,
+        'FOR d IN papers LET s = FULLTEXT(d.text, "w1") FILTER s > @since SORT s DESC LIMIT 99 RETURN s': 45,
+        [`${matches} SORT d.year DESC LIMIT 10 RETURN d`]: 10,
+        [`${matches} FILTER d.year % 20 == 0 SORT FULLTEXT(d.text, @words) DESC LIMIT 10 RETURN d`]: 20,
+      })) {
+        await run(query);
+        await env.timers.sleep(1000);
+        expect.soft((await run(query)).recordsFetched, query).toBeLessThanOrEqual(recordsMax);
+      }
+    }),
+);

@@ -186,7 +186,7 @@ function isCountFor(node: PlanNode, { arguments: [counts] }: ScoreCall): node is
 }
 
 /** Whether a node is `FILTER score > 0`, which excludes non-matching rows. */
-function isAboveZero(node: PlanNode, score: ScoreCall, between: Pipeline): boolean {
+export function isAboveZero(node: PlanNode, score: ScoreCall, between: Pipeline): boolean {
   if (node.type !== 'filter' || node.condition.type !== 'Binary') return false;
   const { operator, left, right } = node.condition;
   if (operator !== '>' || right.type !== 'Number' || right.value < 0) return false;

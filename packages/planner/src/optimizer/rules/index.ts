@@ -13,6 +13,7 @@ import { lateDocumentMaterialization } from './late-document-materialization.ts'
 import { limitIntoScan } from './limit-into-scan.ts';
 import { limitWindows } from './limit-windows.ts';
 import { matchIndexedExpressions } from './match-indexed-expressions.ts';
+import { matchPositiveScores } from './match-positive-scores.ts';
 import { memoizeSubqueries } from './memoize-subqueries.ts';
 import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
@@ -48,6 +49,7 @@ export const normalizations: readonly Rule[] = [
   replaceCountWithJoin,
   simplifyOuterJoins,
   factorDisjunctions,
+  matchPositiveScores,
   moveFiltersUp,
   pushIntoDerived,
   readPartitionsInOrder,

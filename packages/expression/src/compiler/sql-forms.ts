@@ -277,8 +277,8 @@ export const sqlForms: Readonly<Record<FormName, CompileForm>> = {
     ),
   ),
   // The geo functions of AQL return null for an invalid shape.
-  'valid shapes': eager(([result, name]) => {
-    if (result !== null) return result!;
+  'valid shapes': eager(([result, name, hasOperands]) => {
+    if (result !== null || hasOperands === false) return result!;
     throw sqlError('22023', `an argument of ${name as string}() is not valid`, {
       hint: 'A shape is GeoJSON with longitudes and latitudes, and the rings of a polygon must not cross.',
     });

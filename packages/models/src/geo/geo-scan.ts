@@ -25,8 +25,8 @@ import { angle, earthRadius, type Vector } from './vector.ts';
  * - `withNull`: also yield the records that have no location.
  * - `nullsLast`: with `nearest`, yield those records last instead of first.
  *
- * The result may include false positives, which the query's filters remove. If a distance is measured
- * from an invalid location, every record is yielded.
+ * The result may include false positives, which the query's filters remove. If the requested location is
+ * invalid, every record is yielded.
  */
 export async function* geoScan(
   { nearest, shape, metres, byOutline, withNull, nullsLast }: Readonly<Record<string, Value>>,
@@ -34,10 +34,6 @@ export async function* geoScan(
 ): Records {
   const place = await source.compute((meter) => tryShapeInSteps(nearest ?? shape ?? null, meter));
   const bound = typeof metres === 'number' ? metres : undefined;
-  // Nothing touches an invalid shape. One record suffices for the query's filter to report it.
-  if (place === undefined && nearest === undefined && metres === undefined)
-    for await (const records of source.all())
-      if (records.length > 0) return yield records.slice(0, 1);
   if (place === undefined || (nearest === undefined && metres !== undefined && bound === undefined))
     return yield* source.all();
   if (withNull === true || (nearest !== undefined && nullsLast !== true))

@@ -99,7 +99,10 @@ export function polygonOf(given: Value, isLongitudeFirst: boolean, meter: Meter)
  * Caches parsed shapes by the identity of their coordinate arrays. Storage returns the same arrays for
  * as long as it caches a version of an entity, so a stored shape is parsed only once.
  */
-const known = new WeakMap<object, { readonly reading: Value; readonly shape: GeoShape }>();
+const known = new WeakMap<
+  object,
+  { readonly reading: Value; readonly shape: GeoShape | NotAShape }
+>();
 
 /**
  * @param reading Distinguishes different interpretations of the same coordinates, such as their
@@ -107,10 +110,18 @@ const known = new WeakMap<object, { readonly reading: Value; readonly shape: Geo
  */
 function* cached(key: object, reading: Value, prepare: () => Steps<GeoShape>): Steps<GeoShape> {
   const found = known.get(key);
-  if (found?.reading === reading) return found.shape;
-  const shape = yield* prepare();
-  known.set(key, { reading, shape });
-  return shape;
+  if (found?.reading === reading) {
+    if (found.shape instanceof NotAShape) throw found.shape;
+    return found.shape;
+  }
+  try {
+    const shape = yield* prepare();
+    known.set(key, { reading, shape });
+    return shape;
+  } catch (error) {
+    if (error instanceof NotAShape) known.set(key, { reading, shape: error });
+    throw error;
+  }
 }
 
 /** Limits the memory of a prepared shape, and the steps that cannot yield. */

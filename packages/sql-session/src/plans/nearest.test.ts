@@ -61,16 +61,21 @@ test("distances on a sphere use PostGIS's radius", () =>
     ).toEqual(['10007557|10007557|f']);
   }));
 
-test('a search for an invalid shape does not test every row', () =>
-  withCountingSql(1, async ({ sql, measure }) => {
+test('an invalid shape in a filter is an error, with and without an index', () =>
+  withCountingSql(1, async ({ sql }) => {
     await sql.rows(
-      'CREATE TABLE places AS SELECT ST_MakePoint(g / 100.0, 0)::geography AS at FROM generate_series(1, 1500) g',
-      'CREATE INDEX ON places USING gist (at)',
+      'CREATE TABLE places (at geography)',
+      "INSERT INTO places VALUES (NULL), ('POINT(0.9 0.5)')",
     );
-    const { result, rowsRead } = await measure(
-      'SELECT FROM places WHERE ST_Covers($1::geography, at)',
-      ['POLYGON((0 0, 1 1, 1 0, 0 1, 0 0))'],
-    );
-    expect(result).toMatch(/^SELECT 0/);
-    expect(rowsRead).toBeLessThan(1500);
+    for (let pass = 0; pass < 2; pass++) {
+      for (const filter of ['ST_Covers($1::geography, at)', 'ST_DWithin(at, $1::geography, 5)']) {
+        const text = `SELECT FROM places WHERE ${filter}`;
+        expect((await sql.outcome(text, ['POLYGON((0 0, 1 1, 1 0, 0 1, 0 0))'])).sqlstate).toBe(
+          '22023',
+        );
+        expect((await sql.outcome(text, ['POLYGON((0 0, 1 1, 1 0, 0 0))'])).tag).toBe('SELECT 1');
+        expect((await sql.outcome(text, [null])).tag).toBe('SELECT 0');
+      }
+      await sql.rows('CREATE INDEX ON places USING gist (at)');
+    }
   }));

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { sqlError } from '@themisdb/sql';
+import { TestConnection } from '../testing/sql-connection.ts';
 import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
 
 const graph = (vertices: number): string[] =>
@@ -141,4 +142,42 @@ test('a recursion looks up a few edges, and builds a hash table for many', () =>
     const { result, recordsFetched } = await measure(text, ['0']);
     expect(result).toMatch(/^SELECT 4001/);
     expect(recordsFetched).toBeLessThan(1100);
+  }));
+
+test('a transaction sees a link whose null end it has set', () =>
+  withCountingSql(1, async ({ sql, env }) => {
+    const text = "SELECT vertex->>'id' FROM traverse('e', 'v/0')";
+    await sql.rows(...graph(2), 'INSERT INTO e VALUES (0, NULL)', text);
+    await env.timers.sleep(1000);
+    expect(await sql.rows('BEGIN', 'UPDATE e SET b = 1', text)).toEqual(['1']);
+    await sql.rows('COMMIT');
+  }));
+
+test('unusual weights and depths give the right path, a warning or an error', () =>
+  withCountingSql(1, async ({ sql, open, env }) => {
+    await sql.rows(
+      ...graph(3),
+      'ALTER TABLE e ADD f float8 DEFAULT 1, ADD n numeric DEFAULT 1, ADD i interval',
+      'INSERT INTO e VALUES (0, 1), (1, 2)',
+      "INSERT INTO e VALUES (0, 2, 5, 'Infinity', 'Infinity')",
+    );
+    const client = new TestConnection(open);
+    const depthBy = (weight: string): Promise<string> =>
+      client.query(
+        `SELECT max(depth) FROM shortest_path('e', 'v/0', 'v/2', 'outbound', '${weight}')`,
+      );
+    for (const weight of ['f', 'f', 'n', 'n', 'w']) {
+      expect(client.notices).toEqual([]);
+      expect(await depthBy(weight)).toBe('2');
+      await env.timers.sleep(1000);
+    }
+    expect(JSON.stringify(client.notices)).toContain('has no w');
+    expect(await depthBy('i')).toBe('ERROR 42804');
+    expect(await depthBy('ww')).toBe('ERROR 42703');
+    await sql.rows("UPDATE e SET f = '-Infinity'");
+    expect(await depthBy('f')).toBe('ERROR 22023');
+    expect((await sql.outcome("SELECT FROM traverse('e', 'v/0', 1, $1)", [null])).tag).toBe(
+      'SELECT 0',
+    );
+    expect(await sql.rows("SELECT FROM traverse('e', 'v/0', NULL)")).toEqual([]);
   }));

@@ -218,7 +218,7 @@ function sourceOf(collection: CollectionInfo, span: Span, context: BindContext):
   throw context.error(
     'AQL_COLLECTION_TYPE',
     span,
-    `Collection ${collection.name} holds documents; a traversal follows the edges of an edge collection${collection.columns ? ', or the rows of a table with exactly two foreign keys, each to a primary key of one column' : ''}.`,
+    `Collection ${collection.name} holds documents; a traversal follows the edges of an edge collection${collection.columns ? ', or the rows of a table with exactly two foreign keys, each to a primary key of one column, of a type such as integer, text or uuid' : ''}.`,
     { collection: collection.name },
   );
 }

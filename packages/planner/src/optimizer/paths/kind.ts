@@ -3,6 +3,7 @@ import type { IndexInfo } from '@themisdb/catalog';
 import { isMovable, operandsOf } from '@themisdb/expression';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import { sortedValueOf } from '../../plan/nearness.ts';
+import { conjuncts } from '../../plan/rewrite.ts';
 import { show } from '../../plan/show.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
@@ -31,6 +32,7 @@ export function kindPaths(request: PathRequest): AccessPath[] {
       return [{ access, covered: [], sorted, rows, startupCost: costs.search, totalCost, uses }];
     };
     const [filtered] = filters
+      .flatMap((filter) => conjuncts(operandsOf(filter, 'valid shapes')[0] ?? filter))
       .flatMap((filter) => planner.forFilter?.(filter, scope) ?? [])
       .sort((a, b) => a.share - b.share);
     const key = order?.limit && order.keys[0];

@@ -43,6 +43,7 @@ const invisible: readonly Callee[] = [
   loadPointTime,
   storePointTime,
   'searched',
+  'valid shapes',
   'first',
   'collated',
   'single',

@@ -140,13 +140,11 @@ export function bindSpatialCall(
   const present = operands
     .filter(({ isNullable }) => isNullable)
     .map(({ expression }) => isNull(expression, false));
-  const value = form('case', [
-    joined('&&', present),
-    form('valid shapes', [call, literal(name)]),
-    literal(null),
-  ]);
+  const hasOperands = joined('&&', present);
+  const checked = form('valid shapes', [call, literal(name), hasOperands]);
+  const value = form('case', [hasOperands, checked, literal(null)]);
   const truth = (holds: boolean): Expression =>
-    holds ? joined('&&', [...present, call]) : binary('==', value, literal(false));
+    holds ? joined('&&', [...present, checked]) : binary('==', value, literal(false));
   return typed(value, result, operands, { truth: result === bool ? truth : undefined });
 }
 

@@ -3,6 +3,8 @@
 import { parse } from '@themisdb/aql';
 import { isObject, isThemisError, type Value } from '@themisdb/base';
 import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import { sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { holdsNumbers } from '@themisdb/storage';
 import { bindQuery } from '../../aql/bind.ts';
 import { checkCopies } from '../../aql/copies.ts';
 import { checkSize } from '../../aql/size.ts';
@@ -90,6 +92,9 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     ? written
     : (findRelation({ relname: relname!, ...(schemaname && { schemaname }) }, context.schema)
         ?.name ?? written);
+  const table = isGraph ? undefined : catalog.find(namespace, graph);
+  if (table?.sql?.partitioning !== undefined)
+    throw unsupported(`${name}() on a partitioned table`, 'Use WITH RECURSIVE.', location);
   const source = isGraph ? 'GRAPH @graph' : '@@edges';
   const directionAt = (i: number): string => {
     const direction = constantAt(i, 'outbound') as string;
@@ -141,6 +146,7 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     );
   const steps = { depth: types.int4, vertex: types.jsonb, edge: types.jsonb };
   if (name === 'shortest_path') {
+    if (values.length > 4) mustHaveWeight(table, constantAt(4) as string, location);
     const options = values.length > 4 ? 'OPTIONS { weightAttribute: @weight }' : '';
     const path = `FOR v, e IN ${directionAt(3)} SHORTEST_PATH @start TO @target ${source} ${options} RETURN [v, e]`;
     const text = `LET path = (${path}) FOR i IN 0..LENGTH(path) FILTER i < LENGTH(path) RETURN [i, path[i][0], path[i][1]]`;
@@ -150,11 +156,32 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     values[i] && (typeof values[i].constant === 'number' ? String(values[i].constant) : key);
   const depthMin = depthAt(2, '@min') ?? '1';
   const depths = `${depthMin}..${depthAt(3, '@max') ?? depthMin}`;
+  const ifNotNull = (depths.match(/@\w+/g) ?? [])
+    .map((depth) => `FILTER ${depth} != null `)
+    .join('');
   return rowsOf(
-    `FOR v, e, p IN ${depths} ${directionAt(4)} @start ${source} RETURN [LENGTH(p.edges), v, e]`,
+    `${ifNotNull}FOR v, e, p IN ${depths} ${directionAt(4)} @start ${source} RETURN [LENGTH(p.edges), v, e]`,
     {},
     steps,
   );
+}
+
+function mustHaveWeight(
+  table: CollectionInfo | undefined,
+  name: string,
+  location: number | undefined,
+): void {
+  if (table?.columns === undefined) return;
+  const column = table.columns.find((each) => each.name === name);
+  if (column === undefined)
+    throw sqlError('42703', `column "${name}" of relation "${sqlNameOf(table)}" does not exist`, {
+      location,
+    });
+  if (!holdsNumbers(column) && column.type !== 'json')
+    throw sqlError('42804', `the weight "${name}" must have a numeric type`, {
+      hint: 'Add a generated column that converts it.',
+      location,
+    });
 }
 
 /**

@@ -161,7 +161,7 @@ export class Expander {
         const added = isWeighted
           ? weightOf(edge, parent.vertex, weight, this.#run)
           : weight.otherwise;
-        if (mayLeadTo?.(target, parent, parent.weight + added) !== false)
+        if (added < Infinity && mayLeadTo?.(target, parent, parent.weight + added) !== false)
           steps.push(nextStep(parent, edge, added));
       }
       return steps;

@@ -8,4 +8,5 @@ export function warnOnce(run: Run, subject: string, message: string): void {
   if (subjects.has(subject)) return;
   warned.set(run, subjects.add(subject));
   run.context.warn('AQL_INVALID_ARGUMENT_TYPE', message);
+  run.context.session?.warn?.(message);
 }

@@ -19,6 +19,8 @@ const responseUnitsMax = 4_000_000;
  * its own limit.
  */
 const idBytesMax = 256 * 1024 * 1024;
+/** Stands for a foreign key that is null. */
+const noVertex = -1;
 
 /** The attributes that lists hold. */
 export interface AdjacencySource {
@@ -77,11 +79,10 @@ export class Adjacency {
     record.readPaths(this.#reader, values, 0);
     const fromId = vertexId(link?._from, values[0]!);
     const toId = vertexId(link?._to, values[1]!);
-    if (fromId === null || toId === null) return;
-    const from = this.#numberOf(fromId);
-    const to = this.#numberOf(toId);
-    this.#insert(2 * from, slot, to);
-    this.#insert(2 * to + 1, slot, from);
+    const from = fromId === null ? noVertex : this.#numberOf(fromId);
+    const to = toId === null ? noVertex : this.#numberOf(toId);
+    if (from !== noVertex) this.#insert(2 * from, slot, to);
+    if (to !== noVertex) this.#insert(2 * to + 1, slot, from);
     for (const [i, old] of this.#weights.entries()) {
       if (slot >= old.length) this.#weights[i] = grown(old, new Float64Array(2 * slot));
       const weight = edgeWeight(collection, weights[i]!, values[2 + i]!);
@@ -107,6 +108,8 @@ export class Adjacency {
         if (length > lengthMax) return undefined;
         for (let i = 0, at = this.#starts[list]!; i < length; i++, at += 2) {
           if (!isVisible(cells[at]!)) continue;
+          // An update can make such a row an edge, so a transaction has to read the row itself.
+          if (cells[at + 1] === noVertex) return undefined;
           const target = this.#ids[cells[at + 1]!]!;
           units += target.length;
           if (units > responseUnitsMax) return undefined;

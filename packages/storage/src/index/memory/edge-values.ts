@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { CollectionInfo, ColumnSpec, IndexInfo } from '@themisdb/catalog';
 import type { LinkColumn } from '../../contract/adjacency.ts';
 import { keyOfPrimaryKey } from '../../format/primary-key.ts';
 
@@ -10,12 +10,16 @@ export function vertexId(end: LinkColumn | undefined, value: Value): string | nu
   return `${idPrefix}${shardKeyAt === undefined ? (value as string) : keyOfPrimaryKey([value], shardKeyAt)}`;
 }
 
-/** The weight that a stored value stands for. A decimal column with many digits stores them as a string. */
+/** The weight that a stored value stands for. Columns store long decimals and infinities as strings, and a float's -Infinity as false. */
 export function edgeWeight({ columns }: CollectionInfo, attribute: string, stored: Value): Value {
-  if (typeof stored !== 'string') return stored;
+  if (typeof stored !== 'string' && stored !== false) return stored;
   const column = columns?.find(({ name }) => name === attribute);
-  const isDecimal = column?.type === 'decimal' || column?.sql?.type === 'numeric';
-  return isDecimal && Number.isFinite(Number(stored)) ? Number(stored) : stored;
+  const weight = stored === false ? -Infinity : Number(stored);
+  return column !== undefined && holdsNumbers(column) && !Number.isNaN(weight) ? weight : stored;
+}
+
+export function holdsNumbers({ type, sql }: ColumnSpec): boolean {
+  return type === 'int' || type === 'float' || type === 'decimal' || sql?.type === 'numeric';
 }
 
 /** Whether an index starts with the attribute and has exactly one entry per edge. */

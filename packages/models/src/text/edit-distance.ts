@@ -43,6 +43,40 @@ export function* isWithinEdits(
   return (isOpenEnded ? Math.min(...last) : last[b.length - a.length + max]!) <= max;
 }
 
+const prefixLengthMax = 8;
+const rowLength = 16;
+const distances = new Uint8Array((prefixLengthMax + 1) * rowLength).map(
+  (_, at) => (at % rowLength) + Math.floor(at / rowLength),
+);
+
+/** Returns the length of a short prefix of `word` that is more than `max` edits from every prefix of `target`, if there is one. */
+export function distantPrefixLength(
+  target: readonly number[],
+  word: string,
+  max: number,
+): number | undefined {
+  for (let i = 1; i <= Math.min(word.length, prefixLengthMax) && i + max < rowLength; i++) {
+    const unit = word.charCodeAt(i - 1);
+    if (unit === 0 || unit >> 11 === 0x1b) return undefined;
+    let least = i;
+    for (let j = 1; j <= target.length && j < rowLength; j++) {
+      const at = i * rowLength + j;
+      const above = at - rowLength;
+      let cost = Math.min(
+        distances[above - 1]! + (unit === target[j - 1] ? 0 : 1),
+        distances[above]! + 1,
+        distances[at - 1]! + 1,
+      );
+      if (i > 1 && j > 1 && unit === target[j - 2] && word.charCodeAt(i - 2) === target[j - 1])
+        cost = Math.min(cost, distances[above - rowLength - 2]! + 1);
+      distances[at] = cost;
+      least = Math.min(least, cost);
+    }
+    if (least > max) return i;
+  }
+  return undefined;
+}
+
 export function codePointsOf(text: string): number[] {
   return Array.from(text, (character) => character.codePointAt(0)!);
 }

@@ -1,7 +1,7 @@
 import { matchLike } from '@themisdb/sql';
 import type { Meter, Steps } from '../contract/meter.ts';
 import type { Spelling } from './analyzer.ts';
-import { codePointsOf, isWithinEdits } from './edit-distance.ts';
+import { codePointsOf, distantPrefixLength, isWithinEdits } from './edit-distance.ts';
 import { likeParts } from './wildcard.ts';
 
 /** A predicate on index terms. */
@@ -15,6 +15,8 @@ export interface TermTest {
   readonly prefix: string;
   /** Returns `Steps` instead of a boolean if the test may take long. */
   accepts(term: string, meter: Meter): boolean | Steps<boolean>;
+  /** Takes a rejected term, and may return a prefix of it with which no accepted term starts. */
+  readonly rejectedPrefixOf?: (term: string) => string | undefined;
   /** Also accepts the words whose written form passes this test. */
   readonly forms?: TermTest | undefined;
 }
@@ -77,6 +79,10 @@ export function withinEdits({ target, prefix, ...edits }: EditRange): TermTest {
   return {
     terms: undefined,
     prefix,
+    rejectedPrefixOf(term) {
+      const length = distantPrefixLength(wanted, term.slice(prefix.length), edits.max);
+      return length === undefined ? undefined : term.slice(0, prefix.length + length);
+    },
     accepts(term, meter) {
       // A character takes one or two UTF-16 code units.
       const unitsMax = prefix.length + 2 * (wanted.length + edits.max);

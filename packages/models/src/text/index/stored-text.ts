@@ -143,17 +143,27 @@ export class StoredText implements InvertedText {
   /** Passes the entries of one kind whose name a test accepts to `add`. */
   *#accept(
     tag: string,
-    test: Pick<TermTest, 'prefix' | 'accepts'>,
+    test: Pick<TermTest, 'prefix' | 'accepts' | 'rejectedPrefixOf'>,
     add: (word: StoredWord) => void,
     meter: Meter,
   ): Reads<void> {
     const start = tag + test.prefix;
+    const { dictionary } = this.#sections;
     for (const numbers of yield* this.#blocksFor(start))
-      for (const word of yield* this.#entries(numbers, start)) {
-        if (meter.work(4)) yield;
-        const result = test.accepts(nameOf(word), meter);
-        if (result === true || (result !== false && (yield* result))) add(word);
-      }
+      for (const { words } of yield* this.#blocks.cached(dictionary, numbers, decodeDictionary))
+        for (
+          let i = firstFrom(words.length, (n) => words[n]!.key >= start);
+          words[i]?.key.startsWith(start) === true;
+        ) {
+          if (meter.work(10)) yield;
+          const word = words[i++]!;
+          const result = test.accepts(nameOf(word), meter);
+          if (result === true || (result !== false && (yield* result))) add(word);
+          else {
+            const rejected = test.rejectedPrefixOf?.(nameOf(word));
+            if (rejected !== undefined) i = endOfPrefix(words, i, rejected);
+          }
+        }
   }
 
   /** Passes the entries whose key begins with `start` to `visit`, until it returns false. */
@@ -241,6 +251,13 @@ function firstFrom(end: number, holds: (i: number) => boolean): number {
     else low = middle + 1;
   }
   return low;
+}
+
+/** Skips the entries from `start` on that are of the same kind as the one before, and whose name has a prefix. */
+function endOfPrefix(words: readonly StoredWord[], start: number, prefix: string): number {
+  const key = words[start - 1]!.key.slice(0, 1 + prefix.length);
+  if (words[start]?.key.startsWith(key) !== true) return start;
+  return start + firstFrom(words.length - start, (n) => !words[start + n]!.key.startsWith(key));
 }
 
 function inGroups(words: readonly StoredWord[]): StoredWord[][] {

@@ -188,7 +188,10 @@ test('adjacency lists are evicted when they outgrow the memory, and return when 
       expect(await degreeAfter(400)).toBeUndefined();
       expect(await degreeAfter(1)).toBe(401);
       expect(await degreeAfter(2000)).toBeUndefined();
-      await store.truncateCollection(links);
+      await write(store, async (t) => {
+        for await (const records of t.scan(links))
+          for (const { uuid } of records) await t.remove(links, uuid);
+      });
       await degreeAfter(1);
       expect(await degreeAfter(1)).toBe(2);
     },

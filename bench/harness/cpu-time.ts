@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
+import { sum } from './percentiles.ts';
 
 const ticksPerSecond = 100;
 
@@ -20,4 +21,11 @@ export function familyCpuSeconds(pid: number): number {
     if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')) return 0;
     throw error;
   }
+}
+
+/** The CPU time of all threads of a process, at the scheduler's resolution. */
+export function cpuMs(pid: number): number {
+  const nanos = (task: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'));
+  return sum(readdirSync(`/proc/${pid}/task`).map(nanos)) / 1e6;
 }

@@ -28,9 +28,9 @@ const plotted: readonly Case[] = [
   ...headlines,
   ['Write a document', 'durable-write', 'one request each'],
   ['Analytics (TPC-H), first run', 'tpch', 'first runs'],
-  ['Graph, three hops', 'traversal', '3 hops'],
-  ['Vectors, 128 dimensions', 'vector-search', '128 dimensions'],
-  ['Vectors, 768 dimensions', 'vector-search', '768 dimensions'],
+  ['Graph, three hops in AQL', 'traversal', '3 hops, AQL'],
+  ['Nearest vectors', 'vector-search', 'ten nearest', 'pgvector'],
+  ['Nearest vectors of one topic', 'vector-search', 'one topic, 6 %', 'pgvector'],
 ];
 
 const topics: readonly Topic[] = [
@@ -80,15 +80,20 @@ const topics: readonly Topic[] = [
   },
   {
     title: 'Graphs, vectors, texts, series and places',
-    text: 'Queries run singly. PostgreSQL uses recursive SQL, pgvector and PostGIS. VictoriaMetrics acknowledges points before they are on disk.',
+    text: 'CPU time of SQL with parameters, on WordNet, a million flights and 42,000 postal codes. tantivy, Kuzu and DuckDB run as libraries with one thread. VictoriaMetrics acknowledges points before they are on disk. [Some forms cost much more](explanation/slow-searches.md).',
     cases: [
-      ['Graph, two hops', 'traversal', '2 hops'],
-      ['Graph, three hops', 'traversal', '3 hops'],
-      ['Nearest vectors, 128 dimensions', 'vector-search', '128 dimensions'],
-      ['Nearest vectors, 768 dimensions', 'vector-search', '768 dimensions'],
-      ['The ten best texts', 'text-search', 'ten best, all words'],
+      ['Ten best texts by BM25', 'text-search', 'ten best, all words'],
+      ['Ten best texts by `ts_rank`', 'text-search', 'ten best by ts_rank'],
+      ['Text index of four times its cache', 'large-text-index', 'ten best'],
+      ['Ten nearest vectors', 'vector-search', 'ten nearest'],
+      ['Ten nearest vectors of one topic', 'vector-search', 'one topic, 6 %'],
+      ['Vector index of four times its cache', 'large-vector-index', 'ten nearest'],
+      ['Vertices within three hops', 'traversal', '3 hops'],
+      ['Weighted shortest path', 'traversal', 'weighted path'],
+      ['Weekly averages of all series', 'series-queries', 'weekly averages by tag'],
+      ['Last point of each series', 'series-queries', 'last point of each series'],
       ['Write points of a series', 'time-series', 'write'],
-      ['The ten nearest places', 'geo', 'the ten nearest'],
+      ['Ten nearest places', 'geo', 'ten nearest'],
     ],
   },
   {
@@ -158,8 +163,8 @@ function compare([label, workload, what, system]: Case): Comparison[] {
   return result === undefined ? [] : [{ label, workload, result, peer }];
 }
 
-function withPostgres([label, workload, what]: Case): Comparison[] {
-  return compare([label, workload, what, 'PostgreSQL']).filter(({ peer }) => peer !== undefined);
+function withPostgres([label, workload, what, system = 'PostgreSQL']: Case): Comparison[] {
+  return compare([label, workload, what, system]).filter(({ peer }) => peer !== undefined);
 }
 
 /** The cases that the page leaves out because they have no stored result. */

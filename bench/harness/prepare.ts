@@ -1,5 +1,5 @@
 import { makeDocument } from '@themisdb/testing/bulk-rows';
-import { createReadStream, existsSync, writeFileSync } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ThemisClient } from '@themisdb/client';
 import { writeJsonl } from './documents.ts';
@@ -39,26 +39,6 @@ export function prepareSmall(context: SharedContext): Promise<void> {
     await pool.query('DROP TABLE load');
     await pool.query('ANALYZE small');
   });
-}
-
-/**
- * Imports documents into an existing collection, and into a new table of the same name with the given
- * columns of `doc`.
- */
-export async function loadBoth(
-  { themis, postgres, folder }: SharedContext,
-  name: string,
-  documents: readonly object[],
-  columns: string,
-): Promise<void> {
-  const path = join(folder, `${name}.jsonl`);
-  writeFileSync(path, documents.map((document) => `${JSON.stringify(document)}\n`).join(''));
-  const { created } = await themis.client.collection(name).import(readFile(path));
-  if (created !== documents.length) throw new Error(`loaded only ${created} documents`);
-  if (postgres === undefined) return;
-  await postgres.pool.query('CREATE UNLOGGED TABLE load (doc jsonb)');
-  postgres.copyFile('load', path);
-  await postgres.pool.query(`CREATE TABLE ${name} AS SELECT ${columns} FROM load; DROP TABLE load`);
 }
 
 /** Creates a collection with `rows` documents and no further indexes. */

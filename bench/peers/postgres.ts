@@ -55,14 +55,3 @@ export async function mustStartPostgres(
   if (postgres === undefined) throw new Error('this workload needs PostgreSQL');
   return postgres;
 }
-
-/** Loads an extension. If it is not installed, prints the reason and returns false. */
-export async function hasExtension({ pool }: Postgres, name: string): Promise<boolean> {
-  try {
-    await pool.query(`CREATE EXTENSION IF NOT EXISTS ${name}`);
-    return true;
-  } catch {
-    console.error(`  PostgreSQL lacks the extension ${name}: measured without it.`);
-    return false;
-  }
-}

@@ -28,7 +28,8 @@ import { relevance } from './models/relevance.ts';
 import { textSearch } from './models/text-search.ts';
 import { timeSeries } from './models/time-series.ts';
 import { traversal } from './models/traversal.ts';
-import { vectorFilter } from './models/vector-filter.ts';
+import { largeTextIndex, largeVectorIndex } from './models/large-indexes.ts';
+import { seriesQueries } from './models/series-queries.ts';
 import { vectorSearch } from './models/vector-search.ts';
 import { backup } from './operations/backup.ts';
 import { growth } from './operations/growth.ts';
@@ -88,8 +89,10 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     textSearch,
     timeSeries,
     traversal,
-    vectorFilter,
+    seriesQueries,
     vectorSearch,
+    largeTextIndex,
+    largeVectorIndex,
     clientRouting,
     failover,
     forwarding,
@@ -122,7 +125,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
 
 /** What `npm run bench` runs without names. It needs no other program, and must end within five minutes. */
 export const shortRun: CommandLine = {
-  names: ['point-read', 'durable-write', 'import', 'scan', 'lookup', 'join', 'traversal'],
+  names: ['point-read', 'durable-write', 'import', 'scan', 'lookup', 'join'],
   rows: 100_000,
   seconds: 2,
 };

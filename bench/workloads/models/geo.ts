@@ -1,56 +1,92 @@
-import { Prng } from '@themisdb/base';
-import { hasExtension } from '../../peers/postgres.ts';
-import type { SharedContext, SharedWorkload } from '../../harness/workload.ts';
-import { loadBoth } from '../../harness/prepare.ts';
-import { runPair } from '../../harness/queries.ts';
+import { readFileSync } from 'node:fs';
+import type { Workload } from '../../harness/workload.ts';
+import { compare, comparison, copy, datasetPath, sample, writeCsv } from './comparison.ts';
 
-const centreCount = 500;
-const metres = 5_000;
-/** PostGIS uses a slightly larger Earth radius than AQL. */
-const postgisMetres = (metres * 6_371_008.7714) / 6_371_000;
+const centre = 'ST_MakePoint($1, $2)::geography';
 
-export const geo: SharedWorkload = {
-  name: 'geo',
-  title: 'points in central Europe beside PostGIS, one query at a time',
-  async *runShared(given) {
-    const hasPeer = given.postgres !== undefined && (await hasExtension(given.postgres, 'postgis'));
-    const context = hasPeer ? given : { ...given, postgres: undefined };
-    const prng = new Prng(12);
-    const place = (): { x: number; y: number } => ({
-      x: 5 + 10 * prng.float(),
-      y: 45 + 10 * prng.float(),
-    });
-    await prepare(
-      context,
-      Array.from({ length: context.rows }, (_, n) => ({ n, ...place() })),
-    );
-    const centres = Array.from({ length: centreCount }, place);
-    const common = {
-      values: (n: number) => centres[n % centreCount]!,
-      warmUp: centreCount,
-    };
-    const nearest = await runPair(context, {
-      ...common,
-      what: 'the ten nearest',
-      aql: 'FOR p IN places SORT DISTANCE(p.y, p.x, @y, @x) LIMIT 10 RETURN p.n',
-      sql: 'SELECT n FROM places ORDER BY place <-> ST_Point($1, $2)::geography LIMIT 10',
-    });
-    const within = await runPair(context, {
-      ...common,
-      what: `all within ${metres} m`,
-      aql: `FOR p IN places FILTER DISTANCE(p.y, p.x, @y, @x) <= ${metres} SORT p.n RETURN p.n`,
-      sql: `SELECT n FROM places WHERE ST_DWithin(place, ST_Point($1, $2)::geography, ${postgisMetres}, false) ORDER BY n`,
-    });
-    yield* nearest;
-    yield* within;
+export const geo: Workload = comparison(
+  { name: 'geo', title: 'the postal codes and counties of the United States, beside PostGIS' },
+  async function* (context, systems) {
+    const lines = readFileSync(datasetPath('zipcodes.csv'), 'utf8').trim().split('\n').slice(1);
+    const places = lines.map((line) => line.split(','));
+    const setup = [
+      'CREATE EXTENSION postgis',
+      'CREATE TABLE places (zip text PRIMARY KEY, location geography)',
+      'CREATE TABLE counties (id int PRIMARY KEY, area geography)',
+      copy(
+        'places',
+        writeCsv(
+          context,
+          'places',
+          places.map(([zip, y, x]) => [zip, `POINT(${x} ${y})`]),
+        ),
+      ),
+      copy('counties', writeCsv(context, 'counties', [...counties().entries()])),
+      'CREATE INDEX ON places USING gist (location)',
+    ];
+    const runs = sample(places, 100).map(([, y, x]) => [x, y]);
+    yield* compare(context, await systems.themis(setup), await systems.postgres('PostGIS', setup), [
+      {
+        what: 'ten nearest',
+        sql: `SELECT zip FROM places ORDER BY location <-> ${centre}, zip LIMIT 10`,
+        runs,
+      },
+      {
+        what: 'within 20 km',
+        sql: `SELECT zip FROM places WHERE ST_DWithin(location, ${centre}, 20000)`,
+        runs,
+      },
+      {
+        what: 'join with 275 counties',
+        sql: 'SELECT id, count(*) FROM counties JOIN places ON ST_Covers(area, location) WHERE id % 10 = $1 GROUP BY id',
+        runs: [[0], [1], [2]],
+      },
+    ]);
   },
-};
+);
 
-async function prepare(context: SharedContext, documents: readonly object[]): Promise<void> {
-  const places = await context.themis.client.createCollection({ name: 'places' });
-  await places.createIndex({ type: 'geo', fields: ['y', 'x'] });
-  const point = `ST_Point((doc->>'x')::float8, (doc->>'y')::float8)::geography`;
-  await loadBoth(context, 'places', documents, `(doc->>'n')::int AS n, ${point} AS place`);
-  await context.postgres?.pool.query('CREATE INDEX ON places USING gist (place)');
-  await context.postgres?.pool.query('VACUUM ANALYZE places');
+type Position = readonly [x: number, y: number];
+
+interface Topology {
+  readonly transform: Record<'scale' | 'translate', Position>;
+  /** Each position is relative to the previous one. */
+  readonly arcs: Position[][];
+  readonly objects: { counties: { geometries: { type: string; arcs: number[][] }[] } };
+}
+
+/** The outlines of the counties that are a simple polygon, as WKT. */
+function counties(): string[] {
+  const { transform, arcs, objects } = JSON.parse(
+    readFileSync(datasetPath('us-10m.json'), 'utf8'),
+  ) as Topology;
+  const { scale, translate } = transform;
+  const lines = arcs.map((arc) => {
+    let x = 0;
+    let y = 0;
+    return arc.map(([dx, dy]) => {
+      x += dx;
+      y += dy;
+      return `${x * scale[0] + translate[0]} ${y * scale[1] + translate[1]}`;
+    });
+  });
+  return objects.counties.geometries
+    .filter(({ type }) => type === 'Polygon')
+    .map((county) =>
+      county.arcs[0]!.flatMap((n) => (n < 0 ? lines[~n]!.toReversed() : lines[n]!).slice(1)),
+    )
+    .filter((ring) => ring.length > 3 && !crossesItself(ring) && new Set(ring).size === ring.length)
+    .map((ring) => `POLYGON((${[...ring, ring[0]].join()}))`);
+}
+
+/** The outlines are simplified, which has left a few of them invalid. */
+function crossesItself(ring: readonly string[]): boolean {
+  const points = ring.map((point) => point.split(' ').map(Number) as [number, number]);
+  const at = (i: number): Position => points[i % points.length]!;
+  const side = (edge: number, [x, y]: Position): number => {
+    const [[ax, ay], [bx, by]] = [at(edge), at(edge + 1)];
+    return (bx - ax) * (y - ay) - (by - ay) * (x - ax);
+  };
+  const divides = (edge: number, other: number): boolean =>
+    side(edge, at(other)) * side(edge, at(other + 1)) < 0;
+  return points.some((_, i) => points.some((__, k) => divides(i, k) && divides(k, i)));
 }

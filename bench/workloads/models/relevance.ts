@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Context, Result, Workload } from '../../harness/workload.ts';
 import { startPostgres } from '../../peers/postgres.ts';
-import { startTantivy } from '../../peers/tantivy.ts';
+import { isInstalled, startLibrary } from '../../peers/library.ts';
 import { startThemis } from '../../harness/themis.ts';
 
 interface Corpus {
@@ -94,11 +94,12 @@ async function* measureThemis(corpus: Corpus, context: Context): AsyncIterable<R
 async function* measureTantivy(corpus: Corpus, path: string): AsyncIterable<Result> {
   const { documents } = corpus;
   writeFileSync(path, documents.map(({ _key, text }) => JSON.stringify({ _key, text })).join('\n'));
-  const tantivy = await startTantivy(path);
-  if (tantivy === undefined) return;
-  yield* await measure(corpus, 'tantivy', (words) => tantivy.search(words)).finally(() =>
-    tantivy.stop(),
-  );
+  if (!isInstalled('tantivy'))
+    return console.error('  tantivy is not installed: measured without it.');
+  const tantivy = startLibrary('tantivy', path);
+  const search = async (words: string): Promise<string[]> =>
+    (await tantivy.query('OR', [words])).map(String);
+  yield* await measure(corpus, 'tantivy', search).finally(() => tantivy.stop());
 }
 
 async function* measurePostgres(corpus: Corpus, folder: string): AsyncIterable<Result> {

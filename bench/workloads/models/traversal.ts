@@ -1,62 +1,82 @@
-import { Prng } from '@themisdb/base';
-import type { SharedContext, SharedWorkload } from '../../harness/workload.ts';
-import { loadBoth, untilIndexLoaded } from '../../harness/prepare.ts';
-import { runPair } from '../../harness/queries.ts';
+import { synsets } from '../../harness/definitions.ts';
+import type { Workload } from '../../harness/workload.ts';
+import { compare, comparison, copy, sample, writeCsv } from './comparison.ts';
 
-const edgesPerVertex = 10;
+const threeHops = `SELECT count(DISTINCT vertex->>'id') FROM traverse('links', 'synsets/' || $1, 0, 3)`;
+const recursive = `WITH RECURSIVE reached (id, depth) AS (
+    SELECT $1::int, 0 UNION SELECT target, depth + 1 FROM reached JOIN links ON source = id WHERE depth < 3)
+  SELECT count(DISTINCT id) FROM reached`;
+const ends = "'links', 'synsets/' || $1, 'synsets/' || $2";
 
-export const traversal: SharedWorkload = {
-  name: 'traversal',
-  title:
-    'vertices within some hops of a start, in a graph with skewed degrees, one query at a time',
-  async *runShared(context) {
-    const vertices = Math.ceil(context.rows / edgesPerVertex);
-    await prepare(context, vertices);
-    for (const [hops, starts] of [
-      [2, 1000],
-      [3, 100],
-    ] as const) {
-      const pair = await runPair(context, {
-        what: `${hops} hops`,
-        aql: `FOR v IN 1..${hops} OUTBOUND @start follows OPTIONS { order: "bfs", uniqueVertices: "global" }
-          COLLECT WITH COUNT INTO n RETURN n`,
-        sql: `WITH RECURSIVE reached(id, depth) AS (
-            SELECT $1::text COLLATE "C", 0
-            UNION SELECT target, depth + 1 FROM reached JOIN follows ON source = id WHERE depth < ${hops})
-          SELECT count(DISTINCT id)::int - 1 FROM reached`,
-        values: (n) => ({ start: `people/${((1 + (n % starts)) * 7919) % vertices}` }),
-        warmUp: starts,
-      });
-      yield* pair;
-    }
+export const traversal: Workload = comparison(
+  {
+    name: 'traversal',
+    title: 'the relations of WordNet as a table of links, beside Kuzu and PostgreSQL',
   },
-};
+  async function* (context, systems) {
+    const all = synsets();
+    const vertices = writeCsv(
+      context,
+      'synsets',
+      all.map(({ word }, id) => [id, word]),
+    );
+    // A step costs the length of the definition that it leads to.
+    const edges = writeCsv(
+      context,
+      'links',
+      all.flatMap(({ related }, id) => related.map((to) => [id, to, all[to]!.definition.length])),
+    );
+    const setup = [
+      'CREATE TABLE synsets (id int PRIMARY KEY, word text)',
+      'CREATE TABLE links (source int, target int, weight int)',
+      copy('synsets', vertices),
+      copy('links', edges),
+      ...['source', 'target'].flatMap((end) => [
+        `CREATE INDEX ON links (${end})`,
+        `ALTER TABLE links ADD FOREIGN KEY (${end}) REFERENCES synsets`,
+      ]),
+    ];
+    const own = await systems.themis(setup);
+    const kuzu = systems.library('Kuzu');
+    await kuzu.query('CREATE NODE TABLE S (id INT64 PRIMARY KEY, word STRING)');
+    await kuzu.query('CREATE REL TABLE L (FROM S TO S, weight INT64)');
+    await kuzu.query(`COPY S FROM '${vertices}' (header = false)`);
+    await kuzu.query(`COPY L FROM '${edges}' (header = false)`);
 
-async function prepare(context: SharedContext, vertices: number): Promise<void> {
-  const { themis, postgres, rows } = context;
-  const edgeDefinitions = [{ collection: 'follows', from: ['people'], to: ['people'] }];
-  await themis.client.createGraph({ name: 'social', edgeDefinitions });
-  const prng = new Prng(7);
-  // Degrees follow a power law: of a million edges, 3,000 leave the first vertex and 5 the last.
-  const end = (): string => `people/${Math.floor(prng.float() ** 2 * vertices)}`;
-  const people = Array.from({ length: vertices }, (_, i) => ({ _key: String(i) }));
-  const follows = Array.from({ length: rows }, () => ({ _from: end(), _to: end() }));
-  await loadBoth(context, 'people', people, `doc->>'_key' AS id`);
-  await loadBoth(
-    context,
-    'follows',
-    follows,
-    `(doc->>'_from') COLLATE "C" AS source, (doc->>'_to') COLLATE "C" AS target`,
-  );
-  await postgres?.pool.query('CREATE INDEX ON follows (source) INCLUDE (target)');
-  await postgres?.pool.query('VACUUM ANALYZE follows');
-
-  // Traversals make the server load its adjacency lists.
-  const began = performance.now();
-  await themis.client
-    .query(`FOR p IN people LIMIT ${Math.ceil(vertices / 50)} FOR v IN OUTBOUND p follows RETURN 1`)
-    .all();
-  const megabytes = Math.round((await untilIndexLoaded(context, 'follows')) / 1e6);
-  const seconds = ((performance.now() - began) / 1000).toFixed(1);
-  console.error(`  ThemisDB: adjacency lists of ${megabytes} MB loaded in ${seconds} s`);
-}
+    const hubs = [...all.keys()].filter((id) => all[id]!.related.length > 100);
+    const starts = sample(hubs, 10).map((id) => [id]);
+    // The first 80,000 are nouns, which are all connected.
+    const pairs = starts.map((_, i) => [1000 + 3001 * i, 79_000 - 4001 * i]);
+    yield* compare(context, own, kuzu, [
+      {
+        what: '3 hops',
+        sql: threeHops,
+        peerQuery: 'MATCH (a:S {id: $1})-[:L* SHORTEST 1..3]->(b:S) RETURN count(b.id) + 1',
+        runs: starts,
+      },
+      {
+        what: 'shortest path',
+        sql: `SELECT max(depth) FROM shortest_path(${ends})`,
+        peerQuery: 'MATCH (a:S {id: $1})-[e:L* SHORTEST 1..30]->(b:S {id: $2}) RETURN length(e)',
+        runs: pairs,
+      },
+      {
+        what: 'weighted path',
+        sql: `SELECT sum((edge->>'weight')::int) FROM shortest_path(${ends}, 'outbound', 'weight')`,
+        peerQuery: 'MATCH (a:S {id: $1})-[e:L* WSHORTEST(weight)]->(b:S {id: $2}) RETURN cost(e)',
+        runs: pairs,
+      },
+    ]);
+    yield* compare(context, own, await systems.postgres('PostgreSQL', setup), [
+      { what: '3 hops, traverse()', sql: threeHops, peerQuery: recursive, runs: starts },
+      {
+        what: '3 hops, AQL',
+        sql: `SELECT * FROM aql('FOR v IN 0..3 OUTBOUND @start links OPTIONS { order: "bfs", uniqueVertices: "global" }
+          COLLECT WITH COUNT INTO n RETURN n', jsonb_build_object('start', 'synsets/' || $1))`,
+        peerQuery: recursive,
+        runs: starts,
+      },
+      { what: '3 hops, WITH RECURSIVE', sql: recursive, runs: starts },
+    ]);
+  },
+);

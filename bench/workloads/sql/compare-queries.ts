@@ -1,5 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
 import pg from 'pg';
+import { cpuMs } from '../../harness/cpu-time.ts';
 import { inTurn, sum } from '../../harness/percentiles.ts';
 import { ours, type Result } from '../../harness/workload.ts';
 
@@ -79,11 +79,4 @@ export function geometricMean(ratios: readonly number[]): number {
 
 export function relative(what: string, ratio: number, system = 'PostgreSQL'): Result[] {
   return [ours(what, ratio, '× CPU'), { system, what, value: 1, unit: '× CPU' }];
-}
-
-/** The CPU time of all threads of a process, at the scheduler's resolution. */
-function cpuMs(pid: number): number {
-  const nanos = (task: string): number =>
-    Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'));
-  return sum(readdirSync(`/proc/${pid}/task`).map(nanos)) / 1e6;
 }

@@ -1,0 +1,97 @@
+import { definitions, searches } from '../../harness/definitions.ts';
+import { sqlUrlOf } from '../../harness/programs.ts';
+import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
+import {
+  agreement,
+  comparison,
+  connect,
+  copy,
+  measure,
+  writeCsv,
+  type Case,
+  type Systems,
+} from './comparison.ts';
+import { embed, linesOf } from './vector-search.ts';
+
+/** The smallest node has 32 MiB for its indexes, and keeps a sixth of that for merges. */
+const smallNode = { memoryBytes: '640MiB', cacheBytes: (5 / 6) * 32 * 2 ** 20 };
+
+export const largeTextIndex: Workload = comparison(
+  {
+    name: 'large-text-index',
+    title: 'searches in a text index of four times its cache',
+    defaults: { rows: 400_000 },
+  },
+  async function* (context, systems) {
+    const all = definitions();
+    const words = "to_tsvector('english', body)";
+    const setup = [
+      'CREATE TABLE passages (id int PRIMARY KEY, body text)',
+      copy(
+        'passages',
+        writeCsv(context, 'passages', [...passages(all, context.rows, 9).entries()]),
+      ),
+      `CREATE INDEX large ON passages USING gin (${words})`,
+    ];
+    yield* withBothCaches(context, systems, setup, {
+      what: 'ten best',
+      sql: `SELECT id FROM passages, plainto_tsquery('english', $1) q WHERE ${words} @@ q ORDER BY bm25(${words}, q) DESC LIMIT 10`,
+      runs: searches(all, 2000).map((each) => [each]),
+    });
+  },
+);
+
+export const largeVectorIndex: Workload = comparison(
+  {
+    name: 'large-vector-index',
+    title: 'searches in a vector index of four times its cache',
+    defaults: { rows: 385_000 },
+  },
+  async function* (context, systems) {
+    const all = definitions();
+    const setup = [
+      'CREATE TABLE passages (id serial PRIMARY KEY, e vector(256))',
+      `\\copy passages (e) FROM '${embed(context, passages(all, context.rows, 1))}'`,
+      'CREATE INDEX large ON passages USING hnsw (e vector_cosine_ops)',
+    ];
+    yield* withBothCaches(context, systems, setup, {
+      what: 'ten nearest',
+      sql: 'SELECT id FROM passages ORDER BY e <=> $1 LIMIT 10',
+      runs: linesOf(embed(context, searches(all, 100))).map((each) => [each]),
+    });
+  },
+);
+
+/** Returns different runs of neighbouring definitions, which are mostly about one subject. */
+function passages(all: readonly string[], count: number, lengthMin: number): string[] {
+  return Array.from({ length: count }, (_, i) => {
+    const start = i % all.length;
+    return all.slice(start, start + lengthMin + Math.floor(i / all.length)).join('. ');
+  });
+}
+
+/** Measures a search on a node that can cache the whole index, and again after a restart as the smallest node. */
+async function* withBothCaches(
+  context: Context,
+  systems: Systems,
+  setup: readonly string[],
+  search: Case,
+): AsyncIterable<Result> {
+  const large = await systems.themis(setup);
+  const [size] = await large.query("SELECT pg_relation_size('large')");
+  yield ours('size of the index', Number(size![0]) / smallNode.cacheBytes, '× cache');
+  const cached = await measure(context, large, search);
+  const { server } = large.node;
+  await server.stop();
+  server.configure({ memoryBytes: smallNode.memoryBytes });
+  server.start();
+  await server.untilReady();
+  const { result, answers } = await measure(
+    context,
+    await connect('ThemisDB', sqlUrlOf(server), server.pid),
+    search,
+  );
+  if (!(agreement(answers, cached.answers) >= 0.99))
+    throw new Error('the hits depend on the size of the cache');
+  yield* [result, { ...cached.result, system: 'all cached' }];
+}

@@ -99,7 +99,7 @@ async function* measureTantivy(corpus: Corpus, path: string): AsyncIterable<Resu
   const tantivy = startLibrary('tantivy', path);
   const search = async (words: string): Promise<string[]> =>
     (await tantivy.query('OR', [words])).map(String);
-  yield* await measure(corpus, 'tantivy', search).finally(() => tantivy.stop());
+  yield* await measure(corpus, 'tantivy', search).finally(() => void tantivy.stop());
 }
 
 async function* measurePostgres(corpus: Corpus, folder: string): AsyncIterable<Result> {

@@ -125,12 +125,17 @@ export const places: IndexProbe = {
 const drawVertex = (prng: Prng): string => `edges/${prng.below(4)}`;
 const numberOf = (vertex: string): number => Number(vertex.at(-1));
 
-/** Adjacency lists. The score of an edge is the number of the vertex that it leads to. */
+/** Adjacency lists. The weight and the score of an edge are the number of the vertex that it leads to. */
 export const edges: IndexProbe = {
   collection: 'edges',
   index: { type: 'persistent' },
   drawValue: (prng) => [drawVertex(prng), drawVertex(prng)],
-  documentOf: (value) => ({ value, _from: (value as string[])[0]!, _to: (value as string[])[1]! }),
+  documentOf: (value) => ({
+    value,
+    _from: (value as string[])[0]!,
+    _to: (value as string[])[1]!,
+    weight: numberOf((value as string[])[1]!),
+  }),
   drawQuery: drawVertex,
   scan: (records, vertex) =>
     records.flatMap((record) => {
@@ -138,12 +143,21 @@ export const edges: IndexProbe = {
       return from === vertex ? [{ record, score: numberOf(to!) }] : [];
     }),
   async search({ t, collection }, vertex) {
-    const [list] = await t.edges(collection, { end: '_from', vertices: [vertex as string] });
+    const [list] = await t.edges(collection, {
+      end: '_from',
+      vertices: [vertex as string],
+      weight: 'weight',
+    });
     if (list === undefined) return undefined;
     const records = await t.getMany(
       collection,
       list.targets.map((_, i) => edgeUuid(list, i)),
     );
-    return bestFirst(list.targets.map((to, i) => ({ record: records[i]!, score: numberOf(to) })));
+    return bestFirst(
+      list.targets.map((to, i) => ({
+        record: records[i]!,
+        score: list.weights![i] === numberOf(to) ? numberOf(to) : NaN,
+      })),
+    );
   },
 };

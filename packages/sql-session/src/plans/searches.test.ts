@@ -100,7 +100,11 @@ test.each(shardCounts)(
         vector: { field: 'embedding', dimension: 2 },
       });
       await store.createIndex(papers, { type: 'text', fields: ['text', 'title'] });
-      await store.createIndex(papers, { type: 'geo', fields: ['location'], geoJson: true });
+      await store.createIndex(papers, {
+        type: 'geo',
+        fields: ['location'],
+        params: { geoJson: true },
+      });
       await sql.rows(
         'CREATE TABLE knows () USING edge',
         'CREATE TABLE downloads () USING timeseries',

@@ -63,7 +63,7 @@ export class IndexNeighbours implements Neighbours {
       return this.#page(stream);
     });
     return pages.some((page) => page instanceof Promise)
-      ? Promise.all(pages)
+      ? Promise.all(pages.map((page) => Promise.resolve(page)))
       : (pages as EdgePage[]);
   }
 

@@ -6,8 +6,15 @@ import { followers } from './cluster/followers.ts';
 import { subscriptionCost } from './cluster/subscription-cost.ts';
 import { forwarding } from './cluster/forwarding.ts';
 import { processes } from './cluster/processes.ts';
-import { merge, split, replicaMove } from './cluster/rebalancing.ts';
+import {
+  fastReplicaMove,
+  merge,
+  replicaMove,
+  slowReplicaMove,
+  split,
+} from './cluster/rebalancing.ts';
 import { replicatedWrite } from './cluster/replicated-write.ts';
+import { serviceLevels } from './cluster/service-levels.ts';
 import { shardScans } from './cluster/shard-scans.ts';
 import { writeProfile } from './cluster/write-profile.ts';
 import { channelCost } from './components/channel.ts';
@@ -100,6 +107,9 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     merge,
     split,
     replicaMove,
+    fastReplicaMove,
+    slowReplicaMove,
+    serviceLevels,
     replicatedWrite,
     shardScans,
     writeProfile,

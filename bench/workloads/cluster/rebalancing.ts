@@ -47,7 +47,12 @@ interface Traffic {
 
 type Operation = 'merge' | 'split' | 'add';
 
-function workload(name: string, title: string, operation: Operation): Workload {
+function workload(
+  name: string,
+  title: string,
+  operation: Operation,
+  bytesPerSecond = 2 ** 30,
+): Workload {
   return {
     name,
     title: `${title}, while clients read and overwrite it`,
@@ -56,7 +61,10 @@ function workload(name: string, title: string, operation: Operation): Workload {
         throw new Error('--kill-leaders needs three nodes');
       const cluster = await startThemisCluster(context, context.nodes, {
         shards: 3,
-        settings: { 'cluster.autoReshard': 'off', 'cluster.snapshotBytesPerSecond': 2 ** 30 },
+        settings: {
+          'cluster.autoReshard': 'off',
+          'cluster.snapshotBytesPerSecond': bytesPerSecond,
+        },
       });
       try {
         yield* await measure(cluster, context, operation);
@@ -79,6 +87,16 @@ export const replicaMove: Workload = workload(
   'a new node receives a replica',
   'add',
 );
+
+export const fastReplicaMove: Workload = {
+  ...workload('replica-move-fast', 'a replica moves under a very light load', 'add'),
+  defaults: { clients: 1, megabytes: 600, documentBytes: 4000, seconds: 2 },
+};
+
+export const slowReplicaMove: Workload = {
+  ...workload('replica-move-slow', 'a replica moves at 10 MB/s', 'add', 1e7),
+  defaults: { loadShare: 0.5 },
+};
 
 async function measure(
   cluster: ThemisCluster,

@@ -207,6 +207,41 @@ test('all copies follow each kind of write and a rename, and notice that their s
   expect(await restoredRows(firstChain.backups, contents)).toBe(firstChain.rows);
 });
 
+test(
+  'all copies notice that a recovery without a majority has lost a transaction',
+  longTest,
+  async () => {
+    const { fullBackups } = await withCopies(
+      { seed: 1, nodes: 3, shards: 1 },
+      async (copies, cluster) => {
+        const { standby, subscriber } = copies;
+        const [survivor, ...lost] = copies.sources as [SimServer, SimServer, SimServer];
+        await cluster.sleep(3000);
+        survivor.stop('kill');
+        await cluster.sleep(3000);
+        await copies.sql(lost[0], 'INSERT INTO log VALUES (1)');
+        await copies.backUp(lost);
+        for (const copy of [standby, subscriber])
+          while ((await copies.sql(copy, 'TABLE log')) === '') await cluster.sleep(1000);
+        for (const server of lost) server.stop('kill');
+        survivor.start();
+        await cluster.sleep(5000);
+        await copies
+          .client(survivor)
+          .request('POST', '/api/admin/recover', { json: { lost: [2, 3] } });
+        copies.sources = [survivor];
+        await copies.sql(survivor, 'INSERT INTO log VALUES (2)');
+        await cluster.sleep(60_000);
+        expect((await copies.statusOf(standby)).problem).toContain('back in time');
+        expect((await copies.statusOf(subscriber)).problem).toContain('can no longer get changes');
+        for (const copy of [standby, subscriber])
+          expect(await copies.sql(copy, 'TABLE log')).toBe('1');
+      },
+    );
+    expect(fullBackups).toBe(2);
+  },
+);
+
 const tenantSchema = `CREATE TABLE b (tenant int, id int UNIQUE, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant);
   CREATE TABLE a (id int PRIMARY KEY, b int REFERENCES b (id))`;
 const tenantRows = 'SELECT id FROM a UNION ALL SELECT id FROM b';

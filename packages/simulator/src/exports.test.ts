@@ -1,5 +1,6 @@
 import { Coordinator } from '@themisdb/coordinator';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { hashPasswordsAtOnce } from './testing/passwords.ts';
 import { withSqlCluster } from './testing/sql-cluster.ts';
 import { SimRequest } from './world/sim-request.ts';
 
@@ -88,6 +89,50 @@ test('a slow backup and the copy for a standby end when the disk is filling up',
       expect((await leader.serve(request)).status).toBe(200);
     }
   }));
+
+test('a slow export, a backup and the copy for a standby end when their user is removed', () =>
+  withSqlCluster(
+    { nodes: 1, settings: { 'limits.passwordCost': 10 } },
+    async ({ cluster, leader }) => {
+      hashPasswordsAtOnce();
+      const grants = [{ role: 'admin', namespaces: ['*'] }];
+      let client = cluster.client();
+      const post = (path: string, json: object) =>
+        client.request<Record<'id' | 'password' | 'key', string>>('POST', `/api/admin/${path}`, {
+          json,
+        });
+      const { id } = await post('primary/id', {});
+      const { password } = await post('users', { name: 'root', grants });
+      client = cluster.client({ auth: { user: 'root', password } });
+      const write = vi.spyOn(SimRequest.prototype, 'write');
+      onTestFinished(() => write.mockRestore());
+      for (const request of [
+        { method: 'GET', path: '/collections/t/entities?limit=1' },
+        { method: 'GET', path: '/api/admin/backup' },
+        {
+          method: 'POST',
+          path: '/api/admin/primary/part',
+          body: JSON.stringify({ primary: id, known: [] }),
+        },
+      ]) {
+        await post('users', { name: 'ada', grants });
+        const authorization = `Bearer ${(await post('api-keys', { user: 'ada' })).key}`;
+        const headers = {
+          authorization,
+          accept: 'application/x-ndjson',
+          'content-type': 'application/json',
+        };
+        write.mockClear().mockImplementationOnce(() => cluster.sleep(3000) as never);
+        const reading = leader.serve({ ...request, headers }).catch(() => undefined);
+        await cluster.sleep(100);
+        expect(write).toHaveBeenCalledOnce();
+        await client.request('DELETE', '/api/admin/users/ada');
+        await reading;
+        const sent = write.mock.calls.map(([piece]) => Buffer.from(piece)).join('');
+        expect.soft(sent, request.path).not.toMatch(/\{"\$?end":/);
+      }
+    },
+  ));
 
 test('a streamed read outlasts the request timeout on every node, unless the request has its own', () =>
   withSqlCluster(

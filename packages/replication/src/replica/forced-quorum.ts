@@ -57,6 +57,7 @@ async function advance(context: ReplicaContext, lost: readonly number[]): Promis
   const { log, group, state } = context;
   const { hardState, softState } = context.core.basicStatus();
   const { term } = hardState;
+  for (const id of lost) group.activity.noteMessage(id);
   const respond = (type: MessageType, fields: Partial<Message>): void =>
     context.step((core) => {
       for (const from of lost)

@@ -1,8 +1,7 @@
-import crypto from 'node:crypto';
-import { syncBuiltinESMExports } from 'node:module';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Credentials } from '@themisdb/client';
 import { byEffort } from '@themisdb/testing/effort';
+import { hashPasswordsAtOnce } from '../testing/passwords.ts';
 import { withSqlCluster } from '../testing/sql-cluster.ts';
 import { urlOf } from '../world/sim-server.ts';
 import { ListClients } from './list-clients.ts';
@@ -77,21 +76,6 @@ test('a subscriber of a node that is cut off moves to another one', () =>
     expect((await results.next()).value).toEqual([{ n: 5 }]);
     await client.close();
   }));
-
-/** Simulated time does not wait for the thread pool. */
-function hashPasswordsAtOnce(): void {
-  for (const name of ['scrypt', 'pbkdf2'] as const) {
-    const spy = vi.spyOn(crypto, name).mockImplementation((...given: unknown[]) => {
-      const done = given.pop() as (error: null, key: unknown) => void;
-      done(null, Reflect.apply(crypto[`${name}Sync`], crypto, given));
-    });
-    onTestFinished(() => {
-      spy.mockRestore();
-      syncBuiltinESMExports();
-    });
-  }
-  syncBuiltinESMExports();
-}
 
 test('a revoked permission and an expired token end a subscription on a follower', () =>
   withSqlCluster({ settings: { 'limits.passwordCost': 10 } }, async ({ cluster, followers }) => {

@@ -13,7 +13,7 @@ type Connect = NonNullable<NodeOptions['connectToPublisher']>;
 const catchUpMsMax = 120_000;
 
 export class Copies {
-  readonly sources: readonly SimServer[];
+  sources: readonly SimServer[];
   readonly standby: SimServer;
   readonly subscriber: SimServer;
   /** The parts of the newest chain. */

@@ -14,6 +14,7 @@ function seenBy(
   return leaders.map((leader, n) => ({
     shard: n + 1,
     leader,
+    candidates: nodes,
     successors: leader === own ? nodes.filter((node) => node !== own) : [],
   }));
 }
@@ -42,6 +43,33 @@ test.each([1, 2, 3])('offers in any order end, with all nodes about even; seed %
     expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
   }
 });
+
+test.each([undefined, 5])(
+  'chains of transfers reach a distant node, and end if node %s is down',
+  (down) => {
+    const random = new Prng(1);
+    const nodes = Array.from({ length: 12 }, (_, n) => n);
+    const groups = nodes.map((n) => [n, (n + 1) % 12, (n + 2) % 12]);
+    const able = groups.map((group) => group.filter((node) => node !== down));
+    for (let round = 0; round < 30; round++) {
+      const leaders = able.map((group) => random.pick(group));
+      for (let transfers = 0; ; transfers++) {
+        const shards = leaders.map((leader, shard) => ({
+          shard,
+          leader,
+          candidates: groups[shard]!,
+          successors: able[shard]!,
+        }));
+        const offers = nodes.flatMap((own) => balancingTransfersOf(own, shards));
+        if (offers.length === 0) break;
+        const { shard, to } = random.pick(offers);
+        leaders[shard] = to;
+        expect(transfers).toBeLessThan(50);
+      }
+      if (down === undefined) expect(new Set(leaders).size).toBe(12);
+    }
+  },
+);
 
 test('nothing is offered during an election, or to a node that could not take over', () => {
   expect(balancingTransfersOf(1, seenBy(1, [1, 1, 1, 2], [1, 2, 3]))).toMatchObject([

@@ -8,6 +8,8 @@ export interface ShardLeader {
   readonly shard: number;
   /** The id of the leading node; undefined during an election. */
   readonly leader: number | undefined;
+  /** The nodes that may be able to lead it, as far as any node can tell. */
+  readonly candidates: readonly number[];
   /** The nodes that could take over immediately. Only the leader knows them. */
   readonly successors: readonly number[];
 }
@@ -25,8 +27,9 @@ const comparedMax = 16;
 
 /**
  * Returns the leadership transfers that node `own` could make, best first: one for each node that leads
- * at least two fewer shards. Every such transfer reduces the imbalance, so balancing terminates. Returns
- * none while any shard has no leader.
+ * at least two fewer shards. If it shares no shard with such a node, it takes the first step of a shortest chain of transfers
+ * to one. Every transfer reduces the imbalance or shortens that chain, so balancing terminates. Returns none
+ * while any shard has no leader.
  */
 export function balancingTransfersOf(
   own: number,
@@ -38,6 +41,7 @@ export function balancingTransfersOf(
     counts.set(leader, (counts.get(leader) ?? 0) + 1);
   }
   const countOf = (node: number): number => counts.get(node) ?? 0;
+  const relays = relaysOf(own, shards, countOf);
   const shardFor = new Map<number, number>();
   for (const [n, each] of shards
     .filter(({ leader }) => leader === own)
@@ -45,11 +49,34 @@ export function balancingTransfersOf(
     .entries()) {
     if (n >= comparedMax && shardFor.size > 0) break;
     for (const to of each.successors)
-      if (countOf(to) <= countOf(own) - 2 && !shardFor.has(to)) shardFor.set(to, each.shard);
+      if ((countOf(to) <= countOf(own) - 2 || relays.has(to)) && !shardFor.has(to))
+        shardFor.set(to, each.shard);
   }
   return [...shardFor]
     .map(([to, shard]) => ({ shard, to }))
     .sort((a, b) => countOf(a.to) - countOf(b.to));
+}
+
+/** Searches backwards from the nodes that lead two shards fewer than `own`, through those that lead one fewer. */
+function relaysOf(
+  own: number,
+  shards: readonly ShardLeader[],
+  countOf: (node: number) => number,
+): ReadonlySet<number> {
+  const relayCount = countOf(own) - 1;
+  const seen = new Set<number>();
+  let reached = new Set(
+    shards.flatMap(({ candidates }) => candidates).filter((node) => countOf(node) < relayCount),
+  );
+  while (reached.size > 0) {
+    const givers = shards
+      .filter(({ candidates }) => candidates.some((node) => reached.has(node)))
+      .map(({ leader }) => leader!);
+    if (givers.includes(own)) break;
+    reached = new Set(givers.filter((node) => countOf(node) === relayCount && !seen.has(node)));
+    for (const node of reached) seen.add(node);
+  }
+  return reached;
 }
 
 export interface LeaderSpreadOptions {
@@ -146,9 +173,7 @@ export class LeaderSpread {
     const { nodeId, shards, version, isAway } = this.#options;
     if (this.#balancedAt === version()) return [];
     const offers = (isUpToDate: IsUpToDate): ProposedTransfer[] => {
-      const leaders = [...shards].map((each) =>
-        leaderOf(each, (member, all) => !isAway(each[0], member.nodeId) && isUpToDate(member, all)),
-      );
+      const leaders = [...shards].map((each) => leaderOf(each, isAway, isUpToDate));
       const homeward = leaders
         .filter(({ shard, leader }) => leader === nodeId && isAway(shard, nodeId))
         .flatMap(({ shard, successors }) => successors.map((to) => ({ shard, to })));
@@ -189,19 +214,25 @@ export class LeaderSpread {
 }
 
 function leaderOf(
-  [shard, { leader, nodeId, isLeading, localReplica }]: readonly [number, Leadership],
+  [shard, { leader, nodeId, isLeading, localReplica, memberHints }]: readonly [number, Leadership],
+  isAway: LeaderSpreadOptions['isAway'],
   isUpToDate: IsUpToDate,
 ): ShardLeader {
   return {
     shard,
     leader,
+    candidates: shard === 1 ? [] : memberHints.filter((node) => !isAway(shard, node)),
     get successors() {
       // Shard 1 is never transferred: its leader is the manager, whose work would be interrupted.
       if (shard === 1 || !isLeading) return [];
       return localReplica!
         .status()
         .members.filter(
-          (member, _, all) => member.nodeId !== nodeId && member.isVoter && isUpToDate(member, all),
+          (member, _, all) =>
+            member.nodeId !== nodeId &&
+            member.isVoter &&
+            !isAway(shard, member.nodeId) &&
+            isUpToDate(member, all),
         )
         .map((member) => member.nodeId);
     },

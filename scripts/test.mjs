@@ -77,6 +77,7 @@ const tiers = {
       'test:sdks',
       'conformance:raft',
       'test:faults',
+      'test:scale',
       'test:deploy',
       'test:operations',
     ])

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { addBridge, addNamespace } from './network.ts';
 import { run } from './programs.ts';
 
 interface ImageConfig {
@@ -62,26 +63,13 @@ export class Containers {
     const containers = new Containers();
     const hub = containers.#hub;
     await run('ip', 'netns', 'add', hub);
-    await ip(hub, 'link add bridge0 up type bridge', 'address add 10.9.0.1/16 dev bridge0');
+    await addBridge(hub);
     return containers;
   }
 
   /** Adds a host. No IP address is ever used twice. */
   async addHost(name: string, aliases: readonly string[] = []): Promise<Host> {
-    const n = ++this.#hostCount;
-    const host = { name, address: `10.9.1.${n}`, namespace: `${this.#hub}-${n}` };
-    await run('ip', 'netns', 'add', host.namespace);
-    await ip(
-      this.#hub,
-      `link add veth${n} type veth peer name eth0 netns ${host.namespace}`,
-      `link set veth${n} up master bridge0`,
-    );
-    await ip(
-      host.namespace,
-      `address add ${host.address}/16 dev eth0`,
-      'link set eth0 up',
-      'link set lo up',
-    );
+    const host = { name, ...(await addNamespace(this.#hub, ++this.#hostCount)) };
     this.#names.set(host, [name, ...aliases]);
     this.#writeNames();
     return host;
@@ -178,8 +166,4 @@ export class Containers {
     writeFileSync(path, '', { flag: 'a' });
     writeFileSync(path, text, { flag: 'r+' });
   }
-}
-
-async function ip(namespace: string, ...commands: readonly string[]): Promise<void> {
-  for (const command of commands) await run('ip', '-n', namespace, ...command.split(' '));
 }

@@ -25,6 +25,8 @@ export interface ServerProcessOptions {
   readonly variables?: Readonly<Record<string, string>>;
   /** The `themisdb` command of another build. Default: `commandPath`. */
   readonly command?: string | undefined;
+  /** A command that replaces itself with Node.js, such as `ip netns exec NAME`. */
+  readonly launcher?: readonly string[];
   /** Node.js flags. */
   readonly nodeFlags?: readonly string[];
 }
@@ -91,10 +93,11 @@ export class ServerProcess {
   /** Starts the process. The environment `variables` apply to this start only. */
   start(variables: Readonly<Record<string, string>> = {}): void {
     if (this.isRunning) throw new Error(`the server at ${this.url} runs already`);
-    const { nodeFlags = [] } = this.#options;
+    const { launcher = [], nodeFlags = [] } = this.#options;
     const flags = ['--disallow-code-generation-from-strings', ...nodeFlags];
     const command = [this.#options.command ?? commandPath, 'start', '--config', this.#configPath];
-    const child = spawn(process.execPath, [...flags, ...command], {
+    const [program, ...args] = [...launcher, process.execPath, ...flags, ...command];
+    const child = spawn(program!, args, {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
         UV_THREADPOOL_SIZE: '8',

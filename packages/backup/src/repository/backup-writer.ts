@@ -49,7 +49,7 @@ export class BackupWriter {
   /** Stores one file, whose name contains `label`. Several files may be written at once. */
   write(label: string, lines: BackupLines, options: WriteOptions = {}): Promise<WrittenFile> {
     const { target, chain, keys, bytesPerSecond = Infinity, compressesRuns } = this.#deps;
-    const extension = options.hasRuns ? `runs${compressesRuns ? '.gz' : ''}` : 'jsonl.gz';
+    const extension = options.hasRuns ? `runs${compressesRuns ? '.br' : ''}` : 'jsonl.br';
     const stem = `${String(this.#number).padStart(6, '0')}-${label}-${randomBytes(8).toString('hex')}`;
     const name = `${chain}/${stem}.${extension}${keys === undefined ? '' : '.enc'}`;
     const protection = keys?.forFile(name) ?? unencrypted;

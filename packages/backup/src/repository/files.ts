@@ -1,6 +1,6 @@
 import { pipeline, Readable, type Transform } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createGunzip, createGzip } from 'node:zlib';
+import { constants, createBrotliCompress, createBrotliDecompress } from 'node:zlib';
 import { themisError } from '@themisdb/protocol';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import type { FileProtection } from './backup-keys.ts';
@@ -30,8 +30,10 @@ const tailBytes = 256;
 const newline = 10;
 /** How far a writer may get ahead of its rate limit, or make up for lost time. */
 const burstMs = 20;
-/** The fastest level. Higher ones take several times as long, and save little. */
-const compression = { level: 1, chunkSize: 256 * 1024 };
+/** Brotli's fastest level compresses as well as that of gzip, in less than a third of the time. */
+const compression = { params: { [constants.BROTLI_PARAM_QUALITY]: 0 }, chunkSize: 2 ** 20 };
+/** That level compresses each chunk on its own. */
+const chunkBytesMin = 2 ** 19;
 
 /** Compresses, encrypts and stores one file. @throws BACKUP_CORRUPT if the lines end prematurely. */
 export async function writeFile(
@@ -60,7 +62,7 @@ export async function writeFile(
   const checksums = new BlockChecksums(protection);
   async function* stored(): AsyncGenerator<Uint8Array> {
     for await (const compressed of isCompressed(name)
-      ? through(inspected(), createGzip(compression))
+      ? through(gathered(inspected()), createBrotliCompress(compression))
       : inspected()) {
       const chunk = cipher(compressed);
       checksums.add(chunk);
@@ -138,9 +140,9 @@ export async function* readFile(
   }
   if (!isCompressed(file.name)) return yield* decrypted();
   try {
-    yield* through(decrypted(), createGunzip({ chunkSize: 512 * 1024 }));
+    yield* through(decrypted(), createBrotliDecompress({ chunkSize: 512 * 1024 }));
   } catch (error) {
-    if (!String((error as NodeJS.ErrnoException).code).startsWith('Z_')) throw error;
+    if (!/^(Z|ERR__ERROR)_/.test(String((error as NodeJS.ErrnoException).code))) throw error;
     throw damagedFile(target, file.name, 'is damaged: it cannot be decompressed');
   }
 }
@@ -167,6 +169,19 @@ export async function peekHead(
   return { head, lines: all() };
 }
 
+async function* gathered(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const held: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    held.push(chunk);
+    bytes += chunk.length;
+    if (bytes < chunkBytesMin) continue;
+    yield Buffer.concat(held.splice(0));
+    bytes = 0;
+  }
+  yield Buffer.concat(held);
+}
+
 /** Runs chunks through zlib, whose thread works while the source produces the next chunks. */
 function through(source: AsyncIterable<Uint8Array>, zlib: Transform): AsyncIterable<Uint8Array> {
   // `pipeline` passes any error on to the reader of its last stream.
@@ -174,7 +189,7 @@ function through(source: AsyncIterable<Uint8Array>, zlib: Transform): AsyncItera
 }
 
 function isCompressed(name: string): boolean {
-  return /\.gz(\.enc)?$/.test(name);
+  return /\.br(\.enc)?$/.test(name);
 }
 
 function countLines(chunk: Uint8Array): number {

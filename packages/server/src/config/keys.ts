@@ -175,9 +175,9 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
   'backup.compression': {
     type: 'choice',
     default: 'auto',
-    choices: ['auto', 'gzip', 'none'],
+    choices: ['auto', 'brotli', 'none'],
     summary:
-      'Compression of full backups, which takes most of their processor time. `auto` is `gzip` for S3, and `none` for a folder.',
+      'Compression of full backups, which takes most of their processor time. `auto` is `brotli` for S3, and `none` for a folder.',
   },
   'backup.bytesPerSecond': {
     type: 'bytes',

@@ -80,7 +80,7 @@ export interface BackupConfig {
   readonly passphraseFile: string;
   readonly credentialsFile: string;
   readonly bytesPerSecond: number;
-  readonly compression: 'auto' | 'gzip' | 'none';
+  readonly compression: 'auto' | 'brotli' | 'none';
 }
 
 export interface StoreConfig {

@@ -37,7 +37,8 @@ export function openRepository(
     passphrase,
     {
       bytesPerSecond,
-      compressesRuns: compression === 'auto' ? target.startsWith('s3://') : compression === 'gzip',
+      compressesRuns:
+        compression === 'auto' ? target.startsWith('s3://') : compression === 'brotli',
     },
   );
 }

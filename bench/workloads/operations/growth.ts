@@ -10,7 +10,7 @@ import { peakMiB } from '../../harness/process-memory.ts';
 import { psql, sqlUrlOf } from '../../harness/programs.ts';
 import { ours, type Result, type Workload } from '../../harness/workload.ts';
 
-const parts = 20;
+const partMegabytes = 2000;
 const lookups = 5000;
 const timeoutMs = 3_600_000;
 const config = {
@@ -20,28 +20,28 @@ const config = {
   'limits.transactionLifeMs': '1h',
 };
 
-/** The data stays in `--inputs` until the last part is measured, so the same command continues an interrupted run. */
+/** The data stays in `--inputs` until the last part is measured, so the next run continues an interrupted one. */
 export const growth: Workload = {
   name: 'growth',
   title:
     'the CPU time of a loaded row, a lookup and a restart, and memory, as one node with 2 GiB fills',
   defaults: { megabytes: 40_000, documentBytes: 4000 },
   async *run({ megabytes, documentBytes, inputs, command }) {
-    const folder = join(inputs, `growth-${megabytes}-${documentBytes}`);
+    const folder = join(inputs, `growth-${documentBytes}`);
     const server = new ServerProcess({ folder, port: await freePortRange(1), config, command });
     const table = new GrowingTable(server, documentBytes);
     const path = join(folder, 'parts.json');
     const done = existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Result[][]) : [];
-    const partRows = Math.ceil((1e6 * megabytes) / documentBytes / parts);
+    const partRows = Math.ceil((1e6 * partMegabytes) / documentBytes);
     yield* done.flat();
     try {
       server.start();
       await server.untilReady({ timeoutMs });
       await psql(sqlUrlOf(server), 'CREATE TABLE IF NOT EXISTS t (id int PRIMARY KEY, body text)');
-      while (done.length < parts) {
+      while (done.length * partMegabytes < megabytes) {
         writeFileSync(path, JSON.stringify(done));
         const from = done.length * partRows;
-        const size = `${((done.length + 1) * megabytes) / parts / 1000} GB`;
+        const size = `${((done.length + 1) * partMegabytes) / 1000} GB`;
         const results = await table.addPart(from, from + partRows);
         done.push(results.map((each) => ({ ...each, what: `${each.what}, ${size}` })));
         yield* done.at(-1)!;

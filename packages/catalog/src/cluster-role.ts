@@ -11,6 +11,17 @@ export function clusterRoleOf(
   return catalog.find(systemNamespace, 'demoted') === undefined ? 'primary' : 'demoted';
 }
 
+/** A standby has a system collection of this name while it follows only some shards of its primary. */
+export const partialMarker = 'partial';
+
+/** Returns the warning that the readers of such a standby get. */
+export function partialStandbyWarning(catalog: Pick<Catalog, 'find'>): string | undefined {
+  return (
+    catalog.find(systemNamespace, partialMarker) &&
+    'shards of the primary are unavailable, so this standby has the later changes of only the other shards, and may show a part of a transaction'
+  );
+}
+
 /** Logins, temporary tables and the copies that a standby fills can be written in any role. @throws READ_ONLY */
 export function mustBePrimary(catalog: Pick<Catalog, 'find'>, written?: CollectionInfo): void {
   const role = clusterRoleOf(catalog);

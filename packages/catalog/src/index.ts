@@ -29,7 +29,13 @@ export type {
   SchemaSpec,
   VectorSpec,
 } from './catalog.ts';
-export { clusterRoleOf, mustBePrimary, readOnlyRoles } from './cluster-role.ts';
+export {
+  clusterRoleOf,
+  mustBePrimary,
+  partialMarker,
+  partialStandbyWarning,
+  readOnlyRoles,
+} from './cluster-role.ts';
 export {
   declaredFields,
   encryptionOf,

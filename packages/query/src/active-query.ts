@@ -1,3 +1,4 @@
+import { partialStandbyWarning } from '@themisdb/catalog';
 import { Columns, fieldsOf, Values } from '@themisdb/columnar';
 import { andThen, isThemisError, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 import { adviceText, themisError, type QueryAdvice } from '@themisdb/protocol';
@@ -371,6 +372,11 @@ export class ActiveQuery implements QueryRun {
     this.#execution = execution;
     if (this.#killed) execution.kill(this.#abortReason);
     for (const { code, message } of prepared.plan.warnings) execution.warn(code, message);
+    const partial = partialStandbyWarning(this.#host.store.catalog());
+    if (partial !== undefined) {
+      if (request.sql === undefined) execution.warn('NO_LEADER', partial);
+      else request.sql.context?.warn?.(partial);
+    }
     return execution;
   }
 

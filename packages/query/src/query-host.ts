@@ -1,6 +1,6 @@
 import type { QueryAdvice } from '@themisdb/protocol';
 import type { Env, Holder, InFlightList, Quota } from '@themisdb/base';
-import type { Store, Transaction, TransactionSource } from '@themisdb/storage';
+import type { Store, Store, Transaction, TransactionSource } from '@themisdb/storage';
 import type { Statistics } from '@themisdb/planner';
 import type {
   FinishedQuery,
@@ -43,7 +43,7 @@ export interface ListedQuery extends Pick<QueryRun, 'id' | 'kill'> {
 
 /** The parts of an engine that all its queries share. */
 export interface QueryHost {
-  readonly store: TransactionSource;
+  readonly store: TransactionSource & Pick<Store, 'catalog'>;
   readonly running: InFlightList<ListedQuery>;
   readonly results: ResultCache;
   /** See `SharedSpools`. */

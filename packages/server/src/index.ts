@@ -7,6 +7,7 @@ export {
   type ChainSummary,
   type Manifest,
 } from '@themisdb/backup';
+export { scavengeBuffers, tuneGarbageCollector } from './env/tune-gc.ts';
 export { openRepository } from './node/open-repository.ts';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {

@@ -288,6 +288,16 @@ test(
     const chains = await withoutEurope(async (copies, cluster) => {
       const { standby, backups: partial } = copies;
       expect(await copies.sql(standby, tenantRows)).toBe('1, 2, 3, 71, 81, 82, 83');
+      const warnings = async (): Promise<string[]> => {
+        const sql = await cluster.sqlAt(standby);
+        await sql.query('TABLE b');
+        const json = { query: 'FOR r IN b RETURN r' };
+        const aql = JSON.stringify(
+          await copies.client(standby).request('POST', '/query/aql', { json }),
+        );
+        return [...sql.notices, aql].filter((text) => text.includes('a part of a transaction'));
+      };
+      expect(await warnings()).toHaveLength(2);
       const { problem, up_to } = await copies.statusOf(standby);
       expect(problem).toContain('only the other shards');
       expect(copies.sources[0]!.env.clock.nowMs() - Date.parse(up_to!)).toBeGreaterThan(8000);
@@ -296,6 +306,7 @@ test(
       await cluster.sleep(5000);
       await copies.untilEqual(standby, tenantRows);
       expect(await copies.statusOf(standby)).not.toHaveProperty('problem');
+      expect(await warnings()).toEqual([]);
       await copies.backUp();
       await copies.client(standby).request('POST', '/api/admin/promote', { json: {} });
       await expect(copies.sql(standby, 'DELETE FROM b')).rejects.toThrow('foreign key');

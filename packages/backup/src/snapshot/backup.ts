@@ -41,7 +41,7 @@ import {
   type ValueObject,
   hasCode,
 } from '@themisdb/base';
-import { isTemporary, type CollectionInfo, readOnlyRoles } from '@themisdb/catalog';
+import { isTemporary, type CollectionInfo, partialMarker, readOnlyRoles } from '@themisdb/catalog';
 import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
 import {
@@ -385,7 +385,13 @@ export const fencingCollection = 'fencing';
 /** The role of a cluster, its slots, its notifications and its credentials for other servers do not pass to a copy. */
 function isBackedUp(namespace: string, name: string): boolean {
   return namespace === systemNamespace
-    ? ![...readOnlyRoles, fencingCollection, 'replication', 'notifications'].includes(name)
+    ? ![
+        ...readOnlyRoles,
+        partialMarker,
+        fencingCollection,
+        'replication',
+        'notifications',
+      ].includes(name)
     : !isTemporary(name);
 }
 

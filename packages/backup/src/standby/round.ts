@@ -14,7 +14,7 @@
 // part closes it, with a new copy of the collections that may lack changes.
 //
 // Invariants:
-// Y1. Outside a gap, readers see the primary's rows and tables as of one of its versions.
+// Y1. Readers see the primary's rows and tables as of one of its versions. In a gap, they get a warning instead.
 // Y2. A transaction commits only if the position is the one from which it started, so nothing is applied twice.
 import { createHash } from 'node:crypto';
 import { assert, type ValueObject } from '@themisdb/base';
@@ -27,7 +27,7 @@ import {
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
-import type { IndexSpec } from '@themisdb/catalog';
+import { partialMarker, type IndexSpec } from '@themisdb/catalog';
 import {
   damaged,
   type BackedUpChange,
@@ -108,6 +108,7 @@ export class Round {
     await this.#placeNamespaces();
     if (
       changed.length > 0 ||
+      leavesGap(this.#head) !== (this.#position?.gap !== undefined) ||
       this.#head.kind === 'full' ||
       this.#wanted.length !== Object.keys(copies).length
     )
@@ -158,6 +159,13 @@ export class Round {
     );
     const kept = new Set(ids.values());
     const catalog = database.store.catalog();
+    const marker = catalog.find(systemNamespace, partialMarker);
+    if (marker === undefined && leavesGap(this.#head))
+      await statement((schema) =>
+        schema.createCollection(systemNamespace, { name: partialMarker }),
+      );
+    if (marker !== undefined && !leavesGap(this.#head))
+      await statement((schema) => schema.dropCollection(marker));
     const hasUsers = this.#wanted.some(({ namespace }) => namespace === systemNamespace);
     for (const each of catalog.namespaces().flatMap((name) => catalog.collections(name)))
       if (
@@ -365,12 +373,13 @@ export class Round {
   }
 }
 
-function withGap(
-  next: Position,
-  last: Position | undefined,
-  { omitted, kind }: BackupHead,
-): Position {
-  if (omitted === undefined || kind === 'full') return next;
+/** A full part is never sent if the standby would lack any of its rows. */
+function leavesGap({ omitted, kind }: BackupHead): boolean {
+  return omitted !== undefined && kind !== 'full';
+}
+
+function withGap(next: Position, last: Position | undefined, head: BackupHead): Position {
+  if (!leavesGap(head)) return next;
   const {
     token,
     partEnd = token,
@@ -378,7 +387,7 @@ function withGap(
     timeMs,
     rounds,
   } = last!;
-  const collections = [...new Set([...gap.collections, ...omitted.collections])];
+  const collections = [...new Set([...gap.collections, ...head.omitted!.collections])];
   return { ...next, timeMs, rounds, gap: { ...gap, collections } };
 }
 

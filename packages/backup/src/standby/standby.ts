@@ -8,7 +8,7 @@ import {
   type StateStore,
 } from '@themisdb/database';
 import { systemNamespace, themisError } from '@themisdb/protocol';
-import { clusterRoleOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import { clusterRoleOf, partialMarker, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import {
   runSchemaChange,
   runTransaction,
@@ -225,6 +225,8 @@ export class StandbyService implements JobType<number> {
           await schema.alterCollection(each, {});
         const result = role === 'primary' ? await work?.(transaction, schema) : undefined;
         if (old !== undefined) await schema.dropCollection(old);
+        const marker = schema.catalog().find(systemNamespace, partialMarker);
+        if (marker !== undefined && role === 'primary') await schema.dropCollection(marker);
         if (role === 'primary') return result;
         // Only a primary may fence the other cluster.
         const fencing = schema.catalog().find(systemNamespace, fencingCollection);

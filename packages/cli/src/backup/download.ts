@@ -28,12 +28,15 @@ async function download(
   { client, repository, terminal }: DownloadDeps,
   previous: Manifest | undefined,
 ): Promise<Manifest> {
-  const { partialBackupText, peekHead } = await import('@themisdb/server');
+  const { partialBackupText, peekHead, scavengeBuffers, tuneGarbageCollector } =
+    await import('@themisdb/server');
+  tuneGarbageCollector();
   const { head, lines } = await peekHead(client.streamBackup({ after: previous?.to }));
   const expected = head.collections.reduce((sum, { count }) => sum + count, 0);
   const progress = new Progress(progressSink(terminal), 'documents');
   let count = 0;
   const onLines = (more: number): void => {
+    scavengeBuffers();
     count += more;
     progress.update(
       count,

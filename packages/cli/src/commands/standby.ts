@@ -78,7 +78,7 @@ export const setupPromote: Setup = (command, terminal) => {
           },
         );
         const later = is_partial
-          ? ', and the later changes of the shards that stayed available'
+          ? ', and the later changes of the shards that stayed available, so it may have only a part of a transaction'
           : '';
         const extent =
           up_to === undefined

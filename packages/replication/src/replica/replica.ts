@@ -25,7 +25,7 @@ import { LeadershipTransfer } from './handover.ts';
 import { Inbox } from './inbox.ts';
 import { Members } from './members.ts';
 import { decodeMembership, type Membership } from '../log/membership.ts';
-import type { NodeHeartbeats } from '../transport/node-heartbeats.ts';
+import { failureTimeouts, type NodeHeartbeats } from '../transport/node-heartbeats.ts';
 import { Peers } from './peers.ts';
 import { PendingBytes } from './pending-bytes.ts';
 import { Proposals } from './proposals.ts';
@@ -482,12 +482,14 @@ export class RaftReplica implements Replica {
     this.#loop.resume();
   }
 
-  /** Whether most voters have been silent for an election timeout. The core's periodic check takes up to two. */
+  /** Bounds the core's periodic check, which takes one to two election timeouts. A stall of this node counts as one tick. */
   get #hasLostQuorum(): boolean {
     const { group } = this.#context;
     const { heartbeats } = this.#deps.ticker;
     const heard = group.membership.confState.voters.filter(
-      (id) => group.isActive(id) || !heartbeats.isSilent(heartbeats.peer(group.nodeOf(id)!)),
+      (id) =>
+        group.isActive(id) ||
+        !heartbeats.isSilent(heartbeats.peer(group.nodeOf(id)!), failureTimeouts),
     );
     return group.jointMs === undefined && !group.isQuorum(heard);
   }

@@ -9,6 +9,9 @@ export interface QuiescedReplica {
   wake(): void;
 }
 
+/** A peer counts as failed after this many election timeouts, which is when an election begins on average. */
+export const failureTimeouts = 1.5;
+
 const hashModulus: number = 2 ** 52;
 
 /**
@@ -123,8 +126,8 @@ export class NodeHeartbeats {
     return peer;
   }
 
-  isSilent({ heardTick }: PeerNode): boolean {
-    return this.#now - heardTick >= this.#ticks.election;
+  isSilent({ heardTick }: PeerNode, electionTimeouts = 1): boolean {
+    return this.#now - heardTick >= electionTimeouts * this.#ticks.election;
   }
 
   /** Whether a node has paused within the last ten election timeouts, and so is likely to do it again. */
@@ -184,7 +187,7 @@ export class NodeHeartbeats {
    * other groups that it leads notice the failure, so that their requests do not wait for the next connection.
    */
   #disconnectIfDead(node: number, peer: PeerNode): void {
-    if (this.#now - peer.answeredTick < 1.5 * this.#ticks.election) return;
+    if (this.#now - peer.answeredTick < failureTimeouts * this.#ticks.election) return;
     const { transport, timing } = this.#deps;
     peer.answeredTick = Number.POSITIVE_INFINITY;
     // A node that has left all groups stops its heartbeats.

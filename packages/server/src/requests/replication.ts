@@ -1,6 +1,7 @@
 // The standby, the subscriptions and the slots of a node, as its routes and metrics see them.
 import { StandbyService, type StandbyDeps } from '@themisdb/backup';
 import { Cancellation, hasCode, isThemisError } from '@themisdb/base';
+import { partialStandbyWarning } from '@themisdb/catalog';
 import type { JobRegistry, OpenDatabase, StateStore } from '@themisdb/database';
 import {
   errorFromProblem,
@@ -67,16 +68,14 @@ export class Replication {
   async describe(): Promise<ReplicationBody> {
     const found = await listFollowers(this.#database);
     const { primary, position } = await this.standby.state();
+    const partial = partialStandbyWarning(this.#database.store.catalog());
     if (primary !== undefined)
       found.unshift({
         kind: 'standby',
         name: primary.urls.join(),
         timeMs: position?.timeMs,
         state: position ? 'following' : 'copying',
-        ...(position?.gap && {
-          problem:
-            'shards of the primary are unavailable, so this standby has the later changes of only the other shards',
-        }),
+        ...(partial !== undefined && { problem: partial }),
       });
     const jobs = found.length === 0 ? [] : await this.#jobs.list();
     const followers = found.map(({ timeMs, ...follower }): FollowerBody => {

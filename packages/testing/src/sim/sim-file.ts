@@ -6,8 +6,8 @@ import type { Extent, SimInode } from './sim-inode.ts';
 export interface DiskOperationRunner {
   /** Incremented at each crash. */
   readonly life: number;
-  /** Space left for files to grow into. */
   bytesWritten: number;
+  /** Space left for files to grow into. */
   freeBytes(): number;
   /**
    * Runs one operation. `start` applies the change immediately and returns a function that produces the

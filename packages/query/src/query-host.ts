@@ -1,6 +1,6 @@
 import type { QueryAdvice } from '@themisdb/protocol';
 import type { Env, Holder, InFlightList, Quota } from '@themisdb/base';
-import type { Store, Store, Transaction, TransactionSource } from '@themisdb/storage';
+import type { Store, Transaction, TransactionSource } from '@themisdb/storage';
 import type { Statistics } from '@themisdb/planner';
 import type {
   FinishedQuery,

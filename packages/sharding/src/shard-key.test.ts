@@ -8,7 +8,7 @@ import {
   tokenOfShardKey,
   uuidOfKey,
 } from './shard-key.ts';
-import { tokensPerBlock } from './shard-map.ts';
+import { equalArcs, tokensPerBlock } from './shard-map.ts';
 import { loadTokenHash } from './token.ts';
 
 const hash = await loadTokenHash();
@@ -67,4 +67,12 @@ test('the range of a tenant has all of its entities, and no entity of a collecti
       expect(tokenOf(placement, uuid)).toSatisfy((token: bigint) => token >= start && token < end);
     expect(tokenOf({}, uuid) % tokensPerBlock).toBeGreaterThanOrEqual(end - start);
   }
+});
+
+test('consecutive keys fill twelve shards with a standard deviation under 5 %', () => {
+  const collection = { uuidNamespace: uuidNamespaceOf('default') };
+  const map = equalArcs(12);
+  const counts = map.shards.map(() => 0);
+  for (let n = 0; n < 24_000; n++) counts[map.shardOf(tokenOf(collection, uuidOfKey(collection, String(n)))) - 1]!++;
+  expect(Math.hypot(...counts.map((count) => count / 2000 - 1)) / Math.sqrt(12)).toBeLessThan(0.05);
 });

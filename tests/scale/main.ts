@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Bank } from './bank.ts';
-import { eventually, firstNodes, NamespaceCluster } from './namespace-cluster.ts';
+import { eventually, firstNodes, NamespaceCluster, shardCount } from './namespace-cluster.ts';
 
 interface Topology {
   readonly nodes: readonly {
@@ -39,6 +39,11 @@ async function mustBeBalanced(): Promise<void> {
   const led = replicas.map((own) => own.filter(({ role }) => role === 'leader').length);
   const text = `replicas ${held.join(' ')}, leaders ${led.join(' ')}`;
   assert.equal(replicas.length, cluster.members.size);
+  assert.equal(
+    led.reduce((sum, count) => sum + count),
+    shardCount,
+    text,
+  );
   for (const counts of [held, led]) assert.ok(Math.max(...counts) - Math.min(...counts) <= 1, text);
   log(text);
 }

@@ -13,7 +13,7 @@ export const firstNodes: readonly number[] = [1, 2, 3];
 export const urlOf = (id: number): string => `https://${addressOf(id)}:${port}`;
 
 /** Every node has the first shard, and the other twelve divide evenly. */
-const shards = 13;
+export const shardCount = 13;
 const waitMsMax = 600_000;
 
 /** Repeats a check until it passes. */
@@ -48,7 +48,7 @@ export class NamespaceCluster {
     const made = await this.command(`secure --cluster shop ${firstNodes.map(addressOf).join(' ')}`);
     this.#passphrase = /shown once: +(\S+)/.exec(made)![1]!;
     for (const id of firstNodes) this.members.add(id);
-    for (const id of firstNodes) await this.#startNode(id, { shards });
+    for (const id of firstNodes) await this.#startNode(id, { shards: shardCount });
     for (const id of firstNodes) await eventually(() => this.get('/readyz', id));
   }
 

@@ -8,8 +8,8 @@ import { startThemisCluster, type ThemisCluster } from '../../harness/themis-clu
 import { ours, type Result, type Workload } from '../../harness/workload.ts';
 
 const documents = 10_000;
-const writesPerSecond = 500;
-const readsPerSecond = 2000;
+const writesPerSecond = 200;
+const readsPerSecond = 1000;
 const inFlight = 64;
 
 export const serviceLevels: Workload = {
@@ -20,13 +20,17 @@ export const serviceLevels: Workload = {
   async *run(context) {
     const cluster = await startThemisCluster(context, 3);
     try {
+      yield ours('memory of a new node', peakMiB((await cluster.leader()).pid!), 'MiB');
       const entries = await cluster.client.createCollection({ name: 'entries' });
       const lines = Array.from({ length: documents }, (_, n) =>
         JSON.stringify({ ...makeDocument(n), _key: `k${n}` }),
       );
       await entries.import(lines.join('\n'));
-      // The first round warms the servers up.
-      await latencies(cluster, 2 * context.seconds);
+      // The servers need a warm-up.
+      await load(16, 2 * context.seconds, async () => {
+        await overwrite(cluster.client);
+        await cluster.client.get(`entries/${anyKey()}`);
+      });
       yield* await latencies(cluster, context.seconds);
       yield* throughRouter(cluster, context.seconds);
       yield* management(cluster, context.seconds);
@@ -37,6 +41,11 @@ export const serviceLevels: Workload = {
 };
 
 const anyKey = (): string => `k${randomInt(documents)}`;
+
+function overwrite(client: ThemisClient): Promise<unknown> {
+  const _key = anyKey();
+  return client.put(`entries/${_key}`, { ...makeDocument(0), _key });
+}
 
 /** Starts calls at a fixed rate. A latency counts from the time at which its call was due, so a stall hides nothing. */
 async function atRate(
@@ -71,14 +80,12 @@ async function latencies(
     const startMs = performance.now();
     for (const follower of followers) while (!(await follower.get(name))) await sleep(1);
     lags.add(performance.now() - startMs);
+    await sleep(10);
   };
   const [reads] = await Promise.all([
     atRate(readsPerSecond, seconds, () => client.get(`entries/${anyKey()}`)),
-    atRate(writesPerSecond, seconds, () => {
-      const _key = anyKey();
-      return client.put(`entries/${_key}`, { ...makeDocument(0), _key });
-    }),
-    atRate(50, seconds, probe),
+    atRate(writesPerSecond, seconds, () => overwrite(client)),
+    load(1, seconds, probe),
   ]);
   await Promise.all(followers.map((follower) => follower.close()));
   const note = `${writesPerSecond} writes and ${readsPerSecond} reads a second`;

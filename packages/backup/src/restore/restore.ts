@@ -88,6 +88,13 @@ export function restore(
   return new Restore(database, parts, options).run();
 }
 
+/** Throws the errors of a whole restore that the first header reveals, before a new database is created for it. */
+export async function checkFirstPart(part: Part, request: RestoreRequest): Promise<void> {
+  const timeline = new Timeline(undefined);
+  timeline.add(await readHead(part));
+  checkCompleteness(timeline, timeline.collections, request);
+}
+
 const warningsMax = 20;
 
 class Restore {
@@ -114,7 +121,13 @@ class Restore {
       policies = head.policies ?? [];
     }
     const all = select(this.#timeline, request, this.#database.store.catalog());
-    this.#warnings.push(...checkCompleteness(this.#timeline, all, request));
+    this.#warnings.push(
+      ...checkCompleteness(
+        this.#timeline,
+        all.map(({ history }) => history),
+        request,
+      ),
+    );
     const selected = all.filter(
       ({ namespace }) => online === undefined || namespace !== systemNamespace,
     );

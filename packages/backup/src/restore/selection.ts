@@ -101,12 +101,12 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
  */
 export function checkCompleteness(
   { incomplete, omittedShards }: Timeline,
-  selected: readonly Selected[],
+  selected: readonly CollectionHistory[],
   { partial }: RestoreRequest,
 ): string[] {
   const names = selected
-    .filter(({ id }) => incomplete.has(id))
-    .map(({ history: { last } }) => `${last.namespace}/${last.spec.name}`);
+    .filter(({ last }) => incomplete.has(last.id))
+    .map(({ last }) => `${last.namespace}/${last.spec.name}`);
   if (names.length === 0) return [];
   const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
   const problem = `${partialBackupText(omittedShards)}, so rows of ${names.slice(0, namesMax).join(', ')}${more} may be missing`;

@@ -258,3 +258,16 @@ test('no server starts on a folder whose restore failed', async () => {
   expect((await run('restore', file, '--data', data)).err).toContain('BACKUP_CORRUPT');
   await expect(open(data)).rejects.toMatchObject({ code: 'RESTORE_INCOMPLETE' });
 });
+
+test('a partial backup is refused before its folder is created, unless that is accepted', async () => {
+  const file = join(folder, 'partial.jsonl');
+  const omitted = { shards: [2], collections: Array.from({ length: 100 }, (_, id) => id) };
+  const whole = await text(client.streamBackup({}));
+  writeFileSync(file, whole.replace('"kind"', `"omitted":${JSON.stringify(omitted)},"kind"`));
+  const restore = ['restore', file, '--data', join(folder, 'partial')];
+  expect((await run(...restore)).err).toContain('accept that with --partial');
+  expect(await run(...restore, '--partial')).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('may be missing'),
+  });
+});

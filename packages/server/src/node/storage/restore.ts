@@ -1,4 +1,10 @@
-import { readHead, restore, type Part, type Restored, type RestoreOptions } from '@themisdb/backup';
+import {
+  checkFirstPart,
+  restore,
+  type Part,
+  type Restored,
+  type RestoreOptions,
+} from '@themisdb/backup';
 import { readdir } from 'node:fs/promises';
 import { silentLog, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
@@ -25,8 +31,7 @@ export async function restoreInto(
   options: RestoreIntoOptions = {},
 ): Promise<Restored> {
   await mustBeEmpty(folder);
-  // A backup whose start cannot be read leaves the folder untouched.
-  await readHead(parts[0]!);
+  await checkFirstPart(parts[0]!, { partial: options.partial });
   const env = envOf(folder, { log: silentLog });
   return whileRestoring(env.disk, () => restoreOn(env, parts, options));
 }

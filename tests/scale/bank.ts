@@ -121,6 +121,10 @@ export class Bank {
     // The next query reports a broken connection.
     sql.on('error', () => undefined);
     await sql.connect();
-    await work(sql).finally(() => sql.end());
+    try {
+      await work(sql);
+    } finally {
+      await sql.end();
+    }
   }
 }

@@ -96,7 +96,11 @@ try {
   const token = (await cluster.command('key add --user app')).trim();
   const bank = new Bank(cluster, token, [...firstNodes, ...added]);
   await bank.create();
-  await Promise.all([bank.run(), growAndShrink(bank).finally(() => bank.close())]);
+  try {
+    await Promise.race([bank.run(), growAndShrink(bank)]);
+  } finally {
+    await bank.close();
+  }
 } finally {
   await cluster.close();
 }

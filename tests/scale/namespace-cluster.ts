@@ -106,7 +106,11 @@ export class NamespaceCluster {
       key: this.#adminFile('client.key'),
     };
     const client = new ThemisClient({ url: urlOf(id), tls });
-    return await client.request<Body>('GET', path).finally(() => client.close());
+    try {
+      return await client.request<Body>('GET', path);
+    } finally {
+      await client.close();
+    }
   }
 
   async close(): Promise<void> {

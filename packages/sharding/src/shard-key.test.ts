@@ -70,9 +70,10 @@ test('the range of a tenant has all of its entities, and no entity of a collecti
 });
 
 test('consecutive keys fill twelve shards with a standard deviation under 5 %', () => {
-  const collection = { uuidNamespace: uuidNamespaceOf('default') };
+  const collection = { ...placed('default'), shardKey: undefined };
   const map = equalArcs(12);
   const counts = map.shards.map(() => 0);
-  for (let n = 0; n < 24_000; n++) counts[map.shardOf(tokenOf(collection, uuidOfKey(collection, String(n)))) - 1]!++;
+  for (let n = 0; n < 24_000; n++)
+    counts[map.shardOf(tokenOf(collection, uuidOfKey(collection, String(n)))) - 1]!++;
   expect(Math.hypot(...counts.map((count) => count / 2000 - 1)) / Math.sqrt(12)).toBeLessThan(0.05);
 });

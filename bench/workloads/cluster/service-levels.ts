@@ -57,7 +57,8 @@ async function atRate(
   const calls: Promise<void>[] = [];
   for (const startMs = performance.now(); calls.length < perSecond * seconds;) {
     const dueMs = startMs + (1000 * calls.length) / perSecond;
-    if (dueMs > performance.now()) await sleep(dueMs - performance.now());
+    const waitMs = dueMs - performance.now();
+    if (waitMs > 0) await sleep(waitMs);
     else calls.push(call().then(() => times.add(performance.now() - dueMs)));
   }
   await Promise.all(calls);

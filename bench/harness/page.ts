@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { foundingFiguresPage, growthSeries } from './founding-figures.ts';
 import { overviewPage, overviewPlot, withHeadlines } from './overview.ts';
 import { benchPath } from './paths.ts';
+import { plotLines } from './plot.ts';
 import { published, type Section } from './published.ts';
 import { figure, table, withUnit } from './report.ts';
 import { load, rowsOf, type Measurement, type Row } from './stored.ts';
@@ -35,6 +37,8 @@ export function generatedFiles(): Record<string, string> {
     'README.md': withHeadlines(readFileSync(benchPath('../README.md'), 'utf8')),
     'docs/performance.md': overviewPage(),
     'docs/images/performance.svg': overviewPlot(),
+    'docs/internals/founding-figures.md': foundingFiguresPage(),
+    'docs/images/growth.svg': plotLines(growthSeries(), 'GB'),
   };
 }
 

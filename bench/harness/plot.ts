@@ -1,4 +1,4 @@
-import { verdictOf } from './report.ts';
+import { figure, verdictOf } from './report.ts';
 
 const width = 720;
 const top = 48;
@@ -27,12 +27,45 @@ export function plot(title: string, bars: readonly { label: string; ratio: numbe
         text(axisX + (isWin ? -8 : 8), y + 5, verdictOf(ratio), isWin ? ' text-anchor="end"' : ''),
       ].join('');
     });
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" font-family="sans-serif" font-size="15">`,
-    '<rect width="100%" height="100%" fill="#fff"/>',
+  return svg(height, [
     text(12, 28, title, ' font-weight="bold"'),
     ...rows,
     `<path d="M${axisX} ${top}V${height - 12}" stroke="#555"/>`,
+  ]);
+}
+
+/** Draws a panel for each series of points, two in a row. Both axes begin at zero. */
+export function plotLines(
+  series: ReadonlyMap<string, readonly (readonly [number, number])[]>,
+  unitOfX: string,
+): string {
+  const panel = { width: 280, height: 120, pitch: 190 };
+  const panels = [...series].map(([title, points], n) => {
+    const left = 60 + (n % 2) * (width / 2);
+    const bottom = 40 + panel.height + panel.pitch * Math.floor(n / 2);
+    const xMax = Math.max(...points.map(([x]) => x));
+    const yMax = Math.max(...points.map(([, y]) => y));
+    const line = points.map(
+      ([x, y]) =>
+        `${Math.round(left + (panel.width * x) / xMax)} ${Math.round(bottom - (panel.height * y) / yMax)}`,
+    );
+    return [
+      text(left, bottom - panel.height - 14, title, ' font-weight="bold"'),
+      text(left - 6, bottom - panel.height + 5, figure(yMax), ' text-anchor="end"'),
+      text(left - 6, bottom + 5, '0', ' text-anchor="end"'),
+      text(left + panel.width, bottom + 18, `${figure(xMax)} ${unitOfX}`, ' text-anchor="end"'),
+      `<path d="M${left} ${bottom - panel.height}V${bottom}h${panel.width}" fill="none" stroke="#555"/>`,
+      `<path d="M${line.join('L')}" fill="none" stroke="#0072b2" stroke-width="2"/>`,
+    ].join('');
+  });
+  return svg(panel.pitch * Math.ceil(series.size / 2), panels);
+}
+
+function svg(height: number, elements: readonly string[]): string {
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" font-family="sans-serif" font-size="15">`,
+    '<rect width="100%" height="100%" fill="#fff"/>',
+    ...elements,
     '</svg>\n',
   ].join('\n');
 }

@@ -159,6 +159,12 @@ export const published: readonly Section[] = [
         '64 in flight at the leader': { ratio: 1 },
         '64 in flight at all nodes': { ratio: 1 },
       },
+      'service-levels': {
+        'replication lag, p99': { value: 100 },
+        'strong read, p99': { value: 20 },
+        'queries through a router': { value: 10_000 },
+        'pausing and resuming moves': { value: 100 },
+      },
       failover: {
         'killed, p99': { value: 3000 },
         'frozen, p99': { value: 3000 },
@@ -219,6 +225,8 @@ export const published: readonly Section[] = [
         'throughput lost': { value: 5 },
         'p99 of writes, against the usual': { value: 2 },
       },
+      'replica-move-fast': { rate: { value: 100 } },
+      'replica-move-slow': { rate: {}, 'throughput lost': { value: 1 } },
       split: { rate: { value: 10 }, 'throughput lost': { value: 5 } },
       merge: { rate: {} },
       backup: {

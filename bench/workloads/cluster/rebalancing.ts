@@ -164,7 +164,6 @@ async function measure(
     '  every document is there once, as last written; the checksums of the replicas agree',
   );
 
-  const usual = (before.perSecond + after.perSecond) / 2;
   return [
     line(megabytes / tookSeconds, 'MB/s', 'rate'),
     ...(context.killLeaders
@@ -179,9 +178,9 @@ async function measure(
     ...Object.entries({ before, during, after }).map(([when, traffic]) =>
       trafficLine(when, traffic),
     ),
-    line(100 * (1 - during.perSecond / usual), '%', 'throughput lost'),
+    // The time after a move is no yardstick, because old files are being removed then.
+    line(100 * (1 - during.perSecond / before.perSecond), '%', 'throughput lost'),
     line(
-      // The time after a move is no yardstick, because old files are being removed then.
       during.writes.percentile(99) / before.writes.percentile(99),
       '×',
       'p99 of writes, against the usual',

@@ -235,3 +235,16 @@ WITH t AS (INSERT INTO order_t VALUES (1)), a AS (INSERT INTO order_a VALUES (1)
 --> INSERT 0 1
 DELETE FROM order_t;
 --> ERROR 23503: update or delete on table "order_t" violates foreign key constraint "order_b_r_fkey" on table "order_b"
+
+-- A call takes its argument or its condition from a set-returning function in a subquery.
+CREATE SEQUENCE given_s;
+--> CREATE SEQUENCE
+WITH given AS (SELECT unnest(ARRAY[0, 7, 0]) AS id) SELECT coalesce(nullif(id, 0), nextval('given_s')) AS id FROM given ORDER BY 1;
+--> SELECT 3 (id 20)
+--> ["1"]
+--> ["2"]
+--> ["7"]
+SELECT setval('given_s', n + 1) AS n FROM (SELECT setval('given_s', generate_series(4, 5)) AS n) AS given ORDER BY 1;
+--> SELECT 2 (n 20)
+--> ["5"]
+--> ["6"]

@@ -155,7 +155,7 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
     return print;
   };
   const sets = groupingSetsOf(select.groupClause).map((set) => new Set(set.map(printOf)));
-  nodes.push(...setCalls.nodes);
+  nodes.push(...setCalls.finish());
   const distinctSets = (): Set<string>[] => [
     ...new Map(sets.map((set) => [[...set].sort().join(), set])).values(),
   ];
@@ -342,7 +342,8 @@ function finish(
       detail: 'Only result column names can be used, not expressions or functions.',
     });
   // As in PostgreSQL, the sets that a sorted DISTINCT ON does not need are expanded for the rows that it keeps.
-  const expansion = sets.nodes.length > 0 ? [...late.splice(0), ...sets.nodes] : [];
+  const setNodes = sets.finish();
+  const expansion = setNodes.length > 0 ? [...late.splice(0), ...setNodes] : [];
   if (hasSetKey || order.length === 0 || distinctOn.length === 0)
     nodes.push(...expansion.splice(0));
   // A key that repeats the order of a window stays as it is, so that its sort is found to be redundant.

@@ -228,7 +228,7 @@ export class GapFilling {
     ]);
     site.nodes!.push(
       ...window.nodes,
-      ...sets.nodes,
+      ...sets.finish(),
       context.filter(binary('||', binary('==', bucket, own), isGap)),
     );
     return typed(bucket, type, [], { isNullable: false });

@@ -15,7 +15,10 @@ export class SetCalls {
     this.#context = context;
   }
 
-  get nodes(): readonly PlanNode[] {
+  /** Returns the nodes. A call in an outer query that uses their rows stays in that query. */
+  finish(): readonly PlanNode[] {
+    const { afterSets } = this.#context;
+    for (const name of this.#levels.flat().flatMap(definitionsOf)) afterSets.delete(name);
     return this.#levels.flat();
   }
 

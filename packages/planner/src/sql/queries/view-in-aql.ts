@@ -156,6 +156,6 @@ export function routineBinder(parser: SqlParser): BindInput['bindRoutine'] {
       return { body: [...nodes, context.return(visible(value))], isSet: false };
     const sets = new SetCalls(context);
     const row = visible(sets.add(value));
-    return { body: [...nodes, ...sets.nodes, context.return(row)], isSet: true };
+    return { body: [...nodes, ...sets.finish(), context.return(row)], isSet: true };
   };
 }

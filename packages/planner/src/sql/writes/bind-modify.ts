@@ -204,7 +204,7 @@ function bindInsertSource(
     ),
   );
   const isPlainRow =
-    sets?.nodes.length === 0 &&
+    sets?.finish().length === 0 &&
     rows[0]!.length === list.rows[0]!.length &&
     written.every(([, column]) => target.columns.includes(column));
   if (isPlainRow)
@@ -217,7 +217,7 @@ function bindInsertSource(
     cells,
     written.map(([i]) => i),
   );
-  nodes.push(...(sets?.nodes ?? []));
+  nodes.push(...(sets?.finish() ?? []));
   return { nodes, values: new Map(written.map(([, column], i) => [column, outputs[i]!.value])) };
 }
 

@@ -46,7 +46,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`.',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`. `whole-table` is CPU time per row on a fresh server, with a UUID key, a check, a timestamp, a decimal and text.',
     workloads: {
       pgbench: {
         'lookup, simple protocol': { ratio: 0.7 },
@@ -63,6 +63,15 @@ export const published: readonly Section[] = [
         'load, wide rows': { ratio: 0.83 },
         'load, documents': { ratio: 1.43 },
         'index build, wide rows': { ratio: 0.67 },
+      },
+      'whole-table': {
+        load: { ratio: 0.5 },
+        'first scan': { ratio: 0.5 },
+        'index build': { ratio: 0.5 },
+        'load with a foreign key': { ratio: 0.5 },
+        'INSERT … SELECT': { ratio: 0.2 },
+        'UPDATE and VACUUM': { ratio: 0.2 },
+        'DELETE and VACUUM': {},
       },
       tpch: {
         'geometric mean': { ratio: 2.5 },

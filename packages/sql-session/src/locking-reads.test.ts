@@ -111,3 +111,13 @@ test('with eight workers, a job takes at most 0.8 repeats and 20 rows', () => {
     },
   );
 });
+
+test('a row that a second condition on its key rejects is not locked', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(setup);
+    await sql.must('BEGIN; SELECT n FROM t WHERE a = 1 AND b = 2 AND b = 3 FOR UPDATE');
+    const free = 'SELECT count(*) FROM (SELECT FROM t WHERE a = 1 FOR UPDATE SKIP LOCKED) AS free';
+    expect(await new TestConnection(open).must(free)).toBe('100');
+    await sql.must('COMMIT');
+  }));

@@ -79,12 +79,15 @@ function isByKeyOnly({ access, collection, filters, variable }: ScanNode): boole
     column.object.name === variable &&
     columns.includes(column.name) &&
     !variablesOf(value).has(variable);
-  return filters
-    .flatMap(conjuncts)
-    .every(
+  const terms = filters.flatMap(conjuncts);
+  // A second equality on one column can reject the row.
+  return (
+    terms.length <= columns.length &&
+    terms.every(
       (term) =>
         term.type === 'Binary' &&
         term.operator === '==' &&
         (isKeyEqual(term.left, term.right) || isKeyEqual(term.right, term.left)),
-    );
+    )
+  );
 }

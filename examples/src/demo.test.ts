@@ -272,13 +272,11 @@ const expected: Readonly<Record<string, Expected>> = {
   'worst-months': () =>
     [...groupBy(readJson('unemployment-across-industries.json'), (u) => String(u['series']))]
       .flatMap(([industry, list]) =>
-        list
-          .slice(1)
-          .map((u, i) => ({
-            industry,
-            month: String(u['date']).slice(0, 7),
-            thousands: Number(u['count']) - Number(list[i]!['count']),
-          })),
+        list.slice(1).map((u, i) => ({
+          industry,
+          month: String(u['date']).slice(0, 7),
+          thousands: Number(u['count']) - Number(list[i]!['count']),
+        })),
       )
       .sort(order(['thousands', -1], ['month', 1]))
       .slice(0, 5),

@@ -172,13 +172,9 @@ export const backupJobRoutes: readonly Route[] = [
           to_ms: time.optional().meta({
             description: 'The point in time, in milliseconds since 1970. Default: the latest.',
           }),
-          partial: z
-            .boolean()
-            .optional()
-            .meta({
-              description:
-                'Whether to restore collections of which a partial backup may lack rows.',
-            }),
+          partial: z.boolean().optional().meta({
+            description: 'Whether to restore collections of which a partial backup may lack rows.',
+          }),
         })
         .meta({ id: 'RestoreRequest' }),
     },

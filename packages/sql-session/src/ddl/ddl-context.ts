@@ -269,15 +269,7 @@ export class Ddl {
     // An owner can have revoked the privilege from itself.
     if (!isGranted && privilege !== undefined && object?.access?.ownerPrivileges !== undefined)
       throw sqlError('42501', `permission denied for table ${sqlNameOf(object)}`);
-    if (
-      !isGranted &&
-      object?.sql?.kind === 'function' &&
-      !privileges.isAllowed(caller.principal, {
-        permission: 'collection:manage',
-        namespace,
-        collection,
-      })
-    )
+    if (!isGranted && object?.sql?.kind === 'function' && !this.#manages(collection))
       throw sqlError('42501', `must be owner of function ${object.sql.routine.name}`);
     if (!isGranted) mustBeAllowed(caller, 'collection:manage', privileges.isAllowed, collection);
     if (object?.sql?.kind === 'function') this.#mustWriteRoutine();
@@ -288,6 +280,28 @@ export class Ddl {
         `cannot change "${collection}" because it has pending trigger events`,
         { hint: 'Run SET CONSTRAINTS ALL IMMEDIATE first.' },
       );
+  }
+
+  /** Like `mustManage`, for an object that changes along with the one that the statement names. The caller may not see it. */
+  mustManageDependent(dependent: CollectionInfo): void {
+    if (sqlSchemaOf(dependent) !== this.scope.temporarySchema && !this.#manages(dependent.name))
+      throw sqlError(
+        '42501',
+        `must be owner of ${this.shown(dependent)}, which this statement would change too`,
+        {
+          hint: 'Run the statement as a member of both owners, or as the owner of the database.',
+        },
+      );
+    this.mustManage(dependent.name);
+  }
+
+  #manages(collection: string): boolean {
+    const { caller, privileges, namespace } = this.session;
+    return privileges.isAllowed(caller.principal, {
+      permission: 'collection:manage',
+      namespace,
+      collection,
+    });
   }
 
   /** Finds a relation that the statement changes. Returns undefined, with a notice, if it may be missing and is. */

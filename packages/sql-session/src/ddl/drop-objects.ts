@@ -75,13 +75,13 @@ export async function dropObjects(
         throw sqlError('2BP01', `cannot drop ${what} because ${ddl.shown(owner)} requires it`, {
           hint: 'Drop the column instead.',
         });
-      ddl.mustManage(owner.name);
+      ddl.mustManageDependent(owner);
     }
     for (const dependent of ddl.dependentsOf(used)) {
       const { entry, part } = dependent;
       if (!remains(entry)) continue;
       if (!cascades) throw dependedOn(what, dependent, ddl);
-      ddl.mustManage(entry.name);
+      ddl.mustManageDependent(entry);
       const whole = part.kind === 'object' ? withPartitions([entry], ddl).filter(remains) : [];
       if (part.kind !== 'object') parts.push(dependent);
       given.push(...whole);
@@ -105,7 +105,7 @@ export async function dropDependents(dependents: readonly Dependent[], ddl: Ddl)
   for (const group of groupedBy(dependents, ({ entry }) => [entry.id]).values()) {
     const entry = ddl.current(group[0]!.entry);
     if (entry === undefined) continue;
-    ddl.mustManage(entry.name);
+    ddl.mustManageDependent(entry);
     for (const dependent of group) noticeCascade(dependent, ddl);
     const parts = group.map(({ part }) => part);
     if (parts.some(({ kind }) => kind === 'object'))

@@ -60,7 +60,7 @@ export async function dropAll(
     for (const other of otherReferrers(collection, ddl)) {
       const isGiven = given.some(({ id }) => id === other.id);
       if (!isGiven && !cascades) throw dependedOn(what, other, ddl);
-      ddl.mustManage(other.name);
+      ddl.mustManageDependent(other);
       if (isGiven) visit(other);
     }
     order.push(collection);

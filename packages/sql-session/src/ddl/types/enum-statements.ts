@@ -185,7 +185,7 @@ async function changeType(
     return { ...column, sql: { ...column.sql, type: name, enum: type } };
   };
   const users = usersOf(old, ddl);
-  for (const { name } of users) ddl.mustManage(name);
+  for (const user of users) ddl.mustManageDependent(user);
   const definitions = users.map(rewrite);
   // The tables are converted one at a time, so a foreign key on the labels does not hold in between.
   const isOnLabels = ({ columns }: CollectionInfo, key: ForeignKeySpec): boolean =>

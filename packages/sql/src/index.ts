@@ -16,6 +16,7 @@ export {
   type Overload,
   builtInRoutines,
   defineFunction,
+  definitionOf,
   externalRoutines,
   resolveFunction,
   resolveOperator,

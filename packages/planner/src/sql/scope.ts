@@ -20,6 +20,8 @@ export interface Table extends SourcedTable {
   readonly attribute?: ((name: string) => Column) | undefined;
   /** Set for a table or collection whose rows are entities, and not for a view. */
   readonly collection?: CollectionInfo | undefined;
+  /** Set for a view, which gives the whole row its type. */
+  readonly view?: CollectionInfo | undefined;
   /** Whether the item is a subquery, a view or a WITH query. */
   readonly isDerived?: boolean | undefined;
   /** The positions of the columns that determine all others. */

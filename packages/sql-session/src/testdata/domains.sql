@@ -100,3 +100,59 @@ DROP TYPE address CASCADE;
 SELECT count(*) FROM information_schema.columns WHERE table_name = 'people';
 --> SELECT 1 (count 20)
 --> ["0"]
+-- A computed value keeps the domain that all of its sources have.
+CREATE DOMAIN score AS int CHECK (VALUE > 0);
+--> CREATE DOMAIN
+CREATE TABLE scores (one score, many score[], plain int);
+--> CREATE TABLE
+INSERT INTO scores VALUES (1, '{2}', -1);
+--> INSERT 0 1
+SELECT pg_typeof(unnest(many)), pg_typeof(x), pg_typeof(many || one), pg_typeof(many || many), pg_typeof(many || plain), pg_typeof(ARRAY[one]), pg_typeof(ARRAY[one, plain]) FROM scores, unnest(many) x;
+--> SELECT 1 (pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206)
+--> ["score","score","score[]","score[]","integer[]","score[]","integer[]"]
+SELECT pg_typeof(coalesce(one, one)), pg_typeof(coalesce(one, 1)), pg_typeof(greatest(one, one)), pg_typeof(CASE WHEN plain > 0 THEN one ELSE one END), pg_typeof(CASE WHEN plain > 0 THEN one END), pg_typeof(nullif(one, one)), pg_typeof(one + one) FROM scores;
+--> SELECT 1 (pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206)
+--> ["score","integer","score","score","integer","integer","integer"]
+SELECT pg_typeof((SELECT one)), pg_typeof(ARRAY(SELECT one)), pg_typeof(lag(one) OVER ()), pg_typeof(lag(one, 1, 0) OVER ()), pg_typeof(ARRAY[one]::int[]) FROM scores;
+--> SELECT 1 (pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206, pg_typeof 2206)
+--> ["score","score[]","score","integer","integer[]"]
+SELECT pg_typeof(array_agg(one)), pg_typeof(max(one)), pg_typeof(sum(one)) FROM scores;
+--> SELECT 1 (pg_typeof 2206, pg_typeof 2206, pg_typeof 2206)
+--> ["score[]","integer","bigint"]
+SELECT pg_typeof(one) FROM unnest(ARRAY(SELECT s FROM scores s));
+--> SELECT 1 (pg_typeof 2206)
+--> ["score"]
+CREATE TABLE all_scores AS SELECT one FROM scores UNION ALL SELECT plain FROM scores;
+--> SELECT 2
+SELECT pg_typeof(x) FROM (VALUES (1::score), (-1)) v(x);
+--> SELECT 2 (pg_typeof 2206)
+--> ["integer"]
+--> ["integer"]
+CREATE TABLE single_scores AS SELECT unnest(many) AS one, ARRAY[one] AS many FROM scores;
+--> SELECT 1
+INSERT INTO single_scores VALUES (0);
+--> ERROR 23514: value for domain score violates check constraint "score_check"
+CREATE FUNCTION kind_of(score) RETURNS text RETURN 'score';
+--> CREATE FUNCTION
+CREATE FUNCTION kind_of(int) RETURNS text RETURN 'int';
+--> CREATE FUNCTION
+SELECT kind_of(x), kind_of(coalesce(one, x)), kind_of(coalesce(one, plain)) FROM scores, unnest(many) x;
+--> SELECT 1 (kind_of 25, kind_of 25, kind_of 25)
+--> ["score","score","int"]
+-- The whole row of a view has the view's type.
+CREATE VIEW score_view AS SELECT one, plain, 'a' AS label FROM scores;
+--> CREATE VIEW
+CREATE VIEW score_rows AS SELECT v, array_agg(v) OVER () AS list FROM score_view v;
+--> CREATE VIEW
+ALTER VIEW score_view RENAME TO score_list;
+--> ALTER VIEW
+CREATE OR REPLACE VIEW score_list AS SELECT one, plain, 'a' AS label, 5 AS added FROM scores;
+--> CREATE VIEW
+SELECT v::text, (v).added, list::text, pg_typeof(v) FROM score_rows;
+--> SELECT 1 (v 25, added 23, list 25, pg_typeof 2206)
+--> ["(1,-1,a,5)","5","{\"(1,-1,a,5)\"}","score_list"]
+SELECT to_json(v) FROM score_list v(a, b);
+--> SELECT 1 (to_json 114)
+--> ["{\"one\":1,\"plain\":-1,\"label\":\"a\",\"added\":5}"]
+DROP VIEW score_list;
+--> ERROR 2BP01

@@ -222,6 +222,8 @@ INSERT INTO drawn (s) VALUES ('c') RETURNING id;
 WITH u AS (UPDATE drawn SET s = 'd' WHERE id = 1 RETURNING id) SELECT d.s FROM u, drawn d FOR UPDATE OF d;
 --> SELECT 1 (s 25)
 --> ["c"]
+SELECT generate_series(1, 2) FROM drawn FOR UPDATE;
+--> ERROR 0A000
 -- The older key acts first, even on the younger table.
 CREATE TABLE order_t (id int PRIMARY KEY);
 --> CREATE TABLE

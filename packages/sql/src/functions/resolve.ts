@@ -281,7 +281,8 @@ function chooseOperator(
       });
 }
 
-function definitionOf(signature: string): RoutineDefinition | undefined {
+/** Finds a routine by `Signature.text`. A conversion has no definition. */
+export function definitionOf(signature: string): RoutineDefinition | undefined {
   return external.withSignature(signature) ?? builtIns().withSignature(signature);
 }
 

@@ -72,6 +72,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
+import { commonDomain, domainOfArray } from './domains.ts';
 import { inDomain, rowTypeOf } from '../user-types.ts';
 import { bindItems, bindSlot, type Items } from '../queries/value-lists.ts';
 import { asAttribute, attributeAs } from './attributes.ts';
@@ -201,7 +202,7 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
   resolutions?.note(location, { table: whole.table });
   const outputs = columnsOf(whole.table, whole.scope, location);
   if (whole.table.isScalar === true) return outputs[0]!.value;
-  const { collection } = whole.table;
+  const { collection = whole.table.view } = whole.table;
   const row = { ...rowOf(outputs, site.context) };
   const named = collection?.sql && rowTypeOf(collection);
   if (named?.fields!.length === outputs.length) row.type = named;
@@ -501,13 +502,14 @@ function bindCase({ arg, args, defresult, location }: pg.CaseExpr, site: Site): 
   // PostgreSQL considers the ELSE result first.
   const last =
     defresult === undefined ? constant(null, types.unknown) : bindExpression(defresult, rest);
-  const { type, typmod, values } = unified([last, ...results], 'CASE', context);
+  const { type, typmod, domain, values } = unified([last, ...results], 'CASE', context);
   const operands = [
     ...conditions.flatMap((condition, i) => [condition, values[i + 1]!]),
     values[0]!,
   ];
   return typedForm('case', type, operands, {
     typmod,
+    declared: domain,
     isNullable: values.some(({ isNullable }) => isNullable),
   });
 }
@@ -519,12 +521,13 @@ function bindCoalesce(nodes: readonly pg.Node[], site: Site): Typed {
     rest = nextGuarded(rest, isNull(value.expression), i);
     return value;
   });
-  const { type, typmod, values } = unified(given, 'COALESCE', site.context);
-  return coalesce(values, { type, typmod });
+  const { values, ...type } = unified(given, 'COALESCE', site.context);
+  return coalesce(values, type);
 }
 
-export function coalesce(values: readonly Typed[], { type, typmod }: ModifiedType): Typed {
+export function coalesce(values: readonly Typed[], { type, typmod, domain }: ModifiedType): Typed {
   return typedForm('coalesce', type, values, {
+    declared: domain,
     typmod,
     isNullable: values.every(({ isNullable }) => isNullable),
   });
@@ -532,7 +535,11 @@ export function coalesce(values: readonly Typed[], { type, typmod }: ModifiedTyp
 
 function bindExtreme({ op, args, location }: pg.MinMaxExpr, site: Site): Typed {
   const name = op === 'IS_LEAST' ? 'least' : 'greatest';
-  const { type, typmod, values } = unified(bindList(args, site), name.toUpperCase(), site.context);
+  const { type, typmod, domain, values } = unified(
+    bindList(args, site),
+    name.toUpperCase(),
+    site.context,
+  );
   if (!type.isComparable)
     throw sqlError(
       '42883',
@@ -542,7 +549,7 @@ function bindExtreme({ op, args, location }: pg.MinMaxExpr, site: Site): Typed {
   const operands = values
     .map((each) => shared(each, site))
     .flatMap((each) => [each, collatedKey(sortKey(each, site.context), localeOf(values))]);
-  return typedForm(name, type, operands, { typmod });
+  return typedForm(name, type, operands, { typmod, declared: domain });
 }
 
 function bindArray(
@@ -590,6 +597,7 @@ function bindArray(
       location,
     );
   return typed(arrayOf(values.map(({ expression }) => expression)), arrayTypeOf(type), values, {
+    declared: domainOfArray(commonDomain(values.map(({ declared }) => declared))),
     isNullable: false,
   });
 }

@@ -4,6 +4,7 @@ import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
 import { expressionsOf, variablesOfPipeline } from '../../plan/variables.ts';
 import { mustBe, resolved, stackedArrays } from './coerce.ts';
+import { domainOfArray } from './domains.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from '../context.ts';
 import { applyOperator, compareRows, isIn, mapElements, membershipKeys } from './operators.ts';
 import { namesOf, nodeAs } from '../tree.ts';
@@ -112,15 +113,21 @@ export function bindSubLink(link: pg.SubLink, site: Site): Typed {
   if (select.outputs.length !== 1)
     throw sqlError('42601', 'subquery must return only one column', { location });
   const { value } = select.outputs[0]!;
-  const { type, typmod, expression, collation } =
+  const { type, typmod, expression, collation, declared } =
     subLinkType === 'ARRAY_SUBLINK' ? attributeAs(types.text, value, site.context) : value;
   if (subLinkType === 'ARRAY_SUBLINK' && type.element?.array === type)
     return stackedArrays({ ...emitSubquery(select.nodes, expression, site), type }, site.context);
   if (subLinkType === 'ARRAY_SUBLINK')
-    return { ...emitSubquery(select.nodes, expression, site), type: arrayTypeOf(type), typmod };
+    return {
+      ...emitSubquery(select.nodes, expression, site),
+      type: arrayTypeOf(type),
+      typmod,
+      declared: domainOfArray(declared),
+    };
   return typedForm('single', type, [emitSubquery(select.nodes, expression, site, { rowsMax: 2 })], {
     typmod,
     collation,
+    declared,
   });
 }
 

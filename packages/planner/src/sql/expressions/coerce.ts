@@ -23,6 +23,7 @@ import { relativeTime, valueBytes, type Call } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type { BindContext } from '../context.ts';
 import type { ModifiedType } from '../tree.ts';
+import { commonDomain, domainOfResult } from './domains.ts';
 import {
   commonCollation,
   constant,
@@ -88,6 +89,7 @@ export function invoke(
   return typed(expression, resultType, operands, {
     dependence: dependence[isOfWriter ? declared : volatility],
     isNullable,
+    declared: domainOfResult(routine, operands),
   });
 }
 
@@ -346,11 +348,12 @@ export function unified(
     ? (results[0]?.typmod ?? -1)
     : -1;
   const collation = commonCollation(results);
-  return {
-    type,
-    typmod,
-    values: collation ? results.map((each) => ({ ...each, collation })) : results,
-  };
+  const domain = commonDomain(values.map(({ declared }) => declared));
+  const aligned = (value: Typed): Typed =>
+    collation === undefined && value.declared === domain
+      ? value
+      : { ...value, collation: collation ?? value.collation, declared: domain };
+  return { type, typmod, domain, values: results.map(aligned) };
 }
 
 /** Converts a list of arrays, which has their type, to one array with a further dimension. */

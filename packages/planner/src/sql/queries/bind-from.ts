@@ -322,7 +322,11 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
     );
   const collection = mustRelation(range, context.schema);
   const relation = fromEntry(collection, range, context);
-  const table = { ...relation.tables[0]!, schema: alias ? undefined : sqlSchemaOf(collection) };
+  const table = {
+    ...relation.tables[0]!,
+    schema: alias ? undefined : sqlSchemaOf(collection),
+    view: sqlKindOf(collection) === 'view' ? collection : undefined,
+  };
   context.schema.resolutions?.noteRange(location, collection, table, 'from');
   return { ...relation, tables: [table] };
 }

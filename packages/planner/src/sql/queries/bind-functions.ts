@@ -86,6 +86,7 @@ export function bindFunctions(
     const held = call
       ? typed(element(variable(row), calls.push(call.expression) - 1), value.type, [], {
           collation: value.collation,
+          declared: value.declared,
         })
       : context.let(value, nodes);
     const scalarName =
@@ -95,7 +96,9 @@ export function bindFunctions(
       '?column?';
     return (
       value.type.fields?.map((field, i) => {
-        const column = typed(element(held.expression, i), field.type);
+        const column = typed(element(held.expression, i), field.type, [], {
+          declared: field.domain,
+        });
         const fitted = tryFit(column, item.definitions[i] ?? column, 'assignment', context)!;
         return { name: field.name, get: () => fitted };
       }) ?? [{ name: scalarName, get: () => held }]

@@ -343,6 +343,7 @@ function finish(
     });
   // As in PostgreSQL, the sets that a sorted DISTINCT ON does not need are expanded for the rows that it keeps.
   const setNodes = sets.finish();
+  if (setNodes.length > 0) refuseLocking(select, 'set-returning functions in the target list');
   const expansion = setNodes.length > 0 ? [...late.splice(0), ...setNodes] : [];
   if (hasSetKey || order.length === 0 || distinctOn.length === 0)
     nodes.push(...expansion.splice(0));

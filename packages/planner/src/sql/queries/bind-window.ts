@@ -124,7 +124,7 @@ export function windowBinder({
       value: value(item.node!),
     }));
     const order = items.flatMap((each) => sortKeysOf(each.value, each.item, context));
-    const { name, argument, sql, type, collation } = bindWindowFunction(call, site);
+    const { name, argument, sql, type, collation, declared } = bindWindowFunction(call, site);
     const print = fingerprint([over.partitionClause, over.orderClause], scope);
     // The previous node can take this function too, unless its inputs needed nodes of their own.
     const isShared = last?.print === print && nodes.at(-1) === last.analytic.nodes.at(-1);
@@ -136,7 +136,10 @@ export function windowBinder({
     const frame = bindFrame(over, sortedBy, analytic, { ...site, nodes: undefined });
     if (!isShared) nodes.push(...analytic.nodes);
     last = { print, analytic };
-    return typed(analytic.add(name, argument, context, frame, sql), type, [], { collation });
+    return typed(analytic.add(name, argument, context, frame, sql), type, [], {
+      collation,
+      declared,
+    });
   };
 }
 
@@ -171,7 +174,7 @@ function inherited(own: pg.WindowDef, named: ReadonlyMap<string, pg.WindowDef>):
 function bindWindowFunction(
   call: pg.FuncCall,
   site: Site,
-): Pick<BoundAggregate, 'name' | 'sql' | 'argument' | 'type' | 'collation'> {
+): Pick<BoundAggregate, 'name' | 'sql' | 'argument' | 'type' | 'collation' | 'declared'> {
   const { context } = site;
   const { location } = call;
   const name = unqualified(call.funcname, location);
@@ -199,7 +202,7 @@ function bindWindowFunction(
       `function ${name}(${given.map(({ type }) => type.displayName).join(', ')}) does not exist`,
       { location },
     );
-  const { type, values } = unified(takesValue ? given.toSpliced(1, 1) : [], name, context);
+  const { type, domain, values } = unified(takesValue ? given.toSpliced(1, 1) : [], name, context);
   const operands = integer === undefined ? values : values.toSpliced(integerAt, 0, integer);
   const rankType =
     name === 'ntile'
@@ -212,6 +215,7 @@ function bindWindowFunction(
     argument: arrayOf(operands.map(({ expression }) => expression)),
     type: takesValue ? type : rankType,
     collation: values[0]?.collation,
+    declared: domain,
   };
 }
 

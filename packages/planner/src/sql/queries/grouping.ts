@@ -19,6 +19,7 @@ import type {
 } from '../../plan/node.ts';
 import { bindArguments, isHypothetical, resolveCall } from '../expressions/bind-call.ts';
 import { mustBe, resolved, unified } from '../expressions/coerce.ts';
+import { domainOfResult } from '../expressions/domains.ts';
 import { localeOf } from '../expressions/collations.ts';
 import { bind, shared, type BindContext, type Scope, type Site } from '../context.ts';
 import { ownKey } from '../expressions/operators.ts';
@@ -149,6 +150,7 @@ export interface BoundAggregate {
   readonly argument: Expression;
   readonly type: Typed['type'];
   readonly collation?: Typed['collation'];
+  readonly declared?: Typed['declared'];
   readonly isNullable: boolean;
   /** For `count(DISTINCT …)` of one value, its key. */
   readonly countedKey?: Typed | undefined;
@@ -221,6 +223,8 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
     type: isAttribute && routine.resultType === types.jsonb ? untyped : routine.resultType,
     isNullable: name !== 'count',
     collation: isCollatable(routine.resultType) ? commonCollation(given) : undefined,
+    // In PostgreSQL, min and max have an overload for each base type.
+    declared: name === 'min' || name === 'max' ? undefined : domainOfResult(routine, given),
   };
   if (name === 'count' && given.length === 0 && filter === undefined)
     return { ...result, name: 'COUNT', argument: literal(1) };
@@ -412,19 +416,17 @@ export class Grouping implements Grouped {
     if (isHypothetical(call)) return this.#hypothetical(call);
     const { volatileCalls } = this.#site.context;
     scope.grouped = undefined;
-    const { name, sql, argument, type, isNullable, countedKey, extreme, collation } = bindAggregate(
-      call,
-      {
+    const { name, sql, argument, type, isNullable, countedKey, extreme, collation, declared } =
+      bindAggregate(call, {
         ...this.#site,
         clause: 'aggregate arguments',
-      },
-    );
+      });
     scope.grouped = this;
     const expression =
       countedKey === undefined
         ? this.collector.aggregate(name, argument, { sql, extreme })
         : this.#countDistinct(countedKey);
-    const value = typed(expression, type, [], { isNullable, collation });
+    const value = typed(expression, type, [], { isNullable, collation, declared });
     if (this.#site.context.volatileCalls === volatileCalls) this.#values.set(print, value);
     return value;
   }

@@ -22,7 +22,7 @@ export class SetCalls {
     return this.#levels.flat();
   }
 
-  add({ expression, type, collation }: Typed): Typed {
+  add({ expression, type, collation, declared }: Typed): Typed {
     const context = this.#context;
     const used = variablesOf(expression);
     const level =
@@ -35,6 +35,7 @@ export class SetCalls {
     context.afterSets.set(node.variable, this.#levels[level]);
     return typed(element(variable(node.variable), node.calls.push(expression) - 1), type, [], {
       collation,
+      declared,
     });
   }
 }

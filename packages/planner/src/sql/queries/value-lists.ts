@@ -36,9 +36,9 @@ import { eachNode } from '../../plan/strategy.ts';
 
 /** The outputs that read the elements of an array. */
 export function outputsOf(row: string, like: readonly Output[]): Output[] {
-  return like.map(({ name, value: { type, typmod, collation } }, i) => ({
+  return like.map(({ name, value: { type, typmod, collation, declared } }, i) => ({
     name,
-    value: typed(element(variable(row), i), type, [], { typmod, collation }),
+    value: typed(element(variable(row), i), type, [], { typmod, collation, declared }),
   }));
 }
 

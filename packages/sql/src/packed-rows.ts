@@ -103,7 +103,9 @@ function tryPack(rows: readonly (readonly Node[])[]): Node[] | undefined {
     for (const [column, item] of row.entries()) {
       const [slots, literals]: [Slot[], (string | number)[]] = [[], []];
       const node = withSlots(item, column, slots, literals) as Node;
-      const [print, known] = [printOf(node), shapes[column]!];
+      // Most cells are a single literal, which needs no printing.
+      const print = slotOf(node)?.type ?? printOf(node);
+      const known = shapes[column]!;
       if (!known.has(print)) {
         if (known.size === shapesMax || /"(ColumnRef|SubLink|RowExpr|A_Star)"/.test(print))
           return undefined;

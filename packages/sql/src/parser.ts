@@ -61,16 +61,11 @@ function tooDeep(): ThemisError {
   });
 }
 
-function checkDepth(tree: object): void {
-  let level = [tree];
-  for (let depth = 0; level.length > 0; depth++) {
-    if (depth > depthMax) throw tooDeep();
-    const next: object[] = [];
-    for (const node of level)
-      for (const child of Object.values(node) as unknown[])
-        if (typeof child === 'object' && child !== null) next.push(child);
-    level = next;
-  }
+function checkDepth(tree: unknown, depth = 0): void {
+  if (typeof tree !== 'object' || tree === null) return;
+  if (depth > depthMax) throw tooDeep();
+  if (Array.isArray(tree)) for (const item of tree) checkDepth(item, depth + 1);
+  else for (const name in tree) checkDepth(Reflect.get(tree, name), depth + 1);
 }
 
 function split({ stmts = [] }: ParseResult, text: string): ParsedStatement[] {

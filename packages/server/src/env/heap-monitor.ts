@@ -5,6 +5,8 @@ import { liveBytesMax } from '../config/memory.ts';
 import { collectGarbage, youngGeneration } from './tune-gc.ts';
 
 const sampleMs = 2;
+/** A measurement allocates about 5 kB. Between short statements, and far from the limit, fewer are enough. */
+const relaxed = { sampleMs: 16, loadMax: 0.5 };
 /** All loads are shares of the limit. A full collection waits for this much growth since the last. */
 const collectionStep = 1 / 16;
 /** Less growth is noise. */
@@ -63,7 +65,8 @@ export class HeapMonitor implements Heap {
   sample(consumer: HeapConsumer, nowMs: number): void {
     const resumes = this.#running !== consumer;
     if (resumes) this.#running = undefined;
-    const isDue = nowMs - this.#sampledMs >= sampleMs;
+    const isRelaxed = resumes && this.#loads.old < relaxed.loadMax;
+    const isDue = nowMs - this.#sampledMs >= (isRelaxed ? relaxed.sampleMs : sampleMs);
     // A consumer that grows is also measured at the start of each time slice.
     if (!isDue && !(resumes && this.#growthOf(consumer) >= uncertainLoadMax)) return;
     this.#sampledMs = nowMs;

@@ -43,13 +43,13 @@ export function splitLiterals(source: string): SplitText | undefined {
   // The added semicolon is a token only if all quotes and comments are closed.
   for (const token of sqlTokens(`${source}\n;`)) {
     const { text, start } = token;
+    if (end === 0 && !isQueryWord(text)) return undefined;
     hasComments ||= start - end > 1 && /[-/]/.test(source.slice(end, start));
     if (start > source.length) {
       pieces.push(piece);
       return { text: source.slice(0, semicolon), pieces, literals, hasComments };
     }
     if (semicolon !== undefined || token.kind === 'parameter') return undefined;
-    if (end === 0 && !isQueryWord(text)) return undefined;
     if (text === ';') semicolon = start;
     else {
       if (start > end && end > 0) piece += ' ';

@@ -232,3 +232,10 @@ describe('scripts and the JSON interface', () => {
     expect(await run({ literalChangesMin: 0 })).toEqual(await run({ cachedTextLengthMax: 0 }));
   });
 });
+
+test('a text without a statement can be repeated, as the ping of a driver is', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    for (const text of ['-- ping', '/* ping */', '/* ping */;', ';', ' ', ''])
+      for (let i = 0; i < 3; i++) expect(await sql.query(text)).toBe('');
+  }));

@@ -61,6 +61,8 @@ import { ChangeWatch } from './changes/change-watch.ts';
 import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';
 import { Resolver } from './commit/resolver.ts';
 import { TransactionCommitter } from './commit/transaction-committer.ts';
+import { absentFormerOwners } from './changes/former-owners.ts';
+import type { ShardStates } from './read/shard-states.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import type { LockHolder } from './locks/lock-holder.ts';
@@ -149,8 +151,8 @@ export class Coordinator implements Store, ChangeFeed {
     const shards = (this.#shards = new Map(options.shards));
     const first = (this.#first = options.stores.get(1)!);
     const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
-    const twoPhaseCommit = new TwoPhaseCommit({ env, shards });
     const placement = (): Placement | undefined => this.placement;
+    const twoPhaseCommit = new TwoPhaseCommit({ env, shards, placement });
     this.#options = options;
     this.sequences = new LeasedSequences(this, env.clock);
     this.statistics = new Statistics({ env, shards, replicas: this.#replicas, first, snapshots });
@@ -302,8 +304,15 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#beginOn(await this.#views.open(options), options);
   }
 
-  shardsOf(snapshot: Transaction): ReturnType<Store['shardsOf']> {
+  shardsOf(snapshot: Transaction): ShardStates {
     return viewOf((snapshot as StoreTransaction).transactionState.snapshot()).fixed!;
+  }
+
+  absentFormerOwners(
+    snapshot: Transaction,
+    after: ResumeToken,
+  ): ReturnType<Store['absentFormerOwners']> {
+    return absentFormerOwners(this.shardsOf(snapshot), versionOfToken(after).version);
   }
 
   async acquirePriority(

@@ -84,10 +84,13 @@ export class ShardMap {
 
   /** Whether a shard owns nothing but the ranges of tenants. */
   hasOnlyTenants(shard: number): boolean {
-    return this.rangesOf(shard).every(
-      ({ start, end }) => end <= valueBoundary(start) + tokensPerValue,
-    );
+    return this.rangesOf(shard).every(isWithinTenant);
   }
+}
+
+/** Whether a range has only tokens of one shard key value or co-located namespace. */
+export function isWithinTenant({ start, end }: TokenRange): boolean {
+  return end <= valueBoundary(start) + tokensPerValue;
 }
 
 /** The number of tokens in these ranges. */

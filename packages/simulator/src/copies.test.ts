@@ -1,5 +1,6 @@
-import { restoreBackup } from '@themisdb/backup/testing';
-import type { RestoreRequest } from '@themisdb/protocol';
+import { buffer } from 'node:stream/consumers';
+import { MemoryBackups, restoreBackup, type Part } from '@themisdb/backup/testing';
+import type { BackupStatus, RestoreRequest } from '@themisdb/protocol';
 import { TestConnection } from '@themisdb/sql-session/testing';
 import { makeSimEnv } from '@themisdb/testing';
 import { longTest, seedsByEffort } from '@themisdb/testing/effort';
@@ -42,11 +43,7 @@ async function withCopies(
 }
 
 /** Restores a chain into a new database, and runs a query there. */
-function restoredRows(
-  backups: readonly string[],
-  query: string,
-  request?: RestoreRequest,
-): Promise<string> {
+function restoredRows(backups: Part, query: string, request?: RestoreRequest): Promise<string> {
   const env = makeSimEnv(1);
   return env.run(async () => {
     const parts = backups.map((part) => [part]);
@@ -245,10 +242,12 @@ test(
 const tenantSchema = `CREATE TABLE b (tenant int, id int UNIQUE, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant);
   CREATE TABLE a (id int PRIMARY KEY, b int REFERENCES b (id))`;
 const tenantRows = 'SELECT id FROM a UNION ALL SELECT id FROM b';
+const validated = "SELECT convalidated FROM pg_constraint WHERE contype = 'f'";
 
-/** Tenant 7 lives in Europe, which is down. Its row 72 has reached no copy. */
+/** Tenant 7 lives in Europe, which is down. Its row 72 has reached no copy, nor has the work of `before`. */
 function withoutEurope<Result>(
   body: (copies: Copies, cluster: RegionCluster) => Promise<Result>,
+  before?: (copies: Copies, cluster: RegionCluster) => Promise<void>,
 ): Promise<Result> {
   const cluster = new RegionCluster();
   return cluster.run(async () => {
@@ -269,6 +268,7 @@ function withoutEurope<Result>(
     copies.standby.stop('kill');
     await copies.sql(home, 'INSERT INTO b VALUES (7, 72)');
     await cluster.sleep(1000);
+    await before?.(copies, cluster);
     for (const server of cluster.in('eu')) server.stop('power failure');
     copies.standby.start();
     await cluster.sleep(8000);
@@ -298,6 +298,14 @@ test(
         return [...sql.notices, aql].filter((text) => text.includes('a part of a transaction'));
       };
       expect(await warnings()).toHaveLength(2);
+      const own = await standby.serve({ method: 'GET', path: '/api/admin/backup', headers: {} });
+      const ofStandby = await own.text();
+      for (const text of [
+        'CREATE TABLE c (tenant int PRIMARY KEY) WITH (shard_key = tenant)',
+        'INSERT INTO c VALUES (8)',
+      ])
+        await copies.sql(copies.sources[0]!, text);
+      await copies.untilEqual(standby, 'SELECT * FROM c WHERE tenant = 8');
       const { problem, up_to } = await copies.statusOf(standby);
       expect(problem).toContain('only the other shards');
       expect(copies.sources[0]!.env.clock.nowMs() - Date.parse(up_to!)).toBeGreaterThan(8000);
@@ -310,14 +318,16 @@ test(
       await copies.backUp();
       await copies.client(standby).request('POST', '/api/admin/promote', { json: {} });
       await expect(copies.sql(standby, 'DELETE FROM b')).rejects.toThrow('foreign key');
-      return { partial, complete: copies.backups };
+      return { partial, ofStandby, complete: copies.backups };
     });
-    const { partial, complete } = chains;
+    const { partial, ofStandby, complete } = chains;
+    await expect(restoredRows([ofStandby], tenantRows)).rejects.toThrow('only some shards');
     expect(partial).toHaveLength(2);
     await expect(restoredRows(partial, tenantRows)).rejects.toThrow(
       'rows of default/b may be missing',
     );
     expect(await restoredRows(partial, tenantRows, { partial: true })).toBe('1, 2, 3, 81, 82, 83');
+    expect(await restoredRows(partial, validated, { partial: true })).toBe('f');
     const table = { namespace: 'default', collection: 'a' };
     expect(await restoredRows(partial, 'SELECT id FROM a', table)).toBe('1, 2, 3');
     expect(await restoredRows(complete, tenantRows)).toBe('1, 2, 3, 71, 72, 81, 82, 83');
@@ -333,6 +343,7 @@ test(
         copies.client(copies.standby).request('POST', '/api/admin/promote', { json });
       await expect(promote({})).rejects.toThrow('has not caught up');
       expect(await promote({ force: true })).toMatchObject({ is_partial: true });
+      expect(await copies.sql(copies.standby, validated)).toBe('f');
     }),
 );
 
@@ -361,5 +372,132 @@ test(
       return copies.backups;
     });
     expect(await restoredRows(backups, 'TABLE t', { namespace, as: 'default' })).toBe('1, 2');
+  },
+);
+
+test(
+  'copies continue without a region after moves into it, out of it and elsewhere',
+  longTest,
+  () => {
+    let after: string;
+    return withoutEurope(
+      async (copies) => {
+        expect(await copies.sql(copies.standby, 'SELECT id FROM b WHERE tenant = 8')).toBe(
+          '80, 81, 82, 83',
+        );
+        const feed = copies.client(copies.sources[0]!);
+        expect(
+          (await feed.readChanges({ collection: 'a', after, waitMs: 0 })).changes,
+        ).toHaveLength(2);
+      },
+      async (copies, cluster) => {
+        after = (
+          await cluster.clientAt(copies.sources[0]!).readChanges({ after: 'now', waitMs: 0 })
+        ).next;
+        await copies.sql(copies.sources[0]!, 'INSERT INTO b VALUES (8, 80), (9, 90)');
+        await cluster.place({ shard_key: 9, home: 'eu' });
+        await cluster.place({ shard_key: 8, home: 'ap' });
+        await cluster.place({ shard_key: 7, remove: true });
+      },
+    );
+  },
+);
+
+test('data that has left a region before its loss is copied again', longTest, async () => {
+  const cluster = new RegionCluster();
+  const namespace = 'acme';
+  const backups = await cluster.run(async () => {
+    await cluster.start();
+    const home = cluster.servers[0]!;
+    const client = cluster.clientAt(home, { namespace });
+    await client.colocate();
+    for (const subject of [{ shard_key: 7 }, { namespace }])
+      await cluster.place({ ...subject, home: 'eu' });
+    const copies = new Copies(cluster);
+    vi.stubGlobal('fetch', copies.fetch);
+    await copies.untilReady();
+    const sql = await cluster.sqlAt(home, namespace);
+    await sql.query('CREATE TABLE t (id int)');
+    await copies.follow();
+    await copies.backUp();
+    await cluster.sleep(5000);
+    copies.standby.stop('kill');
+    const { next: after } = await client.readChanges({ after: 'now', waitMs: 0 });
+    await sql.query('INSERT INTO t VALUES (1)');
+    await cluster.place({ namespace, home: 'us', survive: 'region' });
+    for (const server of cluster.in('eu')) server.stop('power failure');
+    copies.standby.start();
+    await cluster.sleep(15_000);
+    await expect(client.readChanges({ after, waitMs: 0 })).rejects.toThrow('gave its data away');
+    const { rows } = await (await cluster.sqlAt(copies.standby, namespace)).query('TABLE t');
+    expect(rows).toEqual([['1']]);
+    expect(await copies.backUp([home])).toBe(true);
+    return copies.backups;
+  });
+  expect(await restoredRows(backups, 'TABLE t', { namespace, as: 'default' })).toBe('1');
+});
+
+test(
+  'the transactions that a lost region was committing leave nothing in doubt elsewhere',
+  longTest,
+  () =>
+    withoutEurope(
+      () => Promise.resolve(),
+      async (copies, cluster) => {
+        const [europe] = cluster.in('eu') as [SimServer];
+        await cluster.place({ shard_key: 9, home: 'ap' });
+        await copies.sql(
+          europe,
+          'CREATE TABLE c (tenant int, id int, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant)',
+        );
+        await copies.sql(europe, 'INSERT INTO c VALUES (7, 0), (9, 0)');
+        // At the outage, these are in every stage of their commits.
+        for (let n = 1; n <= 30; n++) {
+          const text = `INSERT INTO c VALUES (7, ${n}), (${8 + (n % 2)}, ${n})`;
+          copies.sql(europe, text).catch(() => undefined);
+          await cluster.sleep(25);
+        }
+      },
+    ),
+);
+
+test(
+  'scheduled backups are partial without a region, and keep the last complete chain until its return',
+  longTest,
+  async () => {
+    const { repository } = new MemoryBackups();
+    const cluster = new RegionCluster(1, { openBackups: () => repository });
+    const partial = await cluster.run(async () => {
+      await cluster.start();
+      await cluster.place({ shard_key: 7, home: 'eu' });
+      const client = cluster.clientAt(cluster.servers[0]!);
+      const sql = await cluster.sqlAt(cluster.servers[0]!);
+      await sql.query(`${tenantSchema}; INSERT INTO b VALUES (7, 71), (8, 81)`);
+      const json = { every_ms: 2000, full_every_ms: 10_000, keep_ms: 1000 };
+      await client.request('PUT', '/api/admin/backups/schedule', { json });
+      const stateAfter = async (delayMs: number): Promise<unknown> => {
+        await cluster.sleep(delayMs);
+        const { failure } = await client.request<BackupStatus>('GET', '/api/admin/backups/status');
+        const kinds = new Set(
+          (await repository.list()).map(({ is_partial }) => (is_partial ? 'partial' : 'complete')),
+        );
+        return [...kinds, failure?.message];
+      };
+      expect(await stateAfter(5000)).toEqual(['complete', undefined]);
+      for (const server of cluster.in('eu')) server.stop('power failure');
+      expect(await stateAfter(35_000)).toEqual([
+        'complete',
+        'partial',
+        expect.stringContaining('is partial'),
+      ]);
+      await sql.query('INSERT INTO b VALUES (8, 82)');
+      await cluster.sleep(5000);
+      const { parts } = await repository.plan(undefined);
+      const bytes = await Promise.all(parts.map((part) => buffer(part())));
+      for (const server of cluster.in('eu')) server.start();
+      expect(await stateAfter(30_000)).toEqual(['complete', undefined]);
+      return bytes;
+    });
+    expect(await restoredRows(partial, tenantRows, { partial: true })).toBe('81, 82');
   },
 );

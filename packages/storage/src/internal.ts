@@ -92,6 +92,7 @@ export {
   type RecordWrite,
   type EntryWrite,
   sinceWithoutReads,
+  emptyWriteSet,
   writesAnything,
   indexOfEntry,
 } from './participant/write-set.ts';

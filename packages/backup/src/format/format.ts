@@ -53,6 +53,8 @@ export interface BackupHead {
   readonly schemaChanges?: readonly BackedUpSchemaChange[];
   /** In an incremental part: the ids of the collections whose data it changes. */
   readonly written?: readonly number[];
+  /** For a standby: the collections that it gets in full, because some of their changes are in an unavailable log. */
+  readonly recopied?: readonly number[];
   /** Set if the part has run files. Unless `isLinkable`, some pieces have documents instead, so index entries are missing. */
   readonly runs?: { readonly dataFormat: number; readonly isLinkable: boolean };
   /** Set if the part is partial; see `backup-scope.ts`. */
@@ -66,6 +68,8 @@ export interface Omission {
 }
 
 export function partialBackupText(shards: readonly number[]): string {
+  if (shards.length === 0)
+    return 'the backup is partial: it is of a standby that followed only some shards of its primary';
   return `the backup is partial: it lacks the data of ${shards.map(shardName).join(', ')}, which had no leader`;
 }
 

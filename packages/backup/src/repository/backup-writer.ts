@@ -11,6 +11,8 @@ export interface WriterSettings {
   /** The rate limit for writing each file. */
   readonly bytesPerSecond?: number | undefined;
   readonly compressesRuns?: boolean | undefined;
+  /** Default true. A simulation cannot wait for the threads that compress. */
+  readonly compressesJson?: boolean | undefined;
 }
 
 export interface BackupWriterDeps extends WriterSettings {
@@ -48,8 +50,16 @@ export class BackupWriter {
 
   /** Stores one file, whose name contains `label`. Several files may be written at once. */
   write(label: string, lines: BackupLines, options: WriteOptions = {}): Promise<WrittenFile> {
-    const { target, chain, keys, bytesPerSecond = Infinity, compressesRuns } = this.#deps;
-    const extension = options.hasRuns ? `runs${compressesRuns ? '.br' : ''}` : 'jsonl.br';
+    const {
+      target,
+      chain,
+      keys,
+      bytesPerSecond = Infinity,
+      compressesRuns,
+      compressesJson = true,
+    } = this.#deps;
+    const isCompressed = options.hasRuns ? compressesRuns : compressesJson;
+    const extension = (options.hasRuns ? 'runs' : 'jsonl') + (isCompressed ? '.br' : '');
     const stem = `${String(this.#number).padStart(6, '0')}-${label}-${randomBytes(8).toString('hex')}`;
     const name = `${chain}/${stem}.${extension}${keys === undefined ? '' : '.enc'}`;
     const protection = keys?.forFile(name) ?? unencrypted;

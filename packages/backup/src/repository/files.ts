@@ -17,7 +17,7 @@ export interface WrittenFile {
 }
 
 export interface WriteOptions {
-  /** Whether the file has run files, which are compressed only if the repository says so. JSON always is. */
+  /** Whether the file has run files, which are compressed only if the repository says so. */
   readonly hasRuns?: boolean | undefined;
   /** Called with the number of lines in each chunk. */
   readonly onLines?: ((count: number) => void) | undefined;

@@ -16,6 +16,18 @@ import { columnPairsOf } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'name' | 'sql'>;
 
+/** Marks the keys from or to a collection that may lack rows as NOT VALID, so that VALIDATE CONSTRAINT checks them. */
+export function unvalidatedKeys(
+  { name, foreignKeys = [] }: Pick<CollectionInfo, 'name' | 'foreignKeys'>,
+  isIncomplete: (name: string) => boolean,
+): ForeignKeySpec[] {
+  return foreignKeys.map((key) =>
+    isIncomplete(name) || isIncomplete(key.references.collection)
+      ? { ...key, isNotValid: true }
+      : key,
+  );
+}
+
 /**
  * Validates and adds a foreign key from a restored table to one that was not restored. Returns a warning if the key is
  * left out. A copy under another name gets no key, which would let it block deletions from the live table.

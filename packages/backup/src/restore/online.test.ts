@@ -252,7 +252,7 @@ test('a restore names the placement policies that have to be set again', () =>
       read_replicas: [],
       only: ['eu'],
     };
-    Object.assign(source.open.store, { placement: { policies: [policy] } });
+    Object.assign(source.open.store, { placement: { policies: [policy], soleRegionOf() {} } });
     const parts = await takeBackup(source);
     await source.database.collection('items').drop();
     expect((await restoreIntoRunning(source, parts, {})).warnings).toEqual([]);

@@ -43,7 +43,7 @@ import {
 } from './selection.ts';
 import { CollectionSink, UsersSink } from './sinks.ts';
 import { Timeline } from './timeline.ts';
-import { restoreForeignKey } from './foreign-keys.ts';
+import { restoreForeignKey, unvalidatedKeys } from './foreign-keys.ts';
 import { withNewOids } from './restored-oids.ts';
 
 export interface RestoreOptions {
@@ -233,10 +233,11 @@ class Restore {
       for (const [n, each] of selected.entries())
         if (indexesOf(each, 'built').length > 0)
           await statement((schema) => this.#buildIndexes(schema, each, ids[n]!));
+      const incomplete = selected.filter(({ id }) => this.#timeline.incomplete.has(id));
       // Foreign keys need the unique indexes of their targets.
       for (const [n, each] of selected.entries())
         if (needsCompletion(each))
-          await statement((schema) => this.#complete(schema, each, ids[n]!));
+          await statement((schema) => this.#complete(schema, each, ids[n]!, incomplete));
       await online?.saveIds(ids);
       return ids;
     });
@@ -286,8 +287,18 @@ class Restore {
     }
   }
 
-  async #complete(schema: TransactionSchema, selected: Selected, id: number): Promise<void> {
-    const { foreignKeys = [], encryption } = selected.spec;
+  async #complete(
+    schema: TransactionSchema,
+    selected: Selected,
+    id: number,
+    incomplete: readonly Selected[],
+  ): Promise<void> {
+    const { encryption } = selected.spec;
+    const foreignKeys = unvalidatedKeys(selected.spec, (name) =>
+      incomplete.some(
+        ({ namespace, spec }) => namespace === selected.namespace && spec.name === name,
+      ),
+    );
     const change = {
       ...(foreignKeys.length > 0 && { foreignKeys }),
       ...(encryption &&

@@ -1,10 +1,11 @@
 // A placement policy lets some data outlive a region that other data does not. While shards of such a cluster are
 // unavailable, a backup is partial: it has exactly the rows of the other shards, and its header says what it lacks.
+// A backup of a standby that follows only some shards is partial too, but omits none of its own.
 //
-// All parts of a chain cover the same ranges of the ring. The token of a partial part ends with a checksum of its ranges,
+// All parts of a chain cover the same ranges of the ring. The token of a partial part ends with a checksum of the others,
 // so the start and the end of an outage each begin a new chain.
 import { crc32 } from 'node:zlib';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { partialStandbyWarning, type CollectionInfo } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import { mayHold, type ShardMap, type TokenRange } from '@themisdb/sharding';
 import type { ResumeToken, Store, Transaction } from '@themisdb/storage';
@@ -17,6 +18,8 @@ export class BackupScope {
   readonly map: ShardMap;
   /** The available shards. */
   readonly shards: readonly number[];
+  /** The error of each unavailable shard, even if the backup needs nothing of it. */
+  readonly outages: ReadonlyMap<number, Error>;
   /** Both are undefined if the backup is complete. */
   readonly omitted: Omission | undefined;
   readonly ringRanges: readonly TokenRange[] | undefined;
@@ -29,17 +32,21 @@ export class BackupScope {
   constructor(store: Store, snapshot: Transaction, collections: readonly CollectionInfo[]) {
     const { map, outages } = store.shardsOf(snapshot);
     this.map = map;
+    this.outages = outages;
     this.shards = map.shards.filter((shard) => !outages.has(shard));
     if (outages.has(1)) throw outages.get(1)!;
     const shards = map.shards.filter((shard) => outages.has(shard));
-    const incomplete = collections.filter((each) =>
+    const unavailable = collections.filter((each) =>
       shards.some((shard) => mayHold(map, shard, each)),
     );
+    if (unavailable.length > 0 && store.placement === undefined) throw outages.get(shards[0]!)!;
+    const incomplete = partialStandbyWarning(snapshot.catalog) ? collections : unavailable;
     if (incomplete.length === 0) return;
-    if (store.placement === undefined) throw outages.get(shards[0]!)!;
     this.omitted = { shards, collections: incomplete.map(({ id }) => id) };
     this.ringRanges = map.ranges.filter(({ shard }) => !outages.has(shard));
-    const bounds = this.ringRanges.flatMap(({ start, end }) => [start, end]);
+    const bounds = map.ranges
+      .filter(({ shard }) => outages.has(shard))
+      .flatMap(({ start, end }) => [start, end]);
     this.#suffix = separator + crc32(bounds.join()).toString(16);
   }
 

@@ -174,9 +174,26 @@ export class BackupSnapshot {
       if (after !== undefined && !isForStandby) scope.mustContinue(after);
       const version = await store.changesEnd(transaction);
       // Only all shards together can name the history.
-      const upTo = scope.omitted ? version : await withHistory(store, version);
-      const period = { after: start, upTo, omitsShards: scope.omitted?.shards };
-      const survey = after === undefined ? {} : await surveyChanges(store, catalog, period);
+      const upTo = scope.outages.size > 0 ? version : await withHistory(store, version);
+      const omitsShards =
+        store.placement && scope.outages.size > 0 ? [...scope.outages.keys()] : undefined;
+      const period = { after: start, upTo, omitsShards };
+      const moved =
+        start && omitsShards
+          ? collections.filter(await store.absentFormerOwners(transaction, start))
+          : [];
+      if (moved.length > 0 && !isForStandby)
+        throw themisError('CHANGES_TRIMMED', {
+          message:
+            'changes since the previous backup are on a shard without a leader: make a full backup',
+        });
+      const recopied = moved
+        .map(({ id }) => id)
+        .filter((id) => !scope.omitted?.collections.includes(id));
+      const survey = {
+        ...(after !== undefined && (await surveyChanges(store, catalog, period))),
+        ...(recopied.length > 0 && { recopied }),
+      };
       const to = isForStandby ? upTo : scope.tokenAt(upTo);
       return new BackupSnapshot(
         database,
@@ -208,9 +225,13 @@ export class BackupSnapshot {
   async *#missing(known: ReadonlySet<number>): Lines<BackupEnd> {
     const { head } = this;
     const added = this.#collections.filter((each) => isFollowed(each) && !known.has(each.id));
-    // The standby would give up a complete copy for a partial one.
-    if (added.some(({ id }) => head.omitted?.collections.includes(id)))
-      throw this.#database.store.shardsOf(this.#transaction).outages.values().next().value!;
+    const kept = new Set(this.collectionIds.filter((id) => known.has(id)));
+    const partial = added.find(({ id }) => head.omitted?.collections.includes(id));
+    // A rewrite replaces a collection, and the standby must not give up a complete copy for a partial one.
+    if (partial !== undefined && (head.kind === 'full' || kept.size < known.size))
+      throw themisError('NO_LEADER', {
+        message: `the standby needs a new copy of ${partial.namespace}/${partial.name}, and keeps its present data until all shards are available`,
+      });
     yield line({ $backup: head });
     yield line({
       $backup: {
@@ -219,10 +240,9 @@ export class BackupSnapshot {
         collections: added.map((each) => declarationOf(this.#database.store, each)),
       },
     });
-    yield* documentsOf(this.#database.store, this.#transaction, added);
-    yield* pointsOf(this.#transaction, added);
+    yield* documentsOf(this.#database.store, this.#transaction, added, this.scope.ringRanges);
+    yield* pointsOf(this.#transaction, added, this.scope.ringRanges);
     yield line({ $end: { count: 0 } });
-    const kept = new Set(this.collectionIds.filter((id) => known.has(id)));
     if (head.written?.some((id) => kept.has(id)) !== true) return { count: 0 };
     return yield* changesOf(this.#database.store, catalogOf(this.#transaction), this.#period, kept);
   }
@@ -639,7 +659,7 @@ async function* pagesOf(
   }
 }
 
-type Survey = Pick<BackupHead, 'schemaChanges' | 'written'>;
+type Survey = Pick<BackupHead, 'schemaChanges' | 'written' | 'recopied'>;
 
 /**
  * Finds the schema changes and the written collections of a period, which the header lists.

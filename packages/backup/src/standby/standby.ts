@@ -16,6 +16,7 @@ import {
   type TransactionSchema,
 } from '@themisdb/storage';
 import type { BackupHead } from '../format/format.ts';
+import { unvalidatedKeys } from '../restore/foreign-keys.ts';
 import { readHead } from '../restore/part-reader.ts';
 import {
   BackupSnapshot,
@@ -82,8 +83,30 @@ function dataOf(catalog: Catalog): CollectionInfo[] {
 }
 
 /** Whether a part continues the standby's copy of a collection, instead of replacing it. */
-function continuesCopy({ omitted }: BackupHead, gap: Gap | undefined, id: number): boolean {
+function continuesCopy(
+  { omitted, recopied }: BackupHead,
+  gap: Gap | undefined,
+  id: number,
+): boolean {
+  if (recopied?.includes(id) === true) return false;
   return omitted !== undefined || gap?.collections.includes(id) !== true;
+}
+
+async function distrustForeignKeys(
+  transaction: Transaction,
+  schema: TransactionSchema,
+  gap: Gap,
+): Promise<void> {
+  const copies = (await readState(transaction, 'copies'))!;
+  const incomplete = new Set(gap.collections.map((id) => copies[id]?.[0]));
+  const catalog = schema.catalog();
+  for (const each of dataOf(catalog)) {
+    const foreignKeys = unvalidatedKeys(each, (name) =>
+      incomplete.has(catalog.find(each.namespace, name)?.id ?? 0),
+    );
+    if (foreignKeys.some(({ isNotValid }) => isNotValid))
+      await schema.alterCollection(each, { foreignKeys });
+  }
 }
 
 /** Both sides of a standby. Except for `part` and `poll`, the methods must run on the leader of shard 1. */
@@ -157,7 +180,10 @@ export class StandbyService implements JobType<number> {
     await this.#mustBe(primary);
     const snapshot = await BackupSnapshot.open(database, { after, isForStandby: true });
     try {
-      const { head } = snapshot;
+      const { head, scope } = snapshot;
+      const [outage] = scope.outages.values();
+      // Only all shards together can name the history.
+      if (gap !== undefined && head.omitted === undefined && outage !== undefined) throw outage;
       // These reads verify the history. If a lost shard was recovered as an empty one, the standby has the only copy.
       for (const token of head.omitted === undefined ? [partEnd, gap?.after] : [])
         if (token !== undefined)
@@ -287,7 +313,9 @@ export class StandbyService implements JobType<number> {
           fencingCollection,
         );
       }
-      return await readState(transaction, 'position');
+      const position = await readState(transaction, 'position');
+      if (position?.gap !== undefined) await distrustForeignKeys(transaction, schema, position.gap);
+      return position;
     }).finally(() => this.#promotions--);
   }
 

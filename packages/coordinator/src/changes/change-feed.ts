@@ -27,8 +27,8 @@ import {
   pageNumberOf,
   Forgotten,
 } from '@themisdb/storage/internal';
-import { mayHold } from '@themisdb/sharding';
-import { hasCode, viewOf } from '@themisdb/base';
+import { mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
+import { hasCode } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
 import {
   firstOrdinalOf,
@@ -36,6 +36,7 @@ import {
   versionOfToken,
   type VersionPosition,
 } from './version-position.ts';
+import { absentFormerOwners } from './former-owners.ts';
 import { HistoryDigest, otherHistory } from './history-digest.ts';
 import { highest } from '../read/snapshot-provider.ts';
 
@@ -130,7 +131,7 @@ export async function readDistributedChanges(
       if (current.version <= trimmedVersion) startOf(request, end, trimmedVersion);
     }
     next = current;
-    const change = describe(record);
+    const change = unlessOmitted(describe(record), map, request);
     if (change !== undefined) found.push({ ...change, mayBeUndone });
     return true;
   };
@@ -225,9 +226,22 @@ export async function readDistributedChanges(
   return page(false);
 }
 
+/** A row takes its versions along when it moves, so they cannot be read if its new shard is omitted. */
+function unlessOmitted(
+  found: FoundChange | undefined,
+  map: ShardMap,
+  { omitsShards, omitsDocuments }: ChangesRequest,
+): FoundChange | undefined {
+  if (omitsShards === undefined || found?.change.uuid === undefined) return found;
+  const { change, collection } = found;
+  if (!omitsShards.includes(map.shardOf(tokenOf(collection, change.uuid!)))) return found;
+  // The change may stand for a whole load.
+  return omitsDocuments === true ? { change, collection } : undefined;
+}
+
 /**
  * The feed is ordered across shards, so it stalls while one is unavailable that may have a wanted change. That includes
- * a shard that has since given its data away, which is known only from the side that took it.
+ * a shard that has since given its data away.
  * @throws NO_LEADER
  */
 async function mustNotNeedAbsentShards(
@@ -236,7 +250,8 @@ async function mustNotNeedAbsentShards(
   after: VersionPosition,
 ): Promise<void> {
   const { map, states, outages } = view.fixed!;
-  if (outages.size === 0) return;
+  const absent = new Map([...outages].filter(([shard]) => !omitsShards.includes(shard)));
+  if (absent.size === 0) return;
   // A change is also reported under the name of a parent, and under the definition of its time.
   const mayHaveName = ({ info, alteredAt = -1n }: CatalogEntry): boolean =>
     info.name === (collection ?? info.name) ||
@@ -246,16 +261,16 @@ async function mustNotNeedAbsentShards(
     .filter(mayHaveName)
     .map(({ info }) => info)
     .filter((info) => info.namespace === (namespace ?? info.namespace) && needs?.(info) !== false);
-  const holders = map.shards.filter(
-    (shard) => !omitsShards.includes(shard) && wanted.some((info) => mayHold(map, shard, info)),
-  );
+  const holders = map.shards.filter((shard) => wanted.some((info) => mayHold(map, shard, info)));
   // Shard 1 has the schema changes.
-  for (const shard of [1, ...holders]) if (outages.has(shard)) throw outages.get(shard)!;
-  for (const shard of holders) {
-    const [moved] = await states.get(shard)!.get([new KeySpace(shard).meta(metaName.lastTransfer)]);
-    if (moved !== undefined && viewOf(moved).getBigUint64(0) > after.version)
-      throw outages.values().next().value!;
-  }
+  for (const shard of [1, ...holders]) if (absent.has(shard)) throw absent.get(shard)!;
+  const formerOwnerOf = await absentFormerOwners({ map, states, outages: absent }, after.version);
+  const shard = wanted.map(formerOwnerOf).find(Boolean);
+  if (shard === undefined) return;
+  throw themisError('NO_LEADER', {
+    message: `shard ${shard} has no leader, and its log has the changes from before it gave its data away; wait for it, or read the data again and continue from now`,
+    details: { shard },
+  });
 }
 
 /** Each step has a snapshot of its own, because a subscriber can take hours for a large transaction. */

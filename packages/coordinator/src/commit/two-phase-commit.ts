@@ -1,13 +1,22 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { themisError, retryReasonOf } from '@themisdb/protocol';
-import type { DecideRequest, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
-import { wasRefused, writesAnything } from '@themisdb/storage/internal';
+import type { DecideRequest, Placement, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
+import { emptyWriteSet, wasRefused, writesAnything } from '@themisdb/storage/internal';
 import { highest } from '../read/snapshot-provider.ts';
 
 export interface TwoPhaseCommitDeps {
   readonly env: Pick<Env, 'log' | 'timers'>;
   readonly shards: ReadonlyMap<number, Shard>;
+  readonly placement?: (() => Placement | undefined) | undefined;
+}
+
+interface Roles {
+  readonly primary: number;
+  /** The other shards that write. */
+  readonly others: readonly number[];
+  /** Whether the primary prepares even if no shard was only read. */
+  readonly primaryPrepares: boolean;
 }
 
 /**
@@ -20,7 +29,9 @@ const forgetDelayMs = 100;
  * Two-phase commit with presumed abort. A transaction on one shard commits in one phase instead.
  *
  * One shard that writes is the **primary shard**. Its Raft log holds the decision, so the node that
- * coordinates keeps no durable state.
+ * coordinates keeps no durable state. The loss of a region must leave nothing in doubt elsewhere, so a shard that
+ * would survive it is preferred. If each writer is confined to a region, and these differ, the catalog shard is the
+ * primary, with an empty write set.
  *
  * 1. `expect`: the primary's leader registers the transaction in memory, and returns its id.
  * 2. `prepare`: each other writing shard validates its write set, logs it and locks its keys.
@@ -68,7 +79,7 @@ export class TwoPhaseCommit {
   /**
    * Commits the write sets atomically, and returns their version.
    *
-   * @param primaryShard One of the shards that write. Default: one whose leader is on this node.
+   * @param primaryShard One of the shards that write, used if the placement permits. Default: one whose leader is on this node.
    * @throws WRITE_CONFLICT, NOT_LEADER or NO_LEADER if the transaction has not committed and never will.
    * @throws UNKNOWN_OUTCOME if the decision was sent and its response was lost.
    */
@@ -83,23 +94,29 @@ export class TwoPhaseCommit {
     primaryShard: number | undefined,
   ): Promise<Timestamp> {
     const writers = [...writeSets.keys()].filter((shard) => writesAnything(writeSets.get(shard)!));
+    assert(writers.includes(primaryShard ?? writers[0]!), 'the requested primary shard writes');
+    const eligible = this.#eligiblePrimaries(writers);
     const primary =
-      primaryShard ?? writers.find((shard) => this.#shard(shard).isLocal) ?? writers[0];
-    assert(primary !== undefined && writers.includes(primary), 'the primary shard writes');
+      eligible.find((shard) => shard === primaryShard) ??
+      eligible.find((shard) => this.#shard(shard).isLocal) ??
+      eligible[0]!;
+    // The source of a move relies on its prepare, which waits for the holders of row locks.
+    const primaryPrepares = primary !== (primaryShard ?? primary);
     const others = writers.filter((shard) => shard !== primary);
+    const all = writers.includes(primary) ? writers : [primary, ...writers];
     const id = await this.#shard(primary).expect();
     let own: DecideRequest['own'];
     try {
-      own = await this.#prepare(id, { primary, others }, writeSets);
+      own = await this.#prepare(id, { primary, others, primaryPrepares }, writeSets);
     } catch (error) {
-      this.#abort(id, writers);
+      this.#abort(id, all);
       throw notCommitted(error);
     }
     let version: Timestamp;
     try {
       version = await this.#shard(primary).decide(id, { others, own });
     } catch (error) {
-      if (wasRefused(error)) this.#abort(id, typeof own === 'bigint' ? writers : others);
+      if (wasRefused(error)) this.#abort(id, typeof own === 'bigint' ? all : others);
       throw error;
     }
     const isInOrder = typeof own === 'bigint' ? version === own : version > own.after;
@@ -108,21 +125,35 @@ export class TwoPhaseCommit {
     return version;
   }
 
+  #eligiblePrimaries(writers: readonly number[]): readonly number[] {
+    const placement = this.#deps.placement?.();
+    if (placement === undefined) return writers;
+    const regions = writers.map((shard) => placement.soleRegionOf(shard));
+    if (regions.every((region) => region === regions[0])) return writers;
+    return regions.includes(undefined) ? writers.filter((_, n) => regions[n] === undefined) : [1];
+  }
+
   /** Runs step 2 and validates the read-only participants. Returns the primary's part of the decision. */
   async #prepare(
     id: string,
-    { primary, others }: { readonly primary: number; readonly others: readonly number[] },
+    { primary, others, primaryPrepares }: Roles,
     writeSets: ReadonlyMap<number, ShardWriteSet>,
   ): Promise<DecideRequest['own']> {
     const readers = [...writeSets].filter(([, writeSet]) => !writesAnything(writeSet));
-    const preparing = readers.length === 0 ? others : [primary, ...others];
+    const given = writeSets.get(primary);
+    const own =
+      given !== undefined && writesAnything(given)
+        ? given
+        : { ...emptyWriteSet, schema: writeSets.get(others[0]!)!.schema };
+    const preparing = readers.length > 0 || primaryPrepares ? [primary, ...others] : others;
     const prepared = await allResults(
-      preparing.map((shard) => this.#shard(shard).prepare(id, primary, writeSets.get(shard)!)),
+      preparing.map((shard) =>
+        this.#shard(shard).prepare(id, primary, shard === primary ? own : writeSets.get(shard)!),
+      ),
     );
     assert(prepared.length >= others.length, 'invariant 2: every other writing shard has prepared');
-    const own = writeSets.get(primary)!;
     const after = highest([own.after, ...prepared]);
-    if (readers.length === 0) return { ...own, after };
+    if (preparing === others) return { ...own, after };
     await allResults(
       readers.map(async ([shard, reads]) => this.#shard(shard).validate({ ...reads, after })),
     );

@@ -147,7 +147,7 @@ export class InPlaceSplit {
       const { checksum, counts } = await this.#seal(members, { id, timestamp });
       this.#logStep('sealed');
       const transfer = { range, before: [], after: [range], operations: [], counts };
-      const taken = encodeTransfer({ ...transfer, split: { checksum } });
+      const taken = encodeTransfer({ ...transfer, source: from, split: { checksum } });
       own = { ...writeSetOfTransfer(taken, { definitions }), after: timestamp };
     } catch (error) {
       await abort();

@@ -15,45 +15,58 @@ async function moveAll(store: Coordinator, move: RangeMove): Promise<MoveStep[]>
   return parts;
 }
 
-test('a shard gives away all it has, and everything is found as before', () =>
-  withShards(7, 3, async ({ store, stores, env }) => {
-    const books = await store.createCollection('default', { name: 'books' });
-    await store.createIndex(books, { type: 'persistent', fields: ['isbn'], unique: true });
-    const keys = Array.from({ length: 300 }, (_, n) => `b${n}`);
-    await runTransaction(store, {}, (t) =>
-      t.insertMany(
-        books,
-        keys.map((key, n) => doc({ _key: key, isbn: n, text: 'x'.repeat(500) })),
-      ),
-    );
-    const before = store.lastCommit;
-    await env.timers.sleep(10);
-    await runTransaction(store, {}, (t) => t.update(books, idOf(books, 'b1'), doc({ isbn: 1001 })));
+test.each([
+  { primary: 3, regions: [] },
+  { primary: 2, regions: [undefined, undefined, 'eu'] },
+  { primary: 1, regions: [undefined, 'us', 'eu'] },
+])(
+  'a shard gives away all it has, and everything is found as before, with the decisions on shard $primary',
+  ({ primary, regions }) =>
+    withShards(7, 3, async ({ store, stores, env }) => {
+      const books = await store.createCollection('default', { name: 'books' });
+      await store.createIndex(books, { type: 'persistent', fields: ['isbn'], unique: true });
+      const keys = Array.from({ length: 300 }, (_, n) => `b${n}`);
+      await runTransaction(store, {}, (t) =>
+        t.insertMany(
+          books,
+          keys.map((key, n) => doc({ _key: key, isbn: n, text: 'x'.repeat(500) })),
+        ),
+      );
+      const before = store.lastCommit;
+      await env.timers.sleep(10);
+      await runTransaction(store, {}, (t) =>
+        t.update(books, idOf(books, 'b1'), doc({ isbn: 1001 })),
+      );
 
-    const moved = await moveAll(store, { from: 2, to: 3, range: all });
-    expect(moved.reduce((sum, { entities }) => sum + entities, 0)).toBeGreaterThan(50);
-    expect(store.shardMap.rangesOf(2)).toEqual([]);
-    expect(stores.get(2)!.approximateCount(books)).toBe(0);
+      Object.assign(store, { placement: { soleRegionOf: (shard: number) => regions[shard - 1] } });
+      const decide = vi.spyOn(stores.get(primary)!.participant, 'decide');
+      const moved = await moveAll(store, { from: 2, to: 3, range: all });
+      expect(decide).toHaveBeenCalledTimes(moved.length);
+      store.placement = undefined;
+      expect(moved.reduce((sum, { entities }) => sum + entities, 0)).toBeGreaterThan(50);
+      expect(store.shardMap.rangesOf(2)).toEqual([]);
+      expect(stores.get(2)!.approximateCount(books)).toBe(0);
 
-    const t = store.begin();
-    const { indexes } = t.catalog.find('default', 'books')!;
-    expect(await t.count(books)).toBe(300);
-    expect(
-      new Set((await allOf(t.scan(books))).map((record) => record.document()['_key'])),
-    ).toEqual(new Set(keys));
-    const range = { equal: [] };
-    expect((await allOf(t.scanIndex(books, indexes[0]!, range))).length).toBe(300);
-    // The entries that enforce the unique index have moved too.
-    await expect(t.insert(books, doc({ isbn: 7 }))).rejects.toMatchObject({
-      code: 'UNIQUE_VIOLATION',
-    });
-    await t.insert(books, doc({ isbn: 1 }));
-    await t.commit();
-    const past = store.begin({ asOf: before });
-    expect(plain(await past.get(books, idOf(books, 'b1')))).toMatchObject({ isbn: 1 });
-    past.rollback();
-    expect((await verify(...stores.values())).faults).toEqual([]);
-  }));
+      const t = store.begin();
+      const { indexes } = t.catalog.find('default', 'books')!;
+      expect(await t.count(books)).toBe(300);
+      expect(
+        new Set((await allOf(t.scan(books))).map((record) => record.document()['_key'])),
+      ).toEqual(new Set(keys));
+      const range = { equal: [] };
+      expect((await allOf(t.scanIndex(books, indexes[0]!, range))).length).toBe(300);
+      // The entries that enforce the unique index have moved too.
+      await expect(t.insert(books, doc({ isbn: 7 }))).rejects.toMatchObject({
+        code: 'UNIQUE_VIOLATION',
+      });
+      await t.insert(books, doc({ isbn: 1 }));
+      await t.commit();
+      const past = store.begin({ asOf: before });
+      expect(plain(await past.get(books, idOf(books, 'b1')))).toMatchObject({ isbn: 1 });
+      past.rollback();
+      expect((await verify(...stores.values())).faults).toEqual([]);
+    }),
+);
 
 test('a database of one shard spreads over others that have nothing yet', () =>
   withShards(

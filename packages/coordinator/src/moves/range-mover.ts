@@ -162,6 +162,7 @@ export class RangeMover {
         range: part,
         before: targetOwned,
         after: withRange(targetOwned, part),
+        source: from,
         operations: content.puts,
         counts,
       });

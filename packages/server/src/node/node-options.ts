@@ -1,3 +1,4 @@
+import type { BackupRepository } from '@themisdb/backup';
 import type { InvariantError, Network } from '@themisdb/base';
 import type { ShardAccess, ShardCalls } from '@themisdb/cluster';
 import type { Authorizer, OpenDatabase } from '@themisdb/database';
@@ -23,6 +24,8 @@ export interface NodeOptions extends Pick<
    * keep serving. Default: exits the process with code 70.
    */
   readonly onBrokenInvariant?: ((error: InvariantError) => void) | undefined;
+  /** Replaces the setting `backup.target`, for example by a simulated target. */
+  readonly openBackups?: (() => BackupRepository) | undefined;
   /** Called after a bug that has ended only a request, a connection or a job. */
   readonly onBug?: ((error: unknown) => void) | undefined;
   /**

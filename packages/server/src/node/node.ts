@@ -103,7 +103,7 @@ export interface NodeWatchdog {
 interface NodeDeps
   extends
     Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica' | 'diskGauge'>,
-    Pick<NodeOptions, 'connectToPublisher' | 'testing'>,
+    Pick<NodeOptions, 'connectToPublisher' | 'openBackups' | 'testing'>,
     Pick<Services, 'incidents' | 'logging' | 'tracer'> {
   readonly config: ServerConfig;
   readonly data: NodeData;
@@ -220,6 +220,7 @@ export class DatabaseNode {
       diskGauge: givenGauge,
       isAllowed,
       connectToPublisher,
+      openBackups,
       testing,
       ...given
     } = options;
@@ -337,6 +338,7 @@ export class DatabaseNode {
         external,
         testing,
         connectToPublisher,
+        openBackups,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
       });
     } catch (error) {
@@ -613,9 +615,10 @@ function makeServices(
   const backups = new BackupService({
     env,
     openRepository:
-      config.backup.target === ''
+      given.openBackups ??
+      (config.backup.target === ''
         ? undefined
-        : (signal) => openRepository(config.backup, { variables: process.env, signal }),
+        : (signal) => openRepository(config.backup, { variables: process.env, signal })),
     cluster,
     database,
     users: access.store,

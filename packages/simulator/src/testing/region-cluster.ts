@@ -1,7 +1,7 @@
 import type { ClientOptions, ThemisClient } from '@themisdb/client';
 import { entriesOfBlock, readRun } from '@themisdb/kv';
 import type { PlacementRequest, PlacementStatus } from '@themisdb/protocol';
-import { ServerCluster } from '../servers/server-cluster.ts';
+import { ServerCluster, type ServerClusterOptions } from '../servers/server-cluster.ts';
 import { SqlConnection } from '../sql/connection.ts';
 import { addressOf, urlOf, type SimServer } from '../world/sim-server.ts';
 import { segmentLimits } from '../world/index-kinds.ts';
@@ -14,9 +14,10 @@ const path = '/api/admin/placement';
 
 /** Nine servers in three regions, each in a datacenter of its own. */
 export class RegionCluster extends ServerCluster {
-  constructor(seed = 1) {
+  constructor(seed = 1, machine: ServerClusterOptions['machine'] = {}) {
     super({
       seed,
+      machine,
       nodes: 9,
       shards: 1,
       settings: { 'cluster.shards': 1 },

@@ -36,6 +36,7 @@ export interface SimServerDeps {
   /** The time that is added to every write to the log. Concurrent writes do not wait for each other. */
   readonly syncMs: number;
   readonly replicaOptions: NodeOptions['replicaOptions'];
+  readonly openBackups?: NodeOptions['openBackups'];
 }
 
 /**
@@ -150,6 +151,7 @@ export class SimServer {
           },
         },
         connectToPublisher: this.connectToPublisher,
+        openBackups: this.#deps.openBackups,
         testing,
         onBug: (error) => violations.report('invariants hold', stackOf(error)),
         onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),

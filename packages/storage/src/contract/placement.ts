@@ -11,6 +11,8 @@ export interface Placement {
   homeRange(namespace: string): TokenRange | undefined;
   /** Returns the leader of a placed shard or of a co-located namespace, if that node is in another region. */
   distantLeader(of: number | string): number | undefined;
+  /** Returns the region that has all voters of a shard, if a policy keeps them in one. */
+  soleRegionOf(shard: number): string | undefined;
   /** Whether the data of one shard may also be stored in the regions of another. */
   mayCopy(from: number, to: number): boolean;
   /** @throws INVALID_FIELD if an index of the collection would store confined values elsewhere. */

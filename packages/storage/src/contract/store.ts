@@ -70,6 +70,14 @@ export interface Store {
     readonly outages: ReadonlyMap<number, Error>;
   };
   /**
+   * For such a transaction: finds an unavailable shard that may have given rows of a collection to an available one after a
+   * position of the change feed. Their earlier changes have stayed in its log.
+   */
+  absentFormerOwners(
+    snapshot: Transaction,
+    after: ResumeToken,
+  ): Promise<(collection: CollectionInfo) => number | undefined>;
+  /**
    * Gives the retry of a conflicted transaction priority: other commits that would change what it read or
    * wrote must wait. Pass the returned lock to `begin`, and call the lock's `end` after the last attempt.
    * @param before The lock of the previous attempt, if that one conflicted too.
@@ -229,7 +237,7 @@ export interface ChangesRequest {
   readonly collection?: string | undefined;
   /** The caller ignores the collections for which this is false, so a shard that holds only those may be unavailable. */
   readonly needs?: ((collection: CollectionInfo) => boolean) | undefined;
-  /** Shards whose changes are left out, and which may therefore be unavailable. */
+  /** Shards that may be unavailable. The changes in their logs are left out, and so are those of the rows that they now own. */
   readonly omitsShards?: readonly number[] | undefined;
   /**
    * For a reader that wants only the entities at one ring token. If `shard` still owns it, no other log is read.

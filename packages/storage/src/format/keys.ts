@@ -100,8 +100,10 @@ export const metaName = {
   sharedCommit: 't',
   /** The token ranges that this shard owns, stored once any range has moved (`owned-ranges.ts`). */
   ownedRanges: 'o',
-  /** The version at which the shard last took over a range. */
+  /** `O` + shard u32: the version at which this shard last took over a range from that one. */
   lastTransfer: 'O',
+  /** `T` + shard u32: replaces `lastTransfer` for a range within one tenant. */
+  lastTenantTransfer: 'T',
   /**
    * `x` + name: a cluster metadata record (`log/metadata-records.ts`). The key `x` alone holds the time
    * of the last change.

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, emptyBytes } from '@themisdb/base';
 import type { KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { sizeOf, type TokenRange } from '@themisdb/sharding';
+import { isWithinTenant, sizeOf, type TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -26,7 +26,6 @@ import {
   readOwned,
   readTransferKind,
   writeTransferKind,
-  hasToken,
 } from '../format/owned-ranges.ts';
 import { listInheritedHistory, listMovedHistory } from '../mvcc/moved-history.ts';
 import type { BuiltCommand } from '../mvcc/shard-state.ts';
@@ -46,6 +45,8 @@ export interface Transfer {
   /** The ranges that the shard owned when the transfer was built. They must be unchanged at commit. */
   readonly before: OwnedRanges;
   readonly after: OwnedRanges;
+  /** Set on the target shard. */
+  readonly source?: number | undefined;
   /** Puts on the target shard, or deletes on the source shard. */
   readonly operations: readonly KvOperation[];
   /** Change of the number of entities, by collection. */
@@ -72,6 +73,7 @@ export function encodeTransfer(transfer: Transfer): Uint8Array {
   out.sized(encodeOwned(transfer.before));
   out.sized(encodeOwned(transfer.after));
   writeTransferKind(out, transfer);
+  out.varint(transfer.source ?? 0);
   out.varint(transfer.counts.length);
   for (const [id, change] of transfer.counts) {
     out.varint(id);
@@ -109,6 +111,7 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
   const from = new ByteReader(bytes);
   const { range, before, after } = readHead(from);
   const kind = readTransferKind(from);
+  const source = from.varint() || undefined;
   const counts = Array.from({ length: from.varint() }, () => {
     const id = from.varint();
     const sign = from.u8() === 1 ? -1 : 1;
@@ -122,7 +125,7 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
     else if (tag === type.delete) operations.push({ type: 'delete', key });
     else operations.push({ type: 'deleteRange', gte: key, lt: from.sized() });
   }
-  return { range, before, after, operations, counts, ...kind };
+  return { range, before, after, source, operations, counts, ...kind };
 }
 
 /** Returns the ring tokens that the shard gives away in this write set, if it is the source of a split. */
@@ -251,7 +254,7 @@ export function buildTransfer(
   transfer: Transfer,
   { version, catalog }: { readonly version: Timestamp; readonly catalog: CatalogView },
 ): Omit<BuiltCommand, 'command'> {
-  const { range, after, operations, counts, addsOwner, split } = transfer;
+  const { range, after, source, operations, counts, addsOwner, split } = transfer;
   const { keys, columns, keyFilters, counters, statistics } = context;
   if (split !== undefined) buildSplit(context, command, transfer, { version, catalog });
   for (const operation of operations) {
@@ -279,8 +282,10 @@ export function buildTransfer(
     keys.meta(metaName.ownedRanges),
     encodeOwnership({ owned: after, moved: range, addsOwner, split }),
   );
-  if (hasToken(after, range.start))
-    command.put(keys.meta(metaName.lastTransfer), timestampBytes(version));
+  if (source !== undefined) {
+    const name = isWithinTenant(range) ? metaName.lastTenantTransfer : metaName.lastTransfer;
+    command.put(keys.meta(name, source), timestampBytes(version));
+  }
   return {
     written: [{ text: keyText(keys.meta(metaName.ownedRanges)) }],
     ranges: writtenBy(keys, catalog, transfer),

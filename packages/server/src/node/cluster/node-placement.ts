@@ -49,6 +49,10 @@ export function placementOf(
         return undefined;
       return isHere(nodes.regionOf(leadership.leader!)) ? undefined : leadership.leader;
     },
+    soleRegionOf(shard) {
+      const rule = ruleOfShard(state, shard);
+      return rule?.survive === 'region' ? undefined : rule?.home;
+    },
     mayCopy(from, to) {
       const [allowed, used] = [onlyOf(from), onlyOf(to)];
       return (

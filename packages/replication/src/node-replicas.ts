@@ -112,6 +112,7 @@ export class NodeReplicas {
       transport: this.#transport,
       timing: this.#timing,
       logReader: this.#logReader,
+      logStall: this.#logStall,
       budgets: this.#budgets,
       ticker: this.#ticker,
       onClosed: () => this.#closed(shard),

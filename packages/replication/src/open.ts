@@ -9,6 +9,8 @@ import { decodeMembership, firstMembership, type Membership } from './log/member
 import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.ts';
 import { fetchState } from './snapshots/rebuild.ts';
 import type { LogReader } from './log/log-reader.ts';
+import type { LogStall } from './log/log-stall.ts';
+import { SideloadedRuns } from './log/sideloaded-runs.ts';
 import { logGroupsOf, ReplicaLog } from './log/replica-log.ts';
 import { RaftReplica, type Budgets, type Ticker } from './replica/replica.ts';
 import { ticksOf, type Timing } from './contract/timing.ts';
@@ -20,6 +22,8 @@ export interface SharedOptions extends Pick<
 > {
   /** The caller opens the WAL, and closes it after the replicas. */
   readonly wal: Wal;
+  /** An existing folder for the run files of log entries (`sideloaded-runs.ts`). By default, they are stored in the WAL. */
+  readonly sideloadFolder?: string | undefined;
   /** The rate limit for sending a snapshot to one peer. Default 100 MB/s. */
   readonly snapshotBytesPerSecond?: number | undefined;
   /** Default 1 MiB. */
@@ -62,6 +66,7 @@ export interface Host {
   readonly transport: RaftTransport;
   readonly timing: Timing;
   readonly logReader: LogReader;
+  readonly logStall: LogStall;
   readonly budgets: Budgets;
   readonly ticker: Ticker;
   readonly onClosed: () => void;
@@ -75,10 +80,10 @@ const snapshotIdleMs = 60_000;
 
 /** Opens a shard's data and builds its replica without starting it. See `NodeReplicas.open`. */
 export async function makeReplica(
-  { nodeId, transport, timing, logReader, budgets, ticker, onClosed }: Host,
+  { nodeId, transport, timing, logReader, logStall, budgets, ticker, onClosed }: Host,
   options: SharedOptions & ReplicaOptions,
 ): Promise<RaftReplica> {
-  const { env, wal, shard = 1, signal } = options;
+  const { env, wal, shard = 1, signal, sideloadFolder: folder } = options;
   const members = options.members ?? [nodeId];
   const firstMembers = firstMembership(members, options.learners);
   const opening = openMachine({ ...options, columnCacheBytes: budgets.pages });
@@ -100,9 +105,19 @@ export async function makeReplica(
     chunkBytes: options.snapshotChunkBytes,
     idleMs: snapshotIdleMs,
   });
+  const sideloaded =
+    folder === undefined
+      ? undefined
+      : await SideloadedRuns.open({
+          env,
+          folder,
+          shard,
+          watch: (writing) => logStall.watch(writing),
+        });
   const log = await ReplicaLog.open({
     env,
     wal,
+    sideloaded,
     logged,
     shard,
     nodeId,

@@ -69,26 +69,6 @@ test.each([1, 3])(
     }),
 );
 
-test('a restored byte is written once as a run file, after it has passed through the log', () =>
-  withDatabase({}, async (source) => {
-    const dataBytes = 300 * 2000;
-    await new TestSql(source.open).rows(
-      "CREATE TABLE t AS SELECT i, repeat('x', 2000) FROM generate_series(1, 300) i",
-    );
-    const parts = await takeRunBackup(source);
-    const copy = await openTestDatabase(source.env, { thresholds: {} });
-    await restoreIntoRunning(copy, parts, {});
-    await copy.files.engine.compact();
-    for (const bytes of [
-      copy.files.engine.stats().runs!.bytesWritten,
-      copy.wal.stats().writtenBytes,
-    ]) {
-      expect(bytes).toBeGreaterThan(dataBytes);
-      expect(bytes).toBeLessThan(1.2 * dataBytes);
-    }
-    await copy.open.close();
-  }));
-
 test.each(['t', 'renamed'])(
   'later writes, columns and indexes are replayed over the run files of a table that is restored as %s',
   (as) =>

@@ -8,7 +8,8 @@ export interface BacklogDeps {
   readonly wal: Wal;
   readonly log: Log;
   readonly shard: number;
-  readonly entryOf: (record: WalRecord) => Entry;
+  /** Returns undefined if the entry cannot be read. */
+  readonly entryOf: (record: WalRecord) => Promise<Entry | undefined>;
 }
 
 /** Consecutive entries of one term, which end at `index`. */
@@ -152,10 +153,12 @@ export class Backlog {
     for await (const batch of wal.replay(shard, from)) {
       for (const record of batch) {
         if (record.index !== from + entries.length || record.index > last) return entries;
-        entries.push(entryOf({ ...record, payload: record.payload.slice() }));
-        bytes += bytesOf(entries.at(-1)!);
+        const entry = await entryOf({ ...record, payload: record.payload.slice() });
+        if (entry === undefined) return entries;
+        entries.push(entry);
+        bytes += bytesOf(entry);
+        if (bytes >= windowBytes || record.index === last) return entries;
       }
-      if (bytes >= windowBytes || from + entries.length > last) break;
     }
     return entries;
   }

@@ -20,6 +20,7 @@ export class LogStall {
   readonly #ticksMax: number;
   #ticks = 0;
   #syncs = 0;
+  #otherWrites = 0;
 
   constructor(wal: Pick<Wal, 'stats'>, log: Log, timing: Timing) {
     this.#wal = wal;
@@ -31,10 +32,20 @@ export class LogStall {
     return this.#ticks >= this.#ticksMax;
   }
 
+  /** Counts a write beside the WAL for which the log waits. */
+  watch(writing: Promise<void>): Promise<void> {
+    this.#otherWrites++;
+    return writing.finally(() => {
+      this.#otherWrites--;
+      this.#syncs = -1;
+    });
+  }
+
   tick(): void {
     const wasStalled = this.isStalled;
     const { waitingAppends, syncs } = this.#wal.stats();
-    this.#ticks = waitingAppends > 0 && syncs === this.#syncs ? this.#ticks + 1 : 0;
+    this.#ticks =
+      waitingAppends + this.#otherWrites > 0 && syncs === this.#syncs ? this.#ticks + 1 : 0;
     this.#syncs = syncs;
     if (this.isStalled === wasStalled) return;
     if (wasStalled) this.#log.write('info', 'the log completes writes again');

@@ -15,9 +15,10 @@ import type { Wal, WalRecord } from '@themisdb/wal';
 import { Backlog } from './backlog.ts';
 import { EntryCache } from './entry-cache.ts';
 import type { LoggedGroups } from './log-reader.ts';
+import { isSideloadable, sideloadedKind, type SideloadedRuns } from './sideloaded-runs.ts';
 import { decodeState, encodeState, type KnownPeer, type ReplicaState } from './state-record.ts';
 
-/** WAL record kinds in addition to those of the store. */
+/** WAL record kinds in addition to those of the store, and to `sideloadedKind`. */
 const kind = { confChange: 16, confChangeV2: 17, state: 18 } as const;
 /**
  * Returns the WAL group for a replica's state records (term, vote and peers). They are kept apart from the
@@ -43,6 +44,8 @@ interface Write {
 export interface ReplicaLogOptions {
   readonly env: Env;
   readonly wal: Wal;
+  /** Without it, run files are stored in the WAL. */
+  readonly sideloaded?: SideloadedRuns | undefined;
   /** The WAL's records for `logGroupsOf(shard)`. */
   readonly logged: LoggedGroups;
   readonly shard: number;
@@ -84,7 +87,12 @@ export class ReplicaLog implements Storage {
     this.#options = options;
     this.cache = deps.cache;
     const { wal, env, shard } = options;
-    this.backlog = new Backlog({ wal, log: env.log, shard, entryOf });
+    this.backlog = new Backlog({
+      wal,
+      log: env.log,
+      shard,
+      entryOf: (record) => this.#entryForPeer(record),
+    });
     this.#state = deps.state;
     this.#stateIndex = deps.stateIndex;
   }
@@ -97,7 +105,7 @@ export class ReplicaLog implements Storage {
     const { logged, shard, env, nodeId } = options;
     const applied = options.applied();
     const found = stateIn(logged.get(stateGroupOf(shard)) ?? []);
-    const entries = entriesIn(logged.get(shard) ?? []);
+    const entries = await entriesIn(logged.get(shard) ?? [], applied, options.sideloaded);
     if (found !== undefined && found.state.nodeId !== nodeId)
       throw themisError('CONFIG_INVALID', {
         message: `the data belongs to node ${found.state.nodeId}; configured is node ${nodeId}`,
@@ -116,6 +124,8 @@ export class ReplicaLog implements Storage {
       peers: new Map<number, KnownPeer>(),
     };
     const log = new ReplicaLog(options, { cache, state, stateIndex: found?.index ?? 0 });
+    const { first = Infinity, last = 0 } = options.wal.bounds(shard) ?? {};
+    await options.sideloaded?.remove((index) => index < first || index > last);
     if (found === undefined) await log.saveState({});
     return log;
   }
@@ -184,6 +194,13 @@ export class ReplicaLog implements Storage {
     });
   }
 
+  /** See `LogEntry.path`. */
+  runFileOf(entry: Entry): string | undefined {
+    return entry.data && isSideloadable(entry.data)
+      ? this.#options.sideloaded?.pathOf(entry)
+      : undefined;
+  }
+
   saveState(change: Partial<ReplicaState>): Promise<void> {
     return new Promise((resolve, reject) => {
       const record = this.#stateRecord({ ...this.#state, ...change });
@@ -206,6 +223,7 @@ export class ReplicaLog implements Storage {
     const last = wal.bounds(shard)?.last;
     if (last !== undefined) await wal.truncateBefore(shard, last + 1);
     this.cache.restart(before);
+    await this.#options.sideloaded?.remove(() => true);
   }
 
   /** Truncates the entries below `index`, which neither the engine nor a peer may still need. */
@@ -213,6 +231,7 @@ export class ReplicaLog implements Storage {
     const { wal, shard } = this.#options;
     const bounds = wal.bounds(shard);
     if (bounds !== undefined && index > bounds.first) await wal.truncateBefore(shard, index);
+    await this.#options.sideloaded?.remove((each) => each < index);
   }
 
   get isGivenUp(): boolean {
@@ -247,7 +266,14 @@ export class ReplicaLog implements Storage {
       return { group, index, term, kind: kind.confChange, payload };
     if (type === EntryType.ConfChangeV2)
       return { group, index, term, kind: kind.confChangeV2, payload };
-    return { group, index, term, kind: entryRecordKind, payload };
+    const isSideloaded = this.#options.sideloaded !== undefined && isSideloadable(payload);
+    return { group, index, term, kind: isSideloaded ? sideloadedKind : entryRecordKind, payload };
+  }
+
+  /** Returns undefined if the entry's run file is damaged. */
+  async #entryForPeer(record: WalRecord): Promise<Entry | undefined> {
+    const entry = await wholeEntryOf(record, this.#options.sideloaded);
+    return hasFile(record) && this.runFileOf(entry) === undefined ? undefined : entry;
   }
 
   async #trimState(): Promise<void> {
@@ -270,9 +296,12 @@ export class ReplicaLog implements Storage {
    * rejected.
    */
   #writePortion(write: Write, isRetry = false): void {
-    const { env, wal, shard } = this.#options;
+    const { env, wal, shard, sideloaded } = this.#options;
     const portion = firstPortion(write.records);
-    wal.append(portion).then(
+    const appending = portion.some(hasFile)
+      ? sideloaded!.store(portion).then((stored) => wal.append(stored))
+      : wal.append(portion);
+    appending.then(
       () => {
         if (portion[0]!.group === stateGroupOf(shard)) this.#writtenState = portion[0]!.index;
         if (portion === write.records) return this.#endWrite(write, undefined);
@@ -307,8 +336,32 @@ function stateIn(
   return { state: decodeState(payload), index };
 }
 
-function entriesIn(records: readonly WalRecord[]): Entry[] {
-  return records.map(entryOf);
+function hasFile(record: WalRecord): boolean {
+  return record.kind === sideloadedKind;
+}
+
+/** Begins at the last applied entry with a run file, of which the cache keeps only the term. */
+async function entriesIn(
+  records: readonly WalRecord[],
+  applied: AppliedPosition,
+  sideloaded: SideloadedRuns | undefined,
+): Promise<Entry[]> {
+  let entries: Entry[] = [];
+  for (const record of records) {
+    const { index, term } = record;
+    if (!hasFile(record)) entries.push(entryOf(record));
+    else if (index > applied.index) entries.push(await wholeEntryOf(record, sideloaded));
+    else entries = [{ index, term, type: undefined, data: undefined }];
+  }
+  return entries;
+}
+
+async function wholeEntryOf(
+  record: WalRecord,
+  sideloaded: SideloadedRuns | undefined,
+): Promise<Entry> {
+  if (!hasFile(record)) return entryOf(record);
+  return entryOf({ ...record, kind: entryRecordKind, payload: await sideloaded!.load(record) });
 }
 
 function entryOf(record: WalRecord): Entry {

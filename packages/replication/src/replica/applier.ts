@@ -89,7 +89,8 @@ export class Applier {
 
   #logEntry(entry: Entry): LogEntry {
     const { index, term, data } = entry;
-    if (!isConfChangeEntry(entry)) return { index, term, data };
+    if (!isConfChangeEntry(entry))
+      return { index, term, data, path: this.#context.log.runFileOf(entry) };
     const change = decodeConfChange(entry);
     assert(change !== undefined, () => `entry ${index} is not a membership change`);
     this.compactInitialEntries();

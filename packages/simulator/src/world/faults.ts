@@ -211,7 +211,7 @@ export class Faults {
     const { disk } = node.env;
     const used = disk
       .files()
-      .filter(({ path }) => path.startsWith('log/'))
+      .filter(({ path }) => path.endsWith('.wal'))
       .filter(({ path }) =>
         disk
           .peek(path)

@@ -1,4 +1,5 @@
 import { crc32c } from '@themisdb/base';
+import { ingestedFileOf } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 
 /** The WAL group that holds a replica's local state (see `replica-log.ts` in `replication`). */
@@ -126,5 +127,9 @@ function put(
 }
 
 export function hashOf(payload: Uint8Array | undefined): number {
-  return payload === undefined ? 0 : crc32c(payload, 0, payload.length, payload.length);
+  if (payload === undefined) return 0;
+  const file = ingestedFileOf(payload);
+  if (file === undefined) return crc32c(payload, 0, payload.length, payload.length);
+  // The WAL has only the summary of a run file, which ends with its checksum and its length.
+  return crc32c(payload, payload.length - 8, payload.length, crc32c(payload, 0, file.start));
 }

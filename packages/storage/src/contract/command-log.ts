@@ -44,6 +44,8 @@ export interface LogEntry {
   readonly index: number;
   readonly term: number;
   readonly data: Uint8Array | undefined;
+  /** For a command that only ingests a run file: a durable copy of that file, which the engine may link. */
+  readonly path?: string | undefined;
   /**
    * The encoded membership from this entry on. The store saves it with the applied index without
    * interpreting it.

@@ -183,6 +183,14 @@ export function timestampOfCommand(payload: Uint8Array): Timestamp {
   return getU64(payload, 1);
 }
 
+/** Locates the run file of a command that begins by ingesting one. It reads only the bytes before the file. */
+export function ingestedFileOf(
+  payload: Uint8Array,
+): { readonly start: number; readonly end: number } | undefined {
+  if (payload[0] !== commandFormat || payload[commandHeaderBytes] !== type.ingest) return undefined;
+  return new CommandReader(payload).ingestedFile();
+}
+
 /** The engine operations of a command. They share `payload`. */
 export function operationsOf(payload: Uint8Array, index: number, keys: KeySpace): LoggedWrite[] {
   if (payload[0] !== commandFormat)
@@ -231,6 +239,13 @@ class CommandReader {
           message: `log record ${index} holds an operation of unknown type ${kind}`,
         });
     }
+  }
+
+  ingestedFile(): { readonly start: number; readonly end: number } {
+    this.at++;
+    this.#bytes();
+    const length = this.#varint();
+    return { start: this.at, end: this.at + length };
   }
 
   #bytes(): Uint8Array {

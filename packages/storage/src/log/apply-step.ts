@@ -48,6 +48,7 @@ export class ApplyStep {
     const own = proposals.take(entry);
     if (own === undefined) this.#addBytes(entry, parts);
     else this.#addOwn(own, parts);
+    if (entry.path !== undefined) this.#setPath(entry.path);
     // Do not advance the applied index in the middle of a multi-part command, so that replay after a
     // restart begins at its first part.
     if (parts.isOpen) return;
@@ -105,6 +106,12 @@ export class ApplyStep {
     this.bytes += payload.length;
     this.commands++;
     this.#setTimestamp(timestamp);
+  }
+
+  #setPath(path: string): void {
+    const write = this.operations.pop();
+    assert(write?.type === 'ingest', 'an entry with a path ingests a file');
+    this.operations.push({ ...write, path });
   }
 
   #setTimestamp(timestamp: Timestamp): void {

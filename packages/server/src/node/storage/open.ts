@@ -333,6 +333,7 @@ async function openReplicasOn(
       env,
       engine,
       wal,
+      sideloadFolder: isMemory ? undefined : 'log',
       logCacheBytes: memory.logCacheBytes,
       pendingBytesMax: memory.pendingBytes,
       columnCacheBytes: new MemoryBudget(
@@ -374,7 +375,7 @@ async function openReplicasOn(
 
 /** The log is created before the engine gets its first key. @throws LOG_CORRUPT */
 async function mustHaveLog({ disk }: Env, engine: KvEngine): Promise<void> {
-  if ((await disk.list('log')).length > 0) return;
+  if ((await disk.list('log')).some((name) => name.endsWith('.wal'))) return;
   for await (const _ of engine.scan({}, { limit: 1, keysOnly: true }))
     throw themisError('LOG_CORRUPT', {
       message:

@@ -26,6 +26,7 @@ const statements = [
   'ALTER TABLE t DROP CONSTRAINT t_top_check; UPDATE t SET id = md5(id::text)::uuid WHERE low < 5',
   "UPDATE p SET label = 'x'; DELETE FROM p WHERE id % 5 = 0",
   'DELETE FROM t WHERE low % 4 = 0',
+  'ALTER TABLE t DROP id; UPDATE t SET top = top + 1',
 ];
 
 test('updates and deletions that decode some columns have the results and errors of those that decode all', async () => {
@@ -36,11 +37,7 @@ test('updates and deletions that decode some columns have the results and errors
       const seen: string[] = [];
       await sql.must(schema);
       for (const text of statements)
-        seen.push(
-          await sql.query(text),
-          sql.lastMessage,
-          await sql.must('SELECT _key, * FROM t ORDER BY id'),
-        );
+        seen.push(await sql.query(text), sql.lastMessage, await sql.must('SELECT _key, * FROM t'));
       expect((await verify(...stores.values())).faults).toEqual([]);
       outcomes.push(seen);
     });

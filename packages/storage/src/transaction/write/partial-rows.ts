@@ -97,6 +97,9 @@ function neededColumns(
   const codec = rowCodecOf(collection);
   if (codec === undefined || collection.type !== 'document' || !hasOnly(rules, partialRuleKinds))
     return undefined;
+  // Once a column of the key is dropped, an update has to store the `_key`.
+  const { key, slots } = collection.layout!;
+  if (key?.slots.some((slot) => slots[slot]!.name === undefined) === true) return undefined;
   const indexed = collection.indexes.flatMap((index) => context.encoderOf(index).attributes);
   const needed = [...new Set([...rules.reads, ...indexed])];
   return needed.every((name): name is string => name !== undefined && codec.hasSlot(name))

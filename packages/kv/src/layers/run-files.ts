@@ -203,14 +203,19 @@ export class RunFiles {
     { file, blocks }: PlacedFile,
     index: BlockIndex,
     number: number,
-  ): Uint8Array | undefined {
+  ): Awaitable<Uint8Array | undefined> {
     const hash = (Math.imul(file.id, 0x9e37_79b1) + number) | 0;
     const slot = (hash >>> 0) % this.#readOnce.length;
-    if (blocks.has(number) || this.#readOnce[slot] === hash) return undefined;
+    if (this.#isClosed || blocks.has(number) || this.#readOnce[slot] === hash) return undefined;
     this.#readOnce[slot] = hash;
     const start = index.startOf(number);
-    const stored = this.#tryReadScratch(file, start, index.startOf(number + 1));
-    return stored && isIntact(stored, 0, stored.length, start) ? stored : undefined;
+    const end = index.startOf(number + 1);
+    const verified = (stored: Uint8Array): Uint8Array | undefined =>
+      isIntact(stored, 0, end - start, start) ? stored : undefined;
+    const stored = this.#tryReadScratch(file, start, end);
+    return stored === undefined
+      ? this.#readLater(file, start, end).then(verified, () => undefined)
+      : verified(stored);
   }
 
   /** Reads the blocks [first, end) as one, past the cache. */

@@ -14,3 +14,10 @@ test('a disk that takes 10 ms a read blocks the main thread for under 1% of the 
   expect(countBlocking(10)).toBeLessThan(10);
   expect(countBlocking(0)).toBeGreaterThan(7900);
 });
+
+test('a thread that is preempted now and then keeps reading', () => {
+  let nowMs = 0;
+  const reads = new BlockingReads(() => nowMs);
+  for (let n = 0; n < 2000; n++)
+    expect(reads.attempt(() => (nowMs += n % 500 === 0 ? 12 : 0.003))).toBeDefined();
+});

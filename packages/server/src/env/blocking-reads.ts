@@ -1,4 +1,6 @@
 const averageMsMax = 0.1;
+/** Enough that a read during which the thread was preempted does not count as a slow disk. */
+const averagedReads = 256;
 /** After a slow read, none is attempted for this many times its duration. */
 const pauseFactor = 200;
 const pauseMsMax = 10_000;
@@ -26,7 +28,7 @@ export class BlockingReads {
       return undefined;
     } finally {
       const tookMs = this.#nowMs() - startMs;
-      this.#averageMs += (tookMs - this.#averageMs) / 64;
+      this.#averageMs += (tookMs - this.#averageMs) / averagedReads;
       if (this.#averageMs > averageMsMax) {
         this.#averageMs = averageMsMax;
         this.#pausedUntilMs = startMs + Math.min(pauseMsMax, pauseFactor * tookMs);

@@ -41,6 +41,7 @@ function readerOf(path: AttributePath): PathReader {
 /** The base of committed and buffered records: an encoded document, and its derived attributes. */
 abstract class EncodedRecord implements StoredRecord {
   readonly collection: CollectionInfo;
+  #key: string | undefined;
   #document: ValueObject | undefined;
   #documentVersion: Timestamp | undefined;
 
@@ -90,6 +91,10 @@ abstract class EncodedRecord implements StoredRecord {
   }
 
   get key(): string {
+    return (this.#key ??= this.#readKey());
+  }
+
+  #readKey(): string {
     const target: Value[] = [null];
     keyReader.read(this.bytes, this.bodyStart, target, 0, this.collection.layout);
     return target[0] as string;

@@ -129,19 +129,24 @@ export function readCompact(bytes: Uint8Array, at: number): Value {
   const date = (first << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   const year = date >> 9;
   const month = (date >> 5) & 15;
-  // prettier-ignore
-  const day = String.fromCharCode(
-    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), hyphen,
-    digit(month, 10), digit(month, 1), hyphen, digit(date & 31, 10), digit(date & 31, 1),
-  );
-  return bytes[at] === compactType.date ? day : day + timeText(readInteger(bytes, at + 4, 5));
-}
-
-function timeText(microsecond: number): string {
-  const seconds = Math.floor(microsecond / 1e6);
-  const rest = microsecond - seconds * 1e6;
+  const day = date & 31;
+  if (bytes[at] === compactType.timestamp)
+    return timestampText(year, month, day, readInteger(bytes, at + 4, 5));
   // prettier-ignore
   return String.fromCharCode(
+    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), hyphen,
+    digit(month, 10), digit(month, 1), hyphen, digit(day, 10), digit(day, 1),
+  );
+}
+
+/** One call builds a flat string. A concatenation would be copied again when it is first read. */
+function timestampText(year: number, month: number, day: number, microsecond: number): string {
+  const seconds = (microsecond / 1e6) | 0;
+  const rest = (microsecond - seconds * 1e6) | 0;
+  // prettier-ignore
+  return String.fromCharCode(
+    digit(year, 1000), digit(year, 100), digit(year, 10), digit(year, 1), hyphen,
+    digit(month, 10), digit(month, 1), hyphen, digit(day, 10), digit(day, 1),
     letterT, digit(seconds, 36_000), digit(seconds, 3600), colon,
     digit(seconds % 3600, 600), digit(seconds, 60), colon, digit(seconds % 60, 10), digit(seconds, 1), point,
     digit(rest, 1e5), digit(rest, 1e4), digit(rest, 1000), digit(rest, 100), digit(rest, 10), digit(rest, 1), letterZ,

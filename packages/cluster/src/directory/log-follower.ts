@@ -75,10 +75,11 @@ export class LogFollower {
       (copy.state?.version ?? 0) < version &&
       this.#first.isMember &&
       env.clock.monotonicMs() < endMs;
-    // Opening new shards can take long, so the refresh is not awaited.
     while (isDue() && !this.#isClosed) {
-      this.refresh().catch(failShared);
-      await env.timers.sleep(awaitPollMs);
+      const pause = env.timers.sleep(awaitPollMs);
+      // Opening new shards can take longer than the caller may wait.
+      await Promise.race([pause, this.refresh().catch(failShared)]);
+      if (isDue()) await pause;
     }
   }
 

@@ -20,7 +20,7 @@ export class DirectoryWriter {
    */
   update(seen: Survey, shards: Iterable<number>): Promise<void> {
     return this.#serial.run(async () => {
-      const { fingerprint } = seen;
+      const fingerprint = seen.replicasFingerprint;
       if (fingerprint === this.#written) return;
       const stored = await this.#embedded.get(recordName.directory);
       const directory = { ...(JSON.parse(stored?.value ?? '{}') as ShardDirectory) };

@@ -81,6 +81,13 @@ export class Survey {
       .join(' ');
   }
 
+  /** Like `fingerprint`, but only for the members and leaders of the shards. */
+  get replicasFingerprint(): string {
+    return [...this.statuses]
+      .map(([id, status]) => [id, status?.shards_version, status?.shard_count])
+      .join(' ');
+  }
+
   get responses(): readonly NodeStatus[] {
     return [...this.statuses.values()].filter((status) => status !== undefined);
   }

@@ -138,8 +138,13 @@ export const balanceSchema: z.ZodType = balance;
 /**
  * Reports the range and replica moves in progress. Works without the metadata store and without a leader
  * for every shard.
+ *
+ * @param hasUsedMetadata Whether the request has just used that store, which then needs no check.
  */
-export async function balanceOf({ cluster, data }: Services): Promise<object> {
+export async function balanceOf(
+  { cluster, data }: Services,
+  hasUsedMetadata = false,
+): Promise<object> {
   const { manager } = cluster;
   if (manager === undefined)
     return { state: 'balanced', ranges: [], replicas: [], leaving: [], suggestions: [] };
@@ -155,7 +160,7 @@ export async function balanceOf({ cluster, data }: Services): Promise<object> {
     };
   const [placing, noMetadata] = await Promise.all([
     manager.placer.status(),
-    manager.checkMetadata(),
+    hasUsedMetadata ? undefined : manager.checkMetadata(),
   ]);
   const { state, jobs, metadata, suggestions } = manager;
   const running = state && runningJob(state);

@@ -166,5 +166,8 @@ async function begin(
  * already durable and must not be retried even if this node has since lost leadership.
  */
 async function changed({ services }: RequestContext, more: object = {}): Promise<HttpResponse> {
-  return { ...json(200, { ...more, ...(await balanceOf(services)) }), isLeadershipConfirmed: true };
+  return {
+    ...json(200, { ...more, ...(await balanceOf(services, true)) }),
+    isLeadershipConfirmed: true,
+  };
 }

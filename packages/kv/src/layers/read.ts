@@ -139,12 +139,11 @@ function onceInFile(
 ): Awaitable<Found> {
   const shared = placed.prefix.length;
   const number = index.find(key, shared);
-  return andThen(files.tryReadOnce(placed, index, number), (stored): Awaitable<Found> => {
-    if (stored === undefined)
-      return andThen(files.block(placed, index, number), inBlock, key, shared);
-    const found = findInStored(stored, key, placed);
-    return found === undefined ? notHere : found.value;
-  });
+  const stored = files.tryReadOnce(placed, index, number);
+  if (stored === undefined)
+    return andThen(files.block(placed, index, number), inBlock, key, shared);
+  const found = findInStored(stored, key, placed);
+  return found === undefined ? notHere : found.value;
 }
 
 function inBlock(block: KvBlock, key: Uint8Array, shared: number): Found {

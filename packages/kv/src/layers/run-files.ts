@@ -203,19 +203,14 @@ export class RunFiles {
     { file, blocks }: PlacedFile,
     index: BlockIndex,
     number: number,
-  ): Awaitable<Uint8Array | undefined> {
+  ): Uint8Array | undefined {
     const hash = (Math.imul(file.id, 0x9e37_79b1) + number) | 0;
     const slot = (hash >>> 0) % this.#readOnce.length;
-    if (this.#isClosed || blocks.has(number) || this.#readOnce[slot] === hash) return undefined;
+    if (blocks.has(number) || this.#readOnce[slot] === hash) return undefined;
     this.#readOnce[slot] = hash;
     const start = index.startOf(number);
-    const end = index.startOf(number + 1);
-    const verified = (stored: Uint8Array): Uint8Array | undefined =>
-      isIntact(stored, 0, end - start, start) ? stored : undefined;
-    const stored = this.#tryReadScratch(file, start, end);
-    return stored === undefined
-      ? this.#readLater(file, start, end).then(verified, () => undefined)
-      : verified(stored);
+    const stored = this.#tryReadScratch(file, start, index.startOf(number + 1));
+    return stored && isIntact(stored, 0, stored.length, start) ? stored : undefined;
   }
 
   /** Reads the blocks [first, end) as one, past the cache. */

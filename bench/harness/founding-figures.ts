@@ -103,7 +103,7 @@ function requestRows(): Row[] {
       levels,
       'pausing and resuming moves',
       (rate) => rate >= 100,
-      ` changes from one client, each with several syncs, or ${withUnit(resultOf(levels, 'listing the shards'))} lists of the shards`,
+      ` changes from one client, each with five round trips and five syncs in a row, or ${withUnit(resultOf(levels, 'listing the shards'))} lists of the shards`,
     ),
     measured(
       'A router needs about 50 MB',
@@ -118,6 +118,14 @@ function requestRows(): Row[] {
       'memory of a new node',
       (mib) => mib < 120,
       '; it is a whole node',
+    ),
+    measured('A router needs 1 MB more for each shard', 'shard-memory', 'router', (mib) => mib < 1),
+    measured(
+      'A manager needs 2 MB more for each shard',
+      'shard-memory',
+      'manager',
+      (mib) => mib < 2,
+      ', including its replica of the empty shard',
     ),
   ];
 }
@@ -195,11 +203,33 @@ function operationRows(): Row[] {
   ];
 }
 
+const countedRows: readonly Row[] = [
+  [
+    'Requests of 10 MB, and 100 connections to a shard',
+    '[By default](../reference/configuration.md) 16 MiB, and 10,000 to a node',
+    'npx themisdb start --help',
+  ],
+  [
+    'A signed request is at most 60 s old',
+    '[Enforced](../reference/signed-requests.md)',
+    'npm run test:system -- signed-requests',
+  ],
+  [
+    'The whole API is documented',
+    'The [reference](../reference/http.md) is generated from the routes',
+    'npm test -- openapi',
+  ],
+  [
+    '20 code samples',
+    'About 30 in the guides, and the programs in `examples`',
+    'npm test -- examples',
+  ],
+  ['750 unit and integration tests', 'Over 9,000', 'npm test'],
+];
+
 export function foundingFiguresPage(): string {
-  const rows = [...requestRows(), ...operationRows()].map(([promise, result, command]) => [
-    promise,
-    result,
-    `\`${command}\``,
-  ]);
+  const rows = [...requestRows(), ...operationRows(), ...countedRows].map(
+    ([promise, result, command]) => [promise, result, `\`${command}\``],
+  );
   return `${[introduction, table(['Figure', 'Result', 'Command'], rows), growthText].join('\n\n')}\n`;
 }

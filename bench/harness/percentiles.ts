@@ -57,6 +57,13 @@ export function sum(values: readonly number[]): number {
   return values.reduce((total, each) => total + each, 0);
 }
 
+/** The standard error of the mean, or NaN for fewer than two values. */
+export function standardError(values: readonly number[]): number {
+  const { length } = values;
+  const mean = sum(values) / length;
+  return Math.sqrt(sum(values.map((each) => (each - mean) ** 2)) / (length - 1) / length);
+}
+
 /** Measures the sides in turn, after one round of warming up, and returns the median of each. */
 export async function inTurn<Side>(
   sides: readonly Side[],

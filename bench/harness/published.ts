@@ -46,7 +46,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`. `whole-table` is CPU time per row on a fresh server, with a UUID key, a check, a timestamp, a decimal and text.',
+    text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`. `whole-table` is CPU time or elapsed time per row on a fresh server, with a UUID key, a check, a timestamp, a decimal and text; [its gaps have known causes](../../docs/internals/sorted-runs.md#where-postgresql-does-less).',
     workloads: {
       pgbench: {
         'lookup, simple protocol': { ratio: 0.7 },
@@ -66,8 +66,11 @@ export const published: readonly Section[] = [
       },
       'whole-table': {
         load: { ratio: 0.5 },
+        'load, elapsed': { ratio: 0.5 },
         'first scan': { ratio: 0.5 },
+        'first scan, elapsed': { ratio: 0.5 },
         'index build': { ratio: 0.5 },
+        'index build, elapsed': { ratio: 0.5 },
         'load with a foreign key': { ratio: 0.5 },
         'INSERT … SELECT': { ratio: 0.2 },
         'UPDATE and VACUUM': { ratio: 0.2 },
@@ -206,6 +209,7 @@ export const published: readonly Section[] = [
       },
       forwarding: { 'at a router': { value: 0.3 } },
       idle: { '1000 shards': { value: 2 } },
+      'shard-memory': { manager: { value: 2 }, router: { value: 1 } },
     },
   },
   {

@@ -41,6 +41,7 @@ import { vectorSearch } from './models/vector-search.ts';
 import { backup } from './operations/backup.ts';
 import { growth } from './operations/growth.ts';
 import { idle } from './operations/idle.ts';
+import { shardMemory } from './operations/shard-memory.ts';
 import { memory } from './operations/memory.ts';
 import { restart } from './operations/restart.ts';
 import { securityCost } from './security/cost.ts';
@@ -123,6 +124,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     backup,
     growth,
     idle,
+    shardMemory,
     large,
     memory,
     restart,

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import { Ledger } from '../../harness/ledger.ts';
-import { Latencies } from '../../harness/percentiles.ts';
+import { Latencies, standardError } from '../../harness/percentiles.ts';
 import { startThemisCluster, type ThemisCluster } from '../../harness/themis-cluster.ts';
 import type { Context, Workload, Result } from '../../harness/workload.ts';
 
@@ -40,6 +40,8 @@ interface Load {
 
 interface Traffic {
   readonly perSecond: number;
+  /** The standard error of `perSecond`, judging by the single seconds. */
+  readonly error: number;
   readonly writes: Latencies;
   /** The codes of calls that failed in spite of the SDK's retries. */
   readonly failures: readonly string[];
@@ -94,8 +96,8 @@ export const fastReplicaMove: Workload = {
 };
 
 export const slowReplicaMove: Workload = {
-  ...workload('replica-move-slow', 'a replica moves at 10 MB/s', 'add', 1e7),
-  defaults: { loadShare: 0.5 },
+  ...workload('replica-move-slow', 'a replica moves at 1 MB/s', 'add', 1e6),
+  defaults: { loadShare: 0.5, megabytes: 30 },
 };
 
 async function measure(
@@ -180,6 +182,11 @@ async function measure(
     ),
     // The time after a move is no yardstick, because old files are being removed then.
     line(100 * (1 - during.perSecond / before.perSecond), '%', 'throughput lost'),
+    line(
+      (200 * Math.hypot(before.error, during.error)) / before.perSecond,
+      '%',
+      'noise, two standard errors',
+    ),
     line(
       during.writes.percentile(99) / before.writes.percentile(99),
       '×',
@@ -270,6 +277,7 @@ async function trafficDuring(
 ): Promise<Traffic> {
   const writes = new Latencies();
   const failures: string[] = [];
+  const bySecond: (number | undefined)[] = [];
   const beganMs = performance.now();
   let isOver = false;
   const loops = Array.from({ length: clients }, async (_, client) => {
@@ -279,6 +287,8 @@ async function trafficDuring(
         const startedMs = performance.now();
         await ledger.write(n);
         writes.add(performance.now() - startedMs);
+        const second = Math.floor((performance.now() - beganMs) / 1000);
+        bySecond[second] = (bySecond[second] ?? 0) + 1;
         await ledger.read(n);
         if (roundMs > 0) await sleep(Math.max(0, startedMs + roundMs - performance.now()));
       } catch (error) {
@@ -289,7 +299,11 @@ async function trafficDuring(
   });
   await Promise.race([period, ...loops]).finally(() => (isOver = true));
   await Promise.all(loops);
-  return { perSecond: (1000 * writes.count) / (performance.now() - beganMs), writes, failures };
+  const seconds = (performance.now() - beganMs) / 1000;
+  const error = standardError(
+    Array.from({ length: Math.floor(seconds) }, (_, n) => bySecond[n] ?? 0),
+  );
+  return { perSecond: writes.count / seconds, error, writes, failures };
 }
 
 function trafficLine(when: string, { perSecond, writes, failures }: Traffic): Result {

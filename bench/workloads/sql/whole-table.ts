@@ -31,7 +31,8 @@ function orderLines(rows: number): string {
 /** Each step runs once on a fresh server, so it includes the compilation of its code. */
 export const wholeTable: Workload = {
   name: 'whole-table',
-  title: 'loads and statements on all rows of an ordinary table, in CPU time for a row',
+  title:
+    'loads and statements on all rows of an ordinary table, in CPU time and elapsed time for a row',
   defaults: { rows: 500_000 },
   async *run(context) {
     const { rows, folder } = context;
@@ -46,9 +47,12 @@ export const wholeTable: Workload = {
     async function* step(what: string, ...statements: string[]): AsyncIterable<Result> {
       for (const { system, url, pid } of sides) {
         const before = familyCpuSeconds(pid);
+        const startMs = performance.now();
         await psql(url, ...statements);
+        const elapsedMs = performance.now() - startMs;
         await untilQuiet(pid);
         yield { system, what, value: (1e6 * (familyCpuSeconds(pid) - before)) / rows, unit: 'µs' };
+        yield { system, what: `${what}, elapsed`, value: (1000 * elapsedMs) / rows, unit: 'µs' };
       }
     }
     try {

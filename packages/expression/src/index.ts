@@ -35,7 +35,7 @@ export {
   type SqlAggregate,
 } from './functions/sql-aggregates.ts';
 export { findFunction, functionTable } from './functions/table.ts';
-export { loadPointTime, storePointTime } from './functions/point-times.ts';
+export { comparablePointTime, loadPointTime, storePointTime } from './functions/point-times.ts';
 export { phraseArguments } from './functions/text.ts';
 export { kernelOf, quotientKernelOf } from './kernels/index.ts';
 export { doublesOf, isText, type Kernel, plainNumbers } from './kernels/kernel.ts';

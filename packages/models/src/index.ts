@@ -11,6 +11,7 @@ export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
 export { collectionRules } from './rules/collection-rules.ts';
 export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
+export { fromPlane } from './geo/planar.ts';
 export { envelopeOf } from './geo/envelope.ts';
 export {
   area,

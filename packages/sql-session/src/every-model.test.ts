@@ -354,6 +354,7 @@ test('shapes are combined, and planar geometry is refused', () =>
     check(
       database,
       `SELECT ST_AsText(ST_MakeLine(array_agg(ST_Point(n, 1) ORDER BY n))) FROM generate_series(1, 3) n → LINESTRING(1 1,2 1,3 1)
+      SELECT ST_AsText(ST_Collect(NULL, ST_Point(1, 2))) → POINT(1 2)
       SELECT ST_AsText(ST_Collect(ST_Point(1, 2), ST_Point(3, 4))) → MULTIPOINT((1 2),(3 4))
       SELECT ST_Distance(ST_Point(1, 2), ST_Point(3, 4)) → ERROR 0A000
       CREATE TABLE t (g geometry(Point, 3857)) → ERROR 0A000`,

@@ -37,10 +37,10 @@ function cellOf([x, y, z]: Vector): bigint {
  * Returns the index keys of a shape. The first is the number of the cell that contains its centroid. A
  * line or polygon also gets a negative key for each cell that covers part of it.
  */
-export function* numbersOf(shape: GeoShape, meter: Meter): Steps<number[]> {
+export function* numbersOf(shape: GeoShape, meter: Meter, margin: number = 0): Steps<number[]> {
   const own = numberAt(shape.centroid);
   if (shape.type === 'Point') return [own];
-  const cells = yield* coverOf(shape, 0, coveringCells, meter);
+  const cells = yield* coverOf(shape, margin, coveringCells, meter);
   return [own, ...cells.map((cell) => -numberOf(cell))];
 }
 

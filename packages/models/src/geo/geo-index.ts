@@ -14,6 +14,7 @@ import { numberAt, numbersOf } from './cells.ts';
 import { geoPlanner } from './geo-planner.ts';
 import { isCompound, shapeInSteps, shapeOf, type GeoShape } from './geo-shape.ts';
 import { NotAShape } from './not-a-shape.ts';
+import { planarMarginOf } from './planar.ts';
 
 /**
  * A geo index over one attribute with GeoJSON or `[longitude, latitude]`, or over two with latitude and
@@ -83,7 +84,8 @@ function tryPoint(place: Value): GeoShape | NotAShape {
 function* cellsInSteps(place: ValueObject, meter: Meter): Steps<Cells> {
   let cells = computed.get(place);
   try {
-    cells ??= yield* numbersOf(yield* shapeInSteps(place, meter), meter);
+    // With the margin, the cells also cover the shape as a `geometry`.
+    cells ??= yield* numbersOf(yield* shapeInSteps(place, meter), meter, planarMarginOf(place));
   } catch (error) {
     if (!(error instanceof NotAShape)) throw error;
     cells = error;

@@ -13,6 +13,7 @@ import {
 } from './cells.ts';
 import { isCompound, tryShape, tryShapeInSteps, type GeoShape } from './geo-shape.ts';
 import { centroidDistance, distance } from './measure.ts';
+import { planarMarginOf } from './planar.ts';
 import { angle, earthRadius, type Vector } from './vector.ts';
 
 /**
@@ -20,6 +21,7 @@ import { angle, earthRadius, type Vector } from './vector.ts';
  *
  * - `nearest`: yield the records in order of their distance from this location.
  * - `shape`: if there is no `nearest`, yield the records that intersect this shape.
+ * - `planar`: the edges of `shape` are straight on a map.
  * - `metres`: the maximum distance.
  * - `byOutline`: measure distances between the nearest points of shapes, instead of between their centroids.
  * - `withNull`: also yield the records that have no location.
@@ -29,7 +31,15 @@ import { angle, earthRadius, type Vector } from './vector.ts';
  * invalid, every record is yielded.
  */
 export async function* geoScan(
-  { nearest, shape, metres, byOutline, withNull, nullsLast }: Readonly<Record<string, Value>>,
+  {
+    nearest,
+    shape,
+    planar,
+    metres,
+    byOutline,
+    withNull,
+    nullsLast,
+  }: Readonly<Record<string, Value>>,
   source: IndexSource,
 ): Records {
   const place = await source.compute((meter) => tryShapeInSteps(nearest ?? shape ?? null, meter));
@@ -47,8 +57,9 @@ export async function* geoScan(
     if (nullsLast === true) yield* withoutLocation(source);
     return;
   }
+  const margin = planar === true ? planarMarginOf(shape!) * earthRadius : 0;
   if (bound === undefined || !byCentroid)
-    return yield* recordsOf(entriesTouching(place, bound ?? 0, source), source);
+    return yield* recordsOf(entriesTouching(place, bound ?? margin, source), source);
   for await (const found of candidatesAround(place.centroid, bound, source))
     yield await source.recordsOf(found.map(({ entry }) => entry));
 }

@@ -28,7 +28,13 @@ import {
 } from '@themisdb/sql';
 import { vectorSpecOf } from '@themisdb/storage';
 import { attributeOfColumn, columnOfAttribute } from '@themisdb/protocol';
-import { loadPointTime, storePointTime, immutableCall, type Call } from '@themisdb/expression';
+import {
+  comparablePointTime,
+  loadPointTime,
+  storePointTime,
+  immutableCall,
+  type Call,
+} from '@themisdb/expression';
 import type { Expression } from '../plan/expression.ts';
 import type { SqlSchema } from './context.ts';
 import type { Column, Table } from './scope.ts';
@@ -93,7 +99,7 @@ function findColumns(collection: CollectionInfo): TableColumn[] {
     const storage = {
       loadRoutine: loadPointTime,
       storeRoutine: storePointTime,
-      comparableRoutine: storePointTime,
+      comparableRoutine: comparablePointTime,
       isOrdered: true,
     };
     return [

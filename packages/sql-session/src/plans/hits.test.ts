@@ -73,6 +73,17 @@ test('a filter that fails on the columns of an index is still an error', () =>
     expect(message).toBe('division by zero');
   }));
 
+test('the columns of an index tell numbers apart by their trailing zeros', () =>
+  withSearchedTable(1, async ({ sql, searchAgain }) => {
+    for (const table of ['posts', 'plain'])
+      await sql.rows(
+        `ALTER TABLE ${table} ADD price numeric`,
+        `UPDATE ${table} SET price = round(1.5, id), meta = jsonb_build_object('a', round(1.5, id)) WHERE id < 5`,
+      );
+    expect((await searchAgain(`SELECT id, price, meta ${from}`)).recordsFetched).toBe(0);
+    await searchAgain(`SELECT id, meta->>'a' ${from} AND meta::text LIKE '%1.50}'`);
+  }));
+
 test("a filter on the columns of an index follows the session's settings", () =>
   withSearchedTable(1, async ({ sql, searchAgain }) => {
     for (const table of ['posts', 'plain'])

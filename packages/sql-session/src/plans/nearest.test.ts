@@ -79,3 +79,39 @@ test('an invalid shape in a filter is an error, with and without an index', () =
       await sql.rows('CREATE INDEX ON places USING gist (at)');
     }
   }));
+
+test('edges are straight in a geometry and arcs in a geography, with and without an index', () =>
+  withCountingSql(1, async ({ sql }) => {
+    const box = 'ST_MakeEnvelope(0, 40, 80, 41, 4326)';
+    await sql.rows(
+      'CREATE TABLE shapes (name text, g geometry)',
+      `INSERT INTO shapes VALUES ('box', ${box}), ('inside', 'POINT(40 40.5)'), ('border', 'POINT(40 40)'),
+        ('north', 'POINT(40 48)'), ('long', 'LINESTRING(-170 0, 170 0)'), ('none', NULL)`,
+    );
+    for (let pass = 0; pass < 2; pass++) {
+      for (const [filter, names] of Object.entries({
+        [`ST_Intersects(g, ${box})`]: 'border box inside',
+        [`ST_Within(g, ${box})`]: 'box inside',
+        [`ST_Intersects(g, ${box}::geography)`]: 'box north',
+        "ST_Covers(g, 'POINT(40 40.5)')": 'box inside',
+        "ST_Intersects(g, 'POINT(0 0)')": 'long',
+        "ST_Intersects(g::geography, 'POINT(0 0)')": '',
+        'ST_Within(g, ST_MakeEnvelope(-180, -90, 180, 40.7))': 'border inside long',
+      })) {
+        const found = await sql.rows(`SELECT name FROM shapes WHERE ${filter} ORDER BY 1`);
+        expect.soft(found.join(' '), filter).toBe(names);
+      }
+      await sql.rows('CREATE INDEX ON shapes USING gist (g)');
+    }
+  }));
+
+test('coordinates are written with the digits of PostGIS', () =>
+  withCountingSql(1, async ({ sql }) => {
+    expect(
+      await sql.rows(
+        'SELECT ST_AsText(p), ST_AsGeoJSON(p) FROM (SELECT ST_Point(1 / 3::float8, 1e-7) p) s',
+      ),
+    ).toEqual([
+      'POINT(0.333333333333333 0.0000001)|{"type":"Point","coordinates":[0.333333333,0.0000001]}',
+    ]);
+  }));

@@ -60,3 +60,13 @@ test.each(byEffort([1], [1, 4]))(
       expect(await valuesWithoutKernel("time_bucket('1 hour', time)")).toBe(0);
     }),
 );
+
+test('a timestamp in January 1970 is not mistaken for seconds', () =>
+  withCountingSql(1, async ({ sql }) => {
+    await sql.rows(
+      'CREATE TABLE cpu () USING timeseries',
+      "INSERT INTO cpu (time, value) VALUES ('1970-01-10', 1), ('1970-01-11', 2)",
+      "DELETE FROM cpu WHERE time = '1970-01-10'",
+    );
+    expect(await sql.rows('SELECT time FROM cpu')).toEqual(['1970-01-11 00:00:00+00']);
+  }));

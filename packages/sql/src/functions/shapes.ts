@@ -1,10 +1,11 @@
 /** The constructors, accessors and formats of PostGIS. The binder translates its measurements and predicates to those of AQL. */
-import { objectFrom, type Value } from '@themisdb/base';
+import { isArray, objectFrom, type Value } from '@themisdb/base';
 import { budgetOf, elementUnits } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
 import {
+  coordinateText,
   geometry,
   mustBeWgs84,
   shapeBytes,
@@ -37,6 +38,12 @@ function collected(shapes: readonly Shape[]): Value {
   });
 }
 
+function coordinatesJson(value: Value): string {
+  return isArray(value)
+    ? `[${value.map(coordinatesJson).join(',')}]`
+    : coordinateText(Number(value), 9);
+}
+
 export function defineShapes(library: Library): void {
   library.define('st_makepoint(float8, float8) → geometry', (pair, context) =>
     shapeOfJson(pair, context),
@@ -48,6 +55,20 @@ export function defineShapes(library: Library): void {
       return shapeOfJson([x, y], context);
     },
   );
+  library.define<[Value, Value, Value, Value, number?]>(
+    'st_makeenvelope(float8, float8, float8, float8, int4?) → geometry',
+    ([west, south, east, north, srid], context) => {
+      mustBeWgs84(srid);
+      const ring = [
+        [west, south],
+        [west, north],
+        [east, north],
+        [east, south],
+        [west, south],
+      ];
+      return shapeOfJson(objectFrom({ type: 'Polygon', coordinates: [ring] }), context);
+    },
+  );
   for (const [name, combine] of [
     ['st_makeline', lineThrough],
     ['st_collect', collected],
@@ -57,7 +78,11 @@ export function defineShapes(library: Library): void {
       const shapes = given.filter((each) => each !== null);
       return shapes.length === 0 ? null : shapeOfJson(combine(shapes), context);
     };
-    library.define<[Shape, Shape]>(`${name}(geometry, geometry) → geometry`, build);
+    library.define<[Shape | null, Shape | null]>(
+      `${name}(geometry, geometry) → geometry`,
+      ([a, b], context) => (a === null || b === null ? (a ?? b) : build([a, b], context)),
+      { isStrict: name === 'st_makeline' },
+    );
     library.define<[Shape[]]>(`${name}(_geometry) → geometry`, ([shapes], context) =>
       build(shapes.flat(Infinity), context),
     );
@@ -96,7 +121,8 @@ export function defineShapes(library: Library): void {
     'st_geometrytype text': ({ type }) => `ST_${type}`,
     'st_astext text': shapeText,
     'st_asewkt text': (shape) => `SRID=${wgs84};${shapeText(shape)}`,
-    'st_asgeojson text': ({ type, coordinates }) => JSON.stringify({ type, coordinates }),
+    'st_asgeojson text': ({ type, coordinates }) =>
+      `{"type":"${type}","coordinates":${coordinatesJson(coordinates)}}`,
     'st_asbinary bytea': (shape) => bytea.receive(shapeBytes(shape, false)),
     'st_asewkb bytea': (shape) => bytea.receive(shapeBytes(shape, true)),
   };

@@ -6,7 +6,7 @@ import { isArray, isObject, objectFrom, type Value } from '@themisdb/base';
 import { budgetOf, elementUnits, utcContext } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { unsupported } from '../errors.ts';
-import { decimalToNumber } from './decimal.ts';
+import { decimalText, decimalToNumber, parseDecimal, round, trimScale } from './decimal.ts';
 import {
   defineType,
   invalidBinary,
@@ -87,11 +87,19 @@ export function shapeOfJson(value: Value, context: SqlContext): Shape {
   return objectFrom({ type: type!, coordinates: checked(kind, coordinates) }) as Shape;
 }
 
+/** As in PostGIS, a coordinate has a limited number of decimal places, and an exponent only if it is tiny. */
+export function coordinateText(value: number, placesMax: number): string {
+  const [mantissa, exponent] = value.toExponential().split('e') as [string, string];
+  const isTiny = value !== 0 && Math.abs(value) <= 1e-8;
+  const digits = parseDecimal(isTiny ? mantissa : String(value));
+  return decimalText(trimScale(round(digits, placesMax))) + (isTiny ? `e${exponent}` : '');
+}
+
 export function shapeText({ type, coordinates }: Shape): string {
   const text = (items: List): string =>
     isArray(items[0])
       ? `(${items.map((item) => text(item as List)).join(',')})`
-      : (items as number[]).join(' ');
+      : (items as number[]).map((each) => coordinateText(each, 15)).join(' ');
   return (
     type.toUpperCase() +
     text(

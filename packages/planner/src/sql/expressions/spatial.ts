@@ -1,17 +1,9 @@
 // The measurements and predicates of PostGIS. They become calls of AQL's functions, which a geo index can serve.
 
 import { earthRadius } from '@themisdb/models';
-import {
-  isSpatial,
-  resolveFunction,
-  sqlError,
-  types,
-  unsupported,
-  untyped,
-  type SqlType,
-} from '@themisdb/sql';
+import { isSpatial, sqlError, types, unsupported, untyped, type SqlType } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
-import { coerce, invoke, tryCoerce } from './coerce.ts';
+import { coerce, tryCoerce } from './coerce.ts';
 import type { BindContext } from '../context.ts';
 import {
   aqlCall,
@@ -33,7 +25,7 @@ interface SpatialFunction {
   build(...operands: Expression[]): Expression;
 }
 
-const { geography, float8, bool } = types;
+const { geography, geometry, float8, bool } = types;
 const pair = [geography, geography];
 /** A distance on the spheroid differs from that on the sphere by less than this factor. */
 const spheroidFactor = 1.006;
@@ -57,15 +49,26 @@ function distance(a: Expression, b: Expression, ellipsoid = literal('sphere')): 
   return measured('ST_DISTANCE', 1, [a, b], ellipsoid);
 }
 
-function direct(name: string, parameters: readonly SqlType[], result: SqlType): SpatialFunction {
-  return { parameters, result, build: (...operands) => aqlCall(name.toUpperCase(), ...operands) };
+function predicate(name: string, type: SqlType): SpatialFunction {
+  const onSphere = (shape: Expression): Expression =>
+    type === geometry ? aqlCall('planar', shape) : shape;
+  return {
+    parameters: [type, type],
+    result: bool,
+    build: (a, b) => aqlCall(name.toUpperCase(), onSphere(a), onSphere(b)),
+  };
 }
 
-const functions = new Map<string, SpatialFunction>([
-  ...['st_intersects', 'st_covers', 'st_coveredby', 'st_contains', 'st_within', 'st_equals'].map(
-    (name) => [name, direct(name, pair, bool)] as const,
-  ),
-  ['st_makeenvelope', direct('st_makeenvelope', [float8, float8, float8, float8], types.geometry)],
+const predicates = new Set([
+  'st_intersects',
+  'st_covers',
+  'st_coveredby',
+  'st_contains',
+  'st_within',
+  'st_equals',
+]);
+
+const measurements = new Map<string, SpatialFunction>([
   ['st_distancesphere', { parameters: pair, result: float8, build: distance }],
   ['st_distance', { parameters: pair, result: float8, build: distance, measures: true }],
   [
@@ -100,15 +103,10 @@ export function bindSpatialCall(
   context: BindContext,
   location?: number,
 ): Typed | undefined {
-  const found = functions.get(name);
+  const found = predicates.has(name)
+    ? predicate(name, given.some(isGeography) ? geography : geometry)
+    : measurements.get(name);
   if (found === undefined) return undefined;
-  if (name === 'st_makeenvelope' && given.length === 5) {
-    const operands = [
-      bindSpatialCall(name, given.slice(0, 4), context, location)!,
-      coerce(given[4]!, types.int4, context),
-    ];
-    return invoke(resolveFunction('st_setsrid', [types.geometry, types.int4]), operands, context);
-  }
   const { parameters, result, measures } = found;
   const wanted = measures ? [...parameters, bool] : parameters;
   const all = measures && given.length < wanted.length ? [...given, constant(true, bool)] : given;
@@ -148,8 +146,12 @@ export function bindSpatialCall(
   return typed(value, result, operands, { truth: result === bool ? truth : undefined });
 }
 
+function isGeography({ type }: Typed): boolean {
+  return type === geography || type === untyped;
+}
+
 function mustBeInMetres(what: string, shapes: readonly Typed[], location?: number): void {
-  if (!shapes.some(({ type }) => type === geography || type === untyped))
+  if (!shapes.some(isGeography))
     throw unsupported(
       `${what} on geometry, which measures in degrees,`,
       'Cast an argument to geography to measure in metres.',

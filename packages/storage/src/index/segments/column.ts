@@ -1,4 +1,4 @@
-import { compareValues, isArray, isNumber, type Value } from '@themisdb/base';
+import { compareValues, digitsAttribute, isArray, isNumber, type Value } from '@themisdb/base';
 import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import type { Comparison } from '../../contract/search-index.ts';
 import { CommittedRecord } from '../../format/record.ts';
@@ -136,7 +136,8 @@ export function keyOf(value: Value, room: number): string | undefined {
   if (typeof value !== 'object' || value === null)
     return Object.is(value, -0) ? '-0' : String(value);
   let key = isArray(value) ? '[' : '{';
-  for (const item of isArray(value) ? value : Object.entries(value)) {
+  const items = isArray(value) ? value : [value[digitsAttribute] ?? 0, ...Object.entries(value)];
+  for (const item of items) {
     const part = keyOf(item, room - key.length);
     if (part === undefined) return undefined;
     key += `${part},`;

@@ -16,6 +16,7 @@ import { readRecords } from '../reader.ts';
 import type { TransactionState } from '../state.ts';
 import { between, positionOf } from '../../series/points.ts';
 import {
+  looksLikeSeconds,
   inOrder,
   pointsOf,
   seriesKeyOf,
@@ -222,7 +223,9 @@ export async function removePoints(
   const wanted = documents.map((document): { target: Target; time: number } | Failed => {
     try {
       if (!isObject(document)) throw noPoint(collection);
-      const time = timeOf(document['time'] ?? null);
+      const given = document['time'] ?? null;
+      // A point that was read has its time as a number, even in early 1970.
+      const time = typeof given === 'number' && looksLikeSeconds(given) ? given : timeOf(given);
       return { target: groups.add(tagsOf(document, columns), time, NaN), time };
     } catch (error) {
       return { error };

@@ -94,7 +94,7 @@ export {
   eachNode,
 } from './plan/strategy.ts';
 export { compileForPlanning } from './optimizer/statistics/evaluate.ts';
-export { shortestPaths, Usage } from './plan/usage.ts';
+export { partUsage, shortestPaths, Usage } from './plan/usage.ts';
 export { expressionsOf, nestedOf, variablesOf, variablesOfPipeline } from './plan/variables.ts';
 export {
   triggeredTables,
@@ -179,6 +179,8 @@ export {
 export { recordResolutions } from './sql/stored/resolved-text.ts';
 export { SourceTokens } from './sql/stored/source-tokens.ts';
 export { storeSql, type StoreOptions } from './sql/stored/store-sql.ts';
+export { derivedAttributes } from './optimizer/search/index-columns.ts';
+export { substitute } from './plan/rewrite.ts';
 export { decisiveAttributes } from './optimizer/decisive-attributes.ts';
 export { variablesAt } from './sql/scope.ts';
 export * as sqlValues from './sql/expressions/typed.ts';

@@ -7,7 +7,13 @@
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
 import { valueBytes } from '@themisdb/expression';
-import { isThemisError, type Awaitable, type ValueObject, type Value } from '@themisdb/base';
+import {
+  isThemisError,
+  makeObject,
+  type Awaitable,
+  type ValueObject,
+  type Value,
+} from '@themisdb/base';
 import {
   sqlNameOf,
   type CollectionInfo,
@@ -39,9 +45,11 @@ import {
   type WriteResult,
   type CommandSnapshot,
 } from '@themisdb/storage';
-import { printStored } from '@themisdb/planner';
+import { derivedAttributes, printStored } from '@themisdb/planner';
 import type { QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
+
+type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes'>;
 
 export interface PolicyQuery {
   /** The principal that `current_user` names. */
@@ -56,8 +64,7 @@ export interface PolicyQuery {
   /** The attributes to return. Default: `_key`. */
   readonly paths: readonly ColumnPath[] | undefined;
   /** Receives what the planner knows about the condition. */
-  readonly onPlan:
-    ((facts: Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes'>) => void) | undefined;
+  readonly onPlan: ((facts: PolicyFacts) => void) | undefined;
   readonly transaction: Transaction;
 }
 
@@ -170,11 +177,14 @@ export class RowFilter {
     return (await this.#count(commands, [row], isNewRow)) > 0;
   }
 
-  /** Replaces the hidden records by undefined. */
+  /** Replaces the hidden records by undefined. With `names`, only those attributes are read. */
   async #masked(
     records: readonly (StoredRecord | undefined)[],
+    names?: readonly string[],
   ): Promise<(StoredRecord | undefined)[]> {
-    const rows = records.map((record) => record?.document());
+    const rows = records.map(
+      (record) => record && (names ? partOf(record, names) : record.document()),
+    );
     const visible = new Set<unknown>();
     // The query runs even without rows, so that its errors do not reveal whether there are any.
     for await (const keys of this.#visibleKeys(rows.filter((row) => row !== undefined)))
@@ -254,12 +264,35 @@ export class RowFilter {
     index: IndexInfo,
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
-    // The policies need whole records, and no expression of the query may see a hidden row.
-    const whole = { ...request, filters: undefined, projection: undefined };
-    for await (const hits of this.#inner.search(this.#table, index, whole)) {
-      const visible = hits.length === 0 ? [] : await this.#masked(hits.map(({ record }) => record));
-      yield hits.filter((_, i) => visible[i]);
+    const names = request.projection && (await this.#decisiveAttributes());
+    const projection = names && [...request.projection!, ...names.map((name) => [name])];
+    // No expression of the query may see a hidden row.
+    const unfiltered = { ...request, filters: undefined, projection };
+    // As in `kept`, the size of a batch must not depend on the hidden rows.
+    const size = Math.min(request.wanted || Infinity, batchRowsMax);
+    const pending: SearchHit[] = [];
+    for await (const hits of this.#inner.search(this.#table, index, unfiltered)) {
+      const visible =
+        hits.length === 0
+          ? []
+          : await this.#masked(
+              hits.map(({ record }) => record),
+              names,
+            );
+      for (const [i, hit] of hits.entries()) if (visible[i]) pending.push(hit);
+      while (pending.length >= size) yield pending.splice(0, size);
+      yield [];
     }
+    yield pending;
+  }
+
+  /** The attributes on which the visibility of a row depends, if the columns of an index can supply them. */
+  async #decisiveAttributes(): Promise<readonly string[] | undefined> {
+    if (this.#table.encryption !== undefined) return undefined;
+    const { decisiveAttributes: names } = await this.#factsOf(
+      conditionOf(this.#deps, this.#reading, false),
+    );
+    return names?.some((name) => derivedAttributes.includes(name)) === true ? undefined : names;
   }
 
   /** Counts the matches of a search. The planner takes no other figure from the index of a filtered table. */
@@ -268,7 +301,7 @@ export class RowFilter {
     query: SearchRequest['query'],
   ): AsyncGenerator<void, readonly number[], void> {
     let count = 0;
-    for await (const hits of this.search(index, { query })) {
+    for await (const hits of this.search(index, { query, projection: [] })) {
       count += hits.length;
       yield;
     }
@@ -357,16 +390,15 @@ export class RowFilter {
     return await this.#inner.put(this.#table, document, await this.change('w', uuid, options));
   }
 
+  async #factsOf(condition: string): Promise<PolicyFacts> {
+    let facts: PolicyFacts | undefined;
+    for await (const _ of this.#deps.matches(condition, [], [], (given) => (facts = given)));
+    return facts!;
+  }
+
   async #isInsertVolatile(): Promise<boolean> {
     const condition = conditionOf(this.#deps, this.#commandsFor('a'), true);
-    let isVolatile = false;
-    for await (const _ of this.#deps.matches(
-      condition,
-      [],
-      [],
-      (facts) => (isVolatile = facts.callsVolatileCode === true),
-    ));
-    return isVolatile;
+    return (await this.#factsOf(condition)).callsVolatileCode === true;
   }
 
   async insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
@@ -417,6 +449,14 @@ export class RowFilter {
       close: () => Promise.resolve(),
     };
   }
+}
+
+/** Unless the policies read the key, it only has to tell the rows apart. */
+function partOf(record: StoredRecord, names: readonly string[]): ValueObject {
+  const row = makeObject();
+  row['_key'] = record.uuid;
+  for (const name of names) row[name] = record.read({ steps: [name] });
+  return row;
 }
 
 function withRecord({ uuid, values, stored }: IndexEntry, record: StoredRecord): IndexEntry {

@@ -26,6 +26,8 @@ export const costs = {
   search: 100,
   /** One hit of a ranked search. It is less than a fetch, because it saves computing the score or the distance. */
   rankedHit: 0.5,
+  /** Looking up one entity in a search index. */
+  probe: 3,
   /** The least cost of a full scan that competes with an index, because a small collection may grow. */
   scanMin: 200,
 } as const;

@@ -296,11 +296,12 @@ function isReverse({ order }: IndexAccess): boolean {
 }
 
 function searchText(
-  { index, text, score, rest, within }: SearchAccess,
+  { index, text, score, rest, within, along }: SearchAccess,
   collection: CollectionInfo,
 ): string {
   const words = [`index ${index.name} ${text}`];
   if (score !== undefined) words.push(`as ${score}`);
+  if (along !== undefined) words.push(`along ${accessText(along, collection)}`);
   if (within !== undefined) {
     const limits = accessText(within.access, collection);
     words.push(within.isNarrow ? `within ${limits}` : `within ${limits} if few pass`);

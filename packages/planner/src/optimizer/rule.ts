@@ -107,3 +107,11 @@ export function concealing(statistics: Statistics, concealed: Plan['concealed'])
         : statistics.sample?.(collection.use?.collection ?? collection),
   };
 }
+
+/** Whether policies hide rows of a scanned collection from the reader. */
+export function hasPolicies(
+  { collection }: { readonly collection: CollectionInfo },
+  { statistics }: RuleContext,
+): boolean {
+  return statistics.concealed?.get(collection.id) === 'rows';
+}

@@ -211,15 +211,21 @@ export interface KindAccess extends IndexPlan {
 }
 
 /** The hits of a search index, best first. The filters are still rechecked. */
-export interface SearchAccess {
+/** An access that can supply the relevance of its rows. */
+export interface Scored {
+  /** The variable that gets the score of each hit; 0 for other rows. */
+  readonly score?: string | undefined;
+  /** The call that the variable has replaced, if any. */
+  readonly scoreCall?: Expression | undefined;
+}
+
+export interface SearchAccess extends Scored {
   readonly type: 'search';
   readonly index: IndexInfo;
   /** The query in the format of the index kind (`SearchRequest.query`). */
   readonly query: Expression;
   /** The number of result rows needed. */
   readonly wanted: Expression | undefined;
-  /** The variable that gets the score of each hit; 0 for other rows. */
-  readonly score?: string | undefined;
   /** Whether the non-matching rows follow the hits. This is needed if the query sorts by score without filtering. */
   readonly rest?: boolean;
   /** Whether the query may be a null or zero vector. All rows then tie, and the collection is scanned. */
@@ -239,6 +245,8 @@ export interface SearchAccess {
    * to those rows.
    */
   readonly within?: SearchLimits | undefined;
+  /** A scan of another index, whose entries the search only tests. The hits have the order of that scan. */
+  readonly along?: IndexAccess | undefined;
   /** The description in EXPLAIN, such as "nearest to @q by cosine". */
   readonly text: string;
 }
@@ -257,9 +265,11 @@ export interface SearchLimits {
 }
 
 /** The rows that any of several indexes finds, each once. The OR that they serve is rechecked. */
-export interface UnionAccess {
+export interface UnionAccess extends Scored {
   readonly type: 'union';
   readonly parts: readonly (PrimaryAccess | IndexAccess | KindAccess | SearchAccess)[];
+  /** For each part, the conditions that its rows still have to pass. */
+  readonly rechecks: readonly (readonly Expression[])[];
 }
 
 /** A scan of time series points, one series after another, each in time order. */

@@ -147,6 +147,7 @@ function mapAccess(access: Access, change: Change): Access {
         where: access.where && change(access.where),
         filters: access.filters?.map((each) => ({ ...each, condition: change(each.condition) })),
         bounds: access.bounds?.map(change),
+        along: access.along && (mapAccess(access.along, change) as IndexAccess),
         within: access.within && {
           ...access.within,
           access: mapAccess(access.within.access, change) as IndexAccess,
@@ -156,6 +157,8 @@ function mapAccess(access: Access, change: Change): Access {
       return {
         ...access,
         parts: access.parts.map((part) => mapAccess(part, change) as typeof part),
+        rechecks: access.rechecks.map((own) => own.map(change)),
+        scoreCall: access.scoreCall && change(access.scoreCall),
       };
     case 'points':
       return {

@@ -1,6 +1,6 @@
 import type { Expression } from './expression.ts';
 import { eachAccess } from './attribute-access.ts';
-import type { PlanNode } from './node.ts';
+import type { PlanNode, UnionAccess } from './node.ts';
 import { expressionsOf, nestedOf } from './variables.ts';
 
 /** Collects the attributes of one variable that a set of nodes uses. */
@@ -32,6 +32,18 @@ export class Usage {
       else this.paths.push(steps);
     });
   }
+}
+
+/** The attributes that a union reads of the rows of one part, to recheck them and to compute a score that the part lacks. */
+export function partUsage(
+  { parts, rechecks, scoreCall }: UnionAccess,
+  at: number,
+  variable: string,
+): Usage {
+  const usage = new Usage(variable);
+  for (const recheck of rechecks[at]!) usage.add(recheck);
+  if (scoreCall !== undefined && !('scoreCall' in parts[at]!)) usage.add(scoreCall);
+  return usage;
 }
 
 /** Removes duplicate paths, and paths that extend another path. */

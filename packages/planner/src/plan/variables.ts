@@ -124,10 +124,15 @@ function accessExpressions(access: Access): readonly Expression[] {
         ...(access.filters ?? []).map(({ condition }) => condition),
         ...(access.bounds ?? []),
         ...(access.wanted === undefined ? [] : [access.wanted]),
+        ...(access.along === undefined ? [] : accessExpressions(access.along)),
         ...(access.within === undefined ? [] : accessExpressions(access.within.access)),
       ];
     case 'union':
-      return access.parts.flatMap(accessExpressions);
+      return [
+        ...access.parts.flatMap(accessExpressions),
+        ...access.rechecks.flat(),
+        ...(access.scoreCall === undefined ? [] : [access.scoreCall]),
+      ];
     case 'points':
       return [
         ...accessExpressions(access.series),
@@ -156,7 +161,7 @@ export function nestedOf(node: PlanNode): readonly Pipeline[] {
 export function definitionsOf(node: PlanNode): readonly string[] {
   switch (node.type) {
     case 'scan': {
-      const score = node.access.type === 'search' ? node.access.score : undefined;
+      const score = 'score' in node.access ? node.access.score : undefined;
       return score === undefined ? [node.variable] : [node.variable, score];
     }
     case 'enumerate':

@@ -18,6 +18,20 @@ const queries: Readonly<Record<string, number>> = {
   [`SELECT ts_rank(words, q, 1) ${from} ORDER BY 1 DESC LIMIT 10`]: 50,
   [`SELECT ts_rank(words, q) FROM posts, to_tsquery(«'x:*'») q WHERE words @@ q ORDER BY 1 DESC LIMIT 10`]: 50,
   [`SELECT count(*) ${from.replace('x0', '-x1')}`]: 0,
+  [`SELECT body ${from} AND tag = «2» AND title > 'tb' ORDER BY id DESC LIMIT 3`]: 10,
+  [`SELECT body, count(*) OVER () ${from} ORDER BY ts_rank(words, q) DESC, id LIMIT 10`]: 10,
+  [`SELECT body ${from} ORDER BY ts_rank(words, q) DESC, id LIMIT 10`]: 10,
+  [`SELECT body ${from} ORDER BY ts_rank_cd(words, q) * tag DESC, id LIMIT 10`]: 10,
+  [`SELECT count(*), max(ts_rank(words, q)) ${from} AND ts_rank(words, q) > «0.08»`]: 0,
+  [`SELECT count(*), sum(id) ${from} OR id < «9»`]: 0,
+  // One record is the candidate of the trigram index.
+  [`SELECT tag, count(*) ${from} OR title ILIKE «'%C4CA%'» GROUP BY 1`]: 1,
+  [`SELECT body ${from} OR title ILIKE «'%C4CA%'» ORDER BY ts_rank(words, q), id LIMIT 10`]: 11,
+};
+
+/** Under policies, these fetch records for the statistics of the visible rows, or for their distances. */
+const withoutPolicies: typeof queries = {
+  [`SELECT body, count(*) OVER () ${from} ORDER BY bm25(words, q) DESC, id LIMIT 10`]: 10,
   [`SELECT bm25(words, q) ${from} AND id % 20 = «4» ORDER BY 1 DESC LIMIT 10`]: 20,
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' < «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE 1 - (embedding <=> '[1,200]') >= «0.9999» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
@@ -34,16 +48,22 @@ test.each(byEffort([4], [1, 4]))(
   'a search fetches only the records that it needs, on %i shards',
   (shards) =>
     withSearchedTable(shards, async ({ sql, search, searchAgain, underPolicy }) => {
-      for (const [query, recordsMax] of Object.entries(queries)) {
-        const { recordsFetched, rowsScanned } = await searchAgain(query);
-        expect.soft(recordsFetched, query).toBeLessThanOrEqual(recordsMax);
-        expect.soft(rowsScanned, query).toBe(0);
-      }
+      const count = async (limits: typeof queries): Promise<void> => {
+        for (const [query, recordsMax] of Object.entries(limits)) {
+          const { recordsFetched, rowsScanned } = await searchAgain(query);
+          expect.soft(recordsFetched, query).toBeLessThanOrEqual(recordsMax);
+          expect.soft(rowsScanned, query).toBe(0);
+        }
+      };
+      const all = { ...queries, ...withoutPolicies };
+      await count(all);
+      await underPolicy();
+      await count(queries);
+      await sql.rows('RESET ROLE');
       const inBoth = (...texts: string[]): Promise<unknown> =>
         sql.rows(...texts.flatMap((text) => [text, text.replace('posts', 'plain')]));
       const compare = async (): Promise<void> => {
-        for (const query of Object.keys(queries).slice(1, byEffort(6, Infinity)))
-          await search(query);
+        for (const query of Object.keys(all).slice(1, byEffort(6, Infinity))) await search(query);
       };
       await inBoth(
         "UPDATE posts SET tag = NULL, title = repeat('za', 300) || id WHERE id % 90 = 1",
@@ -59,8 +79,7 @@ test.each(byEffort([4], [1, 4]))(
         'ALTER TABLE posts ADD tag int DEFAULT 2',
       );
       await search(`SELECT tag, old_tag, count(*) ${from} AND tag = 2 GROUP BY 1, 2`);
-      await sql.rows('ROLLBACK');
-      await underPolicy();
+      await sql.rows('ROLLBACK', 'SET ROLE reader');
       await compare();
     }),
 );
@@ -113,23 +132,25 @@ test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
     const query = (depth: number): string =>
       depth === 0
         ? word() + prng.pick(['', '', '', ':A', ':*'])
-        : `(${query(depth - 1)} ${prng.pick(['&', '|', '<->', '& !'])} ${query(prng.pick([0, depth - 1]))})`;
+        : `(${query(depth - 1)} ${prng.pick(['&', '|', '<->', '& !', '| !'])} ${query(prng.pick([0, depth - 1]))})`;
     const rows = Array.from({ length: 60 }, (_, i) => `(${i}, '${text()}', '${text()}')`);
     const vectors = ['words', "to_tsvector('english', body)"];
     for (const table of ['posts', 'plain'])
       await sql.rows(
         `INSERT INTO ${table} (id, title, body) SELECT -i, a, b
-          FROM (VALUES ${rows.join()}, (60, '', repeat('cat ', 300) || 'dog')) r (i, a, b)`,
+          FROM (VALUES ${rows.join()}, (61, '', ''), (60, '', repeat('cat ', 300) || 'dog')) r (i, a, b)`,
       );
     await sql.rows(`CREATE INDEX ON posts USING gin (${vectors[1]})`);
     const random = Array.from({ length: byEffort(3, 60, 600) }, () => query(prng.between(0, 2)));
     for (const given of ['cat | dog', 'cat & dog', 'cat:* & dog', ...random])
       for (const vector of vectors) {
-        const weights = prng.pick(['', "'{0.5, 0.1, 0.1, 0.3}', "]);
+        const weights = prng.pick(['', "'{0.5, 0.1, 0.1, 0.3}', ", "'{0, 0, 0, -1}', "]);
         const flags = prng.pick(random.includes(given) ? ['', ', 1', ', 2', ', 36'] : ['']);
         const rank = `${prng.pick(['ts_rank', 'ts_rank_cd'])}(${weights}${vector}, q${flags})`;
+        const matches = `FROM posts, to_tsquery('english', «'${given}'») q WHERE ${vector} @@ q`;
+        await search(`SELECT id, ${rank} ${matches} AND id < 9`);
         const { recordsFetched } = await search(
-          `SELECT ${rank} FROM posts, to_tsquery('english', «'${given}'») q WHERE ${vector} @@ q ORDER BY 1 DESC LIMIT 5`,
+          `SELECT ${rank} ${matches} ORDER BY 1 DESC LIMIT 5`,
         );
         if (!random.includes(given)) expect.soft(recordsFetched, rank).toBeLessThanOrEqual(10);
       }

@@ -77,6 +77,8 @@ function randomSearch(prng: Prng): string {
     `SELECT count(*) ${matches}`,
     `SELECT tag, count(*), sum(id), min(meta->>'a') ${matches} GROUP BY 1`,
     `SELECT id, body ${matches} ORDER BY title DESC, id ${limit}`,
+    `SELECT id, body ${matches} ORDER BY id DESC ${limit}`,
+    `SELECT body, count(*) OVER () ${matches} ORDER BY ${prng.pick(['ts_rank', 'bm25'])}(words, q) * tag, id ${limit}`,
     `SELECT id ${matches} ORDER BY ${prng.pick(['ts_rank', 'ts_rank_cd'])}(words, q) DESC, id ${limit}`,
     `SELECT id FROM posts WHERE ${filter} ORDER BY ${distance}, id ${limit}`,
     `SELECT id FROM posts WHERE ${filter} AND ${distance} < «0.001» ORDER BY ${distance}, id ${limit}`,

@@ -20,7 +20,6 @@ import {
   holds,
   lexemesFor,
   occurrencesOf,
-  positivePart,
   termsOf,
 } from './match.ts';
 
@@ -236,8 +235,9 @@ export interface PositionalRank {
   of(lexemes: Lexemes, vectorLength: number): number;
 }
 
-/** The rank of one row cannot pause, and compares all pairs of occurrences. */
-const positionalTermsMax = 12;
+/** The rank of one row cannot pause. Covers and proximity compare all pairs of occurrences. */
+const pairedTermsMax = 12;
+const summedTermsMax = 64;
 
 /** Returns undefined if the rank depends on more than the index knows, or if the call fails. */
 export function positionalRankOf(
@@ -246,12 +246,11 @@ export function positionalRankOf(
 ): PositionalRank | undefined {
   const query = treeOfQuery(text);
   const terms = termsOf(query);
-  const isValid = (weight: unknown): boolean =>
-    typeof weight === 'number' && weight > 0 && weight <= 1;
+  const isValid = (weight: unknown): boolean => typeof weight === 'number' && weight <= 1;
   if (
     query === undefined ||
-    positivePart(query) === undefined ||
-    terms.length > positionalTermsMax ||
+    terms.length >
+      (usesCovers || usesProximity(query, terms.length) ? pairedTermsMax : summedTermsMax) ||
     (flags & ~((knowsLength ? 1 | 2 : 0) | 4 | 32)) !== 0 ||
     (given !== null && (given.length !== 4 || !given.every(isValid)))
   )
@@ -272,6 +271,7 @@ export function positionalRankOf(
   return {
     terms: widest,
     of(found, vectorLength) {
+      if (vectorLength === 0) return 0;
       const lexemes =
         found.size > 1 ? new Map([...found].sort(([a], [b]) => compareStrings(a, b))) : found;
       return isByFrequency

@@ -130,7 +130,7 @@ export interface IndexSearch {
    * and emits it once no later hit can be better.
    */
   readonly isApproximate?: boolean;
-  /** Whether all hits have the same score, and may come in any order. */
+  /** Whether the hits may come in any order. */
   readonly isUnordered?: boolean;
   /**
    * Yields all matching slots, best first, in batches of any size. Slots added between batches are not visible to

@@ -114,7 +114,7 @@ class TextSegment implements SegmentIndex {
     const search = new TextSearch(this.#patterns, query, visible, new Slices(), rank);
     const indexQueued = (): Iterable<void> => this.indexQueued(visible.end);
     return {
-      isUnordered: (query.score ?? rank) === undefined,
+      isUnordered: search.isUnordered,
       *hits(scoreMin) {
         yield* indexQueued();
         yield* search.hits(request.wanted, scoreMin);

@@ -9,6 +9,8 @@ export interface TextQuery {
   readonly score?: TextScore;
   /** The rank of PostgreSQL, of an attribute that the condition searches. */
   readonly rank?: { readonly path: readonly string[]; readonly call: RankCall };
+  /** Whether hits may come in any order although they have a score or a rank. */
+  readonly isUnordered?: boolean;
 }
 
 export type TextCondition =

@@ -36,6 +36,13 @@ interface ScoredLeaves {
   readonly leaves: readonly { readonly cursor: PostingCursor; readonly scorer: Scorer }[];
 }
 
+interface SlotScorer {
+  /** Its calls must have ascending slots. */
+  scoreOf(slot: number): number;
+  /** The work of the latest call. */
+  units: number;
+}
+
 /** The number of hits per batch if the query has no limit. */
 const hitsDefault = 1000;
 const spareRankedHits = 200;
@@ -65,14 +72,17 @@ export class TextSearch {
     this.#meter = meter;
   }
 
+  get isUnordered(): boolean {
+    return this.#query.isUnordered ?? (this.#query.score ?? this.#rank) === undefined;
+  }
+
   /** See `IndexSearch.hits`. */
   hits(
     wanted: number | undefined,
     scoreMin: number = -Infinity,
   ): Iterable<readonly SlotHit[] | Pause> {
-    return (this.#query.score ?? this.#rank) === undefined
-      ? this.#unsorted()
-      : this.#bestFirst(Math.max(wanted ?? hitsDefault, 1), scoreMin);
+    const first = Math.max(wanted ?? hitsDefault, 1);
+    return this.isUnordered ? this.#unsorted(first) : this.#bestFirst(first, scoreMin);
   }
 
   *count(): Reads<number> {
@@ -96,16 +106,21 @@ export class TextSearch {
       this.#prepared.set(each, yield* this.#patterns.prepare(each, this.#visible.end, this.#meter));
   }
 
-  *#unsorted(): Generator<readonly SlotHit[] | Pause, void> {
+  *#unsorted(first: number): Generator<readonly SlotHit[] | Pause, void> {
     yield* this.#prepare();
     const found = this.#open(this.#query.condition);
+    const scorer = yield* this.#scorer();
     this.#prepared.clear();
+    const visible = this.#visible;
+    const after = successorIn(visible);
     let hits: SlotHit[] = [];
-    for (; found.slot < this.#visible.end; found.seek(found.slot + 1)) {
-      if (this.#visible.has(found.slot)) hits.push({ slot: found.slot, score: 0 });
-      if (hits.length < hitsDefault && !this.#meter.work(2)) continue;
+    for (let size = first; found.slot < visible.end; found.seek(after(found.slot))) {
+      const { slot } = found;
+      if (visible.has(slot)) hits.push({ slot, score: scorer.scoreOf(slot) });
+      if (hits.length < Math.min(size, hitsDefault) && !this.#meter.work(scorer.units)) continue;
       yield hits;
       hits = [];
+      size *= 2;
     }
     yield hits;
   }
@@ -137,12 +152,9 @@ export class TextSearch {
         (last.slot < 0 ? score < last.score : order(last, { slot, score }) < 0));
     const best = new BestHits(max, order, floor);
     yield* this.#prepare();
-    if (this.#rank !== undefined) yield* this.#rankAll(this.#rank, best, accepts);
-    else {
-      const words = this.#wordsOnly();
-      if (words === undefined) yield* this.#searchAll(best, accepts);
-      else yield* searchWindows(words, best, accepts, this.#meter);
-    }
+    const words = this.#rank === undefined ? this.#wordsOnly() : undefined;
+    if (words === undefined) yield* this.#searchAll(best, accepts);
+    else yield* searchWindows(words, best, accepts, this.#meter);
     this.#prepared.clear();
     return best.sorted();
   }
@@ -184,25 +196,26 @@ export class TextSearch {
     return { terms, needed, excluded, visible: this.#visible };
   }
 
-  *#searchAll(
-    best: BestHits,
-    accepts: (slot: number, score: number) => boolean,
-  ): Generator<void, void> {
+  *#searchAll(best: BestHits, accepts: (slot: number, score: number) => boolean): Reads<void> {
     const found = this.#open(this.#query.condition);
-    const scored = this.#query.score!.terms.map((term) => this.#scoredLeaves(term));
-    for (; found.slot < this.#visible.end; found.seek(found.slot + 1)) {
+    const scorer = yield* this.#scorer();
+    const visible = this.#visible;
+    for (; found.slot < visible.end; found.seek(found.slot + 1)) {
       const { slot } = found;
-      if (this.#meter.work(2 + scored.length)) yield;
-      const score = scoreOf(scored, slot);
+      if (this.#meter.work(scorer.units)) yield;
+      if (!visible.isWhole && !visible.has(slot)) continue;
+      const score = scorer.scoreOf(slot);
       if (score >= best.scoreMin && accepts(slot, score)) best.add({ slot, score });
     }
   }
 
-  *#rankAll(
-    rank: TermRank,
-    best: BestHits,
-    accepts: (slot: number, score: number) => boolean,
-  ): Reads<void> {
+  *#scorer(): Reads<SlotScorer> {
+    if (this.#rank !== undefined) return yield* this.#ranker(this.#rank);
+    const scored = this.#query.score?.terms.map((term) => this.#scoredLeaves(term)) ?? [];
+    return { units: 2 + scored.length, scoreOf: (slot) => scoreOf(scored, slot) };
+  }
+
+  *#ranker(rank: TermRank): Reads<SlotScorer> {
     const { condition } = this.#query;
     const { end } = this.#visible;
     const ranked = patternsIn(condition).find(({ path }) =>
@@ -211,15 +224,15 @@ export class TextSearch {
     const { text } = this.#prepared.get(ranked!)!;
     const lengths = yield* text.lengths();
     const { positionsIn } = yield* positioned(rank.tests, text, end, this.#meter);
-    for (const found = this.#open(condition); found.slot < end; found.seek(found.slot + 1)) {
-      const { slot } = found;
-      const byTerm = new Map<string, number[]>();
-      const positions = positionsIn(slot, byTerm);
-      const score = this.#visible.has(slot) ? rank.of(byTerm, lengths[slot]!) : -Infinity;
-      if (score >= best.scoreMin && accepts(slot, score)) best.add({ slot, score });
-      const count = positions.reduce((sum, { length }) => sum + length, 0);
-      if (this.#meter.work(100 + 4 * count * count)) yield;
-    }
+    return {
+      units: 100,
+      scoreOf(slot) {
+        const byTerm = new Map<string, number[]>();
+        const count = positionsIn(slot, byTerm).reduce((sum, { length }) => sum + length, 0);
+        this.units = 100 + 4 * count * count;
+        return rank.of(byTerm, lengths[slot]!);
+      },
+    };
   }
 
   #open(condition: TextCondition): Cursor {
@@ -258,6 +271,16 @@ export class TextSearch {
       if (scorer !== undefined) leaves.push({ cursor: sources[i]!.open(), scorer });
     return { boost: term.boost, leaves };
   }
+}
+
+/** Returns a function that gives the next slot that may be visible. Its calls must have ascending slots. */
+function successorIn({ few, end }: SlotSet): (slot: number) => number {
+  if (few === undefined) return (slot) => slot + 1;
+  let at = 0;
+  return (slot) => {
+    while (at < few.length && few[at]! <= slot) at++;
+    return few[at] ?? end;
+  };
 }
 
 /** Returns the patterns of a disjunction, or undefined for any other condition. */

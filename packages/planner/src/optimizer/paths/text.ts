@@ -12,10 +12,10 @@ import type {
   SearchAccess,
 } from '../../plan/node.ts';
 import { resolveVariable } from '../../plan/rewrite.ts';
-import type { RuleContext } from '../rule.ts';
+import { hasPolicies, type RuleContext } from '../rule.ts';
 import { estimateSearch } from '../search/estimate-search.ts';
 import { canTestOnColumns } from '../search/index-columns.ts';
-import { rankCallOf } from '../search/rank-call.ts';
+import { rankCallOf, type RankRequest } from '../search/rank-call.ts';
 import { sortedValueOf } from '../../plan/nearness.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
 import {
@@ -61,11 +61,35 @@ export function textPaths(request: PathRequest, found: readonly AccessPath[]): A
   });
   const best = cheapest([...paths, ...found]);
   const filtered = paths.find((path) => path === best);
+  paths.push(...paths.flatMap((search) => found.flatMap((other) => along(search, other, request))));
   if (filtered === undefined && best !== undefined && best.totalCost < fewRowsCost) return paths;
   return [
     ...paths,
     ...rankedPaths(request, filtered),
     ...(filtered ? byRank(request, filtered) : []),
+  ];
+}
+
+/** Tests the entries of another index in the text index, which keeps their order and needs no records. */
+function along(
+  search: AccessPath,
+  other: AccessPath,
+  { scan, context }: PathRequest,
+): AccessPath[] {
+  // Policies and decryption need the records anyway.
+  const needsRecords = hasPolicies(scan, context) || scan.collection.encryption !== undefined;
+  if (other.access.type !== 'index' || search.covered.length === 0 || needsRecords) return [];
+  const rows = (search.rows * other.rows) / Math.max(1, other.rows, context.estimator.count(scan));
+  return [
+    {
+      access: { ...(search.access as SearchAccess), along: other.access, rows },
+      covered: [...search.covered, ...other.covered],
+      sorted: other.sorted,
+      rows,
+      startupCost: costs.search + other.startupCost,
+      totalCost: costs.search + other.totalCost + other.rows * costs.probe,
+      uses: [...other.uses, ...search.uses],
+    },
   ];
 }
 
@@ -162,9 +186,8 @@ function byRank(request: PathRequest, filtered: AccessPath): AccessPath[] {
   const key = order?.limit && order.keys[0];
   if (key?.descending !== true) return [];
   const search = filtered.access as SearchAccess;
-  const rank = rankCallOf(sortedValueOf(key.expression, later), request, search.index);
-  if (rank === undefined) return [];
-  const query = patternExpression(rank.span, { condition: conditionOf(search), rank });
+  const query = rankedQuery(search, sortedValueOf(key.expression, later), request);
+  if (query === undefined) return [];
   return [
     {
       ...filtered,
@@ -181,7 +204,45 @@ function byRank(request: PathRequest, filtered: AccessPath): AccessPath[] {
   ];
 }
 
-function isCountFor(node: PlanNode, { arguments: [counts] }: ScoreCall): node is CountNode {
+function rankedQuery(
+  search: SearchAccess,
+  call: Expression,
+  request: RankRequest,
+): Expression | undefined {
+  const rank = rankCallOf(call, request, search.index);
+  return rank && patternExpression(rank.span, { condition: conditionOf(search), rank });
+}
+
+/** The query with which a search of a text index returns exactly the value of a call as its score, if there is one. */
+export function scoredQuery(
+  search: SearchAccess,
+  call: Expression,
+  request: RankRequest,
+): Expression | undefined {
+  const { scan, context } = request;
+  const query = isScore(call)
+    ? hasValidSettings(call)
+      ? bestFirst({ ...scan, access: search }, call, true, context)?.query
+      : undefined
+    : rankedQuery(search, call, request);
+  if (query?.type !== 'Object') return undefined;
+  if (search.wanted !== undefined) return sameExpression(query, search.query) ? query : undefined;
+  const { span } = query;
+  const { properties } = patternExpression(span, {
+    isUnordered: literal(true, span),
+  }) as typeof query;
+  return { ...query, properties: [...query.properties, ...properties] };
+}
+
+/** Only the function itself checks and converts its settings. */
+function hasValidSettings({ name, arguments: [, first, second] }: ScoreCall): boolean {
+  const isUpTo = (setting: Expression | undefined, max: number): boolean =>
+    setting?.type === 'Number' && setting.value >= 0 && setting.value <= max;
+  if (name === 'bm25') return isUpTo(first, Infinity) && isUpTo(second, 1);
+  return name === 'fulltext' || first?.type === 'Boolean';
+}
+
+export function isCountFor(node: PlanNode, { arguments: [counts] }: ScoreCall): node is CountNode {
   return node.type === 'count' && counts?.type === 'Reference' && counts.name === node.variable;
 }
 

@@ -1,4 +1,5 @@
 import { isMovable } from '@themisdb/expression';
+import type { Expression } from '../../plan/expression.ts';
 import type { UnionAccess } from '../../plan/node.ts';
 import { conjuncts, disjuncts } from '../../plan/rewrite.ts';
 import { costs } from '../cost-factors.ts';
@@ -16,16 +17,21 @@ export function unionPaths(
 ): AccessPath[] {
   const { scan, filters, context } = request;
   if (scan.hint !== undefined) return [];
-  return filters.flatMap((filter): AccessPath[] => {
+  return filters.flatMap((filter, at): AccessPath[] => {
     const alternatives = disjuncts(filter);
     if (alternatives.length < 2 || alternatives.length > alternativesMax || !isMovable(filter))
       return [];
     const paths: AccessPath[] = [];
+    const rechecks: Expression[][] = [];
+    // An earlier filter may exclude the rows for which a recheck would fail.
+    const guards = filters.slice(0, at).filter(isMovable);
     for (const alternative of alternatives) {
       const own = { ...request, filters: conjuncts(alternative), order: undefined, later: [] };
       const path = cheapest(pathsFor(own));
       if (path === undefined) return [];
       paths.push(path);
+      const open = own.filters.filter((each) => !path.covered.includes(each));
+      rechecks.push(open.length === 0 ? [] : [...guards, ...open]);
     }
     const parts = paths.map(({ access }) => access) as UnionAccess['parts'];
     const count = context.estimator.count(scan);
@@ -36,8 +42,8 @@ export function unionPaths(
     if (parts.every(({ type }) => type === 'index') || paths.some(isWide)) return [];
     return [
       {
-        access: { type: 'union', parts },
-        covered: [],
+        access: { type: 'union', parts, rechecks },
+        covered: [filter],
         sorted: 0,
         rows: Math.min(rows, Math.max(1, count)),
         startupCost: paths[0]!.startupCost,

@@ -27,6 +27,7 @@ import { reduceTraversals } from './reduce-traversals.ts';
 import { removeUnnecessaryCalculations } from './remove-unnecessary-calculations.ts';
 import { replaceCountWithJoin } from './replace-count-with-join.ts';
 import { replaceOrWithIn } from './replace-or-with-in.ts';
+import { scoreByIndex } from './score-by-index.ts';
 import { sortLimit } from './sort-limit.ts';
 import { splitFilters } from './split-filters.ts';
 import { useCoveringIndex } from './use-covering-index.ts';
@@ -64,6 +65,7 @@ export const normalizations: readonly Rule[] = [
 /** The rules that reduce the work of the chosen plan. */
 export const refinements: readonly Rule[] = [
   countWordsByIndex,
+  scoreByIndex,
   readEndsOfSeries,
   routeByShardKey,
   sortLimit,

@@ -1,8 +1,8 @@
 import { thresholds } from '@themisdb/base';
-import type { Pipeline, PlanNode, ScanNode, SortNode } from '../../plan/node.ts';
+import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
 import { hasNoEffects } from '../joins/join-graph.ts';
-import type { Rule, RuleContext } from '../rule.ts';
-import { canBeColumns } from '../search/index-columns.ts';
+import { hasPolicies, type Rule, type RuleContext } from '../rule.ts';
+import { canBeColumns, isTextSearch } from '../search/index-columns.ts';
 import { PathSet, shortestPaths, Usage } from '../../plan/usage.ts';
 import { earlyUsage, projections } from './reduce-extraction-to-projection.ts';
 import { limitAfter } from './sort-limit.ts';
@@ -14,7 +14,7 @@ import { limitAfter } from './sort-limit.ts';
 export const lateDocumentMaterialization: Rule = {
   name: 'late-document-materialization',
   apply(pipeline, context) {
-    const top = pipeline.findIndex((node) => node.type === 'sort' && node.top !== undefined);
+    const top = topIn(pipeline, context);
     const sort = top < 0 ? largeSortIn(pipeline, context) : top;
     const limit = top < 0 ? sort : pipeline.indexOf(limitAfter(pipeline.slice(sort + 1))!);
     if (sort < 0 || limit < 0) return pipeline;
@@ -23,7 +23,10 @@ export const lateDocumentMaterialization: Rule = {
     const decoded: PlanNode[] = [];
     const rewritten = before.map((node, i): PlanNode => {
       if (node.type !== 'scan' || i > sort) return node;
-      if (!canWait(node) && !hasManyHits(node, pipeline[sort] as SortNode, context)) return node;
+      const searches = searchesOf(node).filter((each) =>
+        hasManyHits(each, node, pipeline[sort]!, context),
+      );
+      if (!canWait(node) && searches.length === 0) return node;
       const { variable } = node;
       const between = Usage.of(variable, before.slice(i + 1));
       const later = Usage.of(variable, after);
@@ -32,9 +35,7 @@ export const lateDocumentMaterialization: Rule = {
       const paths = needed.map(({ steps }) => steps);
       const known = new PathSet(paths);
       const isFetched =
-        node.access.type === 'search' &&
-        hasManyHits(node, pipeline[sort] as SortNode, context) &&
-        canBeColumns(paths, node, node.access.index) &&
+        searches.some(({ index }) => canBeColumns(paths, node, index)) &&
         (later.whole || !later.paths.every((path) => known.hasPrefixOf(path))) &&
         // A later fetch must find the same records.
         pipeline.every(hasNoEffects);
@@ -46,6 +47,22 @@ export const lateDocumentMaterialization: Rule = {
     return decoded.length === 0 ? pipeline : [...rewritten, ...decoded, ...after];
   },
 };
+
+/**
+ * The position of the node that chooses the rows for a LIMIT, or −1. That is a sort, or else a search under policies,
+ * which cannot test its filters in the index.
+ */
+function topIn(pipeline: Pipeline, context: RuleContext): number {
+  const sort = pipeline.findIndex((node) => node.type === 'sort' && node.top !== undefined);
+  if (sort >= 0) return sort;
+  return pipeline.findIndex(
+    (node) =>
+      node.type === 'scan' &&
+      node.limit !== undefined &&
+      isTextSearch(node.access) &&
+      hasPolicies(node, context),
+  );
+}
 
 /** The position of a sort of one large collection, or −1. Records cannot be gathered from other shards. */
 function largeSortIn(pipeline: Pipeline, { shards, statistics }: RuleContext): number {
@@ -61,13 +78,18 @@ function canWait({ output, access }: ScanNode): boolean {
   return output.document === 'late' && access.type !== 'hash';
 }
 
+function searchesOf({ access, output }: ScanNode): SearchAccess[] {
+  const all = output.document === 'early' ? [] : access.type === 'union' ? access.parts : [access];
+  return all.filter((each): each is SearchAccess => isTextSearch(each));
+}
+
 function hasManyHits(
-  { access, output }: ScanNode,
-  { top }: SortNode,
+  { rows = 0 }: SearchAccess,
+  scan: ScanNode,
+  top: PlanNode,
   context: RuleContext,
 ): boolean {
-  if (access.type !== 'search' || access.wanted !== undefined || output.document === 'early')
-    return false;
-  const kept = context.parameters.peek(top!);
-  return typeof kept === 'number' && (access.rows ?? 0) > 2 * kept;
+  if (hasPolicies(scan, context)) return true;
+  const kept = top.type === 'sort' && context.parameters.peek(top.top!);
+  return typeof kept === 'number' && rows > 2 * kept;
 }

@@ -1,17 +1,18 @@
 import { tokensAt } from '@themisdb/catalog';
 import { coveredBy } from '../../plan/covering.ts';
 import type { IndexAccess, PlanNode, ScanNode } from '../../plan/node.ts';
-import type { Rule } from '../rule.ts';
-import { canBeColumns } from '../search/index-columns.ts';
+import { partUsage } from '../../plan/usage.ts';
+import { hasPolicies, type Rule, type RuleContext } from '../rule.ts';
+import { canBeColumns, isTextSearch } from '../search/index-columns.ts';
 
 /** Uses an index-only scan if the index contains all attributes that the query needs. */
 export const useCoveringIndex: Rule = {
   name: 'use-covering-index',
-  apply(pipeline) {
+  apply(pipeline, context) {
     let changed = false;
     const out = pipeline.map((node): PlanNode => {
       if (node.type !== 'scan' || !['none', 'uuid'].includes(node.output.document)) return node;
-      const rewritten = covering(node);
+      const rewritten = covering(node, context);
       changed ||= rewritten !== node;
       return rewritten;
     });
@@ -19,33 +20,53 @@ export const useCoveringIndex: Rule = {
   },
 };
 
-function covering(node: ScanNode): ScanNode {
+function covering(node: ScanNode, context: RuleContext): ScanNode {
   const { access } = node;
-  if (access.type === 'search') {
-    const paths = node.output.projections.map(({ steps }) => steps);
-    const readsAll = (access.wanted ?? node.limit) === undefined;
-    // A search that uses no attributes only counts its matches.
-    const isCounted = paths.length === 0 && node.output.document === 'none';
-    return readsAll && !isCounted && canBeColumns(paths, node, access.index)
+  const paths = node.output.projections.map(({ steps }) => steps);
+  // Columns are not worth their memory for the few hits that a LIMIT keeps.
+  const readsMany = node.limit === undefined || hasPolicies(node, context);
+  if (access.type === 'search')
+    return readsMany && isTextSearch(access) && canBeColumns(paths, node, access.index)
       ? { ...node, access: { ...access, covering: true } }
       : node;
+  if (access.type === 'union') {
+    const parts = access.parts.map((part, i) => {
+      const usage = partUsage(access, i, node.variable);
+      const all = [...paths, ...usage.paths];
+      const isCovering =
+        part.type === 'search'
+          ? readsMany && canBeColumns(all, node, part.index)
+          : part.type === 'index' && isCovered(node, part, all);
+      return isCovering && !usage.whole ? { ...part, covering: true } : part;
+    });
+    return parts.every((part, i) => part === access.parts[i])
+      ? node
+      : { ...node, access: { ...access, parts } };
   }
-  if (access.type === 'index' && isCovered(node, access)) {
+  if (access.type === 'index' && isCovered(node, access, paths)) {
     return { ...node, access: { ...access, covering: true } };
   }
-  if (access.type === 'hash' && access.build.type === 'index' && isCovered(node, access.build)) {
+  if (
+    access.type === 'hash' &&
+    access.build.type === 'index' &&
+    isCovered(node, access.build, paths)
+  ) {
     return { ...node, access: { ...access, build: { ...access.build, covering: true } } };
   }
   return node;
 }
 
-function isCovered(node: ScanNode, { ranges }: IndexAccess): boolean {
+function isCovered(
+  node: ScanNode,
+  { ranges }: IndexAccess,
+  paths: readonly (readonly string[])[],
+): boolean {
   const { index } = ranges[0]!;
   return (
     ranges.every((range) => range.index === index) &&
-    node.output.projections.every(
-      (path) =>
-        coveredBy(index, path.steps) !== undefined && tokensAt(node.collection, path) === undefined,
+    paths.every(
+      (steps) =>
+        coveredBy(index, steps) !== undefined && tokensAt(node.collection, { steps }) === undefined,
     )
   );
 }

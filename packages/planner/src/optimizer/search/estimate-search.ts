@@ -5,8 +5,8 @@ import type { ScanNode } from '../../plan/node.ts';
 import { rowVariablesOf } from '../../plan/variables.ts';
 import type { RuleContext } from '../rule.ts';
 
-/** The assumed share of the rows that match the words of an outer row. */
-const joinedShare = 0.01;
+/** The assumed share of the rows that match, if the words come from an outer row or the statistics are concealed. */
+const unknownShare = 0.01;
 
 /** Estimates the rows of a search, using the actual terms if they are known at planning time. */
 export function estimateSearch(
@@ -15,8 +15,8 @@ export function estimateSearch(
   query: Expression,
   context: RuleContext,
 ): number | undefined {
-  if (rowVariablesOf(query).length > 0)
-    return Math.ceil(joinedShare * context.statistics.approximateCount(collection));
+  if (rowVariablesOf(query).length > 0 || context.statistics.concealed?.has(collection.id) === true)
+    return Math.ceil(unknownShare * context.statistics.approximateCount(collection));
   const value = context.parameters.peek(query);
   return value === undefined || !isSmall(value)
     ? undefined

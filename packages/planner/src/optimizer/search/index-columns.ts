@@ -2,14 +2,20 @@
 
 import type { IndexInfo } from '@themisdb/catalog';
 import { isMovable, needsSession } from '@themisdb/expression';
+import { textIndex } from '@themisdb/models';
 import { sameSteps } from '../../plan/attribute-access.ts';
 import type { Expression } from '../../plan/expression.ts';
-import type { ScanNode } from '../../plan/node.ts';
+import type { Access, ScanNode } from '../../plan/node.ts';
 import { Usage } from '../../plan/usage.ts';
 
 const columnsMax = 8;
 /** These are not stored, and a rename changes some of them. */
-const derivedAttributes = ['_id', '_rev', '_urn'];
+export const derivedAttributes: readonly string[] = ['_id', '_rev', '_urn'];
+
+/** The scores of a text index are exact. A vector index needs the records of its hits to compute theirs. */
+export function isTextSearch(access: Access): boolean {
+  return access.type === 'search' && access.index.type === textIndex.type;
+}
 
 /** Whether attributes suit columns. Indexed texts and vectors are too large, and the shards cannot decrypt. */
 export function canBeColumns(

@@ -6,8 +6,12 @@ import type { Expression, FunctionCall } from '../../plan/expression.ts';
 import { list, literal, patternExpression } from '../../plan/search/search-term.ts';
 import { sameExpression } from '../../plan/show.ts';
 import type { PathRequest } from '../paths/access-path.ts';
+import type { RuleContext } from '../rule.ts';
 import type { Known } from '../statistics/parameters.ts';
 import { textConditionOf } from './text-condition.ts';
+
+/** `filters` are conditions that every hit satisfies. */
+export type RankRequest = Pick<PathRequest, 'scan' | 'filters'> & { readonly context: RuleContext };
 
 const routines = ['ts_rank', 'ts_rank_cd'].flatMap((name) =>
   [false, true].map((hasWeights) => ({
@@ -20,7 +24,7 @@ const routines = ['ts_rank', 'ts_rank_cd'].flatMap((name) =>
 /** Converts a call of `ts_rank` or `ts_rank_cd` to `TextQuery.rank`, if it ranks the vector and the query of a filter. */
 export function rankCallOf(
   value: Expression,
-  request: PathRequest,
+  request: RankRequest,
   index: IndexInfo,
 ): Expression | undefined {
   const routine = routines.find(({ signature }) => operandsOf(value, signature).length > 0);
@@ -53,7 +57,7 @@ function isSearchOf(
   vector: Expression,
   query: Expression,
   index: IndexInfo,
-  { scan, context }: PathRequest,
+  { scan, context }: RankRequest,
 ): boolean {
   const [test, search, searched] = operandsOf(filter, 'searched');
   const [tested] = (test && asStrictCall(test)?.arguments) ?? [];

@@ -278,11 +278,22 @@ class TreeBuilder {
           {
             'Index Name': nameOf(access.index),
             Search: access.text.replace(/@(?=\d)/g, '$').replace(/~\d+/g, ''),
+            ...(access.type === 'search' &&
+              access.along && {
+                'Driving Index': this.#access(access.along, scan)[1]['Index Name'],
+                'Index Cond': this.#ranges(access.along, scan),
+              }),
           },
         ];
       case 'union': {
         const names = access.parts.map((part) => String(this.#access(part, scan)[1]['Index Name']));
-        return ['Index Union', { 'Index Name': [...new Set(names)].join(', ') }];
+        return [
+          'Index Union',
+          {
+            'Index Name': [...new Set(names)].join(', '),
+            'Index Cond': this.#text.all(scan.covered),
+          },
+        ];
       }
       case 'points': {
         const times = scan.covered.filter((each) => !access.seriesFilters.includes(each));

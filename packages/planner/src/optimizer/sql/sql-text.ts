@@ -16,7 +16,7 @@ import {
 import { bindRowExpression, readRowExpression } from '../../plan/row-expression.ts';
 import { asAccess } from '../../plan/attribute-access.ts';
 import type { Binary, Expression } from '../../plan/expression.ts';
-import type { Pipeline, PlanNode } from '../../plan/node.ts';
+import type { Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import { conjuncts } from '../../plan/rewrite.ts';
 import { sameExpression, show } from '../../plan/show.ts';
 
@@ -101,7 +101,7 @@ export class SqlText {
   /** Makes the variables of a node known, after those of its nested pipelines. */
   declare(node: PlanNode): void {
     const values = this.#values;
-    if (node.type === 'scan') this.#tables.set(node.variable, node.collection);
+    if (node.type === 'scan') this.#declareScan(node);
     else if (node.type === 'modify' || node.type === 'upsert')
       this.#tables.set(node.new, node.collection).set(node.old, node.collection);
     else if (node.type === 'let') values.set(node.variable, this.of(node.value));
@@ -152,6 +152,12 @@ export class SqlText {
       ...new Set(parts.filter((part) => !isImplied(part)).map((part) => this.of(part))),
     ];
     return texts.length > 1 ? `(${texts.join(' AND ')})` : texts[0];
+  }
+
+  #declareScan({ variable, collection, access }: ScanNode): void {
+    this.#tables.set(variable, collection);
+    if ('scoreCall' in access && access.scoreCall !== undefined)
+      this.#values.set(access.score!, this.of(access.scoreCall));
   }
 
   #declareResult(variable: string, body: Pipeline): void {

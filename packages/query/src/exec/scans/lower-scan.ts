@@ -1,7 +1,12 @@
-import { thresholds } from '@themisdb/base';
+import { thresholds, type Value } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { Catalog } from '@themisdb/catalog';
-import type { IndexEntry, SearchHit, StoredRecord, LockIntent } from '@themisdb/storage';
+import {
+  ProjectedRecord,
+  type IndexEntry,
+  type StoredRecord,
+  type LockIntent,
+} from '@themisdb/storage';
 import { type Evaluate, isMovable } from '@themisdb/expression';
 import {
   type Access,
@@ -16,6 +21,9 @@ import {
   isLocal,
   keyOf,
   coveredBy,
+  partUsage,
+  reference,
+  substitute,
   sameSteps,
   shortestPaths,
   Usage,
@@ -33,14 +41,14 @@ import { entryReader, recordReader, type Field } from './read-record.ts';
 import {
   hitReader,
   matchCount,
-  matchScan,
   searchScan,
+  type ScoredRecord,
   type SearchScanDeps,
 } from './search-scan.ts';
 import { fullScan, makeScan, type Reader, type Source } from './scan.ts';
 import { routedSource } from './routed-source.ts';
 import { lowerSearchFilter } from './search-filter.ts';
-import { unionScan } from './union-scan.ts';
+import { unionScan, unscored, type UnionPart } from './union-scan.ts';
 import { makeAdaptiveJoin } from '../joins/adaptive-join.ts';
 import type { Calculation } from '../vectors/calculation.ts';
 import { tryColumnScan } from './column-scan.ts';
@@ -71,7 +79,7 @@ export interface LoweringTools {
 
 /** A source of items, paired with a reader for the same item type. */
 type Reading =
-  | { readonly source: Source<SearchHit>; readonly reader: Reader<SearchHit> }
+  | { readonly source: Source<ScoredRecord>; readonly reader: Reader<ScoredRecord> }
   | { readonly source: Source<null>; readonly reader: Reader<null> }
   | { readonly source: Source<StoredRecord>; readonly reader: Reader<StoredRecord> }
   | { readonly source: Source<IndexEntry>; readonly reader: Reader<IndexEntry> };
@@ -237,18 +245,23 @@ function sourceOf(
       reader: recordReader(fields),
     });
   }
-  if (access.type === 'kind' || access.type === 'union') {
+  if (access.type === 'union') {
+    const source = unionScan(access.parts.map((_, i) => unionPart(node, access, i, lowering)));
+    const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
+    return (fields) => ({ source, reader: hitReader(recordReader(fields), score) });
+  }
+  if (access.type === 'kind') {
     const source = recordsOf(node, access, lowering);
     return (fields) => ({ source, reader: recordReader(fields) });
   }
   if (access.type === 'search') {
     const deps = searchParts(node, access, lowering);
     const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
-    const wantsAll = access.wanted === undefined && node.limit === undefined;
+    const canCount = (access.wanted ?? access.along ?? node.limit ?? score) === undefined;
     const projection =
       access.covering === true ? node.output.projections.map(({ steps }) => steps) : undefined;
     return (fields) => {
-      if (wantsAll && fields.length === 0)
+      if (canCount && fields.length === 0)
         return { source: matchCount(deps), reader: { early() {}, late() {} } };
       const reader = recordReader(fields);
       const test = lowering.test(access.bounds ?? []);
@@ -271,21 +284,64 @@ function sourceOf(
   return (fields) => ({ source: entryScan(deps), reader: entryReader(fields, index) });
 }
 
+/** A part tests its rows under a variable of its own, so that the other parts need not supply those attributes. */
+function unionPart(
+  node: ScanNode,
+  union: UnionAccess,
+  at: number,
+  lowering: LoweringTools,
+): UnionPart {
+  const access = union.parts[at]!;
+  const usage = partUsage(union, at, node.variable);
+  const projections = shortestPaths(usage.paths).map((steps) => ({ steps, early: true }));
+  const paths = [...node.output.projections, ...projections].map(({ steps }) => steps);
+  const source = partSource(node, access, paths, lowering);
+  const variable = `${node.variable}\u0000part${at}`;
+  const output = { document: usage.whole ? 'early' : 'none', projections } as const;
+  const reader = recordReader(declareFields({ ...node, variable, output }, lowering));
+  const renamed = (expression: Expression): Expression =>
+    substitute(expression, node.variable, reference(variable, expression.span));
+  const score = 'scoreCall' in access ? undefined : union.scoreCall;
+  return {
+    source,
+    reader,
+    recheck: lowering.test(union.rechecks[at]!.map(renamed)),
+    score: score && lowering.compile(renamed(score)),
+  };
+}
+
+function partSource(
+  node: ScanNode,
+  access: UnionAccess['parts'][number],
+  paths: readonly (readonly string[])[],
+  lowering: LoweringTools,
+): Source<ScoredRecord> {
+  if (access.type === 'search') {
+    const projection = access.covering === true ? paths : undefined;
+    return searchScan({ ...searchParts(node, access, lowering), projection });
+  }
+  if (access.type !== 'index' || !access.covering)
+    return unscored(recordsOf(node, access, lowering), (record) => record);
+  const fields = paths.map((steps, register) => ({ steps, register, early: true }));
+  const reader = entryReader(fields, access.ranges[0]!.index);
+  return unscored(entryScan(indexParts(node, access, lowering)), (entry) => {
+    const values: Value[] = [];
+    reader.early(entry, values);
+    return new ProjectedRecord(entry.uuid, paths, values);
+  });
+}
+
 function recordsOf(
   node: ScanNode,
-  access: UnionAccess | UnionAccess['parts'][number],
+  access: Exclude<UnionAccess['parts'][number], SearchAccess>,
   lowering: LoweringTools,
 ): Source<StoredRecord> {
   const { collection } = node;
   switch (access.type) {
-    case 'union':
-      return unionScan(access.parts.map((part) => recordsOf(node, part, lowering)));
     case 'primary':
       return primarySource({ ...access, collection, value: lowering.compile(access.value) });
     case 'index':
       return recordScan(indexParts(node, access, lowering));
-    case 'search':
-      return matchScan(searchParts(node, access, lowering));
     case 'kind':
       return kindScan({
         collection,
@@ -298,6 +354,9 @@ function recordsOf(
       });
   }
 }
+
+/** Testing fewer entries in a search index would hardly be faster. */
+const probedRowsMin = 64;
 
 function searchParts(
   node: ScanNode,
@@ -315,6 +374,13 @@ function searchParts(
     ),
     acceptsAnyTarget: access.acceptsAnyTarget === true,
     rest: access.rest === true,
+    firstRows: node.firstRows,
+    along:
+      access.along &&
+      entryScan({
+        ...indexParts(node, access.along, lowering),
+        firstRows: node.firstRows && probedRowsMin,
+      }),
     within: access.within && {
       entries: entryScan(indexParts(node, access.within.access, lowering)),
       isNarrow: access.within.isNarrow,

@@ -1,4 +1,4 @@
-import { assert, type Value, type ValueObject } from '@themisdb/base';
+import { type Value, type ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Columns } from '@themisdb/columnar';
@@ -54,12 +54,12 @@ export function makeFetch(
           const rows = batch.slice(start, start + records.length);
           start += records.length;
           run.counters.documentLookups += records.length;
-          for (const [i, record] of records.entries()) {
-            assert(record !== undefined, 'the hits of a search are in its snapshot');
-            rows[i]![document] = chargedDocument(record, run.context);
-          }
+          for (const [i, record] of records.entries())
+            if (record !== undefined) rows[i]![document] = chargedDocument(record, run.context);
           run.memory.takeTransient();
-          yield rows;
+          // A volatile policy can hide a row that it has shown to the search.
+          const found = rows.filter((_, i) => records[i] !== undefined);
+          if (found.length > 0) yield found;
         }
       }
     },

@@ -12,7 +12,8 @@ import {
 import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import type { Row, Run } from '../operator.ts';
-import type { Reader, Source } from './scan.ts';
+import { fetchPart } from './fetch-records.ts';
+import { inGrowingBatches, type Reader, type Source } from './scan.ts';
 import type { FilterCode } from './search-filter.ts';
 
 export interface SearchScanDeps {
@@ -35,6 +36,10 @@ export interface SearchScanDeps {
    * many hits, the search is repeated on only those rows (see `SearchLimits`).
    */
   readonly within: { readonly entries: Source<IndexEntry>; readonly isNarrow: boolean } | undefined;
+  /** See `SearchAccess`. */
+  readonly along: Source<IndexEntry> | undefined;
+  /** See `ScanNode`. */
+  readonly firstRows: number | undefined;
 }
 
 /** How many hits per requested row may fail the filters before the search is restricted to `within`. */
@@ -46,18 +51,29 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
   const { collection, index, query, wanted, where, rest, within } = deps;
   return {
     isEager: true,
-    async *open(outer, run, _limit, ringRanges) {
+    async *open(outer, run, limit, ringRanges) {
       const request = await run.evaluate((context): SearchRequest => {
         const count = wanted?.(outer, context);
         return {
           ringRanges,
           query: query(outer, context),
-          wanted: typeof count === 'number' ? count : undefined,
+          wanted: typeof count === 'number' ? count : (limit ?? deps.firstRows),
           where: where?.(outer, context) as SearchRequest['where'],
           filters: deps.filters.map((filter) => filter(outer, context)),
           projection: deps.projection,
         };
       });
+      if (deps.along !== undefined) {
+        const hits = hitsAmong(
+          deps.along.open(outer, run, undefined, ringRanges),
+          deps,
+          request,
+          run,
+        );
+        return yield* deps.projection === undefined
+          ? withRecords(inGrowingBatches(hits, request.wanted), collection, run)
+          : hits;
+      }
       if (deps.acceptsAnyTarget && !isMeasurable(request.query, index)) {
         // The distance from a zero vector is NaN, which does not tie with null.
         const ties = (record: StoredRecord): boolean =>
@@ -105,14 +121,40 @@ function isOutOfBounds(
   return run.evaluate((context) => !bounds.test(row, context));
 }
 
-/** The records of a search whose scores do not matter. */
-export function matchScan(deps: SearchScanDeps): Source<StoredRecord> {
-  const hits = searchScan(deps);
-  return {
-    async *open(...given) {
-      for await (const batch of hits.open(...given)) yield batch.map(({ record }) => record);
-    },
-  };
+type Hits = AsyncIterable<readonly SearchHit[]>;
+
+/** Yields the entries that match a search, in their own order. */
+async function* hitsAmong(
+  batches: AsyncIterable<readonly IndexEntry[]>,
+  deps: SearchScanDeps,
+  { projection = [], ...request }: SearchRequest,
+  run: Run,
+): Hits {
+  for await (const entries of batches) {
+    const among = new Set(entries.map(({ uuid }) => uuid));
+    const found = new Map<Uuid, SearchHit>();
+    for await (const hits of searchHits(
+      deps,
+      { ...request, among, projection, wanted: undefined },
+      run,
+    ))
+      for (const hit of hits) found.set(hit.record.uuid, hit);
+    // These rows were counted as entries already.
+    run.counters.scannedIndex -= found.size;
+    yield entries.map(({ uuid }) => found.get(uuid)).filter((hit) => hit !== undefined);
+  }
+}
+
+async function* withRecords(batches: Hits, collection: CollectionInfo, run: Run): Hits {
+  for await (const hits of batches) {
+    const uuids = hits.map(({ record }) => record.uuid);
+    for (let start = 0; start < uuids.length;) {
+      const records = await fetchPart(collection, uuids, start, run);
+      run.counters.documentLookups += records.length;
+      yield records.map((record, i) => ({ record: record!, score: hits[start + i]!.score }));
+      start += records.length;
+    }
+  }
 }
 
 async function* unranked(
@@ -127,11 +169,17 @@ async function* unranked(
   }
 }
 
+/** Like a hit, but an expression may have computed the score. */
+export interface ScoredRecord {
+  readonly record: StoredRecord;
+  readonly score: Value;
+}
+
 /** Creates a reader for search hits. `register` receives the score, if the query uses it. */
 export function hitReader(
   records: Reader<StoredRecord>,
   register: number | undefined,
-): Reader<SearchHit> {
+): Reader<ScoredRecord> {
   return {
     early({ record, score }, row) {
       if (register !== undefined) row[register] = score;

@@ -19,7 +19,11 @@ export class Ranking {
   /** The number of vectors that have not been taken yet. */
   left = 0;
   /** Three cells for each vector: its position, its score and its likely score. */
-  #cells = new Float64Array(3 * 256);
+  #cells: Float64Array;
+
+  constructor(capacity: number = 256) {
+    this.#cells = new Float64Array(3 * capacity);
+  }
 
   add(position: number, score: number, likely: number = score): void {
     const at = 3 * this.left++;

@@ -86,9 +86,10 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     const directory = yield* this.#directory();
     const { lengths } = directory;
     const target = quantize(search.target, directory.origin, this.#metric.name === 'cosine');
-    const ranking = new Ranking();
     let [budget, size] = [directory.vectorsFor(search.recall, search.wanted), search.firstHits];
     const { few, at } = visible;
+    // The last list that is read can exceed the budget.
+    const ranking = new Ranking(Math.min(Math.ceil(budget) + rowsMax, few?.length ?? visible.end));
     const comparesAll = few !== undefined && few.length < budget;
     if (comparesAll && at !== undefined && few.length * this.#rowBytes <= readBytes) {
       for (const list of yield* this.#keptBy(few, at, lengths))

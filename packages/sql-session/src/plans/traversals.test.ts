@@ -62,6 +62,20 @@ test('a weighted path is searched from both ends', () =>
     expect(rowsRead).toBeLessThan(50);
   }));
 
+test('a weighted path does not expand the distant neighbours of a hub', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      ...graph(60),
+      'INSERT INTO e VALUES (0, 1, 1), (1, 2, 1), (2, 3, 1)',
+      'INSERT INTO e SELECT 0, id, 50 FROM v WHERE id >= 10 UNION ALL SELECT id, 3, 50 FROM v WHERE id >= 10',
+    );
+    const { result, rowsRead } = await measure(
+      "SELECT depth FROM shortest_path('e', 'v/0', 'v/3', 'outbound', 'w')",
+    );
+    expect(result).toMatch(/^SELECT 4/);
+    expect(rowsRead).toBeLessThan(110);
+  }));
+
 const lightest =
   "SELECT sum((edge->>'w')::numeric) FROM shortest_path('e', 'v/0', 'v/11', 'outbound', 'w')";
 const squares = 'a.id, b.id, (a.id - b.id) * (a.id - b.id) FROM v a, v b';

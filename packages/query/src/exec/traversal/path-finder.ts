@@ -48,12 +48,11 @@ async function lightest(ends: PathEnds, mayStep: MayStep): Promise<Step | undefi
       (weight - best.weight || edges - best.edges || compareStrings(vertex, best.halves[0].vertex));
     if (order !== undefined && order >= 0) return;
     best = { halves: [head, tail], weight, edges };
-    there.weightMax = weight;
-    back.weightMax = weight;
   };
   try {
     while (there.size > 0 && back.size > 0) {
-      await (there.size <= back.size ? there : back).grow(meet);
+      const [side, other] = there.size <= back.size ? [there, back] : [back, there];
+      await side.grow(other, best?.weight ?? Infinity, meet);
       if (best !== undefined && there.radius + back.radius >= best.weight) break;
     }
     return best && joined(...best.halves, ends);

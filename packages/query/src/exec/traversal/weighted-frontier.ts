@@ -12,14 +12,15 @@ const togetherMax = 64;
  * the result does not depend on the order in which edges are read.
  */
 export class WeightedFrontier {
-  /** Heavier paths are of no use. */
-  weightMax: number = Infinity;
   readonly #expander: Expander;
   readonly #run: Run;
   readonly #attribute: string;
   readonly #steps = new Map<string, Step>();
   readonly #queue = new Heap<Step>((a, b) => a.vertex < b.vertex);
   #bytes = 0;
+  #expanded = 0;
+  /** Whether a path of some weight to a vertex can be a part of the result. */
+  #isPromising: (vertex: string, weight: number) => boolean = () => true;
 
   constructor(centre: Step, deps: Pick<ExpanderDeps, 'graph' | 'mayStep'>, tools: ExpanderTools) {
     this.#expander = new Expander(
@@ -30,7 +31,7 @@ export class WeightedFrontier {
         isWeighted: true,
         isUnordered: true,
         mayLeadTo: (target, _, weight) =>
-          weight <= this.weightMax && weight <= (this.stepTo(target)?.weight ?? Infinity),
+          this.#isPromising(target, weight) && weight <= (this.stepTo(target)?.weight ?? Infinity),
       },
       tools,
     );
@@ -53,13 +54,28 @@ export class WeightedFrontier {
     return this.#queue.near(1)[0]?.weight ?? Infinity;
   }
 
-  /** Expands the nearest vertices, and reports each vertex to which a lighter path was found. */
-  async grow(onLighter: (vertex: string) => void): Promise<void> {
+  /**
+   * Expands the nearest vertices, and reports each vertex to which a lighter path was found.
+   *
+   * @param weightMax The weight of the best known path between both ends.
+   */
+  async grow(
+    other: WeightedFrontier,
+    weightMax: number,
+    onLighter: (vertex: string) => void,
+  ): Promise<void> {
+    const { radius } = other;
+    this.#isPromising = (vertex, weight) =>
+      weight + radius <= weightMax ||
+      weight + (other.stepTo(vertex)?.weight ?? Infinity) <= weightMax;
     const parents: Step[] = [];
-    for (let left = Math.min(togetherMax, Math.ceil(this.size / 4)); left > 0; left--) {
+    // A batch may turn out to be needless, so it adds only a quarter to the work so far.
+    const count = Math.min(togetherMax, 1 + (this.#expanded >> 2));
+    while (parents.length < count && this.size > 0 && this.radius + radius <= weightMax) {
       const step = this.#queue.pop()!;
       if (this.stepTo(step.vertex) === step) parents.push(step);
     }
+    this.#expanded += parents.length;
     const lighter: Step[] = [];
     for (const first of await this.#expander.expand(parents))
       for (

@@ -115,7 +115,8 @@ export class ShardIndexReader implements IndexReader {
     if (build === undefined) return [];
     const { table, lists } = build;
     const visible = table.visibleAt(view.index);
-    if (changes.length === 0) return lists.read(request, (slot) => visible.has(slot));
+    if (changes.length === 0)
+      return lists.read(request, (slot) => visible.isWhole || visible.has(slot));
     const collection = view.catalog.byId(collectionId)!;
     const replaced = new Set(
       changes.map(({ uuid }) => table.findAt(this.#ownerOf(collection, uuid), 0, view.index)),

@@ -63,6 +63,11 @@ export const textSearch: Workload = comparison(
         sql: `SELECT id, body ${matches} ORDER BY id DESC LIMIT 10`,
         runs: common,
       },
+      {
+        what: 'ten best, and the total',
+        sql: `SELECT id, body, count(*) OVER () ${matches} ORDER BY ts_rank(words, q) DESC, id LIMIT 10`,
+        runs: common,
+      },
       { what: 'facets', sql: `SELECT topic, count(*) ${matches} GROUP BY 1`, runs: common },
       {
         what: 'negation',

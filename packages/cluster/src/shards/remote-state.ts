@@ -1,6 +1,6 @@
 import { equalBytes, hasCode, type Awaitable, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
+import { themisError, type Uuid } from '@themisdb/protocol';
 import {
   asksCollectionVersion,
   type EdgeLists,
@@ -135,8 +135,16 @@ export class RemoteState implements ShardSnapshot {
       yield c.decode(chunks.search, chunk);
   }
 
-  async *measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void> {
-    for await (const chunk of this.#stream('measure', { ...this.#on, index, query })) {
+  async *measure(
+    index: number,
+    query: Value,
+    among?: ReadonlySet<Uuid>,
+  ): AsyncGenerator<void, readonly number[], void> {
+    for await (const chunk of this.#stream('measure', {
+      ...this.#on,
+      index,
+      request: { query, among },
+    })) {
       const numbers = c.decode(chunks.measure, chunk);
       if (numbers.length > 0) return numbers;
       yield;

@@ -111,7 +111,7 @@ export interface ShardMethods {
   confirm: [number, void];
   scan: [OnState & { readonly range: ScanArguments }, Page];
   search: [OnState & { readonly index: number; readonly request: SearchRequest }, Page];
-  measure: [OnState & { readonly index: number; readonly query: Value }, Page];
+  measure: [OnState & { readonly index: number; readonly request: SearchRequest }, Page];
   run: [RunArguments, Page];
   next: [number, Page];
   /** Releases snapshots and cursors, by id. */
@@ -275,7 +275,7 @@ export const methods: {
   confirm: [c.count, c.nothing],
   scan: [c.struct({ ...onState, range: scanArguments }), page],
   search: [c.struct({ ...onState, index: c.count, request: searchRequest }), page],
-  measure: [c.struct({ ...onState, index: c.count, query: c.value }), page],
+  measure: [c.struct({ ...onState, index: c.count, request: searchRequest }), page],
   run: [
     c.struct<RunArguments>({
       fragment: c.value,

@@ -233,7 +233,10 @@ export class ShardServer implements ShardService, SnapshotLender {
     measure: (on) =>
       this.#firstPage(
         [on.state],
-        encoded(chunks.measure, progress(this.#state(on).measure(on.index, on.query))),
+        encoded(
+          chunks.measure,
+          progress(this.#state(on).measure(on.index, on.request.query, on.request.among)),
+        ),
       ),
     run: (request, { node }) =>
       this.#firstPage(

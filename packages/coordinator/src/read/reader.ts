@@ -100,15 +100,18 @@ export class DistributedReader implements IndexReader {
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void> {
     const distributed = viewOf(view.snapshot());
     const snapshot = await coverCollection(distributed, index.collectionId);
     const totals: number[] = [];
     const add = (numbers: readonly number[], sign: number): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
-    let open = distributed
-      .holdersOf(snapshot.map, index.collectionId)
-      .map((shard) => snapshot.at(shard).measure(index.id, query));
+    const collection = view.catalog.byId(index.collectionId)!;
+    const holders = distributed.holdersOf(snapshot.map, collection.id);
+    let open = this.#requests(snapshot, collection, holders, { query, among }).map(
+      ([state, part]) => state.measure(index.id, query, part.among),
+    );
     try {
       while (open.length > 0) {
         const steps = await Promise.all(open.map((each) => each.next()));
@@ -120,7 +123,8 @@ export class DistributedReader implements IndexReader {
       if (open.length > 0) await Promise.all(open.map((each) => each.return([])));
     }
     const one = this.#emptyOf(index);
-    for (const { committed, after } of changes) {
+    for (const { uuid, committed, after } of changes) {
+      if (among?.has(uuid) === false) continue;
       if (committed !== undefined) add(one.measureOf!(query, committed), -1);
       if (after !== undefined) add(one.measureOf!(query, after), 1);
     }

@@ -415,10 +415,11 @@ export class AuthorizedTransaction
     collection: CollectionInfo,
     index: IndexInfo,
     query: Value,
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void> {
     return (
-      this.#check(collection, 'r')?.measure(index, query) ??
-      this.inner.measure(entryOf(collection), index, query)
+      this.#check(collection, 'r')?.measure(index, query, among) ??
+      this.inner.measure(entryOf(collection), index, query, among)
     );
   }
 

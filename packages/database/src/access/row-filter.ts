@@ -8,6 +8,7 @@
  */
 import { valueBytes } from '@themisdb/expression';
 import {
+  attribute,
   isThemisError,
   makeObject,
   type Awaitable,
@@ -150,14 +151,17 @@ export class RowFilter {
   }
 
   /** Yields the keys of the rows that the policies for reading allow. */
-  async *#visibleKeys(rows?: readonly ValueObject[]): AsyncIterable<readonly string[]> {
+  async *#visibleKeys(
+    rows?: readonly ValueObject[],
+    size: number = batchRowsMax,
+  ): AsyncIterable<readonly string[]> {
     for await (const { length, vectors } of this.#deps.matches(
       conditionOf(this.#deps, this.#reading, false),
       rows,
     ))
-      for (let from = 0; from < length; from += batchRowsMax)
+      for (let from = 0; from < length; from += size)
         yield Array.from(
-          { length: Math.min(batchRowsMax, length - from) },
+          { length: Math.min(size, length - from) },
           (_, i) => vectors[0]!.at(from + i) as string,
         );
   }
@@ -295,17 +299,29 @@ export class RowFilter {
     return names?.some((name) => derivedAttributes.includes(name)) === true ? undefined : names;
   }
 
-  /** Counts the matches of a search. The planner takes no other figure from the index of a filtered table. */
+  /** A count of matches tests only those. Any other statistic, such as that of a word, is summed over the visible rows. */
   async *measure(
     index: IndexInfo,
-    query: SearchRequest['query'],
+    query: Value,
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void> {
-    let count = 0;
-    for await (const hits of this.search(index, { query, projection: [] })) {
-      count += hits.length;
+    const totals: number[] = [];
+    const add = (numbers: readonly number[]): void =>
+      numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + each));
+    if (attribute(query, 'condition') !== null) {
+      for await (const hits of this.search(index, { query, among, projection: [] })) {
+        add([hits.length]);
+        yield;
+      }
+      return totals;
+    }
+    for await (const keys of this.#visibleKeys(undefined, measuredRowsMax)) {
+      const uuids = keys.map((key) => uuidOfKey(this.#table, key));
+      const visible = new Set(uuids.filter((uuid) => among?.has(uuid) !== false));
+      add(yield* this.#inner.measure(this.#table, index, query, visible));
       yield;
     }
-    return [count];
+    return totals;
   }
 
   count(): Promise<number> {
@@ -500,6 +516,7 @@ async function* kept<Given, Item>(
 }
 
 const batchRowsMax = 256;
+const measuredRowsMax = 2048;
 const keptBytesMax = 2048;
 const admittedMax = 1000;
 const loadBatchBytes = 256 * 1024;

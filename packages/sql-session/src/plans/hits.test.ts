@@ -27,12 +27,12 @@ const queries: Readonly<Record<string, number>> = {
   // One record is the candidate of the trigram index.
   [`SELECT tag, count(*) ${from} OR title ILIKE «'%C4CA%'» GROUP BY 1`]: 1,
   [`SELECT body ${from} OR title ILIKE «'%C4CA%'» ORDER BY ts_rank(words, q), id LIMIT 10`]: 11,
-};
-
-/** Under policies, these fetch records for the statistics of the visible rows, or for their distances. */
-const withoutPolicies: typeof queries = {
   [`SELECT body, count(*) OVER () ${from} ORDER BY bm25(words, q) DESC, id LIMIT 10`]: 10,
   [`SELECT bm25(words, q) ${from} AND id % 20 = «4» ORDER BY 1 DESC LIMIT 10`]: 20,
+};
+
+/** Under policies, these also fetch the hits that fail their filters. */
+const withoutPolicies: typeof queries = {
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' < «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE 1 - (embedding <=> '[1,200]') >= «0.9999» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' > «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
@@ -48,8 +48,8 @@ test.each(byEffort([4], [1, 4]))(
   'a search fetches only the records that it needs, on %i shards',
   (shards) =>
     withSearchedTable(shards, async ({ sql, search, searchAgain, underPolicy }) => {
-      const count = async (limits: typeof queries): Promise<void> => {
-        for (const [query, recordsMax] of Object.entries(limits)) {
+      const count = async (limits: typeof queries, step = 1): Promise<void> => {
+        for (const [query, recordsMax] of Object.entries(limits).filter((_, i) => i % step === 0)) {
           const { recordsFetched, rowsScanned } = await searchAgain(query);
           expect.soft(recordsFetched, query).toBeLessThanOrEqual(recordsMax);
           expect.soft(rowsScanned, query).toBe(0);
@@ -58,7 +58,7 @@ test.each(byEffort([4], [1, 4]))(
       const all = { ...queries, ...withoutPolicies };
       await count(all);
       await underPolicy();
-      await count(queries);
+      await count(queries, byEffort(6, 1));
       await sql.rows('RESET ROLE');
       const inBoth = (...texts: string[]): Promise<unknown> =>
         sql.rows(...texts.flatMap((text) => [text, text.replace('posts', 'plain')]));
@@ -74,6 +74,9 @@ test.each(byEffort([4], [1, 4]))(
         'DELETE FROM posts WHERE id = 9',
       );
       await compare();
+      await sql.rows('SET LOCAL ROLE reader');
+      await search(`SELECT id, bm25(words, q) ${from}`);
+      await sql.rows('RESET ROLE');
       await inBoth(
         'ALTER TABLE posts RENAME tag TO old_tag',
         'ALTER TABLE posts ADD tag int DEFAULT 2',

@@ -381,12 +381,13 @@ interface TransactionReads {
   ): AsyncIterableIterator<readonly SearchHit[]>;
   /**
    * Computes `SegmentIndex.measure` over the snapshot and the transaction's own writes. Yields
-   * periodically, like `search`.
+   * periodically, like `search`. With `among`, only those entities count.
    */
   measure(
     collection: CollectionInfo,
     index: IndexInfo,
     query: Value,
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void>;
   /**
    * Runs a query fragment once on every node that leads a shard; see `Store.fragments`. Returns undefined if the

@@ -289,7 +289,11 @@ export interface ShardSnapshot extends SnapshotHead {
   /** Like `Transaction.edges`, for the collection with this id. */
   edges(collection: number, request: EdgeRequest): Promise<EdgeLists>;
   /** See `Transaction.measure`. */
-  measure(index: number, query: Value): AsyncGenerator<void, readonly number[], void>;
+  measure(
+    index: number,
+    query: Value,
+    among?: ReadonlySet<Uuid>,
+  ): AsyncGenerator<void, readonly number[], void>;
   /** Runs a query fragment on the node that holds this snapshot. */
   run(request: FragmentRequest): AsyncGenerator<FragmentOutput, void>;
   /**

@@ -10,7 +10,7 @@ import {
   type KvRange,
   type ScanOptions,
 } from '@themisdb/kv';
-import { uuidFromBytes } from '@themisdb/protocol';
+import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/catalog';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../contract/adjacency.ts';
@@ -189,11 +189,21 @@ export class StateReader implements ShardSnapshot {
       });
   }
 
-  async *measure(id: number, query: Value): AsyncGenerator<void, readonly number[], void> {
+  async *measure(
+    id: number,
+    query: Value,
+    among?: ReadonlySet<Uuid>,
+  ): AsyncGenerator<void, readonly number[], void> {
     const index = await this.#index(id);
     if (index === undefined) return [];
     const changes = this.#changesOf(index.collectionId);
-    return yield* this.#context.indexReader.measure(this.#pinned.state.view, index, query, changes);
+    return yield* this.#context.indexReader.measure(
+      this.#pinned.state.view,
+      index,
+      query,
+      changes,
+      among,
+    );
   }
 
   async edges(collection: number, request: EdgeRequest): Promise<EdgeLists> {

@@ -1,4 +1,4 @@
-import { uuidFromBytes } from '@themisdb/protocol';
+import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { EntityChange } from '../index/segments/index-reader.ts';
@@ -37,10 +37,11 @@ export async function* measureIndex(
   given: IndexInfo,
   query: Value,
   visible?: VisibleWrites,
+  among?: ReadonlySet<Uuid>,
 ): AsyncGenerator<void, readonly number[], void> {
   const own = await ownWrites(state, collection, visible);
   const index = mustBeUsable(state, given);
-  const measuring = state.context.indexReader.measure(state.view, index, query, own);
+  const measuring = state.context.indexReader.measure(state.view, index, query, own, among);
   let next = await measuring.next();
   for (; next.done !== true; next = await measuring.next()) {
     yield;

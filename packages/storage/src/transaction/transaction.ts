@@ -212,9 +212,10 @@ export class StoreTransaction implements Transaction {
     collection: CollectionInfo,
     index: IndexInfo,
     query: Value,
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void> {
     this.#state.mustBeOpen();
-    return measureIndex(this.#state, collection, index, query, this.snapshot);
+    return measureIndex(this.#state, collection, index, query, this.snapshot, among);
   }
 
   runOnShards(

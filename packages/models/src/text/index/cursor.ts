@@ -1,3 +1,4 @@
+import type { SlotSet } from '@themisdb/storage';
 import { noSlot, PostingCursor } from './posting-list.ts';
 
 /** Iterates over slots (the index's document numbers) in ascending order. */
@@ -157,4 +158,14 @@ export class ExclusionCursor implements Cursor {
     excluded.seek(this.slot);
     return excluded.slot === this.slot;
   }
+}
+
+/** Returns a function that gives the next slot that may be visible. Its calls must have ascending slots. */
+export function successorIn({ few, end }: SlotSet): (slot: number) => number {
+  if (few === undefined) return (slot) => slot + 1;
+  let at = 0;
+  return (slot) => {
+    while (at < few.length && few[at]! <= slot) at++;
+    return few[at] ?? end;
+  };
 }

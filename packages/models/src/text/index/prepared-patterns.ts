@@ -6,6 +6,7 @@ import type { Analyzer } from '../analyzer.ts';
 import { isWanted, type LeafMatcher, type Pattern } from '../leaf.ts';
 import { patternOf } from '../pattern.ts';
 import type { TermTest } from '../term-test.ts';
+import { successorIn } from './cursor.ts';
 import type { InvertedText, TextTotals } from './inverted-text.ts';
 import { leafPostings } from './leaf-source.ts';
 import type { PostingList } from './posting-list.ts';
@@ -114,22 +115,23 @@ export class PreparedPatterns {
   }
 
   *#totalsOf(text: InvertedText, visible: SlotSet, meter: Meter): Reads<TextTotals> {
-    const { at, end, isWhole } = visible;
+    const { at, end, isWhole, few } = visible;
     if (isWhole && text.totals !== undefined) return yield* text.totals();
     const known = this.#totals.get(text);
     const isKnown = known !== undefined && known.end === end && known.at === at;
     if (isKnown && at !== undefined) return known;
     const lengths = yield* text.lengths();
     let [documents, words] = [0, 0];
-    for (let slot = 0; slot < end; slot++) {
-      if ((slot & 0xfff) === 0 && meter.work(1000)) yield;
+    for (let i = 0; i < (few?.length ?? end); i++) {
+      if ((i & 0xfff) === 0 && meter.work(1000)) yield;
+      const slot = few?.[i] ?? i;
       const length = lengths[slot]!;
       if (length === 0 || !(isWhole || visible.has(slot))) continue;
       documents++;
       words += length;
     }
     const totals = { at, end, documents, words };
-    this.#totals.set(text, totals);
+    if (at !== undefined) this.#totals.set(text, totals);
     return totals;
   }
 }
@@ -139,7 +141,8 @@ type Totals = TextTotals & Pick<SlotSet, 'at' | 'end'>;
 function* matchesIn(source: PostingList, visible: SlotSet, meter: Meter): Steps<number> {
   let count = 0;
   const found = source.open();
-  for (; found.slot < visible.end; found.next()) {
+  const after = successorIn(visible);
+  for (; found.slot < visible.end; found.seek(after(found.slot))) {
     if (visible.has(found.slot)) count++;
     if (meter.work(1)) yield;
   }

@@ -12,6 +12,7 @@ import {
   IntersectionCursor,
   intersectionOf,
   MinMatchCursor,
+  successorIn,
   type Cursor,
 } from './cursor.ts';
 import { positioned } from './leaf-source.ts';
@@ -271,16 +272,6 @@ export class TextSearch {
       if (scorer !== undefined) leaves.push({ cursor: sources[i]!.open(), scorer });
     return { boost: term.boost, leaves };
   }
-}
-
-/** Returns a function that gives the next slot that may be visible. Its calls must have ascending slots. */
-function successorIn({ few, end }: SlotSet): (slot: number) => number {
-  if (few === undefined) return (slot) => slot + 1;
-  let at = 0;
-  return (slot) => {
-    while (at < few.length && few[at]! <= slot) at++;
-    return few[at] ?? end;
-  };
 }
 
 /** Returns the patterns of a disjunction, or undefined for any other condition. */

@@ -14,7 +14,6 @@ export const countWordsByIndex: Rule = {
     let changed = false;
     const out = pipeline.map((node) => {
       if (node.type !== 'count' || node.words.length === 0) return node;
-      if (context.statistics.concealed?.has(node.collection.id) === true) return node;
       const words = node.words.map((each) => {
         const index = node.collection.indexes.find(
           ({ type, state, paths, params }) =>

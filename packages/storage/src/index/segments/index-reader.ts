@@ -29,6 +29,7 @@ export interface IndexReader {
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void>;
 }
 

@@ -30,8 +30,9 @@ import {
 } from './merge-hits.ts';
 import { ProjectedRecord } from './projected-record.ts';
 import type { SearchIndexes } from './search-indexes.ts';
+import type { Segment } from './segment.ts';
 import type { SegmentedIndex } from './segmented-index.ts';
-import { without } from './slot-sets.ts';
+import { narrowed, without } from './slot-sets.ts';
 
 /**
  * The interval at which a search yields while its index is loading, so that the caller can check its
@@ -82,17 +83,19 @@ export class ShardIndexReader implements IndexReader {
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
+    among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void> {
     const { searchIndexes } = this.#context;
     if (!searchIndexes.find(index).isLoaded) yield* this.#loading(index);
     const collection = view.catalog.byId(index.collectionId)!;
     const changed = changes.map(({ uuid }) => this.#ownerOf(collection, uuid));
+    const owners = among && Array.from(among, (uuid) => this.#ownerOf(collection, uuid));
     const pin = searchIndexes.find(index).pin(view.index);
     const totals: number[] = [];
     const add = (numbers: readonly number[]): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + each));
     try {
-      for (const step of measureAll(pin.layout, view.index, { query, changed }, add)) {
+      for (const step of measureAll(pin.layout, view.index, { query, changed, owners }, add)) {
         if (step instanceof Promise) await step;
         else yield;
       }
@@ -100,7 +103,8 @@ export class ShardIndexReader implements IndexReader {
       pin.release();
     }
     const { index: any } = pin.layout.memory[0]!;
-    for (const { after } of changes) if (after !== undefined) add(any.measureOf!(query, after));
+    for (const { uuid, after } of changes)
+      if (after !== undefined && among?.has(uuid) !== false) add(any.measureOf!(query, after));
     return totals;
   }
 
@@ -187,8 +191,7 @@ export class ShardIndexReader implements IndexReader {
     const owners = among && Array.from(among, (uuid) => this.#ownerOf(collection, uuid));
     const searches: SegmentSearch[] = [];
     for (const { segment, visible } of withEntities(yield* segmentsAt(layout, view.index))) {
-      const slots = owners && (yield* segment.slotsOf(owners, view.index));
-      const few = slots && Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
+      const few = owners && (yield* sortedSlotsOf(owners, segment, view.index));
       const search = segment.index.search(
         request,
         yield* columns.candidates(segment, visible, few),
@@ -241,11 +244,27 @@ function withEntities(all: readonly VisibleSegment[]): readonly VisibleSegment[]
   return filled.length > 0 ? filled : all.slice(-1);
 }
 
+function* sortedSlotsOf(
+  owners: readonly Uint8Array[],
+  segment: Segment,
+  at: number,
+): Reads<Int32Array> {
+  const slots = yield* segment.slotsOf(owners, at);
+  return Int32Array.from(slots.filter((slot) => slot >= 0)).sort();
+}
+
+interface Measured {
+  readonly query: Value;
+  readonly changed: readonly Uint8Array[];
+  /** Default: all entities. */
+  readonly owners: readonly Uint8Array[] | undefined;
+}
+
 /** Measures each segment, without the entities that the transaction has changed. */
 function* measureAll(
   layout: Layout,
   at: number,
-  { query, changed }: { readonly query: Value; readonly changed: readonly Uint8Array[] },
+  { query, changed, owners }: Measured,
   add: (numbers: readonly number[]) => void,
 ): Reads<void> {
   for (const { segment, visible } of withEntities(yield* segmentsAt(layout, at))) {
@@ -253,7 +272,8 @@ function* measureAll(
     const slots = changed.length === 0 ? [] : yield* segment.slotsOf(changed, at);
     const hidden = slots.filter((slot) => slot >= 0);
     const measured = hidden.length === 0 ? visible : without(visible, new Set(hidden));
-    add(yield* segment.index.measure(query, measured));
+    const few = owners && (yield* sortedSlotsOf(owners, segment, at));
+    add(yield* segment.index.measure(query, few ? narrowed(measured, few) : measured));
   }
 }
 

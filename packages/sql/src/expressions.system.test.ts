@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { toHex } from '@themisdb/base';
+import { Prng, toHex } from '@themisdb/base';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import pg from 'pg';
 import { afterAll, describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import {
   allTypes,
@@ -17,7 +18,7 @@ import {
   type SqlType,
 } from './index.ts';
 import { testContext } from './testing/evaluate.ts';
-import { runScript, scripts } from './testing/expression-scripts.ts';
+import { evaluateHere, runScript, scripts } from './testing/expression-scripts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-sql-'));
 const postgres = await PostgresProcess.create(join(folder, 'pg'), [
@@ -58,6 +59,32 @@ async function evaluate(expression: string, zone: string): Promise<string> {
 describe('compared with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
   test.each(scripts)('the results stored in $name', async ({ path, text }) => {
     await expect(await runScript(text, evaluate)).toMatchFileSnapshot(path);
+  });
+
+  test('the groups of random regular expressions', async () => {
+    const prng = new Prng(1);
+    const some = (most: number, make: () => string): string[] =>
+      Array.from({ length: 1 + prng.below(most) }, make);
+    const quantifiers = ['', '', '', '*', '+', '?', '*?', '+?', '??', '{2}', '{0,2}', '{1,2}?'];
+    const part = (depth: number): string => {
+      if (prng.below(12) === 0)
+        return prng.pick(['^', '$', '\\y', '\\m', '\\M', '(?=a)', '(?<!b)']);
+      const atom =
+        depth > 0 && prng.below(2) === 0
+          ? `${prng.pick(['(', '(', '(?:'])}${some(2, () => sequence(depth - 1)).join('|')})`
+          : prng.pick(['a', 'a', 'b', '.', '\\w', '[^b\\s]']);
+      return atom + prng.pick(quantifiers);
+    };
+    const sequence = (depth: number): string => some(3, () => part(depth)).join('');
+    for (let i = 0; i < byEffort(500, 2_000, 50_000); i++) {
+      const text = some(7, () => prng.pick(['a', 'a', 'ab', 'b', ' ', 'é', '😀'])).join('');
+      const pattern =
+        i % 5 === 0
+          ? `(${sequence(0)})${part(0)}\\1${prng.pick(quantifiers)}`
+          : sequence(1 + (i % 2));
+      const call = `regexp_matches('${text}', '${pattern}', 'g')`;
+      expect.soft(evaluateHere(call, 'UTC'), call).toBe(await evaluate(call, 'UTC'));
+    }
   });
 
   test('the binary forms', async () => {

@@ -327,3 +327,6 @@ SELECT jsonb_array_element('[1, 2]', 1), json_object_field_text('{"a": "b"}', 'a
 SELECT *, pg_stat_get_live_tuples('people'::regclass) >= 0, pg_stat_get_dead_tuples(0) FROM pg_available_extensions() WHERE name = 'plpgsql';
 --> SELECT 1 (name 19, default_version 25, comment 25, ?column? 16, pg_stat_get_dead_tuples 20)
 --> ["plpgsql","1.0","PL/pgSQL procedural language","t","0"]
+SELECT trim_scale(variance(a) * 1e1000) FROM (VALUES (0), (3e-500), (-3e-500), (4e-500 - 1e-16383), (1e-16383 - 4e-500)) v (a);
+--> SELECT 1 (trim_scale 1700)
+--> ["12"]

@@ -8,7 +8,7 @@ import {
   add,
   divide,
   isSpecial,
-  multiply,
+  multiplyExactly,
   scaleOf,
   signOf,
   subtract,
@@ -83,14 +83,14 @@ function defineExactSpreads(library: Library): void {
   for (const [name, lost, isRoot] of spreads) {
     for (const type of ['int2', 'int4', 'int8', 'numeric']) {
       reduce<readonly [sum: Decimal, squares: Decimal]>(library, `${name}(${type}) → numeric`, {
-        lift: ([x]: [Decimal]) => [x, multiply(x, x)],
+        lift: ([x]: [Decimal]) => [x, multiplyExactly(x, x)],
         combine: (a, b) => [add(a[0], b[0]), add(a[1], b[1])],
         finish([sum, squares], count) {
           if (count <= lost) return null;
           if (isSpecial(sum)) return 'NaN';
-          const numerator = subtract(multiply(count, squares), multiply(sum, sum));
+          const numerator = subtract(multiplyExactly(count, squares), multiplyExactly(sum, sum));
           if (signOf(numerator) <= 0) return 0;
-          const variance = divide(numerator, multiply(count, count - lost));
+          const variance = divide(numerator, multiplyExactly(count, count - lost));
           return isRoot ? squareRoot(variance, scaleOf(variance)) : variance;
         },
       });

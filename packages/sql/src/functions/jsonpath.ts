@@ -52,7 +52,7 @@ import { treeOfPath, type JsonPath, type PathNode, type PathStep } from '../type
 import { types } from '../types/registry.ts';
 import { comparatorOf } from './comparison.ts';
 import { parseJsonDateTime } from './parse-datetime.ts';
-import { regexOf } from './patterns.ts';
+import { regexOf } from './compile-regex.ts';
 
 /** The result of the method `datetime()`. */
 class DateTime {
@@ -377,7 +377,8 @@ class Evaluation {
         const regex = regexOf(pattern, flags.replace(/[^iq]/g, '') + lines, this.#context);
         return this.#any(
           this.attempt(() => this.#all(node.operand, place)),
-          (item) => (typeof item === 'string' ? withoutPause(regex.test(item, budget)) : null),
+          (item) =>
+            typeof item === 'string' ? withoutPause(regex(item).test(item, budget)) : null,
         );
       }
       default: {

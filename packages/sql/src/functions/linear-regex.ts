@@ -5,7 +5,7 @@
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import type { Budget } from '../budget.ts';
 import type { CallSteps } from '../contract.ts';
-import type { Regex, Spans } from './backtracking-regex.ts';
+import type { Regex, Spans } from './posix-regex.ts';
 import { findText } from './strings.ts';
 
 interface Instruction {

@@ -1,91 +1,23 @@
 /** LIKE, SIMILAR TO and POSIX regular expressions (manual, section 9.7). Each search has a bounded cost. */
 import { latin1Decode, toHex, type Value } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
-import { budgetOf, elementUnits, spend, utcContext, withoutPause } from '../budget.ts';
+import { budgetOf, elementUnits, spend, withoutPause } from '../budget.ts';
 import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { matchLike, parseLike, type LikePart } from '../like.ts';
 import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
 import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
-import {
-  backtrackingRegex,
-  needsBacktracking,
-  prefersLongestMatch,
-  type Regex,
-  type Spans,
-} from './backtracking-regex.ts';
-import { linearRegex } from './linear-regex.ts';
+import { patternLengthMax, regexOf } from './compile-regex.ts';
+import type { Spans } from './posix-regex.ts';
+import { invalidRegex } from './regex-tree.ts';
 import { joined, lower } from './strings.ts';
 
-const patternLengthMax = 50_000;
-/** The work of compiling a pattern, and that for each of its characters. */
-const compileUnits = { fixed: 20_000, perCharacter: 200 };
-
-const regexes = new LRUCache<string, Regex>({ max: 128 });
 const likes = new LRUCache<string, readonly LikePart[]>({
   max: 256,
   maxSize: 1 << 20,
   sizeCalculation: (_, key) => key.length + 1,
 });
-
-const escapes: Readonly<Record<string, string>> = {
-  y: '\\b',
-  m: '\\b',
-  M: '\\b',
-  Y: '\\B',
-  Z: '\\z',
-  b: '\\x08',
-  B: '\\\\',
-  e: '\\x1b',
-};
-
-/** Compiles a regular expression of PostgreSQL's syntax, for RE2 if that supports it. */
-export function regexOf(pattern: string, flags: string, context: SqlContext): Regex {
-  if (pattern.length + flags.length > patternLengthMax) throw tooComplex();
-  const key = `${flags.length} ${flags}${pattern}`;
-  let regex = regexes.get(key);
-  if (regex !== undefined) return regex;
-  spend(context, compileUnits.fixed + compileUnits.perCharacter * pattern.length);
-  regexes.set(key, (regex = compileRegex(pattern, flags)));
-  return regex;
-}
-
-function tooComplex(): Error {
-  return sqlError('2201B', 'invalid regular expression: it is malformed or too complex');
-}
-
-function compileRegex(pattern: string, flags: string): Regex {
-  const invalid = /[^cgimnpqstwx]/.exec(flags);
-  if (invalid !== null)
-    throw invalidParameter(`invalid regular expression option: "${invalid[0]}"`);
-  const spaceless = flags.includes('x')
-    ? pattern.replace(/(\\[^]|\[[^\]]*\]?)|\s+|#.*/g, '$1')
-    : pattern;
-  const ignoresCase = flags.lastIndexOf('i') > flags.lastIndexOf('c');
-  const isMultiline = /[nmw]/.test(flags);
-  if (!flags.includes('q') && needsBacktracking(spaceless))
-    return backtrackingRegex(spaceless, {
-      ignoresCase,
-      isMultiline,
-      compileAtom(atom) {
-        const regex = compileRegex(atom, flags.replaceAll('x', ''));
-        return { test: (character) => withoutPause(regex.test(character, budgetOf(utcContext))) };
-      },
-    });
-  const source = flags.includes('q')
-    ? pattern.replace(/[^\w\x80-\uffff]/g, '\\$&')
-    : spaceless.replace(
-        /\\(?:u([0-9a-fA-F]{4})|([^]))/g,
-        (whole, code?: string, letter?: string) =>
-          code === undefined ? (escapes[letter!] ?? whole) : `\\x{${code}}`,
-      );
-  const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${isMultiline ? '(?m)' : ''}`;
-  const isLongest = flags.includes('q') || prefersLongestMatch(spaceless);
-  const regex = linearRegex(modes + source, ignoresCase, isLongest);
-  if (regex === undefined) throw tooComplex();
-  return regex;
-}
 
 function like(text: string, pattern: string, context: SqlContext): boolean {
   let parts = likes.get(pattern);
@@ -119,7 +51,7 @@ function likeEscape(pattern: string, escape: string): string {
 /** Translates the pattern of SIMILAR TO to a regular expression. */
 function similarToRegex(pattern: string, escape = '\\'): string {
   checkEscape(escape);
-  if (pattern.length > patternLengthMax) throw tooComplex();
+  if (pattern.length > patternLengthMax) throw invalidRegex();
   const separators = ['){1,1}?(', '){1,1}(?:'];
   const replaced = new Map([
     ['%', '.*'],
@@ -136,12 +68,6 @@ function similarToRegex(pattern: string, escape = '\\'): string {
         throw sqlError(
           '2200C',
           'SQL regular expression may not contain more than two escape-double-quote separators',
-        );
-      // The part before the first separator must match as little as possible.
-      if (separators.length === 2)
-        result = result.replace(
-          /(\\[^]|\[[^\]]*\]?)|[*+]\??/g,
-          (whole, kept?: string) => kept ?? `${whole[0]}?`,
         );
       result += separators.shift()!;
     } else if (isEscaped) result += `\\${character}`;
@@ -171,7 +97,7 @@ function* eachMatch(
 ): CallSteps<Spans | undefined> {
   if (start < 1) throw invalidParameter(`invalid value for parameter "start": ${start}`);
   if (start > 1 && start > characterCount(text) + 1) return undefined;
-  const regex = regexOf(pattern, flags, context);
+  const regex = regexOf(pattern, flags, context)(text);
   for (let at = sliceCharacters(text, 0, start - 1).length; ;) {
     const match = yield* regex.find(text, at, budgetOf(context));
     if (match === undefined || visit(match) === true) return match;
@@ -307,10 +233,11 @@ function defineRegexes(library: Library): void {
         `${symbol}(${type}, text) → bool`,
         function* ([text, pattern], context) {
           return (
-            (yield* regexOf(pattern, symbol.endsWith('*') ? 'i' : '', context).test(
-              text,
-              budgetOf(context),
-            )) !== symbol.startsWith('!')
+            (yield* regexOf(
+              pattern,
+              symbol.endsWith('*') ? 'i' : '',
+              context,
+            )(text).test(text, budgetOf(context))) !== symbol.startsWith('!')
           );
         },
       );

@@ -1,6 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isThemisError } from '@themisdb/base';
 import { withResults } from '@themisdb/testing/stored-results';
+import { loadSqlParser, sqlstateOf, types } from '../index.ts';
+import { Evaluator, testContext } from './evaluate.ts';
 
 const folder = join(import.meta.dirname, '../testdata');
 export const scripts: readonly { name: string; path: string; text: string }[] = readdirSync(
@@ -25,4 +28,20 @@ export async function runScript(
     });
   }
   return text;
+}
+
+const parser = await loadSqlParser();
+
+export function evaluateHere(expression: string, zone: string): string {
+  const context = testContext(zone);
+  try {
+    const { type, values } = new Evaluator(context).select(
+      parser.parse(`select ${expression}`)[0]!.tree,
+    );
+    const texts = values.map((value) => (value === null ? null : type.output(value, context)));
+    return `${(type === types.unknown ? types.text : type).oid} ${JSON.stringify(texts)}`;
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    return `error ${sqlstateOf(error)}`;
+  }
 }

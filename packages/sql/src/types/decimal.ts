@@ -167,12 +167,17 @@ export function subtract(a: Decimal, b: Decimal): Decimal {
 }
 
 export function multiply(a: Decimal, b: Decimal): Decimal {
+  const product = multiplyExactly(a, b);
+  return scaleOf(product) > scaleMax ? round(product, scaleMax) : product;
+}
+
+/** For intermediate results, which may have more decimal places than a `numeric`. */
+export function multiplyExactly(a: Decimal, b: Decimal): Decimal {
   const scale = scaleOf(a) + scaleOf(b);
   const units = smallUnits(a) * smallUnits(b);
   if (isSafeInteger(units) && scale <= scaleMax) return small(units, scale);
   if (isSpecial(a) || isSpecial(b)) return String(standIn(a) * standIn(b));
-  const product = pack(unpack(a).units * unpack(b).units, scale);
-  return scale > scaleMax ? round(product, scaleMax) : product;
+  return pack(unpack(a).units * unpack(b).units, scale);
 }
 
 export function quotient(dividend: bigint, divisor: bigint, rounding: Rounding): bigint {

@@ -1,17 +1,12 @@
 import { expect, test } from 'vitest';
 import { budgetOf, utcContext, withoutPause } from '../budget.ts';
-import { backtrackingRegex } from './backtracking-regex.ts';
+import { regexOf } from './compile-regex.ts';
 
-const compile = (pattern: string) =>
-  backtrackingRegex(pattern, {
-    ignoresCase: false,
-    isMultiline: false,
-    compileAtom: (atom) => ({ test: (character) => character === atom }),
-  });
+const compile = (pattern: string) => regexOf(pattern, '', utcContext)('');
 
 test('a search that would take exponential time fails', () => {
   expect(() =>
-    withoutPause(compile('^(a*)*\\1b').test('a'.repeat(40), budgetOf(utcContext))),
+    withoutPause(compile('^(.)(?:\\1*)*$').test(`${'a'.repeat(40)}b`, budgetOf(utcContext))),
   ).toThrow('too much work');
 });
 

@@ -1,0 +1,138 @@
+/** Compiles PostgreSQL's regular expressions: for RE2 where that gives the same results, because it is faster. */
+import { LRUCache } from 'lru-cache';
+import { budgetOf, spend, utcContext, withoutPause } from '../budget.ts';
+import type { SqlContext } from '../contract.ts';
+import { invalidParameter } from '../types/define.ts';
+import { linearRegex } from './linear-regex.ts';
+import { posixRegex, type CharacterTest, type Regex } from './posix-regex.ts';
+import { invalidRegex, RegexTree } from './regex-tree.ts';
+
+export const patternLengthMax = 50_000;
+/** The work of compiling a pattern, and that for each of its characters. */
+const compileUnits = { fixed: 20_000, perCharacter: 200 };
+
+/** Chooses the matcher for a text. */
+type Compiled = (text: string) => Regex;
+
+const regexes = new LRUCache<string, Compiled>({ max: 128 });
+
+const escapes: Readonly<Record<string, string>> = {
+  y: '\\b',
+  Y: '\\B',
+  Z: '\\z',
+  b: '\\x08',
+  B: '\\\\',
+  e: '\\x1b',
+};
+
+/** The characters that RE2 has in none of its classes. */
+const unclassified = /[\v\x80-\uffff]/;
+const letter = /[\p{Alphabetic}\p{Nd}]/u;
+const space = /(?![\x85\xa0\u2007\u202f])\p{White_Space}/u;
+const matching = (pattern: RegExp) => (character: string) => pattern.test(character);
+const isVisible = (character: string): boolean =>
+  !space.test(character) && !/[\p{Cc}\p{Cn}]/u.test(character);
+
+/** Which of those characters belong to each class in a UTF-8 locale of glibc. */
+const classes: ReadonlyMap<string, (character: string) => boolean> = new Map([
+  ['\\w', matching(letter)],
+  ['\\W', (character) => !letter.test(character)],
+  ['\\s', matching(space)],
+  ['\\S', (character) => !space.test(character)],
+  ['[:alpha:]', matching(letter)],
+  ['[:alnum:]', matching(letter)],
+  ['[:word:]', matching(letter)],
+  ['[:upper:]', matching(/[\p{Uppercase}\p{Lt}]/u)],
+  ['[:lower:]', matching(/\p{Lowercase}/u)],
+  ['[:space:]', matching(space)],
+  ['[:cntrl:]', matching(/\p{Cc}/u)],
+  ['[:print:]', matching(/[^\p{Cc}\p{Cn}\p{Zl}\p{Zp}]/u)],
+  ['[:graph:]', isVisible],
+  ['[:punct:]', (character) => isVisible(character) && !letter.test(character)],
+]);
+
+/** @throws 2201B */
+export function regexOf(pattern: string, flags: string, context: SqlContext): Compiled {
+  if (pattern.length + flags.length > patternLengthMax) throw invalidRegex();
+  const key = `${flags.length} ${flags}${pattern}`;
+  let regex = regexes.get(key);
+  if (regex !== undefined) return regex;
+  spend(context, compileUnits.fixed + compileUnits.perCharacter * pattern.length);
+  const [prefix = '', embedded = ''] = flags.includes('q')
+    ? []
+    : (/^\(\?([cimnpqstwx]+)\)/.exec(pattern) ?? []);
+  regex = compile(pattern.slice(prefix.length), flags + embedded);
+  regexes.set(key, regex);
+  return regex;
+}
+
+const ignoresCase = (flags: string): boolean => flags.lastIndexOf('i') > flags.lastIndexOf('c');
+const isMultiline = (flags: string): boolean => /[nmw]/.test(flags);
+
+function compile(written: string, flags: string): Compiled {
+  const invalid = /[^cgimnpqstwx]/.exec(flags);
+  if (invalid !== null)
+    throw invalidParameter(`invalid regular expression option: "${invalid[0]}"`);
+  let pattern = written;
+  if (flags.includes('q')) pattern = written.replace(/[^\w\x80-\uffff]/g, '\\$&');
+  else if (flags.includes('x')) pattern = written.replace(/(\\[^]|\[[^\]]*\]?)|\s+|#.*/g, '$1');
+  const tree = new RegexTree(pattern);
+  let built: Regex | undefined;
+  const general = (): Regex =>
+    (built ??= posixRegex(tree, {
+      ignoresCase: ignoresCase(flags),
+      isMultiline: isMultiline(flags),
+      compileCharacter: (source) => characterTest(source, flags),
+    }));
+  if (tree.isExtended) return general;
+  const linear = forRe2(pattern, flags, tree.root.preference !== 'shortest');
+  // RE2 decides one quantifier or alternative after the other. Only in a flat pattern is that best for every group too.
+  const hasSameGroups = tree.groupCount === 0 || (tree.isFlat && !tree.root.isMixed);
+  const usual: Regex = hasSameGroups
+    ? linear
+    : { ...linear, find: (...search) => general().find(...search) };
+  const hasClasses = /\\[wsy]|\[:/i.test(pattern);
+  return (text) => (hasClasses && unclassified.test(text) ? general() : usual);
+}
+
+function forRe2(pattern: string, flags: string, isLongest = true): Regex {
+  const source = pattern.replace(
+    /\\(?:u([0-9a-fA-F]{4})|([^]))/g,
+    (whole, code?: string, name?: string) =>
+      code === undefined ? (escapes[name!] ?? whole) : `\\x{${code}}`,
+  );
+  const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${isMultiline(flags) ? '(?m)' : ''}`;
+  const regex = linearRegex(modes + source, ignoresCase(flags), isLongest);
+  if (regex === undefined) throw invalidRegex();
+  return regex;
+}
+
+function characterTest(source: string, flags: string): CharacterTest {
+  const named: ((character: string) => boolean)[] = [];
+  // `\d` holds the place of a class, because it matches no unclassified character.
+  const listed = source.replace(/\\[^]|(?!^)\[:\w+:\]/g, (name) => {
+    const test = classes.get(ignoresCase(flags) ? name.replace(/upper|lower/, 'alpha') : name);
+    if (test === undefined) return name;
+    named.push(test);
+    return '\\d';
+  });
+  const whole = forRe2(source, flags);
+  const withoutClasses = named.length === 0 ? whole : forRe2(listed, flags);
+  const matches = (character: string): boolean => {
+    const isUnclassified = unclassified.test(character);
+    if (isUnclassified && named.some((test) => test(character))) return !source.startsWith('[^');
+    return withoutPause(
+      (isUnclassified ? withoutClasses : whole).test(character, budgetOf(utcContext)),
+    );
+  };
+  const known = new Map<number, boolean>();
+  return (code) => {
+    let result = known.get(code);
+    if (result === undefined) {
+      if (known.size >= 512) known.clear();
+      result = matches(String.fromCodePoint(code));
+      known.set(code, result);
+    }
+    return result;
+  };
+}

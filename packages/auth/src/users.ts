@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { retentionNowMs, type Clock } from '@themisdb/base';
+import { isThemisError, retentionNowMs, type Clock } from '@themisdb/base';
 import {
   allNamespaces,
   anonymous,
@@ -14,6 +14,7 @@ import {
   systemNamespace,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import type { Transaction } from '@themisdb/storage';
 import type { Authenticator } from './authenticator.ts';
 import { unauthenticated } from './methods/method.ts';
 import type { AuthState } from './state/auth-state.ts';
@@ -203,29 +204,36 @@ export class Users {
   }
 
   /** See `RoleDirectory.change`. */
-  changeRoles({ principal, namespace }: Owner, edit: RoleEdit): Promise<void> {
+  async changeRoles(
+    { principal, namespace }: Owner,
+    edit: RoleEdit,
+    transaction: Transaction,
+  ): Promise<() => Promise<void>> {
     this.#state.store.mustOwnUsers();
-    return this.#changeFor(
-      { principal, namespace, permission: 'access:manage' },
-      async (change) => {
-        const { sqlRoles: before, isOpen, nextUserOid } = change.snapshot();
-        const after = new Map(before);
-        edit(after, nextUserOid);
-        for (const name of new Set([...before.keys(), ...after.keys()])) {
-          const role = after.get(name);
-          if (role === before.get(name)) continue;
-          // A role that was dropped and created again keeps no password, grant or key.
-          const old = change.user(name)?.oid === role?.oid ? change.user(name) : undefined;
-          if (role === undefined) await change.remove(mustUser(change, name));
-          else await change.put(await this.#recordOf(role, old, isOpen));
-          if (old === undefined || role!.password !== undefined)
-            await removeTokens(
-              change,
-              (token) => token.user === name && (old === undefined || token.kind !== 'key'),
-            );
-        }
-      },
-    );
+    await this.#state.store.changeWithin(transaction, async (change) => {
+      mustStillBeAllowed(change, { principal, namespace, permission: 'access:manage' });
+      const { sqlRoles: before, isOpen, nextUserOid } = change.snapshot();
+      const after = new Map(before);
+      edit(after, nextUserOid);
+      for (const name of new Set([...before.keys(), ...after.keys()])) {
+        const role = after.get(name);
+        if (role === before.get(name)) continue;
+        // A role that was dropped and created again keeps no password, grant or key.
+        const old = change.user(name)?.oid === role?.oid ? change.user(name) : undefined;
+        if (role === undefined) await change.remove(mustUser(change, name));
+        else await change.put(await this.#recordOf(role, old, isOpen));
+        if (old === undefined || role!.password !== undefined)
+          await removeTokens(
+            change,
+            (token) => token.user === name && (old === undefined || token.kind !== 'key'),
+          );
+      }
+    });
+    return () =>
+      this.#state.catchUp().catch((error: unknown) => {
+        // The commit stands, and a later poll finds it.
+        if (!isThemisError(error)) throw error;
+      });
   }
 
   async #recordOf(

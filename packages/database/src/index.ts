@@ -144,7 +144,7 @@ export { LiveQueries } from './live/live-queries.ts';
 export { rowsOfResult } from './live/live-query.ts';
 export { LiveStream, type LiveEvent } from './live/live-stream.ts';
 export { isLiveSql, querySource, rowTexts, type LiveSource } from './live/sources.ts';
-export { ensureSystemCollection } from './collections/system-collection.ts';
+export { ensureSystemCollection, systemCollectionIn } from './collections/system-collection.ts';
 export { encryptedIndex } from './encryption/encrypted-index.ts';
 export { attributesOfField } from './lookup/check-expressions.ts';
 export {

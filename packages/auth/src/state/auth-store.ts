@@ -1,8 +1,8 @@
 import { objectFrom, type ValueObject } from '@themisdb/base';
 import {
-  makeDatabase,
+  ensureSystemCollection,
+  systemCollectionIn,
   systemNamespace,
-  type Database,
   type OpenDatabase,
 } from '@themisdb/database';
 import { parseJson, themisError } from '@themisdb/protocol';
@@ -47,7 +47,6 @@ export interface AuthChange {
 export class AuthStore {
   readonly #open: OpenDatabase;
   #lastChange: Timestamp = 0n;
-  readonly #database: Database;
   readonly #isSecured: boolean;
   /** A document that every change rewrites, so that other nodes can detect changes with one point read. */
   readonly #versionKey = homeKey('version');
@@ -59,7 +58,6 @@ export class AuthStore {
   constructor(open: OpenDatabase, isSecured: boolean) {
     this.#open = open;
     this.#isSecured = isSecured;
-    this.#database = makeDatabase(open, systemNamespace);
   }
 
   /** The ID of the collection; undefined until the first change creates it. */
@@ -119,44 +117,57 @@ export class AuthStore {
    * @throws LAST_ADMIN if the change would leave no administrator who can manage users.
    */
   async change<Result>(work: (change: AuthChange) => Promise<Result>): Promise<Result> {
-    await this.#database.createCollection({ name: collectionName }, { ifNotExists: true });
-    const committed = await runTransaction(this.#open.store, {}, async (transaction) => {
-      const records = await this.#stored(transaction);
-      const after = new Map(records.map((record) => [keyOf(record), record]));
-      const collection = transaction.catalog.find(systemNamespace, collectionName)!;
-      const put = async (record: AuthRecord): Promise<unknown> =>
-        transaction.put(
-          collection,
-          parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject,
-        );
-      const result = await work({
-        user: (name) => records.filter(isUser).find((user) => user.name === name),
-        users: () => records.filter(isUser),
-        tokens: () => records.filter(isToken),
-        roles: () => records.filter(isRole),
-        isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
-        snapshot: () => this.#snapshotOf(records),
-        hasSecret: after.has('secret'),
-        async put(record) {
-          after.set(keyOf(record), record);
-          await put(record);
-        },
-        async remove(record) {
-          if (after.delete(keyOf(record)))
-            await transaction.remove(collection, homeKey(keyOf(record)));
-        },
-      });
-      if (records.some((each) => isUser(each) && !after.has(keyOf(each))))
-        await put({ type: 'counter', nextUserOid: this.#snapshotOf(records).nextUserOid });
-      const staysOpen = [...records, ...after.values()].every(
-        (each) => each.type === 'counter' || (isUser(each) && each.leavesOpen),
-      );
-      if (!this.#isSecured && !staysOpen) mustHaveAdmin([...after.values()]);
-      await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
-      return result;
-    });
+    await this.#mustExist();
+    const committed = await runTransaction(this.#open.store, {}, (transaction) =>
+      this.changeWithin(transaction, work),
+    );
     if (committed.timestamp > this.#lastChange) this.#lastChange = committed.timestamp;
     return committed.result;
+  }
+
+  #mustExist(): Promise<void> {
+    return ensureSystemCollection(this.#open, { name: collectionName });
+  }
+
+  /** Like `change`, in the caller's transaction. All changes write one document, so they are serial at any isolation level. */
+  async changeWithin<Result>(
+    transaction: Transaction,
+    work: (change: AuthChange) => Promise<Result>,
+  ): Promise<Result> {
+    await this.#mustExist();
+    const collection = systemCollectionIn(transaction, collectionName);
+    const records = await this.#stored(transaction);
+    const after = new Map(records.map((record) => [keyOf(record), record]));
+    const put = async (record: AuthRecord): Promise<unknown> =>
+      transaction.put(
+        collection,
+        parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject,
+      );
+    const result = await work({
+      user: (name) => records.filter(isUser).find((user) => user.name === name),
+      users: () => records.filter(isUser),
+      tokens: () => records.filter(isToken),
+      roles: () => records.filter(isRole),
+      isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
+      snapshot: () => this.#snapshotOf(records),
+      hasSecret: after.has('secret'),
+      async put(record) {
+        after.set(keyOf(record), record);
+        await put(record);
+      },
+      async remove(record) {
+        if (after.delete(keyOf(record)))
+          await transaction.remove(collection, homeKey(keyOf(record)));
+      },
+    });
+    if (records.some((each) => isUser(each) && !after.has(keyOf(each))))
+      await put({ type: 'counter', nextUserOid: this.#snapshotOf(records).nextUserOid });
+    const staysOpen = [...records, ...after.values()].every(
+      (each) => each.type === 'counter' || (isUser(each) && each.leavesOpen),
+    );
+    if (!this.#isSecured && !staysOpen) mustHaveAdmin([...after.values()]);
+    await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
+    return result;
   }
 
   async #stored(transaction: Transaction): Promise<AuthRecord[]> {

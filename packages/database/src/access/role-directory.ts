@@ -1,5 +1,6 @@
 import { unsupported } from '@themisdb/sql';
 import { oidRanges } from '@themisdb/catalog';
+import type { Transaction } from '@themisdb/storage';
 import type { Authorizer } from './permission.ts';
 import type { Owner } from './principal.ts';
 
@@ -41,8 +42,11 @@ export interface RoleDirectory {
   readonly isWithinLimits: Authorizer;
   /** Resolves when `roles` has the changes that other nodes have made. */
   catchUp(): Promise<void>;
-  /** Changes roles atomically. The caller needs `access:manage`. */
-  change(caller: Owner, edit: RoleEdit): Promise<void>;
+  /**
+   * Changes roles as part of a transaction. The caller needs `access:manage`.
+   * @returns The function to call after the commit. It resolves when `roles` has the change.
+   */
+  change(caller: Owner, edit: RoleEdit, transaction: Transaction): Promise<() => Promise<void>>;
 }
 
 const none: SqlRoles = new Map();

@@ -1,7 +1,7 @@
 import { hasCode } from '@themisdb/base';
-import { systemNamespace } from '@themisdb/protocol';
-import type { CollectionSpec, IndexSpec } from '@themisdb/catalog';
-import { runSchemaChange } from '@themisdb/storage';
+import { systemNamespace, themisError } from '@themisdb/protocol';
+import type { CollectionInfo, CollectionSpec, IndexSpec } from '@themisdb/catalog';
+import { runSchemaChange, type Transaction } from '@themisdb/storage';
 import type { OpenDatabase } from '../session/open-database.ts';
 
 /** Creates a collection in the system namespace when it is first needed. Any node may call this. */
@@ -24,4 +24,14 @@ export async function ensureSystemCollection(
     if (!hasCode(error, 'COLLECTION_EXISTS')) throw error;
   }
   await database.store.syncCatalog();
+}
+
+/** Finds such a collection, which can be newer than the transaction. @throws WRITE_CONFLICT */
+export function systemCollectionIn(transaction: Transaction, name: string): CollectionInfo {
+  if (transaction.catalog.find(systemNamespace, name) === undefined) transaction.refreshCatalog();
+  const collection = transaction.catalog.find(systemNamespace, name);
+  if (collection !== undefined) return collection;
+  throw themisError('WRITE_CONFLICT', {
+    message: 'the catalog was changed during the transaction; run it again',
+  });
 }

@@ -35,11 +35,14 @@ export function rolesInMemory(): RoleDirectory {
     isWithinLimits: () => true,
     catchUp: () => Promise.resolve(),
     change(_, edit) {
-      const next = new Map(roles);
-      edit(next, oidMin);
-      oidMin = nextRoleOid(next.values(), oidMin);
-      roles = next;
-      return Promise.resolve();
+      edit(new Map(roles), oidMin);
+      return Promise.resolve(() => {
+        const next = new Map(roles);
+        edit(next, oidMin);
+        oidMin = nextRoleOid(next.values(), oidMin);
+        roles = next;
+        return Promise.resolve();
+      });
     },
   };
 }

@@ -24,8 +24,8 @@ export function withRoles(data: NodeData): { database: OpenDatabase; access: Aut
       isWithinLimits: (principal, request) =>
         access.snapshot.isWithinLimits(trusted(principal), request),
       catchUp: () => access.refresh(),
-      change: (caller, edit) =>
-        users.changeRoles({ ...caller, principal: trusted(caller.principal) }, edit),
+      change: (caller, ...change) =>
+        users.changeRoles({ ...caller, principal: trusted(caller.principal) }, ...change),
     },
   });
   const access: AuthState = new AuthState({

@@ -576,7 +576,7 @@ function makeServices(
       oidMin: () => access.snapshot.nextUserOid,
       isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
       catchUp: () => access.catchUp(),
-      change: (caller, edit) => users.changeRoles(caller, edit),
+      change: (...change) => users.changeRoles(...change),
     },
   });
   const access = new AuthState({

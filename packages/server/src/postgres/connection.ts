@@ -41,8 +41,13 @@ import type { Batch, PostgresHost, SqlServices } from './host.ts';
 const flushBytes = 32_768;
 const sliceMs = 5;
 const congestedMs = 20;
+const dismissalMs = 1000;
 const credentialExpired = (): Error =>
   sqlError('28000', 'the credential of this connection has expired');
+const credentialEnded = (): Error =>
+  sqlError('28000', 'the credential of this connection was changed or revoked', {
+    hint: 'Connect again with a current password or key.',
+  });
 const noTurn = (): void => undefined;
 const knownTypes = 'QPBDECSHXFdcf';
 
@@ -95,6 +100,8 @@ export class Connection implements Batch<SqlServices> {
   #batchStatus = 200;
   /** The error for a message that was cancelled while it waited for its turn. */
   #refusal: Error | undefined;
+  /** The error that ends the connection after this batch. */
+  #dismissal: Error | undefined;
   /** The text to which the position of an error refers. */
   #source: string | undefined;
 
@@ -479,7 +486,8 @@ export class Connection implements Batch<SqlServices> {
     if (this.session.status === 'I')
       while (this.session.listener.hasQueued) this.#writeNotifications();
     this.#wire.out.readyForQuery(this.session.status);
-    if (stopping.aborted) this.terminateIfIdle(shuttingDown());
+    if (this.#dismissal !== undefined) this.terminate(this.#dismissal);
+    else if (stopping.aborted) this.terminateIfIdle(shuttingDown());
     return this.#wire.flush();
   }
 
@@ -520,13 +528,25 @@ export class Connection implements Batch<SqlServices> {
   reauthorize(isAllowed: Authorizer, mayContinue: Authorizer): void {
     const { principal, namespace, session } = this;
     const request = { permission: 'query:run', namespace } as const;
-    if (!isAllowed(principal, request)) return this.terminate(denial(principal, request));
+    if (!isAllowed(principal, request)) {
+      const hasEnded =
+        principal.type !== 'unrestricted' &&
+        !this.services.database.privileges.isWithinLimits(principal, request);
+      return this.#dismiss(hasEnded ? credentialEnded() : denial(principal, request));
+    }
     const revoked = (): Error =>
       sqlError('42501', 'a permission was revoked while the transaction was running');
     if (!mayContinue(principal, request)) session.cancelAll(revoked());
     const use = { permission: 'transaction:use', namespace } as const;
     if (session.block.hasBegun && !(isAllowed(principal, use) && mayContinue(principal, use)))
       session.abort(revoked());
+  }
+
+  /** Ends the connection, but lets a running commit report its outcome first: it may be the one that changes the password. */
+  #dismiss(reason: Error): void {
+    if (this.session.block.state !== 'committing') return this.terminate(reason);
+    this.#dismissal = reason;
+    this.#wire.boundary.after(dismissalMs, () => this.terminate(reason));
   }
 
   terminateIfIdle(error: Error): void {

@@ -109,7 +109,7 @@ test('a new password ends the connections that used the old one', async () => {
   const client = await connectSql(server.running.port, { ssl, user: 'dora', password });
   const ended = new Promise((resolve) => client.once('error', resolve));
   await admin.send('PATCH', '/api/admin/users/dora', { json: { password: `${password} staple` } });
-  expect(await ended).toMatchObject({ code: '42501', severity: 'FATAL' });
+  expect(await ended).toMatchObject({ code: '28000', severity: 'FATAL' });
   expect(await login({ user: 'dora', password: `${password} staple` })).toBe('ok');
 });
 

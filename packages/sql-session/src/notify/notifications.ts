@@ -20,10 +20,11 @@ import {
   mustBeAllowed,
   type OpenDatabase,
   type Session,
+  systemCollectionIn,
   systemNamespace,
   withoutAuthorization,
 } from '@themisdb/database';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import type { Uuid } from '@themisdb/protocol';
 import { tokenOfShardKey } from '@themisdb/sharding';
 import { sqlError } from '@themisdb/sql';
 import {
@@ -118,15 +119,9 @@ export class Notifications {
     if (given?.readOnly !== false)
       throw sqlError('25006', 'cannot execute NOTIFY in a read-only transaction');
     const transaction = withoutAuthorization(given);
-    if (transaction.catalog.find(systemNamespace, collectionName) === undefined) {
+    if (transaction.catalog.find(systemNamespace, collectionName) === undefined)
       await caller.wait(this.#mustExist());
-      transaction.refreshCatalog();
-    }
-    const collection = transaction.catalog.find(systemNamespace, collectionName);
-    if (collection === undefined)
-      throw themisError('WRITE_CONFLICT', {
-        message: 'the catalog was changed during the transaction; run it again',
-      });
+    const collection = systemCollectionIn(transaction, collectionName);
     const { env, store } = this.#database;
     const sentMs = Math.floor(env.clock.nowMs());
     const confined =

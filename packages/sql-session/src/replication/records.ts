@@ -2,13 +2,13 @@
 import { objectFrom } from '@themisdb/base';
 import {
   ensureSystemCollection,
+  systemCollectionIn,
   withoutAuthorization,
   type OpenDatabase,
 } from '@themisdb/database';
-import { systemNamespace, themisError } from '@themisdb/protocol';
+import { systemNamespace } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { runTransaction, type StoredRecord, type Transaction } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
 
 export interface Slot {
   readonly name: string;
@@ -98,7 +98,7 @@ export async function changeRecord<Kind extends keyof Kinds>(
 ): Promise<Kinds[Kind] | undefined> {
   await ensureSystemCollection(database, { name });
   const work = async (transaction: Transaction): Promise<Kinds[Kind] | undefined> => {
-    const [collection, _key] = [collectionIn(transaction), `${kind}-${id}`];
+    const [collection, _key] = [systemCollectionIn(transaction, name), `${kind}-${id}`];
     const uuid = uuidOfKey(collection, _key);
     const stored = await transaction.get(collection, uuid);
     const before = stored && (valueOf(stored) as Kinds[Kind]);
@@ -112,13 +112,4 @@ export async function changeRecord<Kind extends keyof Kinds>(
   return given === undefined
     ? (await runTransaction(database.store, {}, work)).result
     : await work(withoutAuthorization(given));
-}
-
-function collectionIn(transaction: Transaction): CollectionInfo {
-  if (transaction.catalog.find(systemNamespace, name) === undefined) transaction.refreshCatalog();
-  const collection = transaction.catalog.find(systemNamespace, name);
-  if (collection !== undefined) return collection;
-  throw themisError('WRITE_CONFLICT', {
-    message: 'the catalog was changed during the transaction; run it again',
-  });
 }

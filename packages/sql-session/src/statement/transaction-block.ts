@@ -506,8 +506,11 @@ export class TransactionBlock implements ConstraintModes {
       statement,
     }));
     await owner.audited([...erased, ...granted], async () => {
-      if (roles.hasEdits) await roles.publish();
+      const applyRoles = roles.hasEdits
+        ? await this.run(() => roles.publish(transaction))
+        : undefined;
       await this.#send(transaction);
+      await applyRoles?.();
     });
   }
 

@@ -18,6 +18,7 @@ import {
   type SqlRoles,
 } from '@themisdb/database';
 import { sqlError, type pg } from '@themisdb/sql';
+import type { Transaction } from '@themisdb/storage';
 import type { SettingsGuard, SqlSettings } from '../settings/settings.ts';
 import { optionPair } from './databases.ts';
 import { oidOfName, ownerOid } from './names/oids.ts';
@@ -347,14 +348,15 @@ export class SessionRoles implements SettingsGuard {
     return this.#pending !== undefined;
   }
 
-  /** Stores the changes, just before the commit. They are applied again, because other sessions may have changed the roles. */
-  publish(): Promise<void> {
+  /** See `RoleDirectory.change`. The edits are applied again, because other sessions may have changed the roles. */
+  publish(transaction: Transaction): Promise<() => Promise<void>> {
     const [{ edits }, login] = [this.#pending!, this.#login];
     return this.#shared.directory.change(
       { principal: 'login' in login ? login.login : login, namespace: this.#namespace },
       (roles, oidMin) => {
         for (const edit of edits) edit(roles, oidMin);
       },
+      transaction,
     );
   }
 

@@ -51,6 +51,54 @@ TABLE public.t;
 --> SELECT 0 (a 23)
 RESET ROLE;
 --> RESET
+CREATE TABLE parent (id int PRIMARY KEY);
+--> CREATE TABLE
+CREATE TABLE child (id int REFERENCES parent, n int GENERATED ALWAYS AS IDENTITY);
+--> CREATE TABLE
+ALTER TABLE parent OWNER TO drawer;
+--> ALTER TABLE
+ALTER TABLE t OWNER TO drawer;
+--> ALTER TABLE
+GRANT DELETE ON child TO drawer;
+--> GRANT
+SET ROLE drawer;
+--> SET
+ALTER TABLE parent DISABLE TRIGGER ALL;
+--> ERROR 42501
+ALTER TABLE t DISABLE TRIGGER ALL;
+--> ALTER TABLE
+SELECT nextval('child_n_seq');
+--> ERROR 42501
+RESET ROLE;
+--> RESET
+DROP SCHEMA public CASCADE;
+--> DROP SCHEMA
+CREATE SCHEMA IF NOT EXISTS public;
+--> CREATE SCHEMA
+SELECT has_schema_privilege('drawer', 'public', 'USAGE');
+--> SELECT 1 (has_schema_privilege 16)
+--> ["f"]
+GRANT USAGE ON SCHEMA public TO PUBLIC;
+--> GRANT
+ALTER SCHEMA public RENAME TO former;
+--> ALTER SCHEMA
+CREATE SCHEMA closed;
+--> CREATE SCHEMA
+ALTER SCHEMA closed RENAME TO public;
+--> ALTER SCHEMA
+SELECT has_schema_privilege('drawer', 'public', 'USAGE'), has_schema_privilege('drawer', 'former', 'USAGE');
+--> SELECT 1 (has_schema_privilege 16, has_schema_privilege 16)
+--> ["f","t"]
+ALTER SCHEMA public OWNER TO drawer;
+--> ALTER SCHEMA
+SET ROLE drawer;
+--> SET
+DROP SCHEMA public;
+--> DROP SCHEMA
+RESET ROLE;
+--> RESET
+ALTER SCHEMA former RENAME TO public;
+--> ALTER SCHEMA
 DROP OWNED BY drawer;
 --> DROP OWNED
 DROP ROLE drawer;

@@ -1,5 +1,5 @@
 import { databaseOwner, ownerOf } from '@themisdb/database';
-import { sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
+import { databaseEntryName, sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
 import { sqlError, type pg } from '@themisdb/sql';
 import { creatorOf, ownership } from './access-lists.ts';
 import type { Ddl } from '../ddl-context.ts';
@@ -57,6 +57,16 @@ export async function tryOwner(
   return undefined;
 }
 
+/** In PostgreSQL, owning a database gives no access to the tables of other roles. */
+export function warnOfDatabaseOwner(role: string, { scope }: Ddl): void {
+  if (scope.roles.all.get(role)?.isSuperuser !== false) return;
+  scope.notice(
+    'WARNING',
+    '01000',
+    `as the owner of the database, "${role}" can read and change all its objects, and bypasses row-level security that is not forced; to give less, use GRANT`,
+  );
+}
+
 /** A table takes its sequences with it. */
 export async function changeOwner(
   object: CollectionInfo,
@@ -75,6 +85,7 @@ export async function changeOwner(
       '42501',
       `must be owner of ${object.sql?.kind === 'schema' ? `schema ${sqlSchemaOf(object)}` : ddl.shown(object)}`,
     );
+  if (object.name === databaseEntryName) warnOfDatabaseOwner(role, ddl);
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {
       ...ownership(role, ddl.session),

@@ -30,7 +30,7 @@ import {
   unknownDatabase,
 } from '../../system-catalog/databases.ts';
 import { checkedOptions, mustBeDefaultStorage } from '../tables/options.ts';
-import { mustGiveTo, tryOwner } from '../access/owners.ts';
+import { mustGiveTo, tryOwner, warnOfDatabaseOwner } from '../access/owners.ts';
 
 // CREATE, ALTER and DROP DATABASE. See system-catalog/databases.ts.
 
@@ -101,7 +101,10 @@ export async function createDatabase(
   const rolename = given.get('owner') ?? 'true';
   const owner = rolename === 'true' ? undefined : await tryOwner({ rolename }, ddl);
   const access = owner === undefined || owner === databaseOwner ? undefined : { owner };
-  if (access !== undefined) mustGiveTo(access.owner, ddl);
+  if (access !== undefined) {
+    mustGiveTo(access.owner, ddl);
+    warnOfDatabaseOwner(access.owner, ddl);
+  }
   const collections = new Collections(session);
   const isColocated = given.has('colocation')
     ? isOn(given.get('colocation'))

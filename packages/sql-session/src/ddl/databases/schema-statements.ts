@@ -1,4 +1,4 @@
-// CREATE, ALTER and DROP SCHEMA. The schema `public` always exists: DROP SCHEMA only empties it.
+// CREATE, ALTER and DROP SCHEMA. The schema `public` always exists: DROP SCHEMA empties it, and closes it to all roles.
 
 import {
   collectionNameOf,
@@ -7,6 +7,7 @@ import {
   type CollectionInfo,
   bySchema,
 } from '@themisdb/catalog';
+import { backgroundWorker, grantsOf, mustBeAllowed } from '@themisdb/database';
 import { sqlTree } from '@themisdb/planner';
 import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
 import { publicSchemaComment } from '../../system-catalog/tables/descriptions.ts';
@@ -38,13 +39,35 @@ export async function schemaCollection(schema: string, ddl: Ddl): Promise<Collec
   );
 }
 
-function isNewSchema(name: string, ddl: Ddl, mayExist: boolean = false): boolean {
+/** Only the `public` of a new database is open to every role, so a closed one replaces it when it is dropped or renamed. */
+async function closePublic(ddl: Ddl): Promise<void> {
+  await ddl.scope.roles.as(backgroundWorker, async () =>
+    ddl.changeAccess(await schemaCollection('public', ddl), { grants: [] }),
+  );
+}
+
+function isClosedPublic({ name, access }: CollectionInfo): boolean {
+  return (
+    name === collectionNameOf('') &&
+    access?.grants?.length === 0 &&
+    access.owner === undefined &&
+    access.defaults === undefined
+  );
+}
+
+/** Returns whether a new schema can have a name, and then makes room for it. */
+async function claimName(name: string, ddl: Ddl, mayExist: boolean = false): Promise<boolean> {
   ddl.mustManage(collectionNameOf('', name));
   if (name.startsWith('pg_'))
     throw sqlError('42939', `unacceptable schema name "${name}"`, {
       detail: 'The prefix "pg_" is reserved for system schemas.',
     });
-  if (name !== 'information_schema' && contentsOf(name, ddl).length === 0) return true;
+  const contents = contentsOf(name, ddl);
+  if (name === 'public' && mayExist && contents.length === 0) return false;
+  if (name !== 'information_schema' && contents.every(isClosedPublic)) {
+    if (contents.length > 0) await dropObjects(contents, false, ddl);
+    return true;
+  }
   if (!mayExist) throw sqlError('42P06', `schema "${name}" already exists`);
   ddl.notice(`schema "${name}" already exists, skipping`, '42P06');
   return false;
@@ -55,9 +78,8 @@ export async function createSchema(
   ddl: Ddl,
 ): Promise<void> {
   const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
-  if (isNewSchema(name, ddl, if_not_exists) && !(name === 'public' && if_not_exists === true)) {
+  if (await claimName(name, ddl, if_not_exists)) {
     const schema = await schemaCollection(name, ddl);
-    // Only the `public` of a new database is open to every role.
     if (name === 'public') await ddl.changeAccess(schema, { grants: [] });
     await changeOwner(ddl.current(schema)!, authrole && (await tryOwner(authrole, ddl)), ddl);
   }
@@ -118,6 +140,14 @@ export async function dropSchemas(
       ddl.notice(`schema "${name}" does not exist, skipping`);
       return [];
     }
+    // It need not have an entry among its contents.
+    if (name === 'public')
+      mustBeAllowed(
+        ddl.session.caller,
+        'collection:manage',
+        ddl.session.privileges.isAllowed,
+        collectionNameOf(''),
+      );
     const contents = contentsOf(ddl.mustSchema(name), ddl);
     for (const each of contents) ddl.mustManage(each.name);
     const object = contents.find((each) => sqlKindOf(each) !== 'schema');
@@ -126,19 +156,25 @@ export async function dropSchemas(
   });
   await dropObjects([...new Set(given)], cascades, ddl);
   for (const name of sqlTree.namesOf(objects)) await moveExtensions(name, undefined, ddl);
+  if (sqlTree.namesOf(objects).includes('public')) await closePublic(ddl);
 }
 
 export async function renameSchema({ subname, newname }: pg.RenameStmt, ddl: Ddl): Promise<void> {
   const [from, schema] = [ddl.mustSchema(subname!), newname!];
   if (isTemporary(from)) throw sqlError('0A000', 'cannot rename a temporary schema');
-  isNewSchema(schema, ddl);
+  if (from === schema) throw sqlError('42P06', `schema "${schema}" already exists`);
+  await claimName(schema, ddl);
   const contents = contentsOf(from, ddl);
   for (const { name } of contents) ddl.mustManage(name);
-  await ddl.redefine(await schemaCollection(from, ddl), {}, { schema, name: '' });
+  const entry = await schemaCollection(from, ddl);
+  // The initial privileges of a schema depend on its name.
+  if ([from, schema].includes('public')) await ddl.changeAccess(entry, { grants: grantsOf(entry) });
+  await ddl.redefine(ddl.current(entry)!, {}, { schema, name: '' });
   await moveExtensions(from, schema, ddl);
   // A table takes its sequences with it.
   for (const each of contents.filter(
     (other) => sqlKindOf(other) !== 'schema' && ownersOf(other, ddl).length === 0,
   ))
     await move(ddl.collections.get(each.name), { ...qualifiedNameOf(each), schema }, ddl);
+  if (from === 'public') await closePublic(ddl);
 }

@@ -426,7 +426,7 @@ function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
   return relation;
 }
 
-/** The permission to write a table includes its sequences, but a GRANT on the table only allows drawing from those of identity columns. */
+/** The permission to write a table includes its sequences, but INSERT or UPDATE on the table only allows drawing from those of identity columns. */
 function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = false): CollectionInfo {
   const { whole, session, statement } = catalog;
   const { namespace } = session;
@@ -457,7 +457,7 @@ function mustWritableSequence(oid: number, catalog: SessionCatalog, isSet = fals
     const isAllowed =
       (isSet || isIdentity !== true
         ? session.privileges.hasRight(principal, request)
-        : session.isAllowed(principal, request) ||
+        : session.isAllowed(principal, { ...request, privilege: 'aw' }) ||
           session.privileges.hasOnColumns(principal, table, 'aw')) ||
       session.isAllowed(principal, {
         ...request,

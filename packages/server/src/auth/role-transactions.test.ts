@@ -1,0 +1,64 @@
+import { once } from 'node:events';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { connectSql } from '../testing/postgres-client.ts';
+import { expectDenied, startTenants } from '../testing/tenants.ts';
+import { startTestServer } from '../testing/test-server.ts';
+
+const { server, root, ann, add } = await startTenants({ 'cluster-shards': 3 });
+const other = await add('other', 'admin');
+afterAll(() => server.stop());
+
+test('a commit that fails changes no role or membership', async () => {
+  await root.sql(
+    'CREATE TABLE t AS SELECT 1 AS n; CREATE TABLE u (n int); CREATE ROLE readers; GRANT SELECT ON t TO readers',
+  );
+  await root.sql(
+    'BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO u TABLE t; CREATE ROLE lost; GRANT readers TO ann',
+  );
+  await other.sql('UPDATE t SET n = 2');
+  await expect(root.sql('COMMIT')).rejects.toMatchObject({ code: '40001' });
+  expect(await root.sql("SELECT count(*) FROM pg_roles WHERE rolname = 'lost'")).toBe('0');
+  await expectDenied(ann, 'TABLE t');
+});
+
+test('concurrent changes of one role are both kept', async () => {
+  await root.sql('BEGIN; CREATE ROLE a ROLE ann');
+  await other.sql('BEGIN; CREATE ROLE b ROLE ann');
+  await Promise.all([root.sql('COMMIT'), other.sql('COMMIT')]);
+  expect(await ann.sql("SELECT pg_has_role('a', 'member'), pg_has_role('b', 'member')")).toBe(
+    'true|true',
+  );
+});
+
+test.each(['a connection', 'HTTP'])(
+  'a migration over %s can create the first role',
+  async (way) => {
+    const fresh = await startTestServer({ 'cluster-shards': 2 });
+    onTestFinished(() => fresh.stop());
+    const client = await connectSql(fresh.running.port);
+    const query = 'CREATE TABLE t AS SELECT 1; CREATE ROLE first; GRANT SELECT ON t TO first';
+    await (way === 'HTTP'
+      ? fresh.send('POST', '/query/sql', { json: { query } })
+      : client.query(query));
+    await client.query('SET ROLE first');
+    expect((await client.query('TABLE t')).rowCount).toBe(1);
+  },
+);
+
+test('a change of its own password succeeds before it ends the connection', async () => {
+  const user = await add('changer', 'admin');
+  const ended = once(user.client, 'error');
+  await user.sql("ALTER ROLE changer PASSWORD 'battery staple'");
+  expect(await ended).toMatchObject([{ code: '28000' }]);
+});
+
+test.each([
+  'CREATE DATABASE d OWNER ann',
+  'CREATE ROLE heir; ALTER DATABASE postgres OWNER TO heir',
+])('%s warns that the owner can read everything', async (text) => {
+  const warned = once(root.client, 'notice');
+  await root.sql(text);
+  expect(await warned).toMatchObject([
+    { severity: 'WARNING', message: expect.stringContaining('all its objects') },
+  ]);
+});

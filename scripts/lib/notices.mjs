@@ -1,5 +1,5 @@
 // Generates the licence notices of a bundle from the paths of its modules.
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const noticesFile = 'THIRD-PARTY-NOTICES.txt';
@@ -19,19 +19,39 @@ export function noticesOf(modulePaths) {
 }
 
 function noticeOf(folder) {
-  const read = (file) => readFileSync(join(folder, file), 'utf8').trim();
-  const { name, version, license = 'none', author } = JSON.parse(read('package.json'));
+  const {
+    name,
+    version,
+    license = 'none',
+    author,
+  } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const terms = license.replaceAll(/[()]/g, '').split(/ (?:AND|OR) /);
   if (!terms.every((each) => permissive.test(each)))
     throw new Error(`review the licence of ${name} (${license}), and add it to notices.mjs`);
-  const texts = readdirSync(folder)
-    .filter((file) => /^(licen[cs]e|copying|notice|thirdpartynotices)/i.test(file))
-    .map(read);
+  const texts = readFilesIn(folder, /^(licen[cs]e|copying|notice|thirdpartynotices)/i);
   if (texts.length === 0) {
     const links = terms.map((each) => `https://spdx.org/licenses/${each}.html`).join(' and ');
     texts.push(
       `By ${author?.name ?? author ?? 'its authors'}. It has no licence file; see ${links}`,
     );
   }
-  return `${'='.repeat(80)}\n${name} ${version} (${license})\n\n${texts.join('\n\n')}\n\n`;
+  const notice = noticeText(`${name} ${version} (${license})`, texts.join('\n\n'));
+  if (name !== 'parquet-wasm') return notice;
+  if (!existsSync(crateNoticesPath(version)))
+    throw new Error(`run scripts/crate-notices.mjs for ${name} ${version}`);
+  return notice + readFileSync(crateNoticesPath(version), 'utf8');
+}
+
+export function crateNoticesPath(version) {
+  return join(import.meta.dirname, `parquet-wasm-${version}.txt`);
+}
+
+export function noticeText(title, text) {
+  return `${'='.repeat(80)}\n${title}\n\n${text}\n\n`;
+}
+
+export function readFilesIn(folder, pattern) {
+  return readdirSync(folder)
+    .filter((file) => pattern.test(file))
+    .map((file) => readFileSync(join(folder, file), 'utf8').trim());
 }

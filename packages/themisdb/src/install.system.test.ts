@@ -138,7 +138,7 @@ test('the package is small, has no dependencies, and has the licences of its lib
   expect(sizes.reduce((a, b) => a + b)).toBeLessThan(100e6);
   expect(readFileSync(join(installed, 'package.json'), 'utf8')).not.toContain('"dependencies"');
   const notices = readFileSync(join(installed, 'THIRD-PARTY-NOTICES.txt'), 'utf8');
-  for (const name of ['rocksdb-native', 'yaml', '@noble/hashes'])
+  for (const name of ['rocksdb-native', 'yaml', '@noble/hashes', 'zstd-sys'])
     expect(notices).toContain(`\n${name} `);
 });
 

@@ -55,9 +55,9 @@ test(
     await expect(psql('wrong')).rejects.toThrow('authentication failed');
     await expect(psql(password, 'sslmode=disable')).rejects.toThrow('only encrypted');
     const ca = readFileSync(root, 'utf8');
-    const stranger = new ThemisClient({ url: `https://localhost:${port}`, tls: { ca } });
-    await expect(stranger.sql('SELECT 1')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
-    await stranger.close();
+    const anonymous = new ThemisClient({ url: `https://localhost:${port}`, tls: { ca } });
+    await expect(anonymous.sql('SELECT 1')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+    await anonymous.close();
     await stop();
 
     await start({ THEMIS_PASSWORD: 'another-long-phrase' });

@@ -1,3 +1,4 @@
+import { costlyBirds } from '@themisdb/examples/queries';
 import type { Words } from '../../i18n/language.ts';
 
 export interface ExampleQuery {
@@ -62,15 +63,7 @@ FOR f IN flights
       de: 'Die Vögel mit den größten Schäden',
     },
     needs: ['birdstrikes'],
-    text: `// Bird strikes by species, costliest first
-FOR s IN birdstrikes
-  FILTER s.cost > 0
-  COLLECT species = s.species INTO strikes = { airport: s.airport, cost: s.cost }
-  LET dollars = SUM(strikes[*].cost)
-  SORT dollars DESC
-  LIMIT 5
-  LET worst = FIRST(FOR x IN strikes SORT x.cost DESC RETURN x.airport)
-  RETURN { species, strikes: LENGTH(strikes), dollars, worst }`,
+    text: `// Bird strikes by species, costliest first${costlyBirds}`,
   },
   {
     title: {

@@ -110,6 +110,8 @@ function blockers(names) {
   const found = filesWithOtherVersion(version).map((path) => `${path} is not at ${version}`);
   if (!read('CHANGELOG.md').includes(`\n## ${version} `))
     found.push(`CHANGELOG.md has no section for ${version}`);
+  if (!existsSync(join(root, `tests/formats/releases/${version}.tar.gz`)))
+    found.push(`${version} has no fixture: run "npm run fixtures"`);
   if (git('status', '--porcelain') !== '') found.push('the working tree has uncommitted changes');
   if (!git('tag', '--points-at', 'HEAD').split('\n').includes(`v${version}`))
     found.push(`HEAD is not tagged v${version}`);

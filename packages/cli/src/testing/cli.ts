@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { makeConfig, startServer } from '@themisdb/server';
+import { makeConfig, startServer, type StartOptions } from '@themisdb/server';
 import { main } from '../bin/main.ts';
 
 export interface Run {
@@ -25,10 +25,11 @@ export interface TestCli {
 
 export async function startTestCli(
   settings: Readonly<Record<string, string | number>> = {},
+  options: StartOptions = {},
 ): Promise<TestCli> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-cli-'));
   const flags = { port: 0, engine: 'memory', 'log-level': 'error', 'limits-password-cost': 10 };
-  const server = await startServer(makeConfig({ ...flags, ...settings }));
+  const server = await startServer(makeConfig({ ...flags, ...settings }), options);
   const logins = join(folder, 'logins');
   return {
     url: server.url,

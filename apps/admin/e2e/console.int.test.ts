@@ -379,3 +379,24 @@ describe('the console in a browser', needsChromium, () => {
     },
   );
 });
+
+describe('the console of a database that has a table', needsChromium, () => {
+  const it = useConsole();
+
+  test('loads the demo data with the graph that the README uses, and removes it', async () => {
+    await fetch(`${it.url}/collections`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: '{"name": "tasks"}',
+    });
+    const page = await it.open('/');
+    await page.getByRole('button', { name: 'Load demo data' }).click();
+    await page.getByRole('button', { name: 'The busiest airports' }).waitFor();
+    expect(await it.client.graphs()).toMatchObject([{ name: 'air' }]);
+    await page.goBack();
+    await page.getByRole('button', { name: 'Remove the demo data' }).click();
+    await page.getByLabel('Type demo to confirm').fill('demo');
+    await page.keyboard.press('Enter');
+    await page.getByRole('button', { name: 'Load demo data' }).waitFor();
+  });
+});

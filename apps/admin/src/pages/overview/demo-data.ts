@@ -1,5 +1,10 @@
 import { hasCode } from '@themisdb/client';
-import type { CollectionBody, CollectionSpecBody, IndexSpecBody } from '@themisdb/protocol';
+import type {
+  CollectionBody,
+  CollectionSpecBody,
+  GraphSpecBody,
+  IndexSpecBody,
+} from '@themisdb/protocol';
 import { useQuery } from '@tanstack/react-query';
 import { showToast } from '../../components/toast.tsx';
 import { go, pathTo } from '../../routing/address.ts';
@@ -12,6 +17,8 @@ import { collectionsChanged } from '../../server/collections.ts';
 export interface DemoCollection {
   readonly spec: CollectionSpecBody;
   readonly indexes: readonly IndexSpecBody[];
+  /** The named graphs whose edges it holds. */
+  readonly graphs: readonly GraphSpecBody[];
   readonly rows: number;
   readonly bytes: number;
 }
@@ -79,7 +86,7 @@ async function loadDemoData(
   onLoaded: (name: string) => void,
 ): Promise<void> {
   const client = clientOf(demoNamespace);
-  for (const { spec, indexes } of list) {
+  for (const { spec, indexes, graphs } of list) {
     const response = await fetch(`/ui/demo/${spec.name}.jsonl`);
     const lines = await response.text();
     try {
@@ -89,6 +96,7 @@ async function loadDemoData(
     }
     const collection = client.collection(spec.name);
     for (const index of indexes) await collection.createIndex(index);
+    for (const graph of graphs) await client.createGraph(graph);
     await collection.import(lines, { onDuplicate: 'ignore' });
     onLoaded(spec.name);
   }
@@ -97,6 +105,9 @@ async function loadDemoData(
 
 export async function removeDemoData(list: readonly DemoCollection[]): Promise<void> {
   const client = clientOf(demoNamespace);
+  const graphs = list.flatMap((each) => each.graphs).map(({ name }) => name);
+  for (const { name } of await client.graphs())
+    if (graphs.includes(name)) await client.dropGraph(name);
   for (const { spec } of list) {
     try {
       await client.collection(spec.name).drop();

@@ -1,6 +1,8 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { DangerDialog } from '../../components/danger-dialog.tsx';
+import { FailureBar } from '../../components/states.tsx';
+import { useStore } from '../../lib/store.ts';
 import { showToast } from '../../components/toast.tsx';
 import { Icon } from '../../theme/icon.tsx';
 import { pathTo } from '../../routing/address.ts';
@@ -8,6 +10,7 @@ import { Link } from '../../routing/link.tsx';
 import { useLanguage, useWords } from '../../i18n/language.ts';
 import { examplesFor } from '../query/example-queries.ts';
 import {
+  demoLoad,
   demoNamespace,
   removeDemoData,
   startDemoLoad,
@@ -17,8 +20,7 @@ import {
 import { words } from './texts.ts';
 
 /**
- * Suggests example queries for the existing collections, and offers to remove the demo data if it is
- * loaded.
+ * Suggests example queries for the existing collections, and offers to load or remove the demo data.
  */
 export function Demo({
   collections,
@@ -29,6 +31,7 @@ export function Demo({
   const language = useLanguage();
   const [isAsking, setAsking] = useState(false);
   const list = useDemoList() ?? [];
+  const { loaded, error } = useStore(demoLoad) ?? {};
   const demo = collections.filter(({ namespace }) => namespace === demoNamespace);
   const isLoaded = list.some(({ spec }) => demo.some(({ name }) => name === spec.name));
   const namespace = isLoaded ? demoNamespace : collections[0]?.namespace;
@@ -58,8 +61,18 @@ export function Demo({
           </li>
         ))}
       </ul>
-      {isLoaded && (
-        <button className="btn quiet sm remove-demo" onClick={() => setAsking(true)}>
+      {error !== undefined && <FailureBar error={error} />}
+      {(demo.length === 0 || loaded !== undefined) && list.length > 0 && (
+        <button
+          className="btn quiet sm demo-action"
+          disabled={loaded !== undefined}
+          onClick={() => void startDemoLoad(list, text.loaded)}
+        >
+          {loaded === undefined ? text.load : text.loading(loaded.length, list.length)}
+        </button>
+      )}
+      {isLoaded && loaded === undefined && (
+        <button className="btn quiet sm demo-action" onClick={() => setAsking(true)}>
           {text.remove} …
         </button>
       )}
@@ -87,7 +100,8 @@ export function UnfinishedDemo({
   const text = useWords(words);
   const list = useDemoList() ?? [];
   const missing = unfinishedOf(list, collections).map(({ spec }) => spec.name);
-  if (missing.length === 0) return null;
+  const isLoading = useStore(demoLoad)?.loaded !== undefined;
+  if (missing.length === 0 || isLoading) return null;
   return (
     <section className="pane row">
       <Icon name="warning" className="warn" />

@@ -4,7 +4,7 @@ import { useStore } from '../../lib/store.ts';
 import { useAllCollections } from '../../server/collections.ts';
 import { Page } from '../../shell/page.tsx';
 import { useWords } from '../../i18n/language.ts';
-import { demoLoad } from './demo-data.ts';
+import { demoLoad, demoNamespace } from './demo-data.ts';
 import { Start } from './start.tsx';
 import { HealthSummary } from './health-summary.tsx';
 import { words } from './texts.ts';
@@ -16,7 +16,9 @@ export function Overview(): ReactElement {
   const { isKnown, hasFailed, collections } = useAllCollections();
   // Keep showing the load's progress, even though the database is no longer empty after the first
   // collection.
-  if (useStore(demoLoad) !== undefined) return <Start />;
+  const isLoading = useStore(demoLoad) !== undefined;
+  if (isLoading && collections.every(({ namespace }) => namespace === demoNamespace))
+    return <Start />;
   if (!isKnown) {
     return (
       <Page title={text.title}>

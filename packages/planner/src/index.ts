@@ -123,6 +123,7 @@ export {
   type RelationName,
   schemasFor,
   type TableColumn,
+  keyColumnName,
   tableColumns,
 } from './sql/collection-table.ts';
 export {

@@ -93,6 +93,11 @@ export function tableColumns(collection: CollectionInfo): readonly TableColumn[]
   return columns;
 }
 
+/** The name of the key's column in generated SQL. It is not `_key` if the table declares a column of that name. */
+export function keyColumnName(collection: CollectionInfo): string {
+  return tableColumns(collection).find(({ attribute }) => attribute === '_key')?.name ?? '_key';
+}
+
 function findColumns(collection: CollectionInfo): TableColumn[] {
   const { model, columns, sql } = collection;
   if (model === 'timeseries') {

@@ -1,6 +1,6 @@
 import { type Awaitable, type Value } from '@themisdb/base';
 import type { RelationMessage, RowMessage, Tuple } from '@themisdb/pgwire';
-import { type TableColumn, castName } from '@themisdb/planner';
+import { type TableColumn, castName, keyColumnName } from '@themisdb/planner';
 import {
   qualifiedName,
   quoteIdentifier,
@@ -192,7 +192,9 @@ export class Applier {
         : `${column(i)}::text = ${value}::text`;
     };
     const condition = key.map(conditionOn).join(' AND ');
-    const rowId = target.collection.sql?.partitioning === undefined ? 'ctid' : 'tableoid, _key';
+    const ownKey = keyColumnName(target.collection);
+    const rowId =
+      target.collection.sql?.partitioning === undefined ? ownKey : `tableoid, ${ownKey}`;
     const order = differences.length === 0 ? '' : `ORDER BY ${differences.join(' + ')}`;
     const where = isUnique
       ? condition

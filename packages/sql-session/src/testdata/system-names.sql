@@ -146,3 +146,43 @@ SELECT attname, attnum, adnum FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid 
 --> ["_key","2",null]
 --> ["_rev","3","3"]
 --> ["_urn","4","4"]
+-- Policies tell rows apart by their own key, whatever such a column holds.
+CREATE ROLE keeper;
+--> CREATE ROLE
+CREATE TABLE kept (id int PRIMARY KEY, who text, _key text, _id text);
+--> CREATE TABLE
+INSERT INTO kept VALUES (1, 'keeper', 'x'), (2, 'boss', 'y');
+--> INSERT 0 2
+GRANT ALL ON kept TO keeper;
+--> GRANT
+ALTER TABLE kept ENABLE ROW LEVEL SECURITY;
+--> ALTER TABLE
+CREATE POLICY own ON kept USING (who = current_user AND _key <> 'z');
+--> CREATE POLICY
+SET ROLE keeper;
+--> SET
+INSERT INTO kept VALUES (3, 'keeper', '2', 'kept/2');
+--> INSERT 0 1
+INSERT INTO kept VALUES (4, 'keeper', '5'), (5, 'boss', '4');
+--> ERROR 42501
+SELECT * FROM kept WHERE id = 1;
+--> SELECT 1 (id 23, who 25, _key 25, _id 25)
+--> ["1","keeper","x",null]
+SELECT * FROM kept WHERE id IN (2, 3);
+--> SELECT 1 (id 23, who 25, _key 25, _id 25)
+--> ["3","keeper","2","kept/2"]
+UPDATE kept SET who = 'keeper' WHERE id IN (2, 3) RETURNING id;
+--> UPDATE 1 (id 23)
+--> ["3"]
+UPDATE kept SET _key = 'z' WHERE id = 1;
+--> ERROR 42501
+DELETE FROM kept RETURNING id;
+--> DELETE 2 (id 23)
+--> ["1"]
+--> ["3"]
+RESET ROLE;
+--> RESET
+DROP TABLE kept;
+--> DROP TABLE
+DROP ROLE keeper;
+--> DROP ROLE

@@ -2,6 +2,7 @@ import type { PolicyQuery } from '@themisdb/database';
 import { sqlNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   bindStatement,
+  keyColumnName,
   sqlTree,
   type BindOptions,
   type BoundStatement,
@@ -11,7 +12,7 @@ import { quoteIdentifier, types, type pg } from '@themisdb/sql';
 
 /** The condition of a policy follows this text in the query that evaluates it. */
 export function policyPrefix(table: CollectionInfo, name: string = sqlNameOf(table)): string {
-  return `SELECT _key FROM ${quoteIdentifier(name)} WHERE `;
+  return `SELECT ${keyColumnName(table)} FROM ${quoteIdentifier(name)} WHERE `;
 }
 
 /** Binds the query for the keys of the rows that satisfy a condition. With `options.values`, it tests the rows in the first. */

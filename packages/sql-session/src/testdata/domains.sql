@@ -156,3 +156,15 @@ SELECT to_json(v) FROM score_list v(a, b);
 --> ["{\"one\":1,\"plain\":-1,\"label\":\"a\",\"added\":5}"]
 DROP VIEW score_list;
 --> ERROR 2BP01
+-- A value of the base type does not gain a domain.
+SELECT kind_of(one) FROM scores JOIN (SELECT 1 AS one) s USING (one);
+--> SELECT 1 (kind_of 25)
+--> ["int"]
+WITH RECURSIVE r(n) AS (SELECT one FROM scores UNION ALL SELECT n - 1 FROM r WHERE n > -1) SELECT n FROM r;
+--> ERROR 42804
+WITH RECURSIVE r(n, path) AS (SELECT one, ARRAY[one] FROM scores UNION ALL SELECT one, path || one FROM r, scores WHERE cardinality(path) < 2) SELECT path::text FROM r;
+--> SELECT 2 (path 25)
+--> ["{1,1}"]
+--> ["{1}"]
+CREATE OR REPLACE VIEW score_list AS SELECT -1 AS one, plain, 'a' AS label, 5 AS added FROM scores;
+--> ERROR 42P16

@@ -72,7 +72,7 @@ import {
   variable,
   type Typed,
 } from './typed.ts';
-import { commonDomain, domainOfArray } from './domains.ts';
+import { commonDomain, domainOfArray, mustBeStackable } from './domains.ts';
 import { inDomain, rowTypeOf } from '../user-types.ts';
 import { bindItems, bindSlot, type Items } from '../queries/value-lists.ts';
 import { asAttribute, attributeAs } from './attributes.ts';
@@ -570,6 +570,7 @@ function bindArray(
     const arrays = target
       ? given.map((each) => cast(each, target, context, location))
       : unified(given, 'ARRAY', context).values;
+    if (!target) mustBeStackable(arrays[0]!);
     return stackedArrays(
       typed(
         collect?.(arrays) ?? arrayOf(arrays.map(({ expression }) => expression)),

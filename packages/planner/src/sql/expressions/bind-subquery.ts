@@ -4,7 +4,7 @@ import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
 import { expressionsOf, variablesOfPipeline } from '../../plan/variables.ts';
 import { mustBe, resolved, stackedArrays } from './coerce.ts';
-import { domainOfArray } from './domains.ts';
+import { domainOfArray, mustBeStackable } from './domains.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from '../context.ts';
 import { applyOperator, compareRows, isIn, mapElements, membershipKeys } from './operators.ts';
 import { namesOf, nodeAs } from '../tree.ts';
@@ -115,8 +115,10 @@ export function bindSubLink(link: pg.SubLink, site: Site): Typed {
   const { value } = select.outputs[0]!;
   const { type, typmod, expression, collation, declared } =
     subLinkType === 'ARRAY_SUBLINK' ? attributeAs(types.text, value, site.context) : value;
-  if (subLinkType === 'ARRAY_SUBLINK' && type.element?.array === type)
+  if (subLinkType === 'ARRAY_SUBLINK' && type.element?.array === type) {
+    mustBeStackable(value);
     return stackedArrays({ ...emitSubquery(select.nodes, expression, site), type }, site.context);
+  }
   if (subLinkType === 'ARRAY_SUBLINK')
     return {
       ...emitSubquery(select.nodes, expression, site),

@@ -1,5 +1,5 @@
 // The domain of a computed value. It chooses among overloads, and becomes the type of a column of a view or a new table.
-import { definitionOf, type DomainDefinition, type Routine } from '@themisdb/sql';
+import { definitionOf, unsupported, type DomainDefinition, type Routine } from '@themisdb/sql';
 import type { Typed } from './typed.ts';
 
 type Domain = DomainDefinition | undefined;
@@ -14,6 +14,16 @@ export function commonDomain([first, ...others]: readonly Domain[]): Domain {
 
 export function domainOfArray(ofElements: Domain): Domain {
   return ofElements && { ...ofElements, isArray: true };
+}
+
+/** PostgreSQL would nest the values of a domain over an array, instead of adding a dimension. @throws 0A000 */
+export function mustBeStackable({ declared, location }: Typed): void {
+  if (declared !== undefined && declared.isArray !== true)
+    throw unsupported(
+      'an array of a domain over an array',
+      'Cast the values to their base type.',
+      location,
+    );
 }
 
 function domainOfElements(ofArray: Domain): Domain {

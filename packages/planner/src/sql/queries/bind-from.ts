@@ -569,7 +569,10 @@ function bindJoin(join: pg.JoinExpr, site: FromSite): Relation {
     const { values, ...type } = unified([a.get(), b.get()], 'JOIN/USING', context);
     if (join.jointype === 'JOIN_FULL') return { name, get: () => coalesce(values, type) };
     const [column, value] = join.jointype === 'JOIN_RIGHT' ? [b, values[1]!] : [a, values[0]!];
-    return column.get().type === type.type ? column : { name, get: () => value };
+    const own = column.get();
+    return own.type === type.type && own.declared === value.declared
+      ? column
+      : { name, get: () => value };
   });
   const { tables, columns: all } = bothNames(left, right);
   const columns = [...merged, ...all.filter(({ name }) => !using.includes(name))];

@@ -1,5 +1,6 @@
 import { commonType, sqlError, unsupported, type pg } from '@themisdb/sql';
 import { coerce, resolved } from '../expressions/coerce.ts';
+import { commonDomain } from '../expressions/domains.ts';
 import type { BindContext, BoundSelect, Cte, Scope } from '../context.ts';
 import { ownKey } from '../expressions/operators.ts';
 import { Scope as NameScope } from '../scope.ts';
@@ -234,13 +235,14 @@ function bindRecursive(
   );
   mustMatch(initial, term, 'UNION');
   const step = hasAdded ? withAdded(term) : term;
-  const stepValues = initial.outputs.map(({ value: { type } }, i) => {
+  const stepValues = initial.outputs.map(({ value: { type, declared } }, i) => {
     const { value } = step.outputs[i]!;
     const common = commonType([type, value.type], 'UNION', value.location);
-    if (common === type) return coerce(value, type, context);
+    if (common === type && commonDomain([declared, value.declared]) === declared)
+      return coerce(value, type, context);
     throw sqlError(
       '42804',
-      `recursive query "${name}" column ${i + 1} has type ${type.displayName} in non-recursive term but type ${common.displayName} overall`,
+      `recursive query "${name}" column ${i + 1} has type ${declared?.name ?? type.displayName} in non-recursive term but type ${common.displayName} overall`,
       { hint: 'Cast the output of the non-recursive term to the correct type.' },
     );
   });

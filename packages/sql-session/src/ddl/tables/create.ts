@@ -8,7 +8,7 @@ import {
   type SqlView,
   brokenBy,
 } from '@themisdb/catalog';
-import { sqlColumnType } from '@themisdb/models';
+import { domainOf, sqlColumnType } from '@themisdb/models';
 import { bindStatement, sqlTree, type BoundStatement, storeSql } from '@themisdb/planner';
 import {
   formatType,
@@ -358,8 +358,13 @@ async function populate(
 
 /** CREATE OR REPLACE VIEW may only add columns. @throws 42P16 */
 function mustExtend(view: CollectionInfo, columns: readonly ColumnSpec[]): void {
-  const shown = (column: ColumnSpec): string =>
-    formatType(sqlColumnType(column).type, sqlColumnType(column).typmod);
+  const shown = (column: ColumnSpec): string => {
+    const domain = domainOf(column);
+    if (domain !== undefined)
+      return `${domain.schema}.${domain.name}${domain.isArray === true ? '[]' : ''}`;
+    const { type, typmod } = sqlColumnType(column);
+    return formatType(type, typmod);
+  };
   for (const [i, before] of view.columns!.entries()) {
     const after = columns[i];
     const problem =

@@ -4,7 +4,6 @@ export { AuditHeads } from './audit/audit-heads.ts';
 export { AuditLog, auditEvents, type AuditEvent, type AuditDetails } from './audit/audit-log.ts';
 export { MemoryFile } from './audit/memory-file.ts';
 export { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
-export { scryptKey } from './methods/key-derivation.ts';
 export { LoginThrottle } from './methods/login-throttle.ts';
 export type { Credential } from './methods/method.ts';
 export { makePassword } from './methods/password-hash.ts';

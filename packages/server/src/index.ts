@@ -1,14 +1,5 @@
 export { AuditCheck, type AuditHead } from '@themisdb/auth';
 export { makePassword } from '@themisdb/auth';
-export {
-  partialBackupText,
-  peekHead,
-  type BackupRepository,
-  type ChainSummary,
-  type Manifest,
-} from '@themisdb/backup';
-export { scavengeBuffers, tuneGarbageCollector } from './env/tune-gc.ts';
-export { openRepository } from './node/open-repository.ts';
 export { loadConfig, makeConfig, type ConfigInput, type LoadedConfig } from './config/config.ts';
 export {
   configKeys,

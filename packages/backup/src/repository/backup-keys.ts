@@ -4,7 +4,7 @@
 // at zero. GCM is not used, because it limits one message to 64 GiB.
 
 import { createCipheriv, createHash, createHmac, hkdfSync, type Hash } from 'node:crypto';
-import { scryptKey } from '@themisdb/auth';
+import { scryptKey } from '@themisdb/auth/key-derivation';
 import { LRUCache } from 'lru-cache';
 
 /** How one file of a backup is protected. */

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { themisError } from '@themisdb/protocol';
-import { msOfTimestamp, tryTimestamp } from '@themisdb/storage';
+import { msOfTimestamp, tryTimestamp } from '@themisdb/storage/timestamp';
 import type { BackupTarget } from '../targets/target.ts';
 import { unencrypted, type BackupKeys } from './backup-keys.ts';
 import { writeFile, type BackupLines, type WriteOptions, type WrittenFile } from './files.ts';

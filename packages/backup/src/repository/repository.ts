@@ -16,7 +16,7 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { themisError } from '@themisdb/protocol';
-import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
+import { formatTimestamp, timestampOfMs } from '@themisdb/storage/timestamp';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';

@@ -35,7 +35,6 @@ import {
   assert,
   ByteWriter,
   makeObject,
-  utf8Decode,
   withDigits,
   type Value,
   type ValueObject,
@@ -86,10 +85,7 @@ const attemptsMax = 5;
  * @example
  * for await (const lines of backUp(session, undefined)) await file.write(lines);
  */
-export async function* backUp(
-  session: Session,
-  after: ResumeToken | undefined,
-): AsyncGenerator<string> {
+export async function* backUp(session: Session, after: ResumeToken | undefined): Lines {
   const snapshot = await BackupSnapshot.open(session.database, { after });
   try {
     yield* whileDiskHasRoom(session.database, snapshot.whole());
@@ -127,9 +123,7 @@ export interface DocumentsRequest {
   readonly ringRanges: readonly TokenRange[];
 }
 
-type Lines<Result = void> = AsyncGenerator<string, Result>;
-
-type Piece<Result = void> = AsyncGenerator<string | Uint8Array, Result>;
+export type Lines<Result = void> = AsyncGenerator<string | Uint8Array, Result>;
 
 /** The consistent state from which one part of a backup is written, whole or in pieces. Close it after use. */
 export class BackupSnapshot {
@@ -256,7 +250,7 @@ export class BackupSnapshot {
   }
 
   /** Yields a piece with the data in some ranges of the hash ring. */
-  runs(ringRanges: readonly TokenRange[], onRecords: (count: number) => void): Piece {
+  runs(ringRanges: readonly TokenRange[], onRecords: (count: number) => void): Lines {
     return runsOf(
       this.#database,
       this.#transaction,
@@ -322,8 +316,8 @@ export function runsOf(
   transaction: Transaction,
   { collectionIds, ringRanges }: Omit<DocumentsRequest, 'version'>,
   onRecords: (count: number) => void,
-): Piece {
-  async function* body(): Piece<BackupEnd> {
+): Lines {
+  async function* body(): Lines<BackupEnd> {
     let count = 0;
     for (const [n, id] of collectionIds.entries()) {
       const collection = transaction.catalog.byId(id);
@@ -376,11 +370,8 @@ function overtaken(): Error {
 }
 
 /** Yields the lines, followed by the `$end` line. */
-async function* asPiece<Chunk>(
-  { env }: OpenDatabase,
-  lines: AsyncGenerator<Chunk, BackupEnd>,
-): AsyncGenerator<Chunk | string, void> {
-  const withEnd = async function* (): AsyncGenerator<Chunk | string, void> {
+async function* asPiece({ env }: OpenDatabase, lines: Lines<BackupEnd>): Lines {
+  const withEnd = async function* (): Lines {
     yield line({ $end: yield* lines });
   };
   for await (const chunk of withEnd()) {
@@ -546,7 +537,7 @@ async function* linesOf(records: AsyncGenerator<StoredRecord[], void>): Lines<nu
       piece.u8(newline);
     }
     count += batch.length;
-    yield utf8Decode(piece.subarray());
+    yield piece.slice();
   }
   return count;
 }

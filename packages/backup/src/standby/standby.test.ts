@@ -54,11 +54,11 @@ class Side {
     this.jobs.register(this.service, this.service.fencing);
   }
 
-  async *#receive(chunks: AsyncIterable<string>): AsyncIterable<Uint8Array> {
+  async *#receive(chunks: AsyncIterable<string | Uint8Array>): AsyncIterable<Uint8Array> {
     for await (const chunk of chunks) {
       const error = this.fault();
       if (error !== undefined) throw error;
-      yield utf8Encode(chunk);
+      yield typeof chunk === 'string' ? utf8Encode(chunk) : chunk;
     }
   }
 
@@ -335,7 +335,8 @@ test('an idle standby advances without any part, and its backup lacks its key', 
     await standby.caughtUp();
     for (const options of [{}, { after }]) {
       const snapshot = await BackupSnapshot.open(standby.db.open, options);
-      for await (const lines of snapshot.whole()) expect(lines).not.toContain('the secret');
+      for await (const lines of snapshot.whole())
+        expect(Buffer.from(lines).toString()).not.toContain('the secret');
       snapshot.close();
     }
   }));

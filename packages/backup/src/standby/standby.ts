@@ -23,6 +23,7 @@ import {
   fencingCollection,
   isFollowed,
   whileDiskHasRoom,
+  type Lines,
 } from '../snapshot/backup.ts';
 import { FencingJob } from './fencing.ts';
 import { Round } from './round.ts';
@@ -175,7 +176,7 @@ export class StandbyService implements JobType<number> {
   }
 
   /** Yields the next part for a standby. @throws CHANGES_TRIMMED, or INVALID_FIELD if it has another history. */
-  async *part({ primary, after, partEnd, gap, known }: PartRequest): AsyncGenerator<string> {
+  async *part({ primary, after, partEnd, gap, known }: PartRequest): Lines {
     const { database } = this.#deps;
     await this.#mustBe(primary);
     const snapshot = await BackupSnapshot.open(database, { after, isForStandby: true });

@@ -24,7 +24,7 @@ export async function takeBackup(
   const after =
     last && (JSON.parse((last as string).split('\n')[0]!) as { $backup: BackupHead }).$backup.to;
   const part: string[] = [];
-  for await (const chunk of backUp(session, after)) part.push(chunk);
+  for await (const chunk of backUp(session, after)) part.push(Buffer.from(chunk).toString());
   return [...parts, part];
 }
 

@@ -1,5 +1,5 @@
 import type { BackupJob, BackupStatus } from '@themisdb/protocol';
-import type { ChainSummary } from '@themisdb/server';
+import type { ChainSummary } from '@themisdb/server/backups';
 import { durationText } from '../duration.ts';
 import { alignColumns } from '../render/columns.ts';
 import { byteSize, plural } from '../render/words.ts';

@@ -1,6 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import type { BackupRepository, Manifest } from '@themisdb/server';
+import type { BackupRepository, Manifest } from '@themisdb/server/backups';
 import { Progress } from '../render/progress.ts';
 import { progressSink, type Terminal } from '../terminal.ts';
 
@@ -29,7 +29,7 @@ async function download(
   previous: Manifest | undefined,
 ): Promise<Manifest> {
   const { partialBackupText, peekHead, scavengeBuffers, tuneGarbageCollector } =
-    await import('@themisdb/server');
+    await import('@themisdb/server/backups');
   tuneGarbageCollector();
   const { head, lines } = await peekHead(client.streamBackup({ after: previous?.to }));
   const expected = head.collections.reduce((sum, { count }) => sum + count, 0);

@@ -1,4 +1,4 @@
-import type { BackupRepository } from '@themisdb/server';
+import type { BackupRepository } from '@themisdb/server/backups';
 import type { Command } from 'commander';
 import type { Terminal } from '../terminal.ts';
 
@@ -20,8 +20,8 @@ export async function repositoryAt(
   { passphraseFile }: TargetFlags,
   { variables }: Terminal,
 ): Promise<BackupRepository> {
-  // Imported lazily, because jobs of the cluster do not need the server.
-  const { openRepository } = await import('@themisdb/server');
+  // Imported lazily, because jobs of the cluster do not need it.
+  const { openRepository } = await import('@themisdb/server/backups');
   return openRepository({ target, passphraseFile }, { variables });
 }
 

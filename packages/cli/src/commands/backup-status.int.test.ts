@@ -1,4 +1,4 @@
-import type { ChainSummary } from '@themisdb/server';
+import type { ChainSummary } from '@themisdb/server/backups';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

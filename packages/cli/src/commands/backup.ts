@@ -1,7 +1,7 @@
 import { suggest } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import type { BackupJob, BackupStatus } from '@themisdb/protocol';
-import type { ChainSummary } from '@themisdb/server';
+import type { ChainSummary } from '@themisdb/server/backups';
 import { chainsText, jobsText, resultText, statusText } from '../backup/backup-text.ts';
 import { downloadBackup } from '../backup/download.ts';
 import { backupsPath, runJob } from '../backup/jobs.ts';

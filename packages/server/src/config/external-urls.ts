@@ -1,6 +1,5 @@
 import { themisError } from '@themisdb/protocol';
 import { isLoopbackHost } from './loopback.ts';
-import { isUrl } from './peers.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /**
@@ -61,6 +60,10 @@ function isPlainOverNetwork(url: string): boolean {
   const isHere = (host: string): boolean =>
     /^($|\/|%2F)/i.test(host) || isLoopbackHost(host.replace(/:\d+$/, ''));
   return ![...hosts.split(','), ...parameters.getAll('host')].every(isHere);
+}
+
+export function isUrl(text: string): boolean {
+  return /^https?:$/.test(URL.canParse(text) ? new URL(text).protocol : '');
 }
 
 /** Whether responses from this URL are safe from tampering: it uses HTTPS or a loopback address. */

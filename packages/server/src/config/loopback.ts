@@ -1,5 +1,4 @@
 import { themisError } from '@themisdb/protocol';
-import { hostOf } from './peers.ts';
 import type { ServerConfig } from './server-config.ts';
 
 /** Whether a host name or address can only mean this machine: localhost, *.localhost, 127/8, ::1. */
@@ -13,6 +12,11 @@ export function isLoopbackHost(host: string): boolean {
     parts[0] === '127' &&
     parts.every((part) => /^\d{1,3}$/.test(part) && Number(part) <= 255)
   );
+}
+
+/** The host of `host:port`. */
+export function hostOf(address: string): string {
+  return address.slice(0, address.lastIndexOf(':'));
 }
 
 type Addresses = Pick<ServerConfig, 'host' | 'certs' | 'password' | 'processes'> & {

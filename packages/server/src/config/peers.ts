@@ -1,6 +1,7 @@
 import { isObject, suggest, type Value } from '@themisdb/base';
 import { localityFields, type NodeAddress } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
+import { isUrl } from './external-urls.ts';
 
 const uniqueFields = ['id', 'address', 'url'] as const;
 const fields = [...uniqueFields, ...localityFields] as const;
@@ -59,15 +60,6 @@ function readPeer(item: Value, where: () => string): NodeAddress {
 export function isAddress(text: string): boolean {
   const port = /^(?:\[[0-9a-f:.]+\]|[\w.-]+):(\d{1,5})$/i.exec(text)?.[1];
   return port !== undefined && Number(port) <= 65_535;
-}
-
-/** The host of `host:port`. */
-export function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(':'));
-}
-
-export function isUrl(text: string): boolean {
-  return /^https?:$/.test(URL.canParse(text) ? new URL(text).protocol : '');
 }
 
 function mustDiffer(

@@ -1,4 +1,4 @@
-import type { BackupRepository } from '@themisdb/backup';
+import type { BackupRepository } from '@themisdb/backup/repository';
 import type { InvariantError, Network } from '@themisdb/base';
 import type { ShardAccess, ShardCalls } from '@themisdb/cluster';
 import type { Authorizer, OpenDatabase } from '@themisdb/database';

@@ -1,4 +1,4 @@
-import { BackupRepository, openTarget, type TargetOptions } from '@themisdb/backup';
+import { BackupRepository, openTarget, type TargetOptions } from '@themisdb/backup/repository';
 import { readFileSync } from 'node:fs';
 import { parseEnv } from 'node:util';
 import { themisError } from '@themisdb/protocol';

@@ -3,7 +3,7 @@ import type { NodeAddress } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import { isRouter } from '../config/cluster.ts';
 import { processMemoryBytes } from '../config/memory.ts';
-import { hostOf } from '../config/peers.ts';
+import { hostOf } from '../config/loopback.ts';
 import type { ClusterConfig, ServerConfig } from '../config/server-config.ts';
 import { Certificates } from '../env/certificates.ts';
 import { urlOf } from '../http/transport/http-front.ts';

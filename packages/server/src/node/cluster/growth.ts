@@ -1,7 +1,7 @@
 import { Serial } from '@themisdb/base';
 import type { ClusterState, Manager, NodeAddress } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
-import { hostOf } from '../../config/peers.ts';
+import { hostOf } from '../../config/loopback.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import type { ClusterGrowth } from '../../contract/sharding-status.ts';
 import { ShardedNode, type ShardedNodeDeps } from './sharded-node.ts';

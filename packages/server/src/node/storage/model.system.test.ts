@@ -299,7 +299,8 @@ const events = {
   },
   async export(world) {
     let text = '';
-    for await (const lines of backUp(world.session, undefined)) text += lines;
+    for await (const lines of backUp(world.session, undefined))
+      text += Buffer.from(lines).toString();
     const docs = text.match(/^.*"pad":.*$/gm)?.map((line) => JSON.parse(line) as Doc) ?? [];
     expect(sorted(docs.map(rowOf))).toEqual(sorted(docsOf(world).map(rowOf)));
   },

@@ -46,6 +46,14 @@ describe.each(seeds)('seed %i', (seed) => {
     const long = {
       text: '"\\\n\u0001é'.repeat(20_000),
       list: Array.from({ length: 70_000 }, () => 1),
+      texts: Array.from({ length: 1024 }, (_, n) =>
+        `é${'x'.repeat(n % 4)}${String.fromCharCode(n >> 2)}`.padEnd(60),
+      ),
+      decimals: Array.from(
+        { length: 2000 },
+        (_, n) => Math.ceil(prng.float() * 10 ** (n % 16)) / 10 ** (n % 9),
+      ),
+      integers: [9, 10, 1e9 - 1, 1e9, 1e9 + 1, 9e15 - 1, 9e15, Number.MAX_SAFE_INTEGER],
     };
     for (let i = 0; i < 100; i++) {
       const value = i + seed === 1 ? long : randomValue(prng);

@@ -1,5 +1,5 @@
 import { nameOf } from '@themisdb/database';
-import { backUp } from '@themisdb/backup';
+import { backUp, type Lines } from '@themisdb/backup';
 import { z } from 'zod';
 import { dataRead } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -34,10 +34,7 @@ export const backupRoutes: readonly Route[] = [
 ];
 
 /** Yields the lines of a backup, and records it as completed only if it was read to the end. */
-async function* recordedBackup(
-  ctx: RequestContext,
-  after: string | undefined,
-): AsyncGenerator<string> {
+async function* recordedBackup(ctx: RequestContext, after: string | undefined): Lines {
   const { audit, env } = ctx.services;
   const startedMs = env.clock.monotonicMs();
   let bytes = 0;
@@ -60,11 +57,11 @@ async function* recordedBackup(
  * the source.
  */
 export function joined(
-  first: IteratorResult<string, unknown>,
-  rest: AsyncGenerator<string>,
-): AsyncIterable<string> {
+  first: IteratorResult<string | Uint8Array, unknown>,
+  rest: Lines,
+): AsyncIterable<string | Uint8Array> {
   let isFirst = true;
-  const next = (): Promise<IteratorResult<string, unknown>> => {
+  const next = (): Promise<IteratorResult<string | Uint8Array, unknown>> => {
     if (!isFirst) return rest.next();
     isFirst = false;
     return Promise.resolve(first);

@@ -1,6 +1,7 @@
 import { shardName } from '@themisdb/sharding';
 import { z } from 'zod';
-import { isAddress, isUrl } from '../../../config/peers.ts';
+import { isUrl } from '../../../config/external-urls.ts';
+import { isAddress } from '../../../config/peers.ts';
 import {
   capabilitiesToAddShard,
   serializeSignedRequest,

@@ -25,7 +25,7 @@ export { expiryEntryOf } from './changes/idempotency-records.ts';
 export { decodeChanges, type ChangeRecord } from './format/change-codec.ts';
 export { decodeValue } from './format/codec/decode.ts';
 export { getU64 } from './format/codec/integers.ts';
-export { timestampOfCommand, operationsOf } from './format/command.ts';
+export { CommandWriter, timestampOfCommand, operationsOf } from './format/command.ts';
 export { encodeCount, decodeCount } from './format/counters.ts';
 export { envelopeBytes } from './format/envelope.ts';
 export {

@@ -1,10 +1,14 @@
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { blockOf, RunWriter } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
+import { CommandWriter } from '@themisdb/storage/internal';
 import { openWal, type Wal } from '@themisdb/wal';
+import type { Entry } from '@themisdb/raft';
 import { expect, test } from 'vitest';
 import { votersOnly } from '../contract/conf-state.ts';
 import { LogReader } from './log-reader.ts';
 import { logGroupsOf, ReplicaLog } from './replica-log.ts';
+import { SideloadedRuns } from './sideloaded-runs.ts';
 
 const confState = votersOnly([1, 2, 3]);
 const peer = { nodeId: 2, incarnation: 5 };
@@ -18,6 +22,12 @@ async function openLog(
   return ReplicaLog.open({
     env,
     wal,
+    sideloaded: await SideloadedRuns.open({
+      env,
+      folder: 'wal',
+      shard: 1,
+      watch: (write) => write,
+    }),
     logged: await new LogReader(wal).read(logGroupsOf(1)),
     shard: 1,
     nodeId: options.nodeId ?? 1,
@@ -110,3 +120,40 @@ function append(
     ),
   );
 }
+
+function entryWithRun(index: number, term: number): Entry {
+  const run = new RunWriter(false);
+  run.addBlock(blockOf([{ key: Uint8Array.of(index), value: new Uint8Array(5000).fill(term) }]), 0);
+  const command = new CommandWriter(1n, 0);
+  command.write({ type: 'ingest', region: Uint8Array.of(1), file: run.finish() });
+  return { index, term, type: undefined, data: command.finish().payload };
+}
+
+test('sideloaded entries survive a crash, and reach a lagging peer unless they are damaged', () => {
+  const env = makeSimEnv(3);
+  const open = async (): Promise<ReplicaLog> =>
+    openLog(env, await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 }));
+  const entries = [entryWithRun(1, 1), entryWithRun(2, 2), entryWithRun(3, 2)];
+  return env.run(async () => {
+    await append(await open(), [[entries[0]!, entryWithRun(2, 1)], entries.slice(1)], {
+      term: 2,
+      vote: 1,
+    });
+    env.crash();
+    const log = await open();
+    expect(log.entries(1, 4, Infinity)).toEqual(entries);
+
+    env.disk.flipBit(log.runFileOf(entries[2]!)!, 100, 1);
+    log.cache.shrink(3, 0, (previous, entry) => log.backlog.push(previous, entry));
+    expect(log.entries(2, 4, Infinity)).toEqual([]);
+    await env.timers.sleep(100);
+    expect(log.entries(2, 4, Infinity)).toEqual([entries[1]]);
+    await env.timers.sleep(100);
+    expect(log.entries(3, 4, Infinity)).toBe('compacted');
+
+    await log.truncateBefore(3);
+    expect((await env.disk.list('wal')).filter((name) => name.endsWith('.entry'))).toEqual([
+      '1-3-2.entry',
+    ]);
+  });
+});

@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ThemisClient } from '@themisdb/client';
+import { sum } from '../../harness/percentiles.ts';
 import { psql, run, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
-import type { Context, Result, Workload } from '../../harness/workload.ts';
+import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
 import { familyCpuSeconds } from '../../harness/cpu-time.ts';
 import { startPostgres } from '../../peers/postgres.ts';
 
@@ -65,13 +66,47 @@ async function* ofThemis(
     server.start();
     await server.untilReady();
     yield await job('full backup', '', { full: true });
+    if (documents !== undefined) {
+      const before = familyCpuSeconds(process.pid);
+      await run(
+        process.execPath,
+        context.command,
+        'backup',
+        join(context.folder, 'download'),
+        '--url',
+        server.url,
+      );
+      const value = statSync(documents).size / 1e6 / (familyCpuSeconds(process.pid) - before);
+      yield ours(
+        'downloaded backup, documents',
+        value,
+        'MB/s',
+        'of JSON, in the CPU time of the server and the command',
+      );
+    }
     await client.collection('t').drop();
+    const writtenBefore = bytesWrittenBy(server.pid!);
     yield await job('restore', '/restore', { namespace: 'default', collection: 't' });
+    const written = bytesWrittenBy(server.pid!) - writtenBefore;
+    yield {
+      ...result('written by a restore', 0),
+      value: (100 * written) / bytesIn(target),
+      unit: '% of the backup',
+    };
     yield await job('restore under another name', '/restore', { namespace: 'default', as: 'copy' });
     yield await job('incremental backup of both restores', '', {});
   } finally {
     await stop();
   }
+}
+
+function bytesWrittenBy(pid: number): number {
+  return Number(/wchar: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
+}
+
+function bytesIn(folder: string): number {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  return sum(names.map((name) => statSync(join(folder, name)).size));
 }
 
 async function* ofPostgres(

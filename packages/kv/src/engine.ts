@@ -184,7 +184,11 @@ export interface KvPiece {
  */
 export type KvBulkWrite =
   /** Puts the entries of a file, and deletes the keys of its tombstones. */
-  | ({ readonly type: 'ingest' } & PackedRun)
+  | ({
+      readonly type: 'ingest';
+      /** Makes the engine inspect the file at once. */
+      readonly isDamaged?: boolean;
+    } & PackedRun)
   /**
    * Puts the entries of the region `from`, to which only `ingest` has added. An entry whose value is `removalMarker`
    * deletes its key instead. `header` overwrites the first bytes of every other value.

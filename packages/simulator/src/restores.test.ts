@@ -145,7 +145,6 @@ test(
       await restore();
       leader.stop('power failure');
       for (const name of filesOf(leader, '.entry')) disk.flipBit(name, 10, 1);
-      await disk.remove(filesOf(leader, '.entry').at(-1)!);
       leader.start();
       await cluster.sleep(3000);
       expect(await sizeAt(leader)).toMatch(/XX001.*big/);
@@ -154,5 +153,28 @@ test(
       expect(await sizeAt(leader)).toBe(dataBytes);
       await cluster.sleep(30_000);
       expect(filesOf(leader, '.entry')).toEqual([]);
+    }),
+);
+
+test(
+  'a replica that gets a damaged entry from a restarted leader repairs its run without a read',
+  longTest,
+  () =>
+    withBackup(3, async ({ cluster, leader, followers, restore, sizeAt }) => {
+      const [intact, lagging] = followers as [SimServer, SimServer];
+      const earlier = filesOf(leader, '.entry');
+      lagging.stop('kill');
+      await restore();
+      for (const server of [leader, intact]) server.stop('power failure');
+      const name = filesOf(leader, '.entry').find((each) => !earlier.includes(each))!;
+      leader.env.disk.flipBit(name, 10, 1);
+      for (const server of [leader, lagging]) server.start();
+      await cluster.sleep(10_000);
+      for (const server of [leader, lagging]) expect(filesOf(server, '.damaged')).toHaveLength(1);
+      intact.start();
+      await cluster.sleep(30_000);
+      intact.stop('kill');
+      await cluster.sleep(5000);
+      expect(await sizeAt(lagging)).toBe(dataBytes);
     }),
 );

@@ -36,7 +36,7 @@ export {
 export { PathReader, valueAt, valueOfPath } from './format/codec/path-reader.ts';
 export { openMachine, type OpenMachineOptions } from './open.ts';
 export * as shardRules from './participant/rules.ts';
-export { ingestedFileOf } from './format/command.ts';
+export { ingestedFileOf, markFileAsDamaged } from './format/command.ts';
 export { entryDataOf, entryRecordKind } from './log/wal-records.ts';
 export type { Retention } from './mvcc/shard-state.ts';
 export { decodeValueAt } from './format/codec/decode.ts';

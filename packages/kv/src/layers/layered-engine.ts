@@ -283,6 +283,7 @@ class LayeredEngine implements KvEngine {
     store.mustBeOpen();
     store.calls++;
     const created: RunFile[] = [];
+    const damaged: RunFile[] = [];
     try {
       await store.edit(async (edit) => {
         for (const write of batch) {
@@ -290,6 +291,7 @@ class LayeredEngine implements KvEngine {
             created.push(
               this.#prepared.get(write.file)?.() ?? (await store.files.create(write.file)),
             );
+            if (write.isDamaged === true) damaged.push(created.at(-1)!);
             await this.#addRuns(edit, write.region, [
               edit.runOf(write.region, created.at(-1)!, write.header),
             ]);
@@ -303,6 +305,7 @@ class LayeredEngine implements KvEngine {
           else this.#apply(edit, write);
         }
       });
+      for (const file of damaged) await store.files.inspect(file);
     } finally {
       for (const file of created) await store.discard(file);
     }

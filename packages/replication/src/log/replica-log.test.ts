@@ -155,5 +155,9 @@ test('sideloaded entries survive a crash, and reach a lagging peer unless they a
     expect((await env.disk.list('wal')).filter((name) => name.endsWith('.entry'))).toEqual([
       '1-3-2.entry',
     ]);
+    await env.disk.remove('wal/1-3-2.entry');
+    await env.disk.syncDirectory('wal');
+    env.crash();
+    await expect(open()).rejects.toThrow('1-3-2.entry is missing');
   });
 });

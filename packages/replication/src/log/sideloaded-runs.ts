@@ -10,11 +10,13 @@
 // Invariants:
 // 1. A file is never modified, because the engine may share it.
 // 2. Damage to a file is damage to a sorted run, and not to the log: an entry that the engine has is not read again at a start,
-//    and any other is ingested with its intact summary. The run's own checksums then lead to its repair.
+//    and any other is ingested with its intact summary. It is marked, so each replica that gets it repairs the run at once.
+//    A missing file is a loss of the log, like a missing segment.
 
 import { concatBytes, hasCode, readFile, writeFile, type Env } from '@themisdb/base';
 import { describeRun, verifyRun } from '@themisdb/kv';
-import { ingestedFileOf } from '@themisdb/storage';
+import { themisError } from '@themisdb/protocol';
+import { ingestedFileOf, markFileAsDamaged } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import type { LogPosition } from './entry-cache.ts';
 
@@ -76,7 +78,7 @@ export class SideloadedRuns {
     return stored;
   }
 
-  /** Returns the whole data of a stored record. If its file is damaged, so is the result, and `pathOf` gives nothing. */
+  /** Returns the whole data of a stored record. If its file is damaged, the result is marked. @throws LOG_CORRUPT */
   async load(record: WalRecord): Promise<Uint8Array> {
     const { disk, log, timers } = this.#deps.env;
     const { index, payload } = record;
@@ -89,12 +91,18 @@ export class SideloadedRuns {
       await verifyRun(data.subarray(start), () => timers.yield());
       isIntact = true;
     } catch (error) {
-      if (!hasCode(error, 'DATA_CORRUPT', 'FILE_NOT_FOUND')) throw error;
-      log.write('warn', 'the run file of a log entry is damaged or missing', { path });
+      if (hasCode(error, 'FILE_NOT_FOUND'))
+        throw themisError('LOG_CORRUPT', {
+          message: `${path} is missing; put it back, restore a backup, or replace this node of the cluster`,
+          details: { file: path },
+        });
+      if (!hasCode(error, 'DATA_CORRUPT')) throw error;
+      log.write('warn', 'the run file of a log entry is damaged', { path });
     }
     if (this.#files.has(path)) this.#files.set(path, { index, isIntact });
     data.set(payload.subarray(0, start));
     data.set(payload.subarray(start), end - (payload.length - start));
+    if (!isIntact) markFileAsDamaged(data);
     return data;
   }
 

@@ -15,6 +15,7 @@ import { versionOfChanges } from './change-codec.ts';
  * - 1 put: key, value; 2 delete: key; 3 delete range: gte, lt;
  * - 4 changes: value, put under the change key of its version and the command's log index;
  * - 5 delete prefix: prefix; 6 ingest: region, run file; 7 link: region, source region, header;
+ * - 8 like 6, for a file that was damaged while it lay in a replica's log;
  * each byte string preceded by its length as varint.
  *
  * `log/entries.ts` splits large commands into log entries, and reserves formats 2 to 4 for that.
@@ -28,6 +29,7 @@ const type = {
   deletePrefix: 5,
   ingest: 6,
   link: 7,
+  ingestDamaged: 8,
 } as const;
 
 const arenaBytes = 256 * 1024;
@@ -191,6 +193,11 @@ export function ingestedFileOf(
   return new CommandReader(payload).ingestedFile();
 }
 
+/** Changes such a command, so that every replica that applies it reports the damage of its file. */
+export function markFileAsDamaged(payload: Uint8Array): void {
+  payload[commandHeaderBytes] = type.ingestDamaged;
+}
+
 /** The engine operations of a command. They share `payload`. */
 export function operationsOf(payload: Uint8Array, index: number, keys: KeySpace): LoggedWrite[] {
   if (payload[0] !== commandFormat)
@@ -230,6 +237,8 @@ class CommandReader {
         return { type: 'deleteRange', ...rangeOf(this.#bytes()) };
       case type.ingest:
         return { type: 'ingest', region: this.#bytes(), file: this.#bytes() };
+      case type.ingestDamaged:
+        return { type: 'ingest', region: this.#bytes(), file: this.#bytes(), isDamaged: true };
       case type.link:
         return { type: 'link', region: this.#bytes(), from: this.#bytes(), header: this.#bytes() };
       case type.changes:

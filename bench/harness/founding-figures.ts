@@ -173,6 +173,20 @@ function operationRows(): Row[] {
       (percent) => percent < 1,
       ` at ${withUnit(resultOf('replica-move-slow', 'rate'))} and half the peak load; the receiver takes its time from the same two cores`,
     ),
+    measured(
+      'A restored byte is written once',
+      'backup',
+      'written by a restore, documents',
+      (percent) => percent <= 120,
+      ` for documents, and ${withUnit(resultOf('backup', 'written by a restore, table'))} for narrow rows`,
+    ),
+    measured(
+      'A backup is downloaded at 36 MB/s',
+      'backup',
+      'downloaded backup, documents',
+      (rate) => rate >= 36,
+      ' of JSON, in the CPU time of the server and the command',
+    ),
     [
       'More than ten nodes, added without downtime',
       'Twelve, with certificates',

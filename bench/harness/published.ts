@@ -245,6 +245,9 @@ export const published: readonly Section[] = [
       backup: {
         'full backup, table': { ratio: 1 },
         'full backup, documents': { ratio: 1 },
+        'downloaded backup, documents': { value: 36 },
+        'written by a restore, table': { value: 120 },
+        'written by a restore, documents': { value: 120 },
         'restore, table': { ratio: 2 },
         'restore, documents': { ratio: 2 },
       },

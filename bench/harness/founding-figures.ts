@@ -15,7 +15,14 @@ const growthText = `## One node as it grows
 ![The costs of a loaded row, a lookup and a restart, and the memory, by the size of the data](../images/growth.svg)
 
 The node has a \`memoryBytes\` of 2 GiB. Each step loads 2 GB of rows of 4 kB with \`COPY\`, looks up random rows, and kills the server.
-Times are the server's CPU time, including the merges that run meanwhile.`;
+Times are the server's CPU time, including the merges that run meanwhile. These begin after the fourth step, and about double the cost of a loaded row.
+Other work shared the machine, which makes the times high and uneven.`;
+
+const moveText = `## The cost of a move
+
+The clients run at half their peak rate, and do not make up for a slow request, so every delay counts as lost throughput.
+A lower rate limit does not remove the whole loss. In the first and last two seconds, the new node opens its shards, installs the snapshot and catches up
+with the log, at full speed and on the same two cores.`;
 
 function resultOf(workload: string, what: string): Result {
   const found = load(workload)?.results.find((each) => each.what === what && isOurs(each));
@@ -245,5 +252,5 @@ export function foundingFiguresPage(): string {
   const rows = [...requestRows(), ...operationRows(), ...countedRows].map(
     ([promise, result, command]) => [promise, result, `\`${command}\``],
   );
-  return `${[introduction, table(['Figure', 'Result', 'Command'], rows), growthText].join('\n\n')}\n`;
+  return `${[introduction, table(['Figure', 'Result', 'Command'], rows), moveText, growthText].join('\n\n')}\n`;
 }

@@ -21,8 +21,9 @@ Other work shared the machine, which makes the times high and uneven.`;
 const moveText = `## The cost of a move
 
 The clients run at half their peak rate, and do not make up for a slow request, so every delay counts as lost throughput.
-A lower rate limit does not remove the whole loss. In the first and last two seconds, the new node opens its shards, installs the snapshot and catches up
-with the log, at full speed and on the same two cores.`;
+No rate limit has brought that loss down to the noise. It is highest when the new node opens its shards, and when it applies the writes that arrived during
+the copy. The limit covers neither, both use the clients' two cores, and a slower copy leaves more writes to apply.
+The rates count only the current documents, although their history moves too.`;
 
 function resultOf(workload: string, what: string): Result {
   const found = load(workload)?.results.find((each) => each.what === what && isOurs(each));
@@ -178,7 +179,7 @@ function operationRows(): Row[] {
       'replica-move-slow',
       'throughput lost',
       (percent) => percent < 1,
-      ` at ${withUnit(resultOf('replica-move-slow', 'rate'))} and half the peak load; the receiver takes its time from the same two cores`,
+      ` at ${withUnit(resultOf('replica-move-slow', 'rate'))} and half the peak load, with a noise of ${withUnit(resultOf('replica-move-slow', 'noise, two standard errors'))}; see below. Under a light load, ${withUnit(resultOf('replica-move-fast', 'throughput lost'))} at the highest rate`,
     ),
     measured(
       'A restored byte is written once',

@@ -210,7 +210,6 @@ export interface KindAccess extends IndexPlan {
   readonly index: IndexInfo;
 }
 
-/** The hits of a search index, best first. The filters are still rechecked. */
 /** An access that can supply the relevance of its rows. */
 export interface Scored {
   /** The variable that gets the score of each hit; 0 for other rows. */
@@ -219,6 +218,7 @@ export interface Scored {
   readonly scoreCall?: Expression | undefined;
 }
 
+/** The hits of a search index, best first. The filters are still rechecked. */
 export interface SearchAccess extends Scored {
   readonly type: 'search';
   readonly index: IndexInfo;
@@ -264,7 +264,7 @@ export interface SearchLimits {
   readonly isNarrow: boolean;
 }
 
-/** The rows that any of several indexes finds, each once. The OR that they serve is rechecked. */
+/** The rows that satisfy an OR, each once. There is one part for each alternative, in their order. */
 export interface UnionAccess extends Scored {
   readonly type: 'union';
   readonly parts: readonly (PrimaryAccess | IndexAccess | KindAccess | SearchAccess)[];

@@ -7,7 +7,6 @@ import {
   type MutableObject,
   type Value,
 } from '@themisdb/base';
-import { fromPlane } from '@themisdb/models';
 import { externalValue, orderedValue, type Encoding } from '@themisdb/models';
 import { typeByName, utcContext } from '@themisdb/sql';
 import { tryParseDate } from '@themisdb/protocol';
@@ -91,7 +90,6 @@ export const externalFunctions: ReadonlyMap<string, AqlFunction> = new Map(
       };
       return isArray(value) ? value.map(timeOf) : timeOf(value!);
     }),
-    define('planar(geometry) → any', '', ([geometry], context) => fromPlane(geometry!, context)),
     define('ordered(value, encoding) → any', '', ([value, encoding], context) => {
       if (isArray(value)) context.work(value.length);
       return orderedValue(value!, encoding as 'float' | 'time');

@@ -7,6 +7,7 @@ import {
   distance,
   envelopeOf,
   equals,
+  fromPlane,
   intersects,
   isCompound,
   isInside,
@@ -256,3 +257,13 @@ export const geoFunctions: readonly AqlFunction[] = [
   alias('ST_AREA', geoArea),
   alias('ST_POINT', geoPoint),
 ];
+
+const byName = new Map(geoFunctions.map((each) => [each.name, each]));
+
+/** Applies a predicate, such as ST_COVERS, to two values of SQL's `geometry`. */
+export const planarFunction: AqlFunction = define(
+  'planar(a, b, predicate) → bool',
+  '',
+  ([a, b, name], context) =>
+    byName.get(name as string)!.call([fromPlane(a!, context), fromPlane(b!, context)], context),
+);

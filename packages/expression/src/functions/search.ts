@@ -7,6 +7,7 @@ import type { Steps } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
 import { define, defineSteps, finite } from './define.ts';
 import { fusionFunction } from './fusion.ts';
+import { planarFunction } from './geo.ts';
 import { offsetsFunction } from './offsets.ts';
 import { matchesAcross } from './text.ts';
 
@@ -67,12 +68,13 @@ function exists(object: Value, name: string, type: Value | undefined): boolean {
 }
 
 /**
- * Internal functions that `SEARCH`, `FUSE` and relevance scores are rewritten to. Their names are lower case, so
- * queries cannot call them.
+ * Internal functions that `SEARCH`, `FUSE`, relevance scores and planar predicates are rewritten to. Their names are
+ * lower case, so queries cannot call them.
  */
 const planned: readonly AqlFunction[] = [
   fusionFunction,
   offsetsFunction,
+  planarFunction,
   defineSteps('matches(text, pattern, analyzer, more*) → bool', '', matchesAcross),
   define('exists(object, name, type?) → bool', '', ([object, name, type]) =>
     exists(object!, String(name), type),

@@ -19,6 +19,7 @@ const touching: ReadonlySet<string> = new Set([
   'ST_COVEREDBY',
   'ST_INTERSECTS',
   'ST_EQUALS',
+  'planar',
 ]);
 
 /** Plans geo index scans. `geoScan` describes the inputs of the plans. */
@@ -30,8 +31,19 @@ export const geoPlanner: IndexPlanner = {
       return operator === '>' || operator === '>=' ? nearerThan(right, left, scope) : undefined;
     }
     if (condition.type !== 'FunctionCall') return undefined;
-    if (touching.has(condition.name)) return touchingPlan(condition.arguments, scope);
     const shape = otherShape(condition.arguments, scope);
+    if (shape !== undefined && touching.has(condition.name)) {
+      const planar: PlanExpression = {
+        type: 'Boolean',
+        span: shape.span,
+        value: condition.name === 'planar',
+      };
+      return {
+        inputs: { shape, planar },
+        share: shareDefault,
+        text: `touching ${scope.show(shape)}`,
+      };
+    }
     const most = { ST_DWITHIN: 2, GEO_IN_RANGE: 3 }[condition.name];
     if (most === undefined) return undefined;
     return circle(shape, condition.arguments[most], measureOf(condition), scope);
@@ -58,17 +70,6 @@ export const geoPlanner: IndexPlanner = {
 
   read: geoScan,
 };
-
-function touchingPlan(given: readonly PlanExpression[], scope: IndexScope): IndexPlan | undefined {
-  const geometries = given.flatMap((each) =>
-    each.type === 'FunctionCall' && each.name === 'planar' ? each.arguments : [],
-  );
-  const isPlanar = geometries.length > 0;
-  const shape = otherShape(isPlanar ? geometries : given, scope);
-  if (shape === undefined) return undefined;
-  const planar: PlanExpression = { type: 'Boolean', span: shape.span, value: isPlanar };
-  return { inputs: { shape, planar }, share: shareDefault, text: `touching ${scope.show(shape)}` };
-}
 
 /**
  * Plans a maximum-distance filter. A row without a location matches, because its distance is null, which

@@ -100,6 +100,8 @@ test('edges are straight in a geometry and arcs in a geography, with and without
       })) {
         const found = await sql.rows(`SELECT name FROM shapes WHERE ${filter} ORDER BY 1`);
         expect.soft(found.join(' '), filter).toBe(names);
+        const plan = await sql.rows(`EXPLAIN SELECT FROM shapes WHERE ${filter}`);
+        expect.soft(plan.join().includes('shapes_g_idx'), filter).toBe(pass === 1);
       }
       await sql.rows('CREATE INDEX ON shapes USING gist (g)');
     }

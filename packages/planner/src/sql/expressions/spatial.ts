@@ -50,12 +50,12 @@ function distance(a: Expression, b: Expression, ellipsoid = literal('sphere')): 
 }
 
 function predicate(name: string, type: SqlType): SpatialFunction {
-  const onSphere = (shape: Expression): Expression =>
-    type === geometry ? aqlCall('planar', shape) : shape;
+  const inAql = name.toUpperCase();
   return {
     parameters: [type, type],
     result: bool,
-    build: (a, b) => aqlCall(name.toUpperCase(), onSphere(a), onSphere(b)),
+    build: (a, b) =>
+      type === geometry ? aqlCall('planar', a, b, literal(inAql)) : aqlCall(inAql, a, b),
   };
 }
 

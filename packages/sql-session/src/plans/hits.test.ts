@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { byEffort } from '@themisdb/testing/effort';
+import { withCountingSql } from '../testing/rows-read.ts';
 import { withSearchedTable } from '../testing/searched-table.ts';
 
 const from = "FROM posts, websearch_to_tsquery('english', «'x0'») q WHERE words @@ q";
@@ -86,6 +87,21 @@ test.each(byEffort([4], [1, 4]))(
       await compare();
     }),
 );
+
+test('the newest matches of a common word are found along the ordered index', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE notes (id int PRIMARY KEY, words tsvector)',
+      "INSERT INTO notes SELECT g, ('w' || g % 10)::tsvector FROM generate_series(1, 8000) g",
+      'CREATE INDEX ON notes USING gin (words)',
+      "SELECT count(*) FROM notes WHERE words @@ 'w1'",
+    );
+    const query = "SELECT * FROM notes WHERE words @@ 'w1' ORDER BY id DESC LIMIT 2";
+    expect(await sql.rows(query)).toEqual(["7991|'w1'", "7981|'w1'"]);
+    const { recordsFetched, rowsRead } = await measure(query);
+    expect(recordsFetched).toBe(2);
+    expect(rowsRead).toBeLessThan(300);
+  }));
 
 test('a filter that fails on the columns of an index is still an error', () =>
   withSearchedTable(1, async ({ sql, searchAgain }) => {

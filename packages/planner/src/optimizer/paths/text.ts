@@ -70,16 +70,20 @@ export function textPaths(request: PathRequest, found: readonly AccessPath[]): A
   ];
 }
 
+/** Words cluster by topic and by time, so the first matches in an order often come much later than their share suggests. */
+const wordClusteringFactor = 8;
+
 /** Tests the entries of another index in the text index, which keeps their order and needs no records. */
 function along(
   search: AccessPath,
   other: AccessPath,
-  { scan, context }: PathRequest,
+  { scan, order, context }: PathRequest,
 ): AccessPath[] {
   // Policies and decryption need the records anyway.
   const needsRecords = hasPolicies(scan, context) || scan.collection.encryption !== undefined;
   if (other.access.type !== 'index' || search.covered.length === 0 || needsRecords) return [];
   const rows = (search.rows * other.rows) / Math.max(1, other.rows, context.estimator.count(scan));
+  const factor = other.sorted > 0 && order?.limit !== undefined ? wordClusteringFactor : 1;
   return [
     {
       access: { ...(search.access as SearchAccess), along: other.access, rows },
@@ -87,7 +91,7 @@ function along(
       sorted: other.sorted,
       rows,
       startupCost: costs.search + other.startupCost,
-      totalCost: costs.search + other.totalCost + other.rows * costs.probe,
+      totalCost: costs.search + factor * (other.totalCost + other.rows * costs.probe),
       uses: [...other.uses, ...search.uses],
     },
   ];

@@ -62,3 +62,15 @@ test.each([
     { severity: 'WARNING', message: expect.stringContaining('all its objects') },
   ]);
 });
+
+test('a role does not gain a closed schema public by creating it', async () => {
+  await root.sql('DROP SCHEMA public CASCADE; GRANT CREATE ON DATABASE postgres TO ann');
+  await expectDenied(
+    ann,
+    'CREATE SCHEMA public',
+    'CREATE SCHEMA IF NOT EXISTS public',
+    'CREATE SCHEMA mine; ALTER SCHEMA mine RENAME TO public',
+  );
+  await root.sql('CREATE SCHEMA IF NOT EXISTS public AUTHORIZATION ann');
+  expect(await root.sql("SELECT has_schema_privilege('ann', 'public', 'USAGE')")).toBe('false');
+});

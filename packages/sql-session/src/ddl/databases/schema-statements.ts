@@ -63,8 +63,8 @@ async function claimName(name: string, ddl: Ddl, mayExist: boolean = false): Pro
       detail: 'The prefix "pg_" is reserved for system schemas.',
     });
   const contents = contentsOf(name, ddl);
-  if (name === 'public' && mayExist && contents.length === 0) return false;
   if (name !== 'information_schema' && contents.every(isClosedPublic)) {
+    if (name === 'public' && mayExist) return false;
     if (contents.length > 0) await dropObjects(contents, false, ddl);
     return true;
   }

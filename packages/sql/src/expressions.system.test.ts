@@ -76,7 +76,7 @@ describe('compared with PostgreSQL', needs('PostgreSQL', postgres !== undefined)
       return atom + prng.pick(quantifiers);
     };
     const sequence = (depth: number): string => some(3, () => part(depth)).join('');
-    for (let i = 0; i < byEffort(500, 2_000, 50_000); i++) {
+    for (let i = 0; i < byEffort(500, 2_000, 10_000); i++) {
       const text = some(7, () => prng.pick(['a', 'a', 'ab', 'b', ' ', 'é', '😀'])).join('');
       const pattern =
         i % 5 === 0

@@ -5,7 +5,7 @@ import type { SqlContext } from '../contract.ts';
 import { invalidParameter } from '../types/define.ts';
 import { linearRegex } from './linear-regex.ts';
 import { posixRegex, type CharacterTest, type Regex } from './posix-regex.ts';
-import { invalidRegex, RegexTree } from './regex-tree.ts';
+import { invalidRegex, regexTokens, RegexTree } from './regex-tree.ts';
 
 export const patternLengthMax = 50_000;
 /** The work of compiling a pattern, and that for each of its characters. */
@@ -67,7 +67,8 @@ export function regexOf(pattern: string, flags: string, context: SqlContext): Co
 }
 
 const ignoresCase = (flags: string): boolean => flags.lastIndexOf('i') > flags.lastIndexOf('c');
-const isMultiline = (flags: string): boolean => /[nmw]/.test(flags);
+const isMultiline = (flags: string): boolean => /[nmw][^nmwps]*$/.test(flags);
+const stopsAtNewline = (flags: string): boolean => /[nmp][^nmwps]*$/.test(flags);
 
 function compile(written: string, flags: string): Compiled {
   const invalid = /[^cgimnpqstwx]/.exec(flags);
@@ -75,7 +76,9 @@ function compile(written: string, flags: string): Compiled {
     throw invalidParameter(`invalid regular expression option: "${invalid[0]}"`);
   let pattern = written;
   if (flags.includes('q')) pattern = written.replace(/[^\w\x80-\uffff]/g, '\\$&');
-  else if (flags.includes('x')) pattern = written.replace(/(\\[^]|\[[^\]]*\]?)|\s+|#.*/g, '$1');
+  else if (flags.includes('x'))
+    pattern = written.replace(/(\\[^]|\[(?:\[:\w+:\]|[^\]])*\]?)|\s+|#.*/g, '$1');
+  pattern = pattern.replaceAll('[[:<:]]', '\\m').replaceAll('[[:>:]]', '\\M');
   const tree = new RegexTree(pattern);
   let built: Regex | undefined;
   const general = (): Regex =>
@@ -84,8 +87,10 @@ function compile(written: string, flags: string): Compiled {
       isMultiline: isMultiline(flags),
       compileCharacter: (source) => characterTest(source, flags),
     }));
-  if (tree.isExtended) return general;
-  const linear = forRe2(pattern, flags, tree.root.preference !== 'shortest');
+  const linear = tree.isExtended
+    ? undefined
+    : tryForRe2(pattern, flags, tree.root.preference !== 'shortest');
+  if (linear === undefined) return general;
   // RE2 decides one quantifier or alternative after the other. Only in a flat pattern is that best for every group too.
   const hasSameGroups = tree.groupCount === 0 || (tree.isFlat && !tree.root.isMixed);
   const usual: Regex = hasSameGroups
@@ -95,16 +100,30 @@ function compile(written: string, flags: string): Compiled {
   return (text) => (hasClasses && unclassified.test(text) ? general() : usual);
 }
 
-function forRe2(pattern: string, flags: string, isLongest = true): Regex {
-  const source = pattern.replace(
-    /\\(?:u([0-9a-fA-F]{4})|([^]))/g,
-    (whole, code?: string, name?: string) =>
-      code === undefined ? (escapes[name!] ?? whole) : `\\x{${code}}`,
+/** Translates one token. */
+function inRe2Syntax(token: string, flags: string): string {
+  const translated = token.replace(
+    /\\(u[\da-fA-F]{4}|U[\da-fA-F]{8}|x[\da-fA-F]+|[^])|(?!^)\[([.=])([^\]]+)\2\]/g,
+    (whole, escape?: string, _?: string, element: string = '') => {
+      if (escape !== undefined)
+        return escape.length > 1 ? `\\x{${escape.slice(1)}}` : (escapes[escape] ?? whole);
+      if (element.length > 1) throw invalidRegex('invalid collating element');
+      return `\\x{${element.charCodeAt(0).toString(16)}}`;
+    },
   );
-  const modes = `${/[nmp]/.test(flags) ? '' : '(?s)'}${isMultiline(flags) ? '(?m)' : ''}`;
-  const regex = linearRegex(modes + source, ignoresCase(flags), isLongest);
-  if (regex === undefined) throw invalidRegex();
-  return regex;
+  // A leading `]` or `-` stands for itself only in that place.
+  return stopsAtNewline(flags)
+    ? translated.replace(/^\[\^(?=[\]-])/, '[^\\').replace(/^\[\^/, '[^\\n')
+    : translated;
+}
+
+function tryForRe2(pattern: string, flags: string, isLongest = true): Regex | undefined {
+  const modes = `${stopsAtNewline(flags) ? '' : '(?s)'}${isMultiline(flags) ? '(?m)' : ''}`;
+  return linearRegex(
+    modes + pattern.replace(regexTokens, (token) => inRe2Syntax(token, flags)),
+    ignoresCase(flags),
+    isLongest,
+  );
 }
 
 function characterTest(source: string, flags: string): CharacterTest {
@@ -116,8 +135,9 @@ function characterTest(source: string, flags: string): CharacterTest {
     named.push(test);
     return '\\d';
   });
-  const whole = forRe2(source, flags);
-  const withoutClasses = named.length === 0 ? whole : forRe2(listed, flags);
+  const whole = tryForRe2(source, flags);
+  const withoutClasses = named.length === 0 ? whole : tryForRe2(listed, flags);
+  if (whole === undefined || withoutClasses === undefined) throw invalidRegex();
   const matches = (character: string): boolean => {
     const isUnclassified = unclassified.test(character);
     if (isUnclassified && named.some((test) => test(character))) return !source.startsWith('[^');

@@ -139,6 +139,7 @@ interface ScanOptions {
   /** Whether a match may begin later than the scan. */
   readonly isFloating?: boolean;
   readonly wantsOnlyShortest?: boolean;
+  readonly mayEndAt?: (at: number) => boolean;
 }
 
 interface Matches {
@@ -204,7 +205,7 @@ class Search {
     { entry, exit, isBackward }: Fragment,
     from: number,
     limit: number,
-    { isFloating = false, wantsOnlyShortest = false }: ScanOptions = {},
+    { isFloating = false, wantsOnlyShortest = false, mayEndAt }: ScanOptions = {},
   ): CallSteps<Matches> {
     const text = this.#text;
     let found: Matches = { start: Infinity, ends: [] };
@@ -224,6 +225,7 @@ class Search {
           visits++;
           const { reads, anchor, lookaround, next } = state;
           if (state === exit) {
+            if (mayEndAt?.(at) === false) continue;
             if (start < found.start) found = { start, ends: [] };
             found.ends.push(at);
           } else if (reads !== undefined) {
@@ -262,14 +264,19 @@ class Search {
     return anchor === '\\y' || anchor === (isBeforeWord ? '\\m' : '\\M');
   }
 
-  *#endsOf(node: RegexNode, start: number, limit: number): CallSteps<number[]> {
+  *#endsOf(
+    node: RegexNode,
+    start: number,
+    limit: number,
+    options?: ScanOptions,
+  ): CallSteps<number[]> {
     if (node.kind !== 'reference')
       return ranked(
-        (yield* this.#scan(this.#automata.forward.get(node)!, start, limit)).ends,
+        (yield* this.#scan(this.#automata.forward.get(node)!, start, limit, options)).ends,
         node,
       );
     const end = start + this.#spans[2 * node.group + 1]! - this.#spans[2 * node.group]!;
-    return end <= limit ? [end] : [];
+    return end <= limit && options?.mayEndAt?.(end) !== false ? [end] : [];
   }
 
   /** Sets the groups of a node that the automaton has matched. Returns false if its back references do not fit. */
@@ -357,6 +364,9 @@ class Search {
       least === 0
         ? new Set((yield* this.#scan(this.#automata.backward.get(node)!, end, start)).ends)
         : undefined;
+    // Then no choice among `starts` has to be taken back.
+    const wantsOnlyShortest =
+      body.preference === 'shortest' && most === Infinity && !body.hasReference;
     const needed = Math.max(least, 1);
     const attempts = [{ count: 0, from: start, to: start }];
     while (attempts.length > 0) {
@@ -367,9 +377,13 @@ class Search {
       if (isLast) return true;
       if (count === most) continue;
       // A repetition is empty only if the minimum cannot be reached otherwise.
-      for (const each of (yield* this.#endsOf(body, to, end)).reverse())
-        if ((each > to || needed - count > end - to) && starts?.has(each) !== false)
-          attempts.push({ count: count + 1, from: to, to: each });
+      const mayEndAt = (at: number): boolean =>
+        (at > to || needed - count > end - to) && starts?.has(at) !== false;
+      for (const each of (yield* this.#endsOf(body, to, end, {
+        wantsOnlyShortest,
+        mayEndAt,
+      })).reverse())
+        attempts.push({ count: count + 1, from: to, to: each });
     }
     this.#forget(node);
     return mayBeAbsent;

@@ -39,8 +39,8 @@ const lengthMax = 10_000;
 const depthMax = 200;
 const repetitionsMax = 255;
 
-const tokens =
-  /\(\?(?:[:=!]|<[=!])|(?:[*+?]|\{\d+(?:,\d*)?\})\??|\[\^?\]?(?:\[:\w+:\]|\\[^]|[^\]\\])*\]?|\\(?:u[\da-fA-F]{4}|x[\da-fA-F]{2}|0[0-7]{0,2}|[^])|[^]/gu;
+export const regexTokens: RegExp =
+  /\(\?(?:[:=!]|<[=!])|(?:[*+?]|\{\d+(?:,\d*)?\})\??|\[\^?\]?(?:\[[:.=][^\]]{1,30}[:.=]\]|\\[^]|[^\]\\])*\]?|\\(?:u[\da-fA-F]{4}|U[\da-fA-F]{8}|x[\da-fA-F]+|0[0-7]{0,2}|\d{1,3}|[^])|[^]/gu;
 
 const isQuantifier = (token = ''): boolean => /^([*+?]|\{\d)/.test(token);
 
@@ -99,7 +99,7 @@ export class RegexTree {
   /** @throws 2201B */
   constructor(pattern: string) {
     if (pattern.length > lengthMax) throw invalidRegex();
-    this.#tokens = [...(pattern.match(tokens) ?? [])].reverse();
+    this.#tokens = [...(pattern.match(regexTokens) ?? [])].reverse();
     this.root = this.#choice(0);
     if (this.#tokens.length > 0) throw invalidRegex('parentheses () not balanced');
   }
@@ -141,14 +141,15 @@ export class RegexTree {
 
   #atom(token: string, depth: number): RegexNode {
     if (isQuantifier(token)) throw invalidRegex('quantifier operand invalid');
-    this.isExtended ||= /^(\\[1-9mM]|\(\?<?[=!])$/.test(token);
+    this.isExtended ||= /^(\\[1-9mM]\d*|\(\?<?[=!])$/.test(token);
     if (token.startsWith('(')) return this.#group(token, depth);
-    if (!/^\\[1-9]$/.test(token))
+    // Several digits are an octal code, unless there are so many groups.
+    const group = /^\\[1-9]/.test(token) ? Number(token.slice(1)) : Infinity;
+    if (group > Math.max(9, this.groupCount))
       return nodeOf({
         kind: /^([$^]|\\[AZmMyY])$/.test(token) ? 'anchor' : 'character',
         source: token,
       });
-    const group = Number(token[1]);
     const body = this.#closedGroups.get(group);
     if (body === undefined || this.#lookDepth > 0)
       throw invalidRegex('invalid backreference number');

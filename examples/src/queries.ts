@@ -6,17 +6,6 @@ export interface DemoQuery {
   readonly params?: Readonly<Record<string, unknown>>;
 }
 
-/** The console offers this query too. */
-export const costlyBirds = `
-FOR s IN birdstrikes
-  FILTER s.cost > 0
-  COLLECT species = s.species INTO strikes = { airport: s.airport, cost: s.cost }
-  LET dollars = SUM(strikes[*].cost)
-  SORT dollars DESC
-  LIMIT 5
-  LET worst = FIRST(FOR x IN strikes SORT x.cost DESC RETURN x.airport)
-  RETURN { species, strikes: LENGTH(strikes), dollars, worst }`;
-
 export const queries: readonly DemoQuery[] = [
   {
     name: 'airports-by-state',
@@ -129,7 +118,15 @@ FOR f IN flights
   {
     name: 'costly-birds',
     title: 'The birds that did the most damage to aircraft (keep group members)',
-    text: costlyBirds,
+    text: `
+FOR s IN birdstrikes
+  FILTER s.cost > 0
+  COLLECT species = s.species INTO strikes = { airport: s.airport, cost: s.cost }
+  LET dollars = SUM(strikes[*].cost)
+  SORT dollars DESC
+  LIMIT 5
+  LET worst = FIRST(FOR x IN strikes SORT x.cost DESC RETURN x.airport)
+  RETURN { species, strikes: LENGTH(strikes), dollars, worst }`,
   },
   {
     name: 'lakes',

@@ -1,4 +1,3 @@
-import { costlyBirds } from '@themisdb/examples/queries';
 import type { Words } from '../../i18n/language.ts';
 
 export interface ExampleQuery {
@@ -56,14 +55,6 @@ FOR f IN flights
     AGGREGATE flights = COUNT(1), late = SUM(f.delay > 15 ? 1 : 0)
   SORT hour
   RETURN { hour, late_percent: FLOOR(1000 * late / flights) / 10, flights }`,
-  },
-  {
-    title: {
-      en: 'The birds that did the most damage',
-      de: 'Die Vögel mit den größten Schäden',
-    },
-    needs: ['birdstrikes'],
-    text: `// Bird strikes by species, costliest first${costlyBirds}`,
   },
   {
     title: {

@@ -285,6 +285,24 @@ export class SchemaTransaction implements TransactionSchema {
     if (current.length < ids.length || differ(seen, current)) throw restart('schema changed');
   }
 
+  async lockRole(
+    name: string,
+    mode: LockMode,
+    concerns?: (changed: CollectionInfo) => boolean,
+  ): Promise<void> {
+    const seen = viewOf(this.#host.state.snapshot()).committedCatalog;
+    await this.#host.lockKey(namedKey(`role ${name}`), mode);
+    if (concerns === undefined) return;
+    await this.#deps.syncCatalog();
+    if (
+      this.#deps
+        .catalog()
+        .changesSince(seen)
+        .some(({ after }) => after !== undefined && concerns(after))
+    )
+      throw restart('schema changed');
+  }
+
   async refresh(): Promise<void> {
     if (!this.hasStaged) return;
     await this.#host.settle();

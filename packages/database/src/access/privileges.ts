@@ -79,7 +79,7 @@ export function ownerOf({ access }: Pick<Securable, 'access'>): string {
 }
 
 /** The roles on which an object depends. */
-export function rolesNamedBy({ access = {} }: Securable): string[] {
+export function rolesNamedBy({ access = {} }: Pick<Securable, 'access'>): string[] {
   const { owner = [], grants = [], defaults = [], policies = [] } = access;
   return [
     owner,

@@ -30,6 +30,36 @@ test('concurrent changes of one role are both kept', async () => {
   );
 });
 
+test.each([
+  ['GRANT SELECT ON t TO x', 'DROP ROLE x', '2BP01'],
+  ['DROP ROLE x', 'GRANT SELECT ON u TO x', '42704'],
+])('after an open %s, %s waits and fails', async (first, second, code) => {
+  await root.sql('CREATE ROLE x');
+  await root.sql(`BEGIN; ${first}`);
+  await expect(other.sql(`SET LOCAL lock_timeout = 20; ${second}`)).rejects.toMatchObject({
+    code: '55P03',
+  });
+  const outcome = other.sql(second).catch((error: unknown) => error);
+  await root.sql('COMMIT');
+  expect(await outcome).toMatchObject({ code });
+  if (code === '2BP01') await root.sql('DROP OWNED BY x; DROP ROLE x');
+});
+
+test('a change of a role does not pass to a new one of the same name', async () => {
+  await root.sql('CREATE ROLE r');
+  await root.sql('BEGIN; ALTER ROLE r SUPERUSER');
+  await other.sql('DROP ROLE r; CREATE ROLE r');
+  await expect(root.sql('COMMIT')).rejects.toMatchObject({ code: '42704' });
+});
+
+test('DISABLE TRIGGER ALL does not extend to later foreign keys', async () => {
+  const addKey = 'ALTER TABLE tree ADD FOREIGN KEY (up) REFERENCES tree';
+  const disable = 'ALTER TABLE tree DISABLE TRIGGER ALL';
+  await root.sql(`CREATE TABLE tree (id int PRIMARY KEY, up int); ${disable}; ${addKey}`);
+  await expect(root.sql('INSERT INTO tree VALUES (1, 7)')).rejects.toMatchObject({ code: '23503' });
+  await expect(root.sql(`${disable}; ${addKey}`)).rejects.toMatchObject({ code: '55000' });
+});
+
 test.each(['a connection', 'HTTP'])(
   'a migration over %s can create the first role',
   async (way) => {

@@ -1,5 +1,11 @@
 import { utf8Encode, type Value } from '@themisdb/base';
-import { Collections, everyRole, mustBeAllowed, type Session } from '@themisdb/database';
+import {
+  Collections,
+  everyRole,
+  mustBeAllowed,
+  type Session,
+  rolesNamedBy,
+} from '@themisdb/database';
 import {
   collectionNameOf,
   collectionNamesOf,
@@ -194,6 +200,10 @@ export class Ddl {
       throw sqlError('54000', `"${sqlNameOf(old)}" has too many grants or policies`, {
         hint: 'Grant the privileges to a role, and make the users its members.',
       });
+    const named = rolesNamedBy(old);
+    await this.scope.roles.dependOn(
+      rolesNamedBy({ access }).filter((each) => !named.includes(each)),
+    );
     await schema.alterCollection(old, { access });
     this.auditAccess();
   }
@@ -461,6 +471,7 @@ export class Ddl {
       { namespace: this.session.namespace, name, sql: definition },
       this.session,
     );
+    await this.scope.roles.dependOn(rolesNamedBy({ access }));
     // A collection of another model is the same, whichever interface has created it.
     const isPlain =
       spec.columns === undefined && Object.values(definition).every((each) => each === undefined);

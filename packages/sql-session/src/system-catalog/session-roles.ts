@@ -15,6 +15,7 @@ import {
   type RoleEdit,
   type Securable,
   type Session,
+  type SqlRole,
   type SqlRoles,
 } from '@themisdb/database';
 import { sqlError, type pg } from '@themisdb/sql';
@@ -37,6 +38,14 @@ const editsMax = 1000;
 interface Pending {
   readonly edits: readonly RoleEdit[];
   readonly roles: SqlRoles;
+  /** The roles before the first edit. */
+  readonly base: SqlRoles;
+}
+
+/** A new role of the same name is another role. */
+function mustStillExist(role: SqlRole | undefined, roles: SqlRoles): void {
+  if (role !== undefined && roles.get(role.name)?.oid !== role.oid)
+    throw sqlError('42704', `role "${role.name}" was concurrently dropped`);
 }
 
 interface RolesHost {
@@ -341,7 +350,18 @@ export class SessionRoles implements SettingsGuard {
     if (edits.length > editsMax)
       throw sqlError('54000', `a transaction can change roles ${editsMax} times`);
     edit(roles, this.#shared.directory.oidMin());
-    this.#pending = { edits, roles };
+    this.#pending = { edits, roles, base: this.#pending?.base ?? this.all };
+  }
+
+  /** Keeps roles from being dropped until the commit, because objects refer to them by name. @throws 42704 */
+  async dependOn(names: readonly string[]): Promise<void> {
+    const known = this.#pending?.base ?? this.all;
+    const roles = [...new Set(names)].flatMap((name) => known.get(name) ?? []);
+    if (roles.length === 0) return;
+    for (const { name } of roles)
+      await this.#host.session.schemaTransaction?.schema!.lockRole(name, 'key share');
+    await this.catchUp();
+    for (const role of roles) mustStillExist(role, this.#shared.directory.roles());
   }
 
   get hasEdits(): boolean {
@@ -350,10 +370,18 @@ export class SessionRoles implements SettingsGuard {
 
   /** See `RoleDirectory.change`. The edits are applied again, because other sessions may have changed the roles. */
   publish(transaction: Transaction): Promise<() => Promise<void>> {
-    const [{ edits }, login] = [this.#pending!, this.#login];
+    const { edits, roles: edited, base } = this.#pending!;
+    const login = this.#login;
+    const used = [...edited.values()]
+      .filter((role) => role !== base.get(role.name))
+      .flatMap(({ name, memberOf }) => [
+        name,
+        ...memberOf.filter((each) => base.get(name)?.memberOf.includes(each) !== true),
+      ]);
     return this.#shared.directory.change(
       { principal: 'login' in login ? login.login : login, namespace: this.#namespace },
       (roles, oidMin) => {
+        for (const name of used) mustStillExist(base.get(name), roles);
         for (const edit of edits) edit(roles, oidMin);
       },
       transaction,

@@ -125,6 +125,12 @@ export interface TransactionSchema extends SchemaEditor {
   excludesWriters(collectionId: number): boolean;
   /** Keeps other transactions from changing or dropping collections to which this one's definitions refer. */
   dependOn(collections: readonly CollectionInfo[]): Promise<void>;
+  /** Locks a role's name until the commit. The statement runs again if an object that `concerns` it has changed meanwhile. */
+  lockRole(
+    name: string,
+    mode: 'key share' | 'update',
+    concerns?: (changed: CollectionInfo) => boolean,
+  ): Promise<void>;
   /**
    * Creates collections that other transactions can fill, finding them by their ids. Until the commit they are hidden, and
    * apply no defaults or checks.

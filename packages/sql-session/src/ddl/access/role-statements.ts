@@ -3,6 +3,7 @@
 import {
   databaseOwner,
   membershipsOf,
+  mustBeAllowed,
   objectNamingRole,
   rolesNamedBy,
   type RoleEdit,
@@ -231,8 +232,19 @@ export function grantRole(
   });
 }
 
-export function dropRoles({ roles: specs, missing_ok }: pg.DropRoleStmt, ddl: Ddl): void {
+export async function dropRoles(
+  { roles: specs, missing_ok }: pg.DropRoleStmt,
+  ddl: Ddl,
+): Promise<void> {
   const { roles: own } = ddl.scope;
+  const { caller, privileges, schemaTransaction } = ddl.session;
+  for (const { rolename: name = '' } of nodesAs(specs, 'RoleSpec')) {
+    if (!own.all.has(name)) continue;
+    mustBeAllowed(caller, 'access:manage', privileges.isAllowed);
+    await schemaTransaction?.schema!.lockRole(name, 'update', (each) =>
+      rolesNamedBy(each).includes(name),
+    );
+  }
   const catalog = ddl.session.schema.catalog();
   for (const { rolename: name } of nodesAs(specs, 'RoleSpec')) {
     if (name === undefined)

@@ -10,9 +10,7 @@ import {
   type TriggerEvent,
   partitionTree,
   type StoredSql,
-  referrersOf,
 } from '@themisdb/catalog';
-import { everyCollection, mustBeAllowed } from '@themisdb/database';
 import {
   bindStatement,
   rowTypeOf,
@@ -262,21 +260,9 @@ export async function enableTriggers(
     const enabled = (/Disable|Always|Replica/.exec(subtype!)?.[0][0] ??
       'O') as SqlTrigger['enabled'];
     if (name !== undefined) mustHaveTrigger(table, name);
-    if (subtype === 'AT_DisableTrigAll') mustBeAllowedToSkipForeignKeys(table, ddl);
     triggers = triggers?.map((each) =>
       (name ?? each.name) === each.name ? { ...each, enabled } : each,
     );
   }
   if (triggers !== undefined) await setTriggers(table, triggers, ddl);
-}
-
-/** A foreign key also protects the other table, so owning one of the two is not enough. */
-function mustBeAllowedToSkipForeignKeys(table: CollectionInfo, { session }: Ddl): void {
-  if ((table.foreignKeys?.length ?? 0) + referrersOf(session.schema.catalog(), table).length > 0)
-    mustBeAllowed(
-      session.caller,
-      'collection:manage',
-      session.privileges.isAllowed,
-      everyCollection,
-    );
 }

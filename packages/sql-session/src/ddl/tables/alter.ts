@@ -1,6 +1,7 @@
 import { equalValues, hasCode, isObject, throwIfAborted, objectFrom } from '@themisdb/base';
 import {
   collectionNameOf,
+  referrersOf,
   sqlKindOf,
   sqlSchemaOf,
   type CollectionInfo,
@@ -21,7 +22,7 @@ import {
 } from '@themisdb/planner';
 import { isSpatial, sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { belongsToCollection, indexOfSql } from '@themisdb/storage';
-import { Analyzers, everyCollection } from '@themisdb/database';
+import { Analyzers, everyCollection, mustBeAllowed } from '@themisdb/database';
 import type { Index } from '../../system-catalog/names/relations.ts';
 import {
   anyRelation,
@@ -62,6 +63,17 @@ export async function alterTable(statement: pg.AlterTableStmt, ddl: Ddl): Promis
   }
 }
 
+/** A foreign key also protects the other table, so owning one of the two is not enough. @throws 42501 */
+function hasKeysToDisable(table: CollectionInfo | undefined, { session }: Ddl): boolean {
+  if (
+    table === undefined ||
+    (table.foreignKeys?.length ?? 0) + referrersOf(session.schema.catalog(), table).length === 0
+  )
+    return false;
+  mustBeAllowed(session.caller, 'collection:manage', session.privileges.isAllowed, everyCollection);
+  return true;
+}
+
 async function alterDefinition(
   { relation, cmds, missing_ok, objtype }: pg.AlterTableStmt,
   ddl: Ddl,
@@ -69,7 +81,12 @@ async function alterDefinition(
   const given = nodesAs(cmds, 'AlterTableCmd');
   if (given.some(({ subtype }) => subtype!.includes('Trig')))
     await enableTriggers(ddl.target(relation!, ['table'], missing_ok), given, ddl);
-  const commands = given.filter((command) => !hasNoEffect(command));
+  const commands = given.filter(
+    (command) =>
+      !hasNoEffect(command) &&
+      (command.subtype !== 'AT_DisableTrigAll' ||
+        hasKeysToDisable(findRelation(relation!, ddl.schema), ddl)),
+  );
   const tuned = (before: SqlTuning | undefined, owner: OptionOwner): SqlTuning | undefined =>
     commands.reduce((tuning, command) => {
       const after = tuningAfter(tuning, command, owner);

@@ -63,6 +63,10 @@ export function foreignKeyOf(
       });
   };
   mustBeGranted([]);
+  if (draft.properties.skipsForeignKeys === true || other?.sql?.skipsForeignKeys === true)
+    throw sqlError('55000', 'cannot add a foreign key while those of either table are disabled', {
+      hint: 'Run ALTER TABLE … ENABLE TRIGGER ALL first.',
+    });
   const target = other ?? own;
   if (target.sql?.partitioning !== undefined)
     throw unsupported(

@@ -97,7 +97,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Transactions',
-    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `django` has one client and counts pages; no code was tuned on it. `giving-way` is the share of its rate that a client keeps. `processes` is CPU time with two processes. TPC-C misses its target although its counts hold; its profile shows no single cause. Its load consists of `INSERT`s with many rows of literals.',
+    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `django` has one client and counts pages; no code was tuned on it. `giving-way` is the share of its rate that a client keeps. `processes` is CPU time with two processes. TPC-C misses its target although its counts hold: a transaction has 14.5 statements, and makes 58,000 calls to 2,500 functions, none of which takes 2 % of the time except the socket’s `write`. Its load consists of `INSERT`s with many rows of literals.',
     workloads: {
       tpcc: {
         rate: {},

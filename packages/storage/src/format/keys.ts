@@ -6,7 +6,7 @@ import { getU32, getU53, getU64, setU32, setU53, setU64 } from './codec/integers
 import type { Timestamp } from '../contract/transaction.ts';
 
 /**
- * The key layout of data format 9. Every key starts with `[shard u32][space u8]`. Integers are
+ * The key layout of data format 10. Every key starts with `[shard u32][space u8]`. Integers are
  * big-endian, so byte order equals numeric order. "Token" means ring token.
  *
  * | Space | Key after the prefix | Value |

@@ -4,7 +4,7 @@ import { themisError } from '@themisdb/protocol';
  * The data format that this build reads and writes: the key layout of `keys.ts`, the record envelope and
  * the log commands. `versions.test.ts` opens a fixture of it, so an accidental change fails a test.
  */
-export const formatVersion = 9;
+export const formatVersion = 10;
 
 /** @throws FORMAT_UNKNOWN unless `version` is the current data format. The data is left untouched. */
 export function checkFormatVersion(version: number): void {

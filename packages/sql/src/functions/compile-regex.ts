@@ -1,9 +1,9 @@
 /** Compiles PostgreSQL's regular expressions: for RE2 where that gives the same results, because it is faster. */
 import { LRUCache } from 'lru-cache';
-import { budgetOf, spend, utcContext, withoutPause } from '../budget.ts';
+import { spend } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { invalidParameter } from '../types/define.ts';
-import { linearRegex } from './linear-regex.ts';
+import { linearCharacter, linearRegex } from './linear-regex.ts';
 import { posixRegex, type CharacterTest, type Regex } from './posix-regex.ts';
 import { invalidRegex, regexTokens, RegexTree } from './regex-tree.ts';
 
@@ -27,8 +27,9 @@ const escapes: Readonly<Record<string, string>> = {
 
 /** The characters that RE2 has in none of its classes. */
 const unclassified = /[\v\x80-\uffff]/;
+/** Those of them that are white space. */
+const space = /[\v\u1680\u2000-\u2006\u2008-\u200a\u2028\u2029\u205f\u3000]/;
 const letter = /[\p{Alphabetic}\p{Nd}]/u;
-const space = /(?![\x85\xa0\u2007\u202f])\p{White_Space}/u;
 const matching = (pattern: RegExp) => (character: string) => pattern.test(character);
 const isVisible = (character: string): boolean =>
   !space.test(character) && !/[\p{Cc}\p{Cn}]/u.test(character);
@@ -89,15 +90,20 @@ function compile(written: string, flags: string): Compiled {
     }));
   const linear = tree.isExtended
     ? undefined
-    : tryForRe2(pattern, flags, tree.root.preference !== 'shortest');
+    : linearRegex(
+        inRe2Pattern(pattern, flags),
+        ignoresCase(flags),
+        tree.root.preference !== 'shortest',
+      );
   if (linear === undefined) return general;
   // RE2 decides one quantifier or alternative after the other. Only in a flat pattern is that best for every group too.
   const hasSameGroups = tree.groupCount === 0 || (tree.isFlat && !tree.root.isMixed);
   const usual: Regex = hasSameGroups
     ? linear
     : { ...linear, find: (...search) => general().find(...search) };
-  const hasClasses = /\\[wsy]|\[:/i.test(pattern);
-  return (text) => (hasClasses && unclassified.test(text) ? general() : usual);
+  if (!/\\[wsy]|\[:/i.test(pattern)) return () => usual;
+  const misjudged = /\\[wy]|\[:(?!space)/i.test(pattern) ? unclassified : space;
+  return (text) => (misjudged.test(text) ? general() : usual);
 }
 
 /** Translates one token. */
@@ -117,13 +123,9 @@ function inRe2Syntax(token: string, flags: string): string {
     : translated;
 }
 
-function tryForRe2(pattern: string, flags: string, isLongest = true): Regex | undefined {
+function inRe2Pattern(pattern: string, flags: string): string {
   const modes = `${stopsAtNewline(flags) ? '' : '(?s)'}${isMultiline(flags) ? '(?m)' : ''}`;
-  return linearRegex(
-    modes + pattern.replace(regexTokens, (token) => inRe2Syntax(token, flags)),
-    ignoresCase(flags),
-    isLongest,
-  );
+  return modes + pattern.replace(regexTokens, (token) => inRe2Syntax(token, flags));
 }
 
 function characterTest(source: string, flags: string): CharacterTest {
@@ -135,24 +137,24 @@ function characterTest(source: string, flags: string): CharacterTest {
     named.push(test);
     return '\\d';
   });
-  const whole = tryForRe2(source, flags);
-  const withoutClasses = named.length === 0 ? whole : tryForRe2(listed, flags);
-  if (whole === undefined || withoutClasses === undefined) throw invalidRegex();
-  const matches = (character: string): boolean => {
-    const isUnclassified = unclassified.test(character);
-    if (isUnclassified && named.some((test) => test(character))) return !source.startsWith('[^');
-    return withoutPause(
-      (isUnclassified ? withoutClasses : whole).test(character, budgetOf(utcContext)),
-    );
+  const inRe2 = (part: string): CharacterTest => {
+    const test = linearCharacter(inRe2Pattern(part, flags), ignoresCase(flags));
+    if (test === undefined) throw invalidRegex();
+    return test;
   };
-  const known = new Map<number, boolean>();
+  const whole = inRe2(source);
+  if (named.length === 0) return whole;
+  const withoutClasses = inRe2(listed);
+  const matches = (code: number): boolean => {
+    const character = String.fromCodePoint(code);
+    if (!unclassified.test(character)) return whole(code);
+    return named.some((test) => test(character)) ? !source.startsWith('[^') : withoutClasses(code);
+  };
+  // A direct-mapped cache, which is large enough for an alphabet. Each entry has a code point, and the result in its lowest bit.
+  const known = new Int32Array(256).fill(-1);
   return (code) => {
-    let result = known.get(code);
-    if (result === undefined) {
-      if (known.size >= 512) known.clear();
-      result = matches(String.fromCodePoint(code));
-      known.set(code, result);
-    }
-    return result;
+    const slot = code & 255;
+    if (known[slot]! >> 1 !== code) known[slot] = 2 * code + Number(matches(code));
+    return (known[slot]! & 1) === 1;
   };
 }

@@ -5,7 +5,7 @@
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
 import type { Budget } from '../budget.ts';
 import type { CallSteps } from '../contract.ts';
-import type { Regex, Spans } from './posix-regex.ts';
+import type { CharacterTest, Regex, Spans } from './posix-regex.ts';
 import { findText } from './strings.ts';
 
 interface Instruction {
@@ -45,6 +45,10 @@ function assertionsAt(text: string, at: number): number {
     (after === '' ? 10 : after === '\n' ? 2 : 0) |
     (/\w/.test(before) === /\w/.test(after) ? 32 : 16)
   );
+}
+
+function reads(step: Instruction, code: number): boolean {
+  return step.op === ops.any || (step.op === ops.anyInLine ? code !== 10 : step.matchRune(code));
 }
 
 /** In the order of their priority. */
@@ -109,11 +113,7 @@ function* search(
         // Only a match that begins further left can still replace the shortest one.
         while (next.count > 0 && next.spans[next.count - 1]![0] === spans[0]) next.count--;
         break;
-      } else if (
-        code >= 0 &&
-        (step.op === ops.any || (step.op === ops.anyInLine ? code !== 10 : step.matchRune(code)))
-      )
-        add(next, step.out, after, spans);
+      } else if (code >= 0 && reads(step, code)) add(next, step.out, after, spans);
     }
     const used = current;
     current = next;
@@ -144,4 +144,14 @@ export function linearRegex(...pattern: Parameters<typeof tryCompilePattern>): R
     find: (text, start, budget) =>
       search(compiled, 2 + 2 * regex.groupCount(), text, start, budget),
   };
+}
+
+/** Compiles a pattern that matches one character. Returns undefined for any other. */
+export function linearCharacter(source: string, ignoresCase: boolean): CharacterTest | undefined {
+  const prog = (tryCompilePattern(source, ignoresCase)?.re2() as Compiled | undefined)?.prog;
+  if (prog === undefined) return undefined;
+  const step = prog.inst[prog.start]!;
+  if (step.op === ops.fail) return () => false;
+  const isCharacter = step.op > ops.jump && prog.inst[step.out]!.op === ops.match;
+  return isCharacter ? (code) => reads(step, code) : undefined;
 }

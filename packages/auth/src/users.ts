@@ -185,13 +185,12 @@ export class Users {
   }
 
   /**
-   * Removes a user with all of the user's API keys and logins.
+   * Removes a user with all of the user's API keys and logins, as part of a transaction. Call the result after its commit.
    *
    * @throws USER_NOT_FOUND, LAST_ADMIN
    */
-  async remove(name: string, caller: Requester): Promise<void> {
-    this.#state.store.mustOwnUsers();
-    await this.#changeFor(caller, async (change) => {
+  remove(name: string, caller: Requester, transaction: Transaction): Promise<() => Promise<void>> {
+    return this.#changeWithin(transaction, caller, async (change) => {
       await change.remove(mustUser(change, name));
       await removeTokens(change, (token) => token.user === name);
       for (const { sql, ...member } of change.users())
@@ -204,14 +203,13 @@ export class Users {
   }
 
   /** See `RoleDirectory.change`. */
-  async changeRoles(
+  changeRoles(
     { principal, namespace }: Owner,
     edit: RoleEdit,
     transaction: Transaction,
   ): Promise<() => Promise<void>> {
-    this.#state.store.mustOwnUsers();
-    await this.#state.store.changeWithin(transaction, async (change) => {
-      mustStillBeAllowed(change, { principal, namespace, permission: 'access:manage' });
+    const caller = { principal, namespace, permission: 'access:manage' } as const;
+    return this.#changeWithin(transaction, caller, async (change) => {
       const { sqlRoles: before, isOpen, nextUserOid } = change.snapshot();
       const after = new Map(before);
       edit(after, nextUserOid);
@@ -228,6 +226,18 @@ export class Users {
             (token) => token.user === name && (old === undefined || token.kind !== 'key'),
           );
       }
+    });
+  }
+
+  async #changeWithin(
+    transaction: Transaction,
+    caller: Requester,
+    work: (change: AuthChange) => Promise<void>,
+  ): Promise<() => Promise<void>> {
+    this.#state.store.mustOwnUsers();
+    await this.#state.store.changeWithin(transaction, (change) => {
+      mustStillBeAllowed(change, caller);
+      return work(change);
     });
     return () =>
       this.#state.catchUp().catch((error: unknown) => {

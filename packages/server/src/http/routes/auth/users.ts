@@ -1,7 +1,8 @@
 import type { TokenRecord, UserRecord } from '@themisdb/auth';
 import { databaseNameOf } from '@themisdb/catalog';
-import { objectNamingRole, type Grant } from '@themisdb/database';
+import { objectNamingRole, rolesNamedBy, type Grant } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
+import { runSchemaChange } from '@themisdb/storage';
 import { z } from 'zod';
 import { leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -129,12 +130,21 @@ export const userRoutes: readonly Route[] = [
     errors: ['USER_NOT_FOUND', 'LAST_ADMIN', 'ROLE_IN_USE'],
     async handle(ctx, { params }) {
       const name = params['name']!;
-      const object = objectNamingRole(ctx.services.database.store.catalog(), name);
-      if (object !== undefined)
-        throw themisError('ROLE_IN_USE', {
-          message: `${name} has objects or privileges in the database ${databaseNameOf(object.namespace)}: run REASSIGN OWNED and DROP OWNED there first. ALTER ROLE … NOLOGIN locks the user out at once`,
-        });
-      await ctx.services.users.remove(name, ctx);
+      const { database, users } = ctx.services;
+      const publish = await runSchemaChange(
+        database,
+        { signal: ctx.signal },
+        async (schema, transaction) => {
+          await schema.lockRole(name, 'update', (each) => rolesNamedBy(each).includes(name));
+          const object = objectNamingRole(schema.catalog(), name);
+          if (object !== undefined)
+            throw themisError('ROLE_IN_USE', {
+              message: `${name} has objects or privileges in the database ${databaseNameOf(object.namespace)}: run REASSIGN OWNED and DROP OWNED there first. ALTER ROLE … NOLOGIN locks the user out at once`,
+            });
+          return await users.remove(name, ctx, transaction);
+        },
+      );
+      await publish();
       return { ...empty(204), isLeadershipConfirmed: isProven };
     },
   }),

@@ -126,6 +126,7 @@ export {
   privilegesOfKind,
   privilegesOfOwner,
   objectNamingRole,
+  publicSchemaName,
   rolesNamedBy,
   schemaEntryOf,
   type Privileges,

@@ -1,7 +1,7 @@
 /**
  * Decides every access request of a database. A principal has a permission if its credential allows it, and one of its roles
  *
- * 1. has a grant for the namespace or the collection (see `Rights`), or owns the database, or
+ * 1. has a grant for the namespace or the collection (see `Rights`), or
  * 2. owns the object, or has received the privilege by GRANT, and may use the object's schema.
  *
  * PUBLIC means the roles that have some access to the namespace, so that a GRANT never opens it to the users of others.
@@ -43,6 +43,7 @@ export const databaseOwner = 'pg_database_owner';
 /** Stands for a superuser who is not a user: the client of a server without authentication, or an operator. */
 export const bootstrapRole = 'pg_bootstrap';
 export const everyRole = 'public';
+export const publicSchemaName: string = collectionNameOf('');
 
 export type Securable = Pick<CollectionInfo, 'namespace' | 'name' | 'sql' | 'access'> & {
   readonly oid?: number;
@@ -107,7 +108,7 @@ export function initialGrants(
 export function grantsOf(object: Securable): readonly ObjectGrant[] {
   return (
     object.access?.grants ??
-    initialGrants(privilegeKindOf(object), object.name === collectionNameOf('') ? 'U' : undefined)
+    initialGrants(privilegeKindOf(object), object.name === publicSchemaName ? 'U' : undefined)
   );
 }
 
@@ -330,12 +331,25 @@ export class Privileges {
     if (login !== undefined && this.hasSuperuserRole(principal)) return true;
     if (definerIn !== undefined && principal.name === databaseOwner)
       return builtInRoles.owner.permissions.includes(request.permission);
-    const owner = builtInRoles.owner.permissions.includes(request.permission)
-      ? this.#catalog().find(request.namespace, databaseEntryName)?.access?.owner
-      : undefined;
-    return this.rolesOf(principal).some(
-      (name) => name === owner || this.#rights({ type: 'user', name }, request),
+    return (
+      this.rolesOf(principal).some((name) => this.#rights({ type: 'user', name }, request)) ||
+      this.#ownsPublicSchema(principal, request)
     );
+  }
+
+  /** Whether a principal is the role of `ALTER DATABASE … OWNER TO`, or a member. As in PostgreSQL, that opens no table. */
+  #ownsDatabaseEntry({ principal, namespace }: Owner): boolean {
+    const owner = this.#catalog().find(namespace, databaseEntryName)?.access?.owner;
+    return owner !== undefined && this.rolesOf(principal).includes(owner);
+  }
+
+  /** The schema `public` goes with the database until a role creates it or receives it. */
+  #ownsPublicSchema(principal: Principal, request: AccessRequest): boolean {
+    const { permission, namespace, collection } = request;
+    if (collection !== publicSchemaName || !builtInRoles.owner.permissions.includes(permission))
+      return false;
+    const { owner, creator } = this.#catalog().find(namespace, collection)?.access ?? {};
+    return (owner ?? creator) === undefined && this.#ownsDatabaseEntry({ principal, namespace });
   }
 
   /** Whether the credential and the memberships of a user leave room for a request. */
@@ -606,11 +620,15 @@ export class Privileges {
   /** The policies that apply to a principal, or undefined if it is exempt. */
   policiesOn(principal: Principal, table: CollectionInfo): readonly Policy[] | undefined {
     const access = this.filtered(principal, table)?.access;
-    const applies = (role: string): boolean =>
-      role === databaseOwner
-        ? this.ownsDatabase({ principal, namespace: table.namespace })
-        : role === everyRole || this.rolesOf(principal).includes(role);
-    return access && (access.policies ?? []).filter(({ roles }) => roles.some(applies));
+    const caller = { principal, namespace: table.namespace };
+    // `databaseOwner` can stand for a superuser, so it only restricts the role that owns the database's entry.
+    const applies = ({ roles, isPermissive }: Policy): boolean =>
+      roles.some((role) =>
+        role === databaseOwner
+          ? this.ownsDatabase(caller) || (!isPermissive && this.#ownsDatabaseEntry(caller))
+          : role === everyRole || this.rolesOf(principal).includes(role),
+      );
+    return access && (access.policies ?? []).filter(applies);
   }
 
   hasTemporaryTables(namespace: string): boolean {
@@ -637,6 +655,7 @@ export class Privileges {
           privileges.includes('c') &&
           (role === everyRole || this.rolesOf(principal).includes(role)),
       ) ||
+      this.#ownsDatabaseEntry({ principal, namespace }) ||
       this.hasRight(principal, { permission: 'query:run', namespace })
     );
   }

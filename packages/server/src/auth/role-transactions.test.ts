@@ -4,7 +4,7 @@ import { connectSql } from '../testing/postgres-client.ts';
 import { expectDenied, startTenants } from '../testing/tenants.ts';
 import { startTestServer } from '../testing/test-server.ts';
 
-const { server, root, ann, add } = await startTenants({ 'cluster-shards': 3 });
+const { server, root, own, ann, add } = await startTenants({ 'cluster-shards': 3 });
 const other = await add('other', 'admin');
 afterAll(() => server.stop());
 
@@ -45,6 +45,19 @@ test.each([
   if (code === '2BP01') await root.sql('DROP OWNED BY x; DROP ROLE x');
 });
 
+test('the removal of a user waits for an open GRANT, and fails', async () => {
+  await add('leaver', 'viewer');
+  await root.sql('BEGIN; GRANT SELECT ON t TO leaver');
+  const route = '/api/admin/users/leaver';
+  const headers = { ...other.headers, 'x-request-timeout': '200' };
+  expect((await server.send('DELETE', route, { headers })).text).toContain('REQUEST_TIMEOUT');
+  const removal = other.http(`DELETE ${route}`);
+  await root.sql('COMMIT');
+  expect((await removal).text).toContain('ROLE_IN_USE');
+  await root.sql('DROP OWNED BY leaver');
+  expect(await other.http(`DELETE ${route}`)).toMatchObject({ status: 204 });
+});
+
 test('a change of a role does not pass to a new one of the same name', async () => {
   await root.sql('CREATE ROLE r');
   await root.sql('BEGIN; ALTER ROLE r SUPERUSER');
@@ -82,15 +95,18 @@ test('a change of its own password succeeds before it ends the connection', asyn
   expect(await ended).toMatchObject([{ code: '28000' }]);
 });
 
-test.each([
-  'CREATE DATABASE d OWNER ann',
-  'CREATE ROLE heir; ALTER DATABASE postgres OWNER TO heir',
-])('%s warns that the owner can read everything', async (text) => {
-  const warned = once(root.client, 'notice');
-  await root.sql(text);
-  expect(await warned).toMatchObject([
-    { severity: 'WARNING', message: expect.stringContaining('all its objects') },
-  ]);
+test('the owner of a database migrates and drops it, but changes no named graph', async () => {
+  await root.sql('CREATE DATABASE d OWNER ann');
+  await root.sql('REVOKE CONNECT ON DATABASE d FROM PUBLIC');
+  const login = { user: 'ann', password: 'correct horse', database: 'd' };
+  const client = await connectSql(server.running.port, login);
+  await client.query('CREATE TABLE people (name text); CREATE TEMP TABLE names AS TABLE people');
+  await expect(
+    client.query("CREATE TABLE knows () USING edge WITH (graphs = 'g: people -> people')"),
+  ).rejects.toMatchObject({ code: '42501' });
+  await client.end();
+  await expectDenied(own, 'DROP DATABASE d');
+  await ann.sql('DROP DATABASE d WITH (FORCE)');
 });
 
 test('a role does not gain a closed schema public by creating it', async () => {

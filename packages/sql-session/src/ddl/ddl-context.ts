@@ -1,7 +1,9 @@
 import { utf8Encode, type Value } from '@themisdb/base';
 import {
   Collections,
+  everyCollection,
   everyRole,
+  publicSchemaName,
   mustBeAllowed,
   type Session,
   rolesNamedBy,
@@ -245,8 +247,9 @@ export class Ddl {
     const isSchema = name === '';
     if (isTemporary(schema)) this.scope.roles.mustNotBeRestricted('create temporary table');
     if (
-      !(isSchema && schema === 'public') &&
-      mayCreateIn(isSchema ? 'pg_catalog' : schema, session)
+      isSchema && schema === 'public'
+        ? this.#manages(publicSchemaName)
+        : mayCreateIn(isSchema ? 'pg_catalog' : schema, session)
     )
       return;
     if (
@@ -292,6 +295,12 @@ export class Ddl {
       );
   }
 
+  /** @throws 42501 unless the caller may change every object of the database. */
+  mustManageAll(): void {
+    const { caller, privileges } = this.session;
+    mustBeAllowed(caller, 'collection:manage', privileges.isAllowed, everyCollection);
+  }
+
   /** Like `mustManage`, for an object that changes along with the one that the statement names. The caller may not see it. */
   mustManageDependent(dependent: CollectionInfo): void {
     if (sqlSchemaOf(dependent) !== this.scope.temporarySchema && !this.#manages(dependent.name))
@@ -299,7 +308,7 @@ export class Ddl {
         '42501',
         `must be owner of ${this.shown(dependent)}, which this statement would change too`,
         {
-          hint: 'Run the statement as a member of both owners, or as the owner of the database.',
+          hint: 'Run the statement as a member of both owners, or as a superuser.',
         },
       );
     this.mustManage(dependent.name);

@@ -3,19 +3,14 @@
 import {
   bootstrapRole,
   databaseOwner,
+  publicSchemaName,
   initialGrants,
   privilegeKindOf,
   schemaEntryOf,
   type Securable,
   type Session,
 } from '@themisdb/database';
-import {
-  collectionNameOf,
-  isTemporary,
-  sqlSchemaOf,
-  type ObjectAccess,
-  type ObjectGrant,
-} from '@themisdb/catalog';
+import { isTemporary, sqlSchemaOf, type ObjectAccess, type ObjectGrant } from '@themisdb/catalog';
 
 const order = Array.from('arwdDxtXUCTc');
 export const union = (a: string, b: string): string =>
@@ -91,15 +86,21 @@ export function creatorOf({ caller, privileges }: Session): string {
 }
 
 /** The stored form of an owner that a session has chosen. */
-export function ownership(owner: string, { caller: { principal } }: Session): ObjectAccess {
+export function ownership(
+  { name }: Pick<Securable, 'name'>,
+  owner: string,
+  { caller: { principal } }: Session,
+): ObjectAccess {
   if (owner !== databaseOwner) return { owner, creator: undefined };
-  const isUser = principal.type === 'user' && principal.name !== bootstrapRole;
-  return { owner: undefined, creator: isUser ? principal.name : undefined };
+  const creator = principal.type === 'user' ? principal.name : bootstrapRole;
+  // Without a creator, the schema `public` would belong to the role that owns the database.
+  const isRecorded = creator !== bootstrapRole || name === publicSchemaName;
+  return { owner: undefined, creator: isRecorded ? creator : undefined };
 }
 
 /** Applies ALTER DEFAULT PRIVILEGES. The grants for a schema add to those for the database. */
 export function accessOfNew(object: Securable, session: Session): ObjectAccess | undefined {
-  if (object.name === collectionNameOf('')) return undefined;
+  if (object.name === publicSchemaName) return undefined;
   const [owner, kind] = [creatorOf(session), privilegeKindOf(object)];
   const [general, special] = ['pg_catalog', sqlSchemaOf(object)].map(
     (schema) =>
@@ -108,7 +109,7 @@ export function accessOfNew(object: Securable, session: Session): ObjectAccess |
       )?.grants,
   );
   const grants = special?.reduce(withGrant, general ?? initialGrants(kind)) ?? general;
-  const access = { ...ownership(owner, session), grants };
+  const access = { ...ownership(object, owner, session), grants };
   return Object.values(access).some((each) => each !== undefined) ? access : undefined;
 }
 

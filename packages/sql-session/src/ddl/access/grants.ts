@@ -10,6 +10,7 @@ import {
   privilegesOfKind,
   privilegesOfOwner,
   databaseOwner,
+  publicSchemaName,
 } from '@themisdb/database';
 import {
   collectionNameOf,
@@ -396,4 +397,6 @@ export async function alterOwner(
 ): Promise<void> {
   const target = await objectOf(object!, objectType!, ddl);
   await changeOwner(target, await tryOwner(newowner!, ddl, target), ddl);
+  if (target.name === publicSchemaName && newowner!.rolename === databaseOwner)
+    await ddl.changeAccess(target, { creator: undefined });
 }

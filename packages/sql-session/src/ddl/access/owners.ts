@@ -1,4 +1,4 @@
-import { databaseOwner, ownerOf } from '@themisdb/database';
+import { databaseOwner, everyCollection, mustBeAllowed, ownerOf } from '@themisdb/database';
 import { databaseEntryName, sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
 import { sqlError, type pg } from '@themisdb/sql';
 import { creatorOf, ownership } from './access-lists.ts';
@@ -25,7 +25,7 @@ export async function takeAuthorship(object: CollectionInfo, ddl: Ddl): Promise<
   const { caller, privileges } = session;
   if (privileges.mayBecome(caller.principal, privileges.definerOf(object))) return;
   mustGiveTo(ownerOf(object), ddl);
-  await ddl.changeAccess(object, ownership(databaseOwner, session));
+  await ddl.changeAccess(object, ownership(object, databaseOwner, session));
 }
 
 /** The stored form of an owner that a statement names. */
@@ -57,16 +57,6 @@ export async function tryOwner(
   return undefined;
 }
 
-/** In PostgreSQL, owning a database gives no access to the tables of other roles. */
-export function warnOfDatabaseOwner(role: string, { scope }: Ddl): void {
-  if (scope.roles.all.get(role)?.isSuperuser !== false) return;
-  scope.notice(
-    'WARNING',
-    '01000',
-    `as the owner of the database, "${role}" can read and change all its objects, and bypasses row-level security that is not forced; to give less, use GRANT`,
-  );
-}
-
 /** A table takes its sequences with it. */
 export async function changeOwner(
   object: CollectionInfo,
@@ -85,10 +75,17 @@ export async function changeOwner(
       '42501',
       `must be owner of ${object.sql?.kind === 'schema' ? `schema ${sqlSchemaOf(object)}` : ddl.shown(object)}`,
     );
-  if (object.name === databaseEntryName) warnOfDatabaseOwner(role, ddl);
+  // PostgreSQL asks for CREATEDB.
+  if (object.name === databaseEntryName)
+    mustBeAllowed(
+      { principal: caller.principal, namespace: object.namespace },
+      'collection:manage',
+      privileges.isAllowed,
+      everyCollection,
+    );
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {
-      ...ownership(role, ddl.session),
+      ...ownership(each, role, ddl.session),
       grants: each.access?.grants
         ?.filter((grant) => grant.role !== role)
         .map((grant) => (grant.grantor === role ? { ...grant, grantor: undefined } : grant)),

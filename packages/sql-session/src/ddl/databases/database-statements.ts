@@ -8,6 +8,7 @@ import {
   type SqlDatabase,
 } from '@themisdb/catalog';
 import {
+  backgroundWorker,
   Collections,
   copyNamespace,
   databaseOwner,
@@ -30,18 +31,25 @@ import {
   unknownDatabase,
 } from '../../system-catalog/databases.ts';
 import { checkedOptions, mustBeDefaultStorage } from '../tables/options.ts';
-import { mustGiveTo, tryOwner, warnOfDatabaseOwner } from '../access/owners.ts';
+import { mustGiveTo, tryOwner } from '../access/owners.ts';
 
 // CREATE, ALTER and DROP DATABASE. See system-catalog/databases.ts.
 
-/** Returns a session in a database, if the caller may manage all its collections. */
-function sessionIn(name: string, { scope, session: { database, caller } }: Ddl): Session {
+/** Returns a session in a database, if the caller may manage all its collections, or else owns it and `ownerSuffices`. */
+function sessionIn(name: string, ddl: Ddl, ownerSuffices: boolean = false): Session {
+  const { database, caller, privileges } = ddl.session;
   const namespace = namespaceOfDatabase(name);
   if (!isName(namespace) || name === systemNamespace)
     throw sqlError('42602', `invalid database name "${name}"`);
-  if (namespace !== caller.namespace) scope.roles.mustRunTrustedCode();
+  if (namespace !== caller.namespace) ddl.scope.roles.mustRunTrustedCode();
   const other = embeddedCaller(namespace, caller.principal, caller.signal);
-  mustBeAllowed(other, 'collection:manage', database.isAllowed, everyCollection);
+  const ofEntry = {
+    permission: 'collection:manage',
+    namespace,
+    collection: databaseEntryName,
+  } as const;
+  if (!ownerSuffices || !privileges.isAllowed(caller.principal, ofEntry))
+    mustBeAllowed(other, 'collection:manage', database.isAllowed, everyCollection);
   return new Session(database, other);
 }
 
@@ -103,7 +111,7 @@ export async function createDatabase(
   const access = owner === undefined || owner === databaseOwner ? undefined : { owner };
   if (access !== undefined) {
     mustGiveTo(access.owner, ddl);
-    warnOfDatabaseOwner(access.owner, ddl);
+    await ddl.scope.roles.dependOn([access.owner]);
   }
   const collections = new Collections(session);
   const isColocated = given.has('colocation')
@@ -131,18 +139,31 @@ export async function createDatabase(
   }
 }
 
+/** The properties that the owner of a database can change. The others concern the tables of all roles. */
+const ownersProperties: ReadonlySet<string> = new Set<keyof SqlDatabase>([
+  'comment',
+  'settings',
+  'extensions',
+  'isTemplate',
+  'refusesConnections',
+]);
+
 /** Changes the properties of a database, as part of the session's transaction. */
 export async function changeDatabase(
   name: string,
   ddl: Ddl,
   change: (before: SqlDatabase) => SqlDatabase,
 ): Promise<void> {
-  const session = sessionIn(name, ddl);
+  const { database, caller, namespace } = sessionIn(name, ddl, true);
+  // The entry is hidden even from its owner.
+  const session = new Session(database, embeddedCaller(namespace, backgroundWorker, caller.signal));
   if (!exists(session) && session.namespace !== ddl.session.namespace) throw unknownDatabase(name);
   session.schemaTransaction = ddl.session.schemaTransaction;
   const collections = new Collections(session, { handlesDependents: false });
   const before = session.schema.catalog().find(session.namespace, databaseEntryName)?.sql?.database;
-  const entry = entryOf({ ...before, ...change(before ?? {}) });
+  const changed = change(before ?? {});
+  if (Object.keys(changed).some((each) => !ownersProperties.has(each))) sessionIn(name, ddl);
+  const entry = entryOf({ ...before, ...changed });
   await (before === undefined
     ? collections.create(entry)
     : collections.alter(entry.name, { sql: { definition: entry.sql! } }));
@@ -197,7 +218,7 @@ export async function dropDatabase(
 ): Promise<void> {
   if (namespaceOfDatabase(dbname!) === ddl.session.namespace)
     throw sqlError('55006', 'cannot drop the currently open database');
-  const session = sessionIn(dbname!, ddl);
+  const session = sessionIn(dbname!, ddl, true);
   const { namespace, database } = session;
   if (
     builtInTemplates.includes(dbname!) ||

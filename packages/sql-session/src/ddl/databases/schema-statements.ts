@@ -5,15 +5,17 @@ import {
   isTemporary,
   sqlKindOf,
   type CollectionInfo,
+  type ObjectAccess,
   bySchema,
 } from '@themisdb/catalog';
-import { backgroundWorker, grantsOf, mustBeAllowed } from '@themisdb/database';
+import { backgroundWorker, grantsOf, mustBeAllowed, publicSchemaName } from '@themisdb/database';
 import { sqlTree } from '@themisdb/planner';
 import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
 import { publicSchemaComment } from '../../system-catalog/tables/descriptions.ts';
 import { qualifiedNameOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownersOf } from '../dependencies.ts';
 import { dropObjects } from '../drop-objects.ts';
+import { creatorOf, ownership } from '../access/access-lists.ts';
 import { changeOwner, tryOwner } from '../access/owners.ts';
 import { move } from '../rename.ts';
 import { moveExtensions } from './extension-statements.ts';
@@ -46,11 +48,17 @@ async function closePublic(ddl: Ddl): Promise<void> {
   );
 }
 
+/** Gives the caller a schema that takes or leaves the name `public`, unless it has an owner. */
+function claimed({ access }: CollectionInfo, { session }: Ddl): ObjectAccess | undefined {
+  if ((access?.owner ?? access?.creator) !== undefined) return undefined;
+  return ownership({ name: publicSchemaName }, creatorOf(session), session);
+}
+
 function isClosedPublic({ name, access }: CollectionInfo): boolean {
   return (
-    name === collectionNameOf('') &&
+    name === publicSchemaName &&
     access?.grants?.length === 0 &&
-    access.owner === undefined &&
+    (access.owner ?? access.creator) === undefined &&
     access.defaults === undefined
   );
 }
@@ -80,7 +88,7 @@ export async function createSchema(
   const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
   if (await claimName(name, ddl, if_not_exists)) {
     const schema = await schemaCollection(name, ddl);
-    if (name === 'public') await ddl.changeAccess(schema, { grants: [] });
+    if (name === 'public') await ddl.changeAccess(schema, { grants: [], ...claimed(schema, ddl) });
     await changeOwner(ddl.current(schema)!, authrole && (await tryOwner(authrole, ddl)), ddl);
   }
   if (schemaElts !== undefined) await createElements(name, ddl);
@@ -146,7 +154,7 @@ export async function dropSchemas(
         ddl.session.caller,
         'collection:manage',
         ddl.session.privileges.isAllowed,
-        collectionNameOf(''),
+        publicSchemaName,
       );
     const contents = contentsOf(ddl.mustSchema(name), ddl);
     for (const each of contents) ddl.mustManage(each.name);
@@ -167,8 +175,9 @@ export async function renameSchema({ subname, newname }: pg.RenameStmt, ddl: Ddl
   const contents = contentsOf(from, ddl);
   for (const { name } of contents) ddl.mustManage(name);
   const entry = await schemaCollection(from, ddl);
-  // The initial privileges of a schema depend on its name.
-  if ([from, schema].includes('public')) await ddl.changeAccess(entry, { grants: grantsOf(entry) });
+  // The initial owner and privileges of a schema depend on its name.
+  if ([from, schema].includes('public'))
+    await ddl.changeAccess(entry, { grants: grantsOf(entry), ...claimed(entry, ddl) });
   await ddl.redefine(ddl.current(entry)!, {}, { schema, name: '' });
   await moveExtensions(from, schema, ddl);
   // A table takes its sequences with it.

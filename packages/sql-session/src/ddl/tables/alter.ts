@@ -22,7 +22,7 @@ import {
 } from '@themisdb/planner';
 import { isSpatial, sqlError, toSqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { belongsToCollection, indexOfSql } from '@themisdb/storage';
-import { Analyzers, everyCollection, mustBeAllowed } from '@themisdb/database';
+import { Analyzers } from '@themisdb/database';
 import type { Index } from '../../system-catalog/names/relations.ts';
 import {
   anyRelation,
@@ -64,13 +64,13 @@ export async function alterTable(statement: pg.AlterTableStmt, ddl: Ddl): Promis
 }
 
 /** A foreign key also protects the other table, so owning one of the two is not enough. @throws 42501 */
-function hasKeysToDisable(table: CollectionInfo | undefined, { session }: Ddl): boolean {
+function hasKeysToDisable(table: CollectionInfo | undefined, ddl: Ddl): boolean {
   if (
     table === undefined ||
-    (table.foreignKeys?.length ?? 0) + referrersOf(session.schema.catalog(), table).length === 0
+    (table.foreignKeys?.length ?? 0) + referrersOf(ddl.session.schema.catalog(), table).length === 0
   )
     return false;
-  mustBeAllowed(session.caller, 'collection:manage', session.privileges.isAllowed, everyCollection);
+  ddl.mustManageAll();
   return true;
 }
 
@@ -246,7 +246,7 @@ async function nameAnalyzer(
       )
     )
       continue;
-    ddl.mustManage(everyCollection);
+    ddl.mustManageAll();
     if (session.schemaTransaction === undefined)
       await new Analyzers(session).create(name, definition);
     else

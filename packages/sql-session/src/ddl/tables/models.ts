@@ -12,7 +12,6 @@ import { mustName } from '@themisdb/protocol';
 import { sqlTree, tableColumns } from '@themisdb/planner';
 import { sqlError, types, unsupported, utcContext, type pg, type SqlType } from '@themisdb/sql';
 import { mayHoldEdges } from '@themisdb/storage';
-import { everyCollection } from '@themisdb/database';
 import { optionPair } from '../../system-catalog/databases.ts';
 import { tableOptions } from '../../system-catalog/models.ts';
 import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
@@ -121,7 +120,7 @@ export function withOptions(spec: Declaration, options: Options, ddl: Ddl): Decl
       '22023',
       `the parameter ${stray} = '${options.get(stray)}' does not apply to this table`,
     );
-  if (graphs !== undefined) ddl.mustManage(everyCollection);
+  if (graphs !== undefined) ddl.mustManageAll();
   return {
     ...spec,
     model: isGraph ? 'graph' : spec.model,
@@ -222,7 +221,7 @@ export async function tryAlterModel(
     schema = null,
     graphs,
   } = alterableParts(new Map([...kept, ...(isReset ? [] : given)]), table, ddl);
-  if (given.has('graphs')) ddl.mustManage(everyCollection);
+  if (given.has('graphs')) ddl.mustManageAll();
   const definition = given.has('graphs') ? { ...table.sql, graphs } : table.sql;
   await ddl.collections.alter(table.name, {
     ...(given.has('retention') && { retention }),

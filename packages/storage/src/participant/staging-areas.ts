@@ -10,6 +10,7 @@ import {
 } from '@themisdb/kv';
 import { themisError, retryError } from '@themisdb/protocol';
 import { decodeEntry } from '../catalog/catalog-codec.ts';
+import { isUnreadable } from '../contract/errors.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import {
   watchedPageKeys,
@@ -152,11 +153,7 @@ export class StagingAreas implements Stager {
 
   /** Upholds invariant 3. */
   async sweep(): Promise<void> {
-    const { engine } = this.#context;
-    let isNeeded = false;
-    for (const gap of this.#gaps())
-      for await (const _ of engine.scan(gap, { limit: 1, keysOnly: true })) isNeeded = true;
-    if (isNeeded)
+    if (await this.#hasAbandonedData())
       await this.#log(1024, (command) =>
         this.#gaps().forEach(({ gte, lt }) => command.deleteRange(gte, lt)),
       );
@@ -235,6 +232,19 @@ export class StagingAreas implements Stager {
     area?.lease?.cancel();
     this.#areas.delete(id);
     if (area?.hasRuns !== false) this.sweepSoon();
+  }
+
+  async #hasAbandonedData(): Promise<boolean> {
+    try {
+      for (const gap of this.#gaps())
+        for await (const _ of this.#context.engine.scan(gap, { limit: 1, keysOnly: true }))
+          return true;
+      return false;
+    } catch (error) {
+      // A damaged file is deleted like any other.
+      if (isUnreadable(error)) return true;
+      throw error;
+    }
   }
 
   /** The key ranges between the areas that are still needed. */

@@ -2,6 +2,7 @@ import type { KvRange } from '@themisdb/kv';
 import { retentionNowMs } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { tokenOf } from '@themisdb/sharding';
+import { isUnreadable } from '../contract/errors.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges, type ChangeRecord } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
@@ -137,17 +138,23 @@ export class GarbageCollector {
     for (;;) {
       const step = await this.#supersededAfter(this.#retained.collectedVersion, cutoff);
       if (step === undefined) return;
-      for (const { version, load } of step.loads)
-        for await (const changes of loadedChanges(
-          this.#context.engine,
-          this.#context.keys,
-          version,
-          load,
-        ))
-          await this.#commit(this.#withoutHistoryBefore(version), (command) =>
-            this.#addSuperseded(changes, []).forEach((key) => command.delete(key)),
-          );
+      for (const { version, load } of step.loads) await this.#collectLoad(version, load, cutoff);
       await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
+    }
+  }
+
+  async #collectLoad(version: Timestamp, load: ChangeRecord, cutoff: Timestamp): Promise<void> {
+    const { engine, keys, views } = this.#context;
+    try {
+      for await (const changes of loadedChanges(engine, keys, version, load))
+        await this.#commit(this.#withoutHistoryBefore(version), (command) =>
+          this.#addSuperseded(changes, []).forEach((key) => command.delete(key)),
+        );
+    } catch (error) {
+      // The whole history of a dropped table is about to expire, and `DroppedRows` deletes it without these pages.
+      const entry = views.current.catalog.entry(load.collectionId!);
+      const isExpired = entry === undefined || (entry.isDropped && entry.historyStart <= cutoff);
+      if (!isUnreadable(error) || !isExpired) throw error;
     }
   }
 

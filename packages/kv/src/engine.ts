@@ -72,6 +72,9 @@ export interface KvDamage {
   ranges(): DamagedRange[];
   /** Replaces the listener. */
   listen(listener: DamageListener): void;
+  /** The paths of the run files that a crash has left behind, and that the log may need. See `LayersOptions.listCopies`. */
+  leftovers(): readonly string[];
+  removeLeftovers(): Promise<void>;
 }
 
 export interface DamageListener {

@@ -33,6 +33,7 @@ export {
   scanBlocks,
 } from './runs/block.ts';
 export { liveBlocks } from './runs/merge.ts';
+export { mendingEnding, mendRun } from './runs/mend.ts';
 export { RadixSort } from './runs/radix-sort.ts';
 export { checksumOf, describeRun, readRun, verifyRun, RunWriter } from './runs/run-format.ts';
 export {

@@ -1,9 +1,11 @@
 import { MemoryBudget, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
+import type { WalStats } from '@themisdb/wal';
 import type { RaftReceiver, RaftTransport, Replica } from './contract/contract.ts';
 import { makeReplica, noTransport, type ReplicaOptions, type SharedOptions } from './open.ts';
 import { LogReader } from './log/log-reader.ts';
 import { LogStall } from './log/log-stall.ts';
+import type { ReplicaLog } from './log/replica-log.ts';
 import { NodeHeartbeats } from './transport/node-heartbeats.ts';
 import type { Budgets, RaftReplica, Ticker } from './replica/replica.ts';
 import { defaultTiming, type Timing } from './contract/timing.ts';
@@ -51,6 +53,8 @@ export class NodeReplicas {
   readonly #logStall: LogStall;
   readonly #ticker: Ticker;
   readonly #replicas = new Map<number, RaftReplica>();
+  /** By shard. A log that is still being opened is undefined. */
+  readonly #logs = new Map<number, ReplicaLog | undefined>();
   /** Shards that were opened here, or already logged as unknown. */
   readonly #known = new Set<number>();
   /** Replicas waiting to transfer their leadership after a stall, one per tick. */
@@ -100,6 +104,7 @@ export class NodeReplicas {
    * Opens this node's replica of a shard. A sole member has applied its whole log and is the leader when
    * this resolves.
    * A replica with peers starts serving its current state and taking part in elections.
+   * At a start, open all replicas together, because the engine's leftovers are kept only for the logs that are being opened.
    *
    * @throws FORMAT_UNKNOWN, LOG_CORRUPT or DATA_CORRUPT if the stored data cannot be read.
    * @throws CONFIG_INVALID if the data belongs to another node.
@@ -107,6 +112,7 @@ export class NodeReplicas {
   async open(options: ReplicaOptions = {}): Promise<Replica> {
     const { shard = 1 } = options;
     this.#known.add(shard);
+    this.#logs.set(shard, undefined);
     const host = {
       nodeId: this.#nodeId,
       transport: this.#transport,
@@ -115,6 +121,7 @@ export class NodeReplicas {
       logStall: this.#logStall,
       budgets: this.#budgets,
       ticker: this.#ticker,
+      onLogOpened: (log: ReplicaLog) => this.#logOpened(shard, log),
       onClosed: () => this.#closed(shard),
     };
     const replica = await makeReplica(host, { ...this.#options, ...options });
@@ -130,6 +137,14 @@ export class NodeReplicas {
   /** The replicas that are open, by shard. */
   get replicas(): ReadonlyMap<number, Replica> {
     return this.#replicas;
+  }
+
+  /** The statistics of the WAL, whose sizes here include the sideloaded files. */
+  logStats(): WalStats {
+    const stats = this.#options.wal.stats();
+    let bytes = 0;
+    for (const log of this.#logs.values()) bytes += log?.sideloadedBytes ?? 0;
+    return { ...stats, bytes: stats.bytes + bytes, liveBytes: stats.liveBytes + bytes };
   }
 
   /** Whether each shard of this node has other voters, and either all of them or a majority of the group respond. */
@@ -149,6 +164,13 @@ export class NodeReplicas {
   /** Closes all replicas. The engine and the WAL stay open. */
   async close(): Promise<void> {
     await Promise.all([...this.#replicas.values()].map((replica) => replica.close()));
+  }
+
+  /** Upholds invariant 3 of `sideloaded-runs.ts`. The leftovers go as early as possible, because applying the logs may need their space. */
+  async #logOpened(shard: number, log: ReplicaLog): Promise<void> {
+    this.#logs.set(shard, log);
+    if (![...this.#logs.values()].includes(undefined))
+      await this.#options.engine.damage?.removeLeftovers();
   }
 
   #makeReceiver(): RaftReceiver {

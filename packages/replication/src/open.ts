@@ -69,6 +69,8 @@ export interface Host {
   readonly logStall: LogStall;
   readonly budgets: Budgets;
   readonly ticker: Ticker;
+  /** Called once the log has been read, and before any of it is applied. */
+  readonly onLogOpened: (log: ReplicaLog) => Promise<void>;
   readonly onClosed: () => void;
 }
 
@@ -80,7 +82,7 @@ const snapshotIdleMs = 60_000;
 
 /** Opens a shard's data and builds its replica without starting it. See `NodeReplicas.open`. */
 export async function makeReplica(
-  { nodeId, transport, timing, logReader, logStall, budgets, ticker, onClosed }: Host,
+  { nodeId, transport, timing, logReader, logStall, budgets, ticker, onLogOpened, onClosed }: Host,
   options: SharedOptions & ReplicaOptions,
 ): Promise<RaftReplica> {
   const { env, wal, shard = 1, signal, sideloadFolder: folder } = options;
@@ -112,6 +114,7 @@ export async function makeReplica(
           env,
           folder,
           shard,
+          leftovers: () => options.engine.damage?.leftovers() ?? [],
           watch: (writing) => logStall.watch(writing),
         });
   const log = await ReplicaLog.open({
@@ -127,6 +130,7 @@ export async function makeReplica(
     isRebuilding: rebuild,
     snapshot: () => outgoing.snapshot(log.firstIndex()),
   });
+  await onLogOpened(log);
   const { installing } = log.state;
   // Once an installation has begun the old state is unusable, so a lost snapshot file forces a rebuild.
   const isLost = installing !== undefined && !(await isSnapshotIntact(env.disk, installing.file));

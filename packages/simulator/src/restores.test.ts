@@ -162,12 +162,18 @@ test(
   () =>
     withBackup(3, async ({ cluster, leader, followers, restore, sizeAt }) => {
       const [intact, lagging] = followers as [SimServer, SimServer];
-      const earlier = filesOf(leader, '.entry');
+      // The files of the first load equal the restored ones, and would mend them.
+      await cluster.sleep(1000);
+      for (const server of cluster.servers) {
+        await server.engine.flush();
+        for (const each of filesOf(server, '.entry')) await server.env.disk.remove(each);
+        await server.env.disk.syncDirectory('log');
+      }
       lagging.stop('kill');
       await restore();
+      leader.engine.losesUnflushed = true;
       for (const server of [leader, intact]) server.stop('power failure');
-      const name = filesOf(leader, '.entry').find((each) => !earlier.includes(each))!;
-      leader.env.disk.flipBit(name, 10, 1);
+      leader.env.disk.flipBit(filesOf(leader, '.entry')[0]!, 10, 1);
       for (const server of [leader, lagging]) server.start();
       await cluster.sleep(10_000);
       for (const server of [leader, lagging]) expect(filesOf(server, '.damaged')).toHaveLength(1);

@@ -71,6 +71,11 @@ const defaults = {
 interface Settings extends MaintenanceOptions, DeltaCacheOptions {
   /** The folder of the run files, on `Env.disk`. */
   readonly folder: string;
+  /**
+   * Returns the paths of the log's copies of run files. A damaged file is mended from these. The log may need the
+   * same help, so the files of the batches that a crash has lost stay until `KvDamage.removeLeftovers` is called.
+   */
+  readonly listCopies?: (() => Promise<string[]>) | undefined;
   /** The memory for blocks, block indexes and filters. */
   readonly cacheBytes: number;
   /** See `Thresholds.trimKeys`. */
@@ -100,15 +105,11 @@ export async function withLayers(
 ): Promise<KvEngine> {
   const { foldKeys, trimKeys } = thresholds;
   const settings = { ...defaults, foldKeys, trimKeys, ...options };
-  const files = new RunFiles(
-    env.disk,
-    settings.folder,
-    new BlockCache(settings.cacheBytes),
-    settings.openFilesMax,
-  );
+  const files = new RunFiles(env, new BlockCache(settings.cacheBytes), settings);
   try {
     const stored = await readManifest(inner, files);
-    await files.recover(() => inner.flush());
+    await files.recover();
+    if (settings.listCopies === undefined) await files.removeLeftovers(() => inner.flush());
     return new LayeredEngine({ env, inner, files, ...stored }, settings);
   } catch (error) {
     await inner.close();
@@ -139,6 +140,8 @@ class LayeredEngine implements KvEngine {
   readonly damage: KvDamage = {
     ranges: () => this.#damagedRanges(),
     listen: (listener) => void (this.#store.damageListener = listener),
+    leftovers: () => this.#store.files.leftovers,
+    removeLeftovers: () => this.#store.files.removeLeftovers(() => this.#store.inner.flush()),
   };
   readonly #store: LayerStore;
   readonly #maintenance: Maintenance;

@@ -2,15 +2,18 @@ import { failShared } from '@themisdb/base/shared-state';
 import {
   andThen,
   hasCode,
+  isThemisError,
   type Awaitable,
   type Disk,
   type DiskFile,
+  type Env,
+  type Log,
   emptyBytes,
   orElse,
-  writeFile,
 } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { KvBlock } from '../engine.ts';
+import { linkOrWrite, mendingEnding, mendRun } from '../runs/mend.ts';
 import {
   BlockIndex,
   checkedPart,
@@ -39,6 +42,8 @@ export class RunFile {
   /** The result of the last inspection. Undefined if none has ever found damage. */
   damage: readonly DamagedPart[] | undefined;
   inspecting: Promise<void> | undefined;
+  /** How often the file was mended from a copy. */
+  mends = 0;
 
   constructor(id: number, summary: RunSummary) {
     this.id = id;
@@ -54,6 +59,13 @@ export class RunFile {
 export interface PlacedFile extends Placement {
   readonly file: RunFile;
   readonly blocks: Map<number, Cached<KvBlock>>;
+}
+
+/** See `LayersOptions`. */
+interface RunFilesOptions {
+  readonly folder: string;
+  readonly listCopies?: (() => Promise<string[]>) | undefined;
+  readonly openFilesMax: number;
 }
 
 interface Handle {
@@ -80,8 +92,12 @@ export class RunFiles {
   bytesWritten = 0;
   readonly damaged: Set<RunFile> = new Set();
   onDamage: (() => void) | undefined;
+  /** The paths of the files that the manifest did not name at the start. */
+  leftovers: readonly string[] = [];
   readonly #disk: Disk;
+  readonly #log: Log;
   readonly #folder: string;
+  readonly #listCopies: RunFilesOptions['listCopies'];
   readonly #openMax: number;
   /** In the order of their opening. */
   readonly #handles = new Map<RunFile, Handle>();
@@ -90,18 +106,21 @@ export class RunFiles {
   #nextId = 1;
   #isClosed = false;
 
-  constructor(disk: Disk, folder: string, cache: BlockCache, openMax: number) {
+  constructor(
+    { disk, log }: Pick<Env, 'disk' | 'log'>,
+    cache: BlockCache,
+    options: RunFilesOptions,
+  ) {
     this.#disk = disk;
-    this.#folder = folder;
+    this.#log = log;
+    this.#folder = options.folder;
+    this.#listCopies = options.listCopies;
     this.cache = cache;
-    this.#openMax = openMax;
+    this.#openMax = options.openFilesMax;
   }
 
-  /**
-   * Compares the folder with `all`, and removes the other files.
-   * @param flush Makes the recovered manifest durable, because an earlier one may name those files.
-   */
-  async recover(flush: () => Promise<void>): Promise<void> {
+  /** Compares the folder with `all`. The other files become `leftovers`. */
+  async recover(): Promise<void> {
     const names = await this.#disk.list(this.#folder);
     if (names.length === 0) await this.#makeFolder();
     const ids = new Set(
@@ -112,10 +131,19 @@ export class RunFiles {
       names.filter((name) => name.endsWith(markerEnding)).map((name) => parseInt(name)),
     );
     for (const id of marked) await this.#disk.remove(this.pathOf(id) + markerEnding);
+    for (const name of names)
+      if (name.endsWith(mendingEnding)) await this.#disk.remove(`${this.#folder}/${name}`);
     for (const [id, file] of this.all)
       if (!ids.delete(id) || marked.has(id)) await this.inspect(file);
-    if (ids.size > 0) await flush();
-    for (const id of ids) await this.#disk.remove(this.pathOf(id));
+    this.leftovers = [...ids].map((id) => this.pathOf(id));
+  }
+
+  /** @param flush Makes the recovered manifest durable, because an earlier one may name these files. */
+  async removeLeftovers(flush: () => Promise<void>): Promise<void> {
+    const paths = this.leftovers;
+    this.leftovers = [];
+    if (paths.length > 0) await flush();
+    for (const path of paths) await this.#disk.remove(path);
   }
 
   /**
@@ -126,9 +154,7 @@ export class RunFiles {
     const disk = this.#disk;
     const file = new RunFile(this.#nextId++, describeRun(bytes));
     try {
-      const path = this.pathOf(file.id);
-      if (copy === undefined) await writeFile(disk, path, bytes);
-      else await disk.link(copy, path).catch(() => writeFile(disk, path, bytes));
+      await linkOrWrite(disk, this.pathOf(file.id), bytes, copy);
       await disk.syncDirectory(this.#folder);
     } catch (error) {
       await this.remove(file);
@@ -148,7 +174,7 @@ export class RunFiles {
       await this.#disk.remove(this.pathOf(file.id) + markerEnding).catch(() => undefined);
   }
 
-  /** Reads a whole file, and records which parts of it are damaged. */
+  /** Reads a whole file, mends it if the log has a copy, and records which parts remain damaged. */
   inspect(file: RunFile, pause: () => Promise<void> = () => Promise.resolve()): Promise<void> {
     return (file.inspecting ??= this.#inspect(file, pause).finally(
       () => (file.inspecting = undefined),
@@ -165,7 +191,9 @@ export class RunFiles {
         throw error;
       },
     );
-    const parts = await damagedPartsOf(bytes, file.summary, pause);
+    let parts = await damagedPartsOf(bytes, file.summary, pause);
+    const mended = parts.length === 0 ? undefined : await this.#mend(file, pause);
+    if (mended !== undefined) parts = await damagedPartsOf(mended, file.summary, pause);
     if (!this.all.has(file.id) || (parts.length === 0 && file.damage === undefined)) return;
     file.damage = parts;
     this.damaged.add(file);
@@ -175,6 +203,31 @@ export class RunFiles {
       .then((marker) => marker.close())
       .catch(() => undefined);
     this.onDamage?.();
+  }
+
+  /** Returns the new bytes of the file, if it was replaced. */
+  async #mend(file: RunFile, pause: () => Promise<void>): Promise<Uint8Array | undefined> {
+    if (this.#listCopies === undefined) return undefined;
+    const { summary } = file;
+    const path = this.pathOf(file.id);
+    try {
+      const candidates = await this.#listCopies();
+      const { bytes, wasReplaced } = await mendRun(this.#disk, {
+        path,
+        summary,
+        candidates,
+        pause,
+      });
+      if (!wasReplaced) return undefined;
+      this.#log.write('warn', 'a damaged sorted run was mended from the log', { path });
+      file.mends++;
+      await (this.all.has(file.id) ? this.#closeHandle(file) : this.remove(file));
+      return bytes;
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      this.#log.write('warn', 'a damaged sorted run could not be mended', { path, error });
+      return undefined;
+    }
   }
 
   async close(): Promise<void> {
@@ -235,12 +288,14 @@ export class RunFiles {
     end: number,
     decode: (stored: Uint8Array) => Awaitable<Item>,
   ): Awaitable<Item> {
+    const { mends } = file;
     return orElse(
       () => andThen(this.#read(file, start, end), decode),
       async (cause) => {
         if (!hasCode(cause, 'DATA_CORRUPT')) throw cause;
         if (file.damage?.some((part) => part.start < end && start < part.end) !== true)
           await this.inspect(file);
+        if (file.mends > mends) return await this.#decode(file, start, end, decode);
         throw themisError('DATA_CORRUPT', {
           message: cause.message,
           details: { runFile: this.pathOf(file.id) },

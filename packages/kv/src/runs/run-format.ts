@@ -469,12 +469,40 @@ export async function damagedPartsOf(
       lt: index.separatorOf(block + 1),
     });
   }
-  const summaryEnd = file.length - 4;
   const hasIntactEnd =
-    isIntact(file, filterAt, summaryAt, checksum) &&
-    isIntact(file, summaryAt, summaryEnd, 0) &&
-    u32(file, summaryEnd) === summaryEnd - summaryAt;
+    isIntact(file, filterAt, summaryAt, checksum) && hasIntactSummary(file, summary);
   return hasIntactEnd ? parts : [...parts, { start: filterAt, ...allKeys }];
+}
+
+function hasIntactSummary(file: Uint8Array, { summaryAt }: RunSummary): boolean {
+  const end = file.length - 4;
+  return isIntact(file, summaryAt, end, 0) && u32(file, end) === end - summaryAt;
+}
+
+/** Replaces the damaged parts of a file by the intact ones of `copy`, unless that is another run. Returns whether there were any. */
+export function takeIntactParts(file: Uint8Array, copy: Uint8Array, summary: RunSummary): boolean {
+  const { indexAt, filterAt, summaryAt, blocks, checksum } = summary;
+  // The checksum of the index depends on all blocks, so it identifies the run.
+  if (!isIntact(copy, indexAt, filterAt, checksum)) return false;
+  if (!isIntact(file, indexAt, filterAt, checksum)) {
+    file.set(copy);
+    return true;
+  }
+  let hasTaken = false;
+  const take = (start: number, end: number, hasPart: (bytes: Uint8Array) => boolean): void => {
+    if (hasPart(file) || !hasPart(copy)) return;
+    file.set(copy.subarray(start, end), start);
+    hasTaken = true;
+  };
+  const index = new BlockIndex(copy.subarray(indexAt, filterAt), summary, unnamed);
+  for (let block = 0; block < blocks; block++) {
+    const start = index.startOf(block);
+    const end = index.startOf(block + 1);
+    take(start, end, (bytes) => isIntact(bytes, start, end, start));
+  }
+  take(filterAt, summaryAt, (bytes) => isIntact(bytes, filterAt, summaryAt, checksum));
+  take(summaryAt, file.length, (bytes) => hasIntactSummary(bytes, summary));
+  return hasTaken;
 }
 
 /** Checks all checksums of a run file, as `damagedPartsOf` does. @throws DATA_CORRUPT */

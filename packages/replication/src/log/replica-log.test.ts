@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import { votersOnly } from '../contract/conf-state.ts';
 import { LogReader } from './log-reader.ts';
 import { logGroupsOf, ReplicaLog } from './replica-log.ts';
-import { SideloadedRuns } from './sideloaded-runs.ts';
+import { isSideloadable, SideloadedRuns } from './sideloaded-runs.ts';
 
 const confState = votersOnly([1, 2, 3]);
 const peer = { nodeId: 2, incarnation: 5 };
@@ -26,6 +26,7 @@ async function openLog(
       env,
       folder: 'wal',
       shard: 1,
+      leftovers: () => [],
       watch: (write) => write,
     }),
     logged: await new LogReader(wal).read(logGroupsOf(1)),
@@ -158,6 +159,10 @@ test('sideloaded entries survive a crash, and reach a lagging peer unless they a
     await env.disk.remove('wal/1-3-2.entry');
     await env.disk.syncDirectory('wal');
     env.crash();
-    await expect(open()).rejects.toThrow('1-3-2.entry is missing');
+    const again = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
+    const reopened = await openLog(env, again, { applied: 2 });
+    const [marked] = reopened.entries(3, 4, Infinity) as Entry[];
+    expect(marked!.data).toHaveLength(entries[2]!.data!.length);
+    expect(isSideloadable(marked!.data!)).toBe(false);
   });
 });

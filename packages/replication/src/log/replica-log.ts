@@ -134,6 +134,11 @@ export class ReplicaLog implements Storage {
     return this.#state;
   }
 
+  /** The size of the run files that are stored beside the WAL. */
+  get sideloadedBytes(): number {
+    return this.#options.sideloaded?.bytes ?? 0;
+  }
+
   // Called by the core.
 
   initialState(): { hardState: HardState; confState: ConfState } {

@@ -9,13 +9,13 @@
 //
 // Invariants:
 // 1. A file is never modified, because the engine may share it.
-// 2. Damage to a file is damage to a sorted run, and not to the log: an entry that the engine has is not read again at a start,
-//    and any other is ingested with its intact summary. It is marked, so each replica that gets it repairs the run at once.
-//    A missing file is a loss of the log, like a missing segment.
+// 2. The damage or loss of a file is damage to a sorted run, and not to the log: an entry that the engine has is not read again at
+//    a start, and any other is ingested with its intact summary. It is marked, so each replica that gets it repairs the run at once.
+// 3. The engine's copy may be the better one, even if a crash has lost the batch that named it. The engine keeps such leftovers
+//    until the files of all unapplied entries have been mended from them.
 
-import { concatBytes, hasCode, readFile, writeFile, type Env } from '@themisdb/base';
-import { describeRun, verifyRun } from '@themisdb/kv';
-import { themisError } from '@themisdb/protocol';
+import { concatBytes, writeFile, type Disk, type Env } from '@themisdb/base';
+import { describeRun, mendingEnding, mendRun } from '@themisdb/kv';
 import { ingestedFileOf, markFileAsDamaged } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import type { LogPosition } from './entry-cache.ts';
@@ -27,6 +27,8 @@ export interface SideloadDeps {
   readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
   readonly folder: string;
   readonly shard: number;
+  /** See invariant 3. */
+  readonly leftovers: () => readonly string[];
   /** Is told of each write, which holds up the log as a write to the WAL does. */
   readonly watch: (writing: Promise<void>) => Promise<void>;
 }
@@ -35,11 +37,24 @@ export function isSideloadable(payload: Uint8Array): boolean {
   return ingestedFileOf(payload)?.end === payload.length;
 }
 
+/** Returns the paths of the sideloaded files of all replicas. */
+export async function listSideloaded(disk: Disk, folder: string): Promise<string[]> {
+  const names = await disk.list(folder);
+  return names.filter((name) => name.endsWith('.entry')).map((name) => `${folder}/${name}`);
+}
+
+interface SideloadedFile {
+  readonly index: number;
+  readonly bytes: number;
+  /** Whether this process has written or verified the file. */
+  readonly isIntact: boolean;
+}
+
 /** The sideloaded files of one replica. */
 export class SideloadedRuns {
   readonly #deps: SideloadDeps;
-  /** By path. A file is intact if this process has written or verified it. */
-  readonly #files = new Map<string, { readonly index: number; readonly isIntact: boolean }>();
+  /** By path. */
+  readonly #files = new Map<string, SideloadedFile>();
 
   private constructor(deps: SideloadDeps) {
     this.#deps = deps;
@@ -47,12 +62,32 @@ export class SideloadedRuns {
 
   static async open(deps: SideloadDeps): Promise<SideloadedRuns> {
     const opened = new SideloadedRuns(deps);
-    for (const name of await deps.env.disk.list(deps.folder)) {
-      const [, shard, index] = /^(\d+)-(\d+)-\d+\.entry$/.exec(name) ?? [];
-      if (Number(shard) === deps.shard)
-        opened.#files.set(`${deps.folder}/${name}`, { index: Number(index), isIntact: false });
+    const { disk } = deps.env;
+    for (const name of await disk.list(deps.folder)) {
+      const [, shard, index] = /^(\d+)-(\d+)-\d+\.entry/.exec(name) ?? [];
+      if (Number(shard) !== deps.shard) continue;
+      const path = `${deps.folder}/${name}`;
+      if (name.endsWith(mendingEnding)) {
+        await disk.remove(path);
+        continue;
+      }
+      const file = await disk.open(path, { readOnly: true });
+      try {
+        opened.#files.set(path, {
+          index: Number(index),
+          bytes: await file.size(),
+          isIntact: false,
+        });
+      } finally {
+        await file.close();
+      }
     }
     return opened;
+  }
+
+  /** The size of all files. */
+  get bytes(): number {
+    return [...this.#files.values()].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Returns the file of an entry, if it has an intact one. */
@@ -78,30 +113,29 @@ export class SideloadedRuns {
     return stored;
   }
 
-  /** Returns the whole data of a stored record. If its file is damaged, the result is marked. @throws LOG_CORRUPT */
+  /** Returns the whole data of a stored record. If its file is damaged or missing, the result is marked. @throws DISK_FULL */
   async load(record: WalRecord): Promise<Uint8Array> {
     const { disk, log, timers } = this.#deps.env;
     const { index, payload } = record;
-    const { start, end } = ingestedFileOf(payload)!;
+    const { start } = ingestedFileOf(payload)!;
     const path = this.#path(record);
-    const data = new Uint8Array(end);
-    let isIntact = false;
-    try {
-      data.set((await readFile(disk, path)).subarray(0, end - start), start);
-      await verifyRun(data.subarray(start), () => timers.yield());
-      isIntact = true;
-    } catch (error) {
-      if (hasCode(error, 'FILE_NOT_FOUND'))
-        throw themisError('LOG_CORRUPT', {
-          message: `${path} is missing; put it back, restore a backup, or replace this node of the cluster`,
-          details: { file: path },
-        });
-      if (!hasCode(error, 'DATA_CORRUPT')) throw error;
-      log.write('warn', 'the run file of a log entry is damaged', { path });
-    }
-    if (this.#files.has(path)) this.#files.set(path, { index, isIntact });
-    data.set(payload.subarray(0, start));
-    data.set(payload.subarray(start), end - (payload.length - start));
+    const ending = payload.subarray(start);
+    const summary = describeRun(ending);
+    const { bytes, isIntact, wasReplaced } = await mendRun(disk, {
+      path,
+      summary,
+      candidates: this.#deps.leftovers(),
+      pause: () => timers.yield(),
+    });
+    if (wasReplaced) log.write('warn', 'the run file of a log entry was mended', { path });
+    if (!isIntact) log.write('warn', 'the run file of a log entry is damaged or missing', { path });
+    if (wasReplaced || this.#files.has(path))
+      this.#files.set(path, { index, bytes: bytes.length, isIntact });
+    const data = concatBytes(
+      payload.subarray(0, start),
+      bytes.subarray(0, summary.summaryAt),
+      ending,
+    );
     if (!isIntact) markFileAsDamaged(data);
     return data;
   }
@@ -123,7 +157,7 @@ export class SideloadedRuns {
     await disk.remove(path);
     await writeFile(disk, path, file);
     await disk.syncDirectory(folder);
-    this.#files.set(path, { index: entry.index, isIntact: true });
+    this.#files.set(path, { index: entry.index, bytes: file.length, isIntact: true });
   }
 
   #path({ index, term }: LogPosition): string {

@@ -32,6 +32,7 @@ import {
   type QueryLimits,
 } from '@themisdb/query';
 import {
+  listSideloaded,
   NodeReplicas,
   type NodeReplicasOptions,
   type Replica,
@@ -184,6 +185,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     const layers = {
       ...regions,
       folder: 'state/runs',
+      listCopies: () => listSideloaded(env.disk, 'log'),
       cacheBytes: memory.runCacheBytes,
       deltaCacheBytes: memory.readCacheBytes * deltaCacheShare,
       ...options.layers,
@@ -263,7 +265,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     },
     stats: {
       engine: () => engine.stats(),
-      wal: () => wal.stats(),
+      wal: () => host.logStats(),
       isCompactionPending: async () => (await engine.isCompactionPending?.()) ?? false,
     },
     close: async () => {

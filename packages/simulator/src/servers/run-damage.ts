@@ -6,7 +6,7 @@ import type { ServerCluster } from './server-cluster.ts';
 
 const repairMsMax = 120_000;
 
-/** Damages or removes some sorted runs of a server, and waits until a scrub finds none, or the server has left the cluster. */
+/** Damages or removes some run files in the engine or the log of a server, and waits until a scrub finds none, or the server has left the cluster. */
 export async function damageRuns(
   cluster: ServerCluster,
   server: SimServer,
@@ -14,7 +14,7 @@ export async function damageRuns(
   isMember: () => boolean = () => true,
 ): Promise<void> {
   const { disk } = server.env;
-  const runs = disk.files().filter(({ path, size }) => path.endsWith('.run') && size > 0);
+  const runs = disk.files().filter(({ path, size }) => /\.(run|entry)$/.test(path) && size > 0);
   if (runs.length === 0) return;
   for (const { path, size } of prng.shuffle(runs).slice(0, prng.between(1, 4))) {
     cluster.note(`n${server.id} gets damage in ${path}`);

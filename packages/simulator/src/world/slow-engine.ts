@@ -13,6 +13,7 @@ import {
 } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { SimScheduler } from '@themisdb/testing';
+import { overriding } from './shard-calls.ts';
 
 export interface SlowEngineDeps {
   readonly scheduler: SimScheduler;
@@ -37,6 +38,8 @@ const longFactor = 4;
  * promises of those writes and of all later ones never settle, because their caller has died.
  */
 export class SlowEngine implements KvEngine {
+  /** Makes the next crash lose every batch since the last flush. */
+  losesUnflushed = false;
   readonly #parts: SlowEngineDeps;
   readonly #inner: MemoryEngine;
   /** Batches that were written but have not taken effect yet. */
@@ -129,7 +132,8 @@ export class SlowEngine implements KvEngine {
     const { size } = this.#inFlight;
     const reached = size === 0 ? 0 : prng.between(0, size);
     for (const batch of [...this.#inFlight].slice(0, reached)) void this.#inner.write(batch);
-    return new SlowEngine(this.#parts, this.#inner.crash(prng));
+    const survivors = this.losesUnflushed ? overriding(prng, { between: (low) => low }) : prng;
+    return new SlowEngine(this.#parts, this.#inner.crash(survivors));
   }
 
   /** Like `crash`, but everything that had taken effect survives. */

@@ -76,7 +76,9 @@ export class CoreLoop implements LoopMember {
     });
   }
 
+  /** Does nothing during a pause, because the core is about to be replaced and its log may be gone. */
   step(run: (core: RawNode) => void): void {
+    if (this.#isPaused) return;
     try {
       run(this.#context.core);
     } catch (error) {

@@ -1,5 +1,6 @@
+import { invariants } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { sampleByEffort } from '@themisdb/testing/effort';
 import type { Replica } from '../contract/contract.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from '../testing/group-use.ts';
@@ -148,6 +149,28 @@ test.each([0, 30, 120])(
       expect(opened.status()).toMatchObject({ isMember: false, appliedIndex: 0, members: [] });
     }),
 );
+
+test('reads during the deletion of a replica do not reach its old core', () =>
+  withGroup(84, async (group) => {
+    const { enabled } = invariants;
+    invariants.enabled = true;
+    onTestFinished(() => void (invariants.enabled = enabled));
+    const leader = await group.leader();
+    const node = otherThan(leader);
+    const removed = group.replica(node);
+    const { replicaId } = removed.status();
+    await leader.changeMembers({ type: 'remove', nodeId: node });
+    const wal = group.member(node).wal!;
+    const append = wal.append.bind(wal);
+    wal.append = (records) => group.sleep(2000).then(() => append(records));
+    const deletion = removed.discard({ replicaId, nextReplica: leader.status().nextReplica });
+    for (let ms = 0; ms < 5000; ms += 500)
+      await expect(async () =>
+        removed.awaitReadable({ type: 'strong' }, { timeoutMs: 500 }),
+      ).rejects.not.toMatchObject({ code: 'STORE_FAILED' });
+    await deletion;
+    expect(removed.status()).toMatchObject({ isMember: false, failure: undefined });
+  }));
 
 test('a node that lost its disk is removed and added again under its own number', () =>
   withGroup(78, async (group) => {

@@ -21,6 +21,10 @@ test('a publication sends its tables, schemas, partitions and documents, and not
       'update t 1,3',
       'insert t 2,2',
     ]);
+    const updates = await sent('UPDATE t SET u = -u; UPDATE t SET u = -u');
+    expect(updates.toSorted()).toEqual(
+      ['1,-3', '1,3', '2,-2', '2,2'].map((row) => `update t ${row}`),
+    );
     expect(await sent('INSERT INTO whole VALUES (5)')).toEqual(['insert part 5']);
     expect(await sent(`INSERT INTO docs VALUES ('k', '{"a": [1]}')`)).toEqual([
       'insert docs k,{"a":[1]}',

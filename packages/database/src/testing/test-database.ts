@@ -1,4 +1,4 @@
-import type { Thresholds } from '@themisdb/base';
+import type { MemoryBudget, Thresholds } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { checkCollectionSpec } from '@themisdb/models';
 import { EphemeralCipher, RootKeys } from '@themisdb/pki';
@@ -12,7 +12,7 @@ import {
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards, type LocalShards } from '@themisdb/coordinator/testing';
 import type { Retention, StoreLimits } from '@themisdb/storage';
-import { openTestEngine } from '@themisdb/storage/testing';
+import { openTestEngine, type OpenStoreOptions } from '@themisdb/storage/testing';
 import { makeSimEnv, withThresholds, type SimEnv } from '@themisdb/testing';
 import { openWal, type Wal } from '@themisdb/wal';
 import type { Authorizer } from '../access/permission.ts';
@@ -40,6 +40,9 @@ export interface TestDatabaseOptions {
   readonly files?: TestFiles;
   readonly retention?: Partial<Retention>;
   readonly limits?: Partial<StoreLimits>;
+  /** The memory of the search indexes and adjacency lists of all shards. */
+  readonly indexMemory?: MemoryBudget;
+  readonly segmentLimits?: OpenStoreOptions['segmentLimits'];
   /** With the default of 31, even a few rows are processed as vectors. */
   readonly segmentRows?: number;
   /** They hold while `withDatabase` runs. If set, the engine has sorted runs and queries can spill, as on a server. */
@@ -82,6 +85,8 @@ export async function openTestDatabase(
       rules,
       indexKinds,
       limits: options.limits,
+      indexMemoryBytes: options.indexMemory,
+      segmentLimits: options.segmentLimits,
       segmentRows: options.segmentRows ?? (options.thresholds === undefined ? 31 : undefined),
       retention: options.retention,
     },

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
+import { MemoryBudget } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
+import { byEffort } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
 
@@ -110,6 +112,47 @@ test.each([
       message: expect.stringContaining('-2: weights must not be negative') as string,
     });
   }),
+);
+
+const edgeCount = byEffort(4000, 20_000, 300_000);
+
+test.each(byEffort([1], [1, 4]))(
+  `the lists of ${edgeCount} edges fit on the smallest node, on %i shards`,
+  (shards) => {
+    // A node of 640 MiB has 32 MiB for indexes and 80 MiB for queries, which must suffice for 300,000 edges.
+    const scaled = (mebibytes: number): number => (mebibytes * 2 ** 20 * edgeCount) / 300_000;
+    const indexMemory = new MemoryBudget(scaled(32));
+    const vertices = edgeCount / 8;
+    return withCountingSql(
+      shards,
+      async ({ sql, measure, env }) => {
+        await sql.rows(...graph(vertices));
+        // The smaller budgets have no room even for an empty segment of a text index.
+        if (edgeCount === 300_000)
+          await sql.rows(
+            'CREATE TABLE notes AS SELECT to_tsvector(md5(g::text)) words FROM generate_series(1, 3000) g',
+            'CREATE INDEX ON notes USING gin (words)',
+          );
+        for (let first = 0; first < edgeCount; first += 4000)
+          await sql.rows(
+            `INSERT INTO e SELECT g / 8, (g::int8 * g % 1000003) % ${vertices}, 1 + g % 97 FROM generate_series(${first}, ${first + 3999}) g`,
+          );
+        const path = `SELECT depth, edge->>'w' FROM shortest_path('e', 'v/3', 'v/${vertices - 1}', 'any', 'w')`;
+        const first = await measure(path);
+        expect(first.result).toMatch(/^SELECT [1-9]/);
+        const length = Number(first.result.split(' ')[1]);
+        await sql.rows('UPDATE e SET w = w WHERE a = 5');
+        await measure(path);
+        await env.timers.sleep(10_000);
+        await sql.rows('UPDATE e SET w = w WHERE a = 6');
+        const { result, recordsFetched } = await measure(path);
+        expect(result).toBe(first.result);
+        expect(recordsFetched).toBeLessThanOrEqual(2 * length + 1);
+        expect(indexMemory.freeBytes).toBeGreaterThan(0);
+      },
+      { indexMemory, queryLimits: { memoryBytesMax: Math.max(scaled(40), 4 * 2 ** 20) } },
+    );
+  },
 );
 
 test.each([1, 4])('adjacency lists follow changes of the tables, on %i shards', (shards) =>

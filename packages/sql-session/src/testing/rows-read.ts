@@ -100,6 +100,7 @@ interface Counts {
 export function withCountingSql(
   shards: number,
   body: (test: CountingSql) => Promise<void>,
+  options: TestDatabaseOptions = {},
 ): Promise<void> {
   let [rowsRead, isPlanCached] = [0, false];
   let rowsScanned = 0;
@@ -110,7 +111,7 @@ export function withCountingSql(
     recordsFetched += stats.documentLookups;
     isPlanCached = stats.planCached;
   };
-  return withDatabase({ shards, onFinish }, (test) => {
+  return withDatabase({ ...options, shards, onFinish }, (test) => {
     const sql = new TestSql(test.open);
     const measure: CountingSql['measure'] = async (text, params) => {
       rowsRead = 0;

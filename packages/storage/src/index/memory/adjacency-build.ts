@@ -1,6 +1,7 @@
 import { compareBytes, type Env } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { closingError } from '../../contract/errors.ts';
+import type { Counters } from '../../format/counters.ts';
 import {
   keyText,
   ownedPrefixBytes,
@@ -9,17 +10,16 @@ import {
   type KeySpace,
   type KeyText,
 } from '../../format/keys.ts';
-import { CommittedRecord } from '../../format/record.ts';
 import type { ReadViews } from '../../mvcc/read-views.ts';
 import { Adjacency, type AdjacencySource } from './adjacency.ts';
 import type { OwnerRange, RecordWrite } from './record-writes.ts';
-import { SlotTable } from './slot-table.ts';
 
 export interface AdjacencyBuildDeps {
   readonly env: Env;
   readonly engine: KvEngine;
   readonly keys: KeySpace;
   readonly views: ReadViews;
+  readonly counters: Counters;
 }
 
 /**
@@ -32,7 +32,8 @@ export class AdjacencyBuild {
   readonly loaded: Promise<void>;
   isLoaded = false;
   isStopped = false;
-  readonly table: SlotTable = new SlotTable();
+  /** The number of edges when the load began. */
+  readonly expected: number;
   readonly lists: Adjacency;
   readonly source: AdjacencySource;
   /** The keys written during the load, each with the log index of its first write. */
@@ -42,27 +43,22 @@ export class AdjacencyBuild {
   /** @param onGrown Called after each loaded batch, so that the owner can enforce the memory budget. */
   constructor(deps: AdjacencyBuildDeps, source: AdjacencySource, onGrown: () => void) {
     this.source = source;
-    this.lists = new Adjacency(this.table, source);
+    this.expected = deps.counters.get(source.collection.id);
+    this.lists = new Adjacency(source, this.expected);
     this.from = deps.views.current.index;
     this.loaded = this.#load(deps, onGrown);
   }
 
   get bytes(): number {
-    return this.table.bytes + this.lists.bytes;
+    return this.lists.bytes;
   }
 
   /** Applies a write of the batch that ends at log index `at`. */
   note(write: RecordWrite, at: number): void {
-    if (!('key' in write)) {
-      this.table.killRange(write.gte, write.lt, at);
-      if (!this.isLoaded) this.#cleared.push({ ...write, at });
-      return;
-    }
-    const { key, value } = write;
-    const slot = this.table.find(key, ownedPrefixBytes);
-    if (slot !== undefined) this.table.kill(slot, at);
-    if (!this.isLoaded && !this.#written.has(keyText(key))) this.#written.set(keyText(key), at);
-    if (value !== undefined) this.#put(this.table.add(key, ownedPrefixBytes, at), key, value);
+    this.lists.write(write, at);
+    if (this.isLoaded) return;
+    if (!('key' in write)) this.#cleared.push({ ...write, at });
+    else if (!this.#written.has(keyText(write.key))) this.#written.set(keyText(write.key), at);
   }
 
   /** Aborts loading. */
@@ -80,7 +76,7 @@ export class AdjacencyBuild {
     try {
       for await (const batch of engine.scan(range, { snapshot: view.snapshot() })) {
         if (this.isStopped) throw closingError();
-        for (const { key, value } of batch) this.#add(key, value);
+        for (const { key, value } of batch) this.lists.load(key, value, this.#supersededAt(key));
         onGrown();
         await env.timers.yield();
       }
@@ -92,19 +88,6 @@ export class AdjacencyBuild {
     this.#cleared.length = 0;
   }
 
-  /**
-   * Adds a record from the snapshot that is being loaded. If the record has been overwritten since, it is
-   * added as an old version that only earlier snapshots can see.
-   */
-  #add(key: Uint8Array, value: Uint8Array): void {
-    const died = this.#supersededAt(key);
-    const slot =
-      died === Infinity
-        ? this.table.add(key, ownedPrefixBytes, this.from)
-        : this.table.addDead(key, ownedPrefixBytes, this.from, died);
-    this.#put(slot, key, value);
-  }
-
   #supersededAt(key: Uint8Array): number {
     const written = this.#written.size === 0 ? undefined : this.#written.get(keyText(key));
     const cleared = this.#cleared.find(({ gte, lt }) => {
@@ -112,9 +95,5 @@ export class AdjacencyBuild {
       return compareBytes(gte, owner) <= 0 && (lt === undefined || compareBytes(owner, lt) < 0);
     });
     return Math.min(written ?? Infinity, cleared?.at ?? Infinity);
-  }
-
-  #put(slot: number, key: Uint8Array, value: Uint8Array): void {
-    this.lists.put(slot, new CommittedRecord(this.source.collection, key, value));
   }
 }

@@ -3,26 +3,24 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { readsDifferently } from '../../catalog/row-layout.ts';
 import type { EdgeRequest } from '../../contract/adjacency.ts';
 import type { AdjacencySource } from './adjacency.ts';
-import type { Counters } from '../../format/counters.ts';
 import { AdjacencyBuild, type AdjacencyBuildDeps } from './adjacency-build.ts';
 import type { RecordWrite } from './record-writes.ts';
 
 export interface AdjacencyCacheDeps extends AdjacencyBuildDeps {
-  readonly counters: Counters;
   /** Whether the memory budget has room for an optional cache of this size. */
   canSpare(bytes: number): boolean;
   /** Called when the lists have grown, so that the owner can enforce the memory budget. */
   onGrown(): void;
 }
 
-/** Lists are rebuilt only if they hold at least this many superseded edges. */
-const deadMin = 1000;
 /**
  * Loading adjacency lists reads all edges, so it is put off until traversals have requested one vertex for
  * every this many edges.
  */
 const edgesPerVertexAsked = 1000;
-const bytesPerEdge = 120;
+/** The expected memory for an edge without weights, and for its share of the vertices. */
+const bytesPerEdge = 50;
+const bytesPerWeight = 8;
 const weightsMax = 4;
 
 /** The adjacency lists of a shard's edge collections and tables of links. Traversals can run without them. */
@@ -64,7 +62,7 @@ export class AdjacencyCache {
     return builds.findLast(({ from, isLoaded }) => isLoaded && from <= at);
   }
 
-  /** Starts a build once it pays. The builds in `kept` serve readers until it is loaded. */
+  /** Starts a build once it pays, and fits. */
   #demand(
     id: number,
     { link, vertices }: EdgeRequest,
@@ -78,12 +76,23 @@ export class AdjacencyCache {
     this.#verticesAsked.set(id, asked);
     const edges = counters.get(id);
     if (asked * edgesPerVertexAsked < edges) return;
-    const bytes = edges * Math.max(bytesPerEdge, this.#evictedBytesPerEdge.get(id) ?? 0);
-    if (!this.#deps.canSpare(bytes - bytesOf(this.buildsOf(id)))) return;
-    const older = this.#deps.canSpare(bytes) ? kept : [];
+    const source = { collection, link, weights };
+    if (this.#deps.canSpare(this.#bytesFor(source) - bytesOf(this.buildsOf(id))))
+      this.#replace(source, kept);
+  }
+
+  #bytesFor({ collection: { id }, weights }: AdjacencySource): number {
+    const expected = bytesPerEdge + weights.length * bytesPerWeight;
+    return this.#deps.counters.get(id) * Math.max(expected, this.#evictedBytesPerEdge.get(id) ?? 0);
+  }
+
+  /** Starts a build. The builds in `kept` serve readers until it is loaded, if there is room for them. */
+  #replace(source: AdjacencySource, kept: readonly AdjacencyBuild[]): void {
+    const { id } = source.collection;
+    const older = this.#deps.canSpare(this.#bytesFor(source)) ? kept : [];
     if (older.length === 0) this.remove(id);
     this.#verticesAsked.delete(id);
-    this.#builds.set(id, [...older, this.#begin({ collection, link, weights })]);
+    this.#builds.set(id, [...older, this.#begin(source)]);
   }
 
   /** The collections whose writes `note` needs. */
@@ -102,7 +111,7 @@ export class AdjacencyCache {
   }
 
   /**
-   * Forgets dropped or altered collections, and rebuilds lists in which more than half of the edges are superseded. The old build
+   * Forgets dropped or altered collections, and rebuilds lists in which most edges have changed. The old build
    * is dropped when its last reader has finished.
    */
   follow(): void {
@@ -117,8 +126,11 @@ export class AdjacencyCache {
         if (views.oldestIndex() < newest.from) continue;
         for (const build of builds.slice(0, -1)) build.stop();
         this.#builds.set(id, [newest]);
-      } else if (newest.table.dead > Math.max(deadMin, newest.table.living))
-        this.#builds.set(id, [newest, this.#begin(newest.source)]);
+      } else if (newest.lists.isWorn) {
+        if (this.#deps.canSpare(this.#bytesFor(newest.source) - newest.bytes))
+          this.#replace(newest.source, builds);
+        else this.#evict(id);
+      }
     }
   }
 
@@ -155,8 +167,9 @@ export class AdjacencyCache {
         bytes: bytesOf(this.buildsOf(id)),
       },
     );
-    const { lists, bytes, table } = this.buildsOf(id)[0]!;
-    this.#evictedBytesPerEdge.set(id, lists.isFull ? Infinity : bytes / Math.max(1, table.count));
+    const { lists, bytes, expected } = this.buildsOf(id)[0]!;
+    const edges = Math.max(1, expected, lists.count);
+    this.#evictedBytesPerEdge.set(id, lists.isFull ? Infinity : bytes / edges);
     this.remove(id);
   }
 

@@ -3,10 +3,13 @@ import { uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { PathReader } from '../../format/codec/path-reader.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
-import type { StoredRecord } from '../../contract/transaction.ts';
-import { tokenBytes } from '../../format/keys.ts';
+import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
+import { CommittedRecord } from '../../format/record.ts';
+import { EdgeChains, noVertex } from './edge-chains.ts';
 import { edgeWeight, vertexId } from './edge-values.ts';
-import { grown, type SlotTable } from './slot-table.ts';
+import { LoadedSlots } from './loaded-slots.ts';
+import type { RecordWrite } from './record-writes.ts';
+import { SlotTable } from './slot-table.ts';
 
 /** The edges of vertices with a higher degree are read from the on-disk index, one page at a time. */
 const degreeMax = 131_072;
@@ -19,8 +22,8 @@ const responseUnitsMax = 4_000_000;
  * its own limit.
  */
 const idBytesMax = 256 * 1024 * 1024;
-/** Stands for a foreign key that is null. */
-const noVertex = -1;
+/** Lists are not worth loading again for fewer changes than this. */
+const changesMin = 1000;
 
 /** The attributes that lists hold. */
 export interface AdjacencySource {
@@ -32,39 +35,48 @@ export interface AdjacencySource {
 /**
  * In-memory adjacency lists for one edge collection, in both directions. Like a segment in memory, they are
  * append-only: each version of an edge gets a number (its slot), and readers skip the versions that their
- * snapshot cannot see.
+ * snapshot cannot see. The edges of the loaded snapshot are kept apart from those written since, in half the memory.
  */
 export class Adjacency {
-  readonly #table: SlotTable;
   readonly #source: AdjacencySource;
   readonly #reader: PathReader;
-  /** By attribute and slot, encoded as in `EdgeList`. */
-  readonly #weights: Float64Array[];
+  readonly #loadedSlots: LoadedSlots;
+  readonly #loaded: EdgeChains;
+  readonly #writtenSlots = new SlotTable();
+  readonly #written: EdgeChains;
   readonly #ids: string[] = [];
   readonly #numbers = new Map<string, number>();
   #idBytes = 0;
-  /** Where each list begins in `cells`, and its length. Vertex n has the lists 2n (outgoing) and 2n + 1 (incoming). */
-  #starts = new Uint32Array(64);
-  #lengths = new Uint32Array(64);
-  /**
-   * Two cells per edge: its slot, and the number of the vertex at its other end. The capacity of each
-   * list is its length rounded up to a power of two.
-   */
-  #cells = new Int32Array(256);
-  #end = 0;
 
-  constructor(table: SlotTable, source: AdjacencySource) {
+  /** @param expected The number of edges that will be loaded. */
+  constructor(source: AdjacencySource, expected: number) {
     const { link, weights } = source;
     const attributes = [link?._from.column ?? '_from', link?._to.column ?? '_to', ...weights];
     this.#source = source;
     this.#reader = new PathReader(attributes.map((name) => ({ steps: [name] })));
-    this.#weights = weights.map(() => new Float64Array(64));
-    this.#table = table;
+    this.#loadedSlots = new LoadedSlots(expected);
+    this.#loaded = new EdgeChains(expected, weights.length, false);
+    this.#written = new EdgeChains(0, weights.length, true);
   }
 
   get bytes(): number {
-    const weightBytes = this.#weights.length * (this.#weights[0]?.byteLength ?? 0);
-    return weightBytes + this.#idBytes + 2 * this.#starts.byteLength + this.#cells.byteLength;
+    const slotBytes = this.#loadedSlots.bytes + this.#writtenSlots.bytes;
+    return slotBytes + this.#loaded.bytes + this.#written.bytes + this.#idBytes;
+  }
+
+  /** The number of edge versions. */
+  get count(): number {
+    return this.#loadedSlots.count + this.#writtenSlots.count;
+  }
+
+  get living(): number {
+    return this.count - this.#loadedSlots.dead - this.#writtenSlots.dead;
+  }
+
+  /** Whether most edge versions are superseded, or were written since the load. */
+  get isWorn(): boolean {
+    const { count, dead } = this.#loadedSlots;
+    return this.#writtenSlots.count + dead > Math.max(changesMin, count - dead);
   }
 
   /** If true, edges may be missing and the lists must be evicted. */
@@ -72,105 +84,128 @@ export class Adjacency {
     return this.#idBytes > idBytesMax;
   }
 
-  put(slot: number, record: StoredRecord): void {
-    if (this.isFull) return;
-    const { collection, link, weights } = this.#source;
-    const values = new Array<Value>(2 + weights.length).fill(null);
-    record.readPaths(this.#reader, values, 0);
-    const fromId = vertexId(link?._from, values[0]!);
-    const toId = vertexId(link?._to, values[1]!);
-    const from = fromId === null ? noVertex : this.#numberOf(fromId);
-    const to = toId === null ? noVertex : this.#numberOf(toId);
-    if (from !== noVertex) this.#insert(2 * from, slot, to);
-    if (to !== noVertex) this.#insert(2 * to + 1, slot, from);
-    for (const [i, old] of this.#weights.entries()) {
-      if (slot >= old.length) this.#weights[i] = grown(old, new Float64Array(2 * slot));
-      const weight = edgeWeight(collection, weights[i]!, values[2 + i]!);
-      this.#weights[i]![slot] = isNumber(weight) ? Number(weight) : weight === null ? NaN : -1;
-    }
+  /**
+   * Adds the next record of the snapshot, in scan order.
+   * @param supersededAt The log index of the first write to the record since the snapshot, or Infinity.
+   */
+  load(key: Uint8Array, value: Uint8Array, supersededAt: number): void {
+    const slot = this.#loadedSlots.add(key.subarray(ownedPrefixBytes));
+    if (supersededAt < Infinity) this.#loadedSlots.kill(slot, supersededAt);
+    this.#put(this.#loaded, slot, key, value);
   }
 
+  /** Applies a write of the batch that ends at log index `at`. */
+  write(write: RecordWrite, at: number): void {
+    const loaded = this.#loadedSlots;
+    const written = this.#writtenSlots;
+    if (!('key' in write)) {
+      loaded.killRange(write, at);
+      return written.killRange(write.gte, write.lt, at);
+    }
+    const { key, value } = write;
+    const newer = written.find(key, ownedPrefixBytes);
+    const older = newer === undefined ? loaded.find(key.subarray(ownedPrefixBytes)) : undefined;
+    if (newer !== undefined) written.kill(newer, at);
+    if (older !== undefined) loaded.kill(older, at);
+    if (value !== undefined)
+      this.#put(this.#written, written.add(key, ownedPrefixBytes, at), key, value);
+  }
+
+  /** Returns the lists that the snapshot at log index `at` sees, without the edges whose owners are in `replaced`. */
   read(
     { end, vertices, weight, isUnordered }: EdgeRequest,
-    isVisible: (slot: number) => boolean,
+    at: number,
+    replaced: readonly Uint8Array[],
   ): EdgeLists {
-    const cells = this.#cells;
-    const weights = this.#weights.find((_, i) => this.#source.weights[i] === weight);
+    const loaded = this.#loaded;
+    const written = this.#written;
+    const [isLoadedVisible, isWrittenVisible] = this.#visibilityAt(at, replaced);
+    const side = end === '_from' ? 0 : 1;
+    const attribute = weight === undefined ? -1 : this.#source.weights.indexOf(weight);
+    const weightOf = (edge: number): number =>
+      edge >= 0 ? loaded.weights[attribute]![edge]! : written.weights[attribute]![~edge]!;
     const lengthMax = isUnordered === true ? degreeMax : orderedDegreeMax;
     let units = 0;
     return vertices.map((vertex) => {
       const number = this.#numbers.get(vertex);
       const targets: string[] = [];
-      const slots: number[] = [];
+      /** The slots of loaded edges, and the complements of those of written edges. */
+      let edges: number[] = [];
       if (number !== undefined) {
-        const list = 2 * number + (end === '_from' ? 0 : 1);
-        const length = this.#lengths[list]!;
-        if (length > lengthMax) return undefined;
-        for (let i = 0, at = this.#starts[list]!; i < length; i++, at += 2) {
-          if (!isVisible(cells[at]!)) continue;
-          // An update can make such a row an edge, so a transaction has to read the row itself.
-          if (cells[at + 1] === noVertex) return undefined;
-          const target = this.#ids[cells[at + 1]!]!;
-          units += target.length;
-          if (units > responseUnitsMax) return undefined;
-          slots.push(cells[at]!);
-          targets.push(target);
-        }
+        const degree = loaded.degreeOf(number, side) + written.degreeOf(number, side);
+        if (degree > lengthMax || (degree > 0 && units > responseUnitsMax)) return undefined;
+        edges = loaded.slotsOf(number, side, isLoadedVisible);
+        const added = written.slotsOf(number, side, isWrittenVisible);
+        for (const slot of added) edges.push(~slot);
+        if (added.length > 0 && isUnordered !== true) edges = this.#inScanOrder(edges);
+      }
+      for (const edge of edges) {
+        const other = edge >= 0 ? loaded.otherEndOf(edge, side) : written.otherEndOf(~edge, side);
+        // An update can make such a row an edge, so a transaction has to read the row itself.
+        if (other === noVertex) return undefined;
+        const target = this.#ids[other]!;
+        units += target.length;
+        if (units > responseUnitsMax) return undefined;
+        targets.push(target);
       }
       return {
         targets,
-        weights: weights && slots.map((slot) => weights[slot]!),
-        ownerAt: (position) => this.#table.ownerOf(slots[position]!),
+        weights: attribute < 0 ? undefined : edges.map(weightOf),
+        ownerAt: (position) => this.#ownerOf(edges[position]!),
       };
     });
   }
 
-  #numberOf(id: string): number {
+  #visibilityAt(
+    at: number,
+    replaced: readonly Uint8Array[],
+  ): [loaded: (slot: number) => boolean, written: (slot: number) => boolean] {
+    const loaded = this.#loadedSlots;
+    const visible = this.#writtenSlots.visibleAt(at);
+    if (replaced.length === 0)
+      return [(slot) => loaded.isVisible(slot, at), (slot) => visible.has(slot)];
+    const older = new Set(replaced.map((owner) => loaded.find(owner)));
+    const newer = new Set(replaced.map((owner) => this.#writtenSlots.findAt(owner, 0, at)));
+    return [
+      (slot) => loaded.isVisible(slot, at) && !older.has(slot),
+      (slot) => visible.has(slot) && !newer.has(slot),
+    ];
+  }
+
+  #ownerOf(edge: number): Uint8Array {
+    return edge >= 0 ? this.#loadedSlots.ownerOf(edge) : this.#writtenSlots.ownerOf(~edge);
+  }
+
+  #inScanOrder(edges: readonly number[]): number[] {
+    return edges
+      .map((edge) => ({ edge, owner: this.#ownerOf(edge) }))
+      .sort((a, b) => compareBytes(a.owner, b.owner))
+      .map(({ edge }) => edge);
+  }
+
+  #put(chains: EdgeChains, slot: number, key: Uint8Array, value: Uint8Array): void {
+    if (this.isFull) return;
+    const { collection, link, weights } = this.#source;
+    const values = new Array<Value>(2 + weights.length).fill(null);
+    new CommittedRecord(collection, key, value).readPaths(this.#reader, values, 0);
+    const from = this.#numberOf(vertexId(link?._from, values[0]!));
+    const to = this.#numberOf(vertexId(link?._to, values[1]!));
+    // They are encoded as in `EdgeList`.
+    const numbers = weights.map((name, i) => {
+      const weight = edgeWeight(collection, name, values[2 + i]!);
+      return isNumber(weight) ? Number(weight) : weight === null ? NaN : -1;
+    });
+    chains.add(slot, from, to, numbers);
+  }
+
+  #numberOf(id: string | null): number {
+    if (id === null) return noVertex;
     const known = this.#numbers.get(id);
     if (known !== undefined) return known;
     const number = this.#ids.push(id) - 1;
     this.#numbers.set(id, number);
     this.#idBytes += 64 + id.length;
-    if (2 * number === this.#starts.length) {
-      this.#starts = grown(this.#starts, new Uint32Array(4 * number));
-      this.#lengths = grown(this.#lengths, new Uint32Array(4 * number));
-    }
     return number;
-  }
-
-  #insert(list: number, slot: number, other: number): void {
-    const length = this.#lengths[list]!++;
-    if (length >= degreeMax) return;
-    if ((length & (length - 1)) === 0) this.#moveToEnd(list, length);
-    const start = this.#starts[list]!;
-    const at = start + 2 * this.#insertPosition(slot, start, length);
-    if (at < start + 2 * length) this.#cells.copyWithin(at + 2, at, start + 2 * length);
-    this.#cells[at] = slot;
-    this.#cells[at + 1] = other;
-  }
-
-  /**
-   * Finds the position of an edge in a sorted list. It checks the end before doing a binary search, because
-   * edges are loaded in sorted order.
-   */
-  #insertPosition(slot: number, start: number, length: number): number {
-    let low = 0;
-    for (let high = length, middle = length - 1; low < high; middle = (low + high) >> 1) {
-      if (this.#table.compare(this.#cells[start + 2 * middle]!, slot) <= 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
-  /** Moves a full list to the end of `cells`, doubling its capacity. */
-  #moveToEnd(list: number, length: number): void {
-    const end = this.#end + 2 * Math.max(1, 2 * length);
-    if (end > this.#cells.length)
-      this.#cells = grown(this.#cells, new Int32Array(Math.ceil(1.5 * end)));
-    const start = this.#starts[list]!;
-    this.#cells.copyWithin(this.#end, start, start + 2 * length);
-    this.#starts[list] = this.#end;
-    this.#end = end;
   }
 }
 

@@ -46,7 +46,11 @@ export class SlotTable {
    */
   add(key: Uint8Array, at: number, born: number): number {
     if (this.count === this.#born.length) this.#growSlots();
-    const slot = this.#append(key, at, born, Infinity);
+    const slot = this.count++;
+    this.#owners.set(key.subarray(at, at + ownerBytes), slot * ownerBytes);
+    this.#born[slot] = born;
+    this.#died[slot] = Infinity;
+    this.#changedLast = Math.max(this.#changedLast, born);
     const bucket = this.#bucketOf(key, at);
     this.#previous[slot] = this.#buckets[bucket]!;
     this.#setNewest(bucket, slot);
@@ -58,21 +62,6 @@ export class SlotTable {
     let slot = this.#buckets[this.#bucketOf(key, at)]! - 1;
     while (slot >= 0 && this.#born[slot]! > index) slot = this.#previous[slot]! - 1;
     return slot >= 0 && this.#died[slot]! > index ? slot : undefined;
-  }
-
-  /** Adds a slot for a version that was superseded before it was loaded. */
-  addDead(key: Uint8Array, at: number, born: number, died: number): number {
-    if (this.count === this.#born.length) this.#growSlots();
-    this.dead++;
-    const slot = this.#append(key, at, born, died);
-    const bucket = this.#bucketOf(key, at);
-    let oldest = this.#buckets[bucket]! - 1;
-    if (oldest < 0) this.#setNewest(bucket, slot);
-    else {
-      while (this.#previous[oldest] !== 0) oldest = this.#previous[oldest]! - 1;
-      this.#previous[oldest] = slot + 1;
-    }
-    return slot;
   }
 
   kill(slot: number, died: number): void {
@@ -117,15 +106,6 @@ export class SlotTable {
       { born: this.#born, died: this.#died, owners: this.#owners },
       { end: this.count, at: Math.min(index, this.#changedLast), isWhole },
     );
-  }
-
-  #append(key: Uint8Array, at: number, born: number, died: number): number {
-    const slot = this.count++;
-    this.#owners.set(key.subarray(at, at + ownerBytes), slot * ownerBytes);
-    this.#born[slot] = born;
-    this.#changedLast = Math.max(this.#changedLast, died === Infinity ? born : died);
-    this.#died[slot] = died;
-    return slot;
   }
 
   #setNewest(bucket: number, slot: number): void {

@@ -58,6 +58,8 @@ const noWrites: JournaledBatch['writes'] = new Map();
 const clearRetryMs = 200;
 /** An index has up to three segments in memory, and all of them together may take half of the budget. */
 const sealedShare = 1 / 6;
+/** The rest of the budget is for the node's cache of blocks, and for the growth of segments in memory. */
+const sparedShare = 3 / 4;
 
 /**
  * Maintains the search indexes that the catalog declares, and the adjacency lists, within one memory budget. For each
@@ -270,7 +272,7 @@ export class SearchIndexes implements MemoryHolder {
       const [build] = builds;
       if (build === undefined) return undefined;
       const bytes = builds.reduce((sum, each) => sum + each.bytes, 0);
-      return statisticsOf({ ...build, entities: build.table.living, waiting: 0, bytes }, count);
+      return statisticsOf({ ...build, entities: build.lists.living, waiting: 0, bytes }, count);
     }
     return statisticsOf(segmented, count);
   }
@@ -280,9 +282,9 @@ export class SearchIndexes implements MemoryHolder {
     return this.#byId.get(index.id)?.segmented.diskBytes;
   }
 
-  /** Optional caches are built only while half of the memory budget stays free. */
+  /** Optional caches are built only while a part of the memory budget stays free. */
   canSpare(bytes: number): boolean {
-    return this.bytes + bytes <= this.#deps.memory.bytesFor(this) / 2;
+    return this.bytes + bytes <= sparedShare * this.#deps.memory.bytesFor(this);
   }
 
   kindOf(index: IndexInfo): IndexKind {
@@ -355,11 +357,17 @@ export class SearchIndexes implements MemoryHolder {
       kind: this.#deps.indexKinds.of(index).segments!,
       isStored,
       cleared: this.#clearing ?? Promise.resolve(),
-      memoryBytes: () => (this.#allowedBytes * sealedShare) / Math.max(1, this.#byId.size),
+      memoryBytes: () => this.#sealedBytes / Math.max(1, this.#byId.size),
       onResized: () => this.#saveMemory(),
       onDamaged: (what) => this.#rebuild(declared, what),
     });
     this.#byId.set(index.id, { ...declared, segmented });
+  }
+
+  /** Beside large adjacency lists, segments are sealed earlier, so that a burst of writes does not evict the lists. */
+  get #sealedBytes(): number {
+    const besideLists = Math.max(this.#allowedBytes - this.adjacency.bytes, this.#allowedBytes / 8);
+    return Math.min(this.#allowedBytes * sealedShare, besideLists / 3);
   }
 
   #remove(id: number, reason?: Error): void {

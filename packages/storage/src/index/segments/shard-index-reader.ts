@@ -117,21 +117,17 @@ export class ShardIndexReader implements IndexReader {
     const { adjacency } = this.#context.searchIndexes;
     const build = adjacency.find(collectionId, view.index, request);
     if (build === undefined) return [];
-    const { table, lists } = build;
-    const visible = table.visibleAt(view.index);
-    if (changes.length === 0)
-      return lists.read(request, (slot) => visible.isWhole || visible.has(slot));
+    const { lists } = build;
+    if (changes.length === 0) return lists.read(request, view.index, []);
     const collection = view.catalog.byId(collectionId)!;
-    const replaced = new Set(
-      changes.map(({ uuid }) => table.findAt(this.#ownerOf(collection, uuid), 0, view.index)),
-    );
+    const replaced = changes.map(({ uuid }) => this.#ownerOf(collection, uuid));
     const link = request.link?.[request.end];
     const path = { steps: [link?.column ?? request.end] };
     const incomplete = new Set(
       changes.map(({ after }) => after && vertexId(link, after.read(path))),
     );
     return lists
-      .read(request, (slot) => visible.has(slot) && !replaced.has(slot))
+      .read(request, view.index, replaced)
       .map((list, i) => (incomplete.has(request.vertices[i]) ? undefined : list));
   }
 

@@ -93,7 +93,7 @@ test('the searches in the documentation use their indexes with parameters', () =
 test.each(shardCounts)(
   'searches in AQL use their indexes with parameters, on %i shards',
   (shards) =>
-    withCountingSql(shards, async ({ sql, measure, env, open: { store } }) => {
+    withCountingSql(shards, async ({ sql, measure, open: { store } }) => {
       const papers = await store.createCollection('default', {
         name: 'papers',
         model: 'vector',
@@ -148,7 +148,6 @@ test.each(shardCounts)(
         [`${matches} FILTER d.year % 20 == 0 SORT FULLTEXT(d.text, @words) DESC LIMIT 10 RETURN d`]: 20,
       })) {
         await run(query);
-        await env.timers.sleep(1000);
         expect.soft((await run(query)).recordsFetched, query).toBeLessThanOrEqual(recordsMax);
       }
     }),

@@ -172,8 +172,8 @@ export interface SearchFilter {
   readonly paths: readonly (readonly string[])[];
   /** The input of `IndexKind.compileFilter`. */
   readonly condition: Value;
-  /** Whether so few entities pass that it is faster to test all of them first than to test the hits. */
-  readonly isSelective: boolean;
+  /** Whether so few entities pass that it is faster to test all of them first than to test the hits. With null, a sample decides. */
+  readonly isSelective: boolean | null;
 }
 
 /**

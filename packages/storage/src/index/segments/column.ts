@@ -1,8 +1,13 @@
-import { compareValues, digitsAttribute, isArray, isNumber, type Value } from '@themisdb/base';
+import { ByteWriter, digitsAttribute, isArray, type Value } from '@themisdb/base';
 import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
-import type { Comparison } from '../../contract/search-index.ts';
+import { decodeValue } from '../../format/codec/decode.ts';
+import { encodeValue } from '../../format/codec/encode.ts';
+import { defaultLimits } from '../../format/limits.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import { grown } from '../memory/slot-table.ts';
+
+/** The number of slots in a stored page of a column. It is a part of the format. */
+export const pageSlots = 1024;
 
 /** The most characters of a text, or of an array or object when it is written out. */
 const lengthMax = 500;
@@ -15,45 +20,110 @@ const numberEntriesMax = 256;
 /** A cell below this is a number. Any other cell is this number plus a position in the dictionary. */
 const firstCode: number = 2 ** 52;
 
+/** The values come from records, which have met the limits of their time. */
+const noLimits = { ...defaultLimits, depthMax: Infinity };
+
+export type ValueTest = (value: Value) => boolean;
+
 /**
- * Holds one attribute of every slot of a segment, so that a search does not have to read records. Long values, and
- * values for which there was no room, are unknown.
+ * Holds one attribute of a range of slots, so that a search does not have to read records. Long values, and values for
+ * which there was no room, are unknown.
  */
 export class Column {
-  isLoaded = false;
-  /** The first entry stands for an unknown value. */
-  readonly dictionary: (Value | undefined)[] = [undefined];
+  /** Whether all records of the range have been read. */
+  isLoaded = true;
   /** Whether the dictionary has the values of all slots. */
   isCoded = true;
+  readonly first: number;
+  /** The first entry stands for an unknown value. */
+  readonly dictionary: (Value | undefined)[] = [undefined];
+  protected cells: Float64Array;
+  protected dictionaryBytes = 0;
+
+  protected constructor(first: number, cells: Float64Array) {
+    this.first = first;
+    this.cells = cells;
+  }
+
+  /** The inverse of `encode`, for the slots from `first` to `end`. */
+  static decode(bytes: Uint8Array, first: number, end: number): Column {
+    const cellBytes = 8 * (end - first);
+    const column = new Column(first, new Float64Array(bytes.slice(0, cellBytes).buffer));
+    column.isCoded = !column.cells.some((cell) => cell < firstCode);
+    const [dictionaryBytes, ...entries] = decodeValue(bytes, cellBytes) as readonly Value[];
+    column.dictionaryBytes = dictionaryBytes as number;
+    column.dictionary.push(...entries);
+    return column;
+  }
+
+  /** Writes the cells, and then an array with the memory of the dictionary and its entries. */
+  encode(): Uint8Array {
+    const out = new ByteWriter();
+    out.raw(new Uint8Array(this.cells.buffer));
+    encodeValue(out, [this.dictionaryBytes, ...(this.dictionary.slice(1) as Value[])], noLimits);
+    return out.subarray();
+  }
+
+  get end(): number {
+    return this.first + this.cells.length;
+  }
+
+  get byteLength(): number {
+    return this.cells.byteLength + this.dictionaryBytes;
+  }
+
+  valueAt(slot: number): Value | undefined {
+    const cell = this.cells[slot - this.first]!;
+    return cell < firstCode ? cell : this.dictionary[(cell - firstCode) | 0];
+  }
+
+  /**
+   * Returns those of some slots of one page whose values may pass a test.
+   *
+   * @param fails Has a 1 for each entry of the dictionary that fails.
+   * @param accepts Tests the numbers that have no entry.
+   */
+  select(slots: Int32Array, fails: Uint8Array, accepts?: ValueTest): Int32Array {
+    const { cells, first } = this;
+    let count = 0;
+    for (let i = 0; i < slots.length; i++) {
+      const slot = slots[i]!;
+      const cell = cells[slot - first]!;
+      selected[count] = slot;
+      count += cell < firstCode ? +(accepts?.(cell) ?? true) : 1 ^ fails[(cell - firstCode) | 0]!;
+    }
+    return selected.slice(0, count);
+  }
+}
+
+const selected = new Int32Array(pageSlots);
+
+export function valuesAt(columns: readonly Column[], slot: number): Value[] | undefined {
+  const values = columns.map((column) => column.valueAt(slot));
+  return values.includes(undefined) ? undefined : (values as Value[]);
+}
+
+/** A column that receives values. At first, all are unknown. */
+export class ColumnBuilder extends Column {
+  override isLoaded = false;
   /** The definition in which the path names the attribute. A table's column may be renamed later. */
   readonly #collection: CollectionInfo;
   readonly #path: AttributePath;
   readonly #canSpare: (bytes: number) => boolean;
   readonly #scalarCodes = new Map<Value, number>();
   readonly #containerCodes = new Map<Value, number>();
-  #cells: Float64Array;
-  #dictionaryBytes = 0;
   #grantedBytes = growthBytes;
 
   constructor(
     collection: CollectionInfo,
     steps: readonly string[],
-    slots: number,
-    canSpare: (bytes: number) => boolean,
+    { first, end }: { readonly first: number; readonly end: number },
+    canSpare: (bytes: number) => boolean = () => true,
   ) {
+    super(first, new Float64Array(end - first).fill(firstCode));
     this.#collection = collection;
     this.#path = { steps };
     this.#canSpare = canSpare;
-    this.#cells = new Float64Array(slots).fill(firstCode);
-  }
-
-  get bytes(): number {
-    return this.#cells.byteLength + this.#dictionaryBytes;
-  }
-
-  valueAt(slot: number): Value | undefined {
-    const cell = this.#cells[slot]!;
-    return cell < firstCode ? cell : this.dictionary[(cell - firstCode) | 0];
   }
 
   put(slot: number, given: CommittedRecord): void {
@@ -61,42 +131,20 @@ export class Column {
     const record = isSame
       ? given
       : new CommittedRecord(this.#collection, given.recordKey, given.envelope);
-    if (slot >= this.#cells.length)
-      this.#cells = grown(this.#cells, new Float64Array(2 * slot + 1).fill(firstCode));
     const value = record.read(this.#path);
     const { steps } = this.#path;
     // A comparison of elements follows its path through arrays.
     const isInArray =
       value === null &&
       steps.some((_, i) => i > 0 && isArray(record.read({ steps: steps.slice(0, i) })));
-    this.#cells[slot] = isInArray ? firstCode : this.#cellOf(value);
+    this.set(slot, isInArray ? undefined : value);
   }
 
-  /**
-   * Returns the slots whose values may pass a test.
-   *
-   * @param given Default: all slots below `end`.
-   * @param fails Has a 1 for each entry of the dictionary that fails.
-   * @param accepts Tests the numbers that have no entry.
-   */
-  select(
-    given: Int32Array | undefined,
-    end: number,
-    fails: Uint8Array,
-    accepts?: ValueTest,
-  ): Int32Array {
-    const cells = this.#cells;
-    const length = given?.length ?? end;
-    if (scratch.length < length) scratch = new Int32Array(length + (length >> 2));
-    const out = scratch;
-    let count = 0;
-    for (let i = 0; i < length; i++) {
-      const slot = given === undefined ? i : given[i]!;
-      const cell = cells[slot]!;
-      out[count] = slot;
-      count += cell < firstCode ? +(accepts?.(cell) ?? true) : 1 ^ fails[(cell - firstCode) | 0]!;
-    }
-    return out.slice(0, count);
+  set(slot: number, value: Value | undefined): void {
+    const at = slot - this.first;
+    if (at >= this.cells.length)
+      this.cells = grown(this.cells, new Float64Array(2 * at + 1).fill(firstCode));
+    this.cells[at] = value === undefined ? firstCode : this.#cellOf(value);
   }
 
   #cellOf(value: Value): number {
@@ -116,17 +164,15 @@ export class Column {
       this.isCoded = false;
       return value;
     }
-    if (this.#dictionaryBytes >= this.#grantedBytes) {
+    if (this.dictionaryBytes >= this.#grantedBytes) {
       if (!this.#canSpare(growthBytes)) return firstCode;
       this.#grantedBytes += growthBytes;
     }
-    this.#dictionaryBytes += entryBytes + length * (isContainer ? 12 : 2);
+    this.dictionaryBytes += entryBytes + length * (isContainer ? 12 : 2);
     codes.set(key, this.dictionary.length);
     return firstCode + this.dictionary.push(value) - 1;
   }
 }
-
-let scratch = new Int32Array(0);
 
 /** Returns a text that is equal only for identical values, or undefined if it would exceed about `room` characters. */
 export function keyOf(value: Value, room: number): string | undefined {
@@ -143,28 +189,4 @@ export function keyOf(value: Value, room: number): string | undefined {
     key += `${part},`;
   }
   return `${key}]`;
-}
-
-type ValueTest = (value: Value) => boolean;
-
-const listMax = 10_000;
-
-/** Returns a test that every value passes that may satisfy the comparison. */
-export function testOf([, operator, wanted, ofElements]: Comparison): ValueTest {
-  if (operator === 'IN') {
-    if (!isArray(wanted) || wanted.length > listMax) return () => true;
-    const rounded = (value: Value): Value => (isNumber(value) ? Number(value) : value);
-    const members = new Set(wanted.map(rounded));
-    return (value) => members.has(rounded(value)) || (typeof value === 'object' && value !== null);
-  }
-  const below = operator.startsWith('<');
-  const above = operator.startsWith('>');
-  const equal = operator.endsWith('=');
-  return (value) => {
-    if (typeof value === 'number' && typeof wanted === 'number')
-      return value < wanted ? below : value > wanted ? above : equal;
-    if (ofElements && isArray(value)) return true;
-    const order = compareValues(value, wanted);
-    return order < 0 ? below : order > 0 ? above : equal;
-  };
 }

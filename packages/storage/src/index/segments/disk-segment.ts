@@ -10,13 +10,13 @@ import type {
 } from '../../contract/search-index.ts';
 import { ownerBytes } from '../../format/keys.ts';
 import type { OwnerRange } from '../memory/record-writes.ts';
-import type { Column } from './column.ts';
-import { blockKey } from './local-keys.ts';
+import { Column, pageSlots, type ColumnBuilder } from './column.ts';
+import { blockKey, columnPageKey } from './local-keys.ts';
 import type { OwnerPage, Segment } from './segment.ts';
 import { SortedSlots, type Deletions } from './slot-sets.ts';
 import { checked, type SegmentInfo } from './stored-state.ts';
 
-/** The sections that storage adds to those of the index kind. */
+/** The sections that storage adds to those of the index kind, apart from that of the columns. */
 export const section = {
   /** The owner of each slot, in pages. */
   owners: 255,
@@ -51,7 +51,7 @@ export class DiskSegment implements Segment, SegmentBlocks {
   readonly prefix: Uint8Array;
   readonly cache: SegmentCache;
   readonly index: SegmentIndex;
-  readonly columns: Map<string, Column> = new Map();
+  readonly columns: Map<string, ColumnBuilder> = new Map();
   readonly #deps: DiskSegmentDeps;
   readonly #visible = new WeakMap<Deletions, SlotSet>();
 
@@ -99,6 +99,32 @@ export class DiskSegment implements Segment, SegmentBlocks {
       }
       return this.#check(of, next++, ahead.shift());
     }.bind(this);
+  }
+
+  /** Reads pages of a column without caching them. A page that is missing or damaged is undefined. */
+  *columnPages(name: string, numbers: readonly number[]): Reads<(Column | undefined)[]> {
+    const keys = numbers.map((number) => columnPageKey(this.prefix, name, number));
+    return (yield* this.#get(keys)).map((value, i) => {
+      const bytes = checked(keys[i]!, value);
+      const first = numbers[i]! * pageSlots;
+      return bytes && Column.decode(bytes, first, Math.min(this.count, first + pageSlots));
+    });
+  }
+
+  *cachedColumnPages(name: string, numbers: readonly number[]): Reads<(Column | undefined)[]> {
+    const keys = numbers.map((number) => `column ${number} ${name}`);
+    const found = keys.map((key) => this.cache.get(key) as Column | undefined);
+    if (!found.includes(undefined)) return found;
+    const missing = [...numbers.keys()].filter((i) => found[i] === undefined);
+    const pages = yield* this.columnPages(
+      name,
+      missing.map((i) => numbers[i]!),
+    );
+    for (const [n, i] of missing.entries()) {
+      found[i] = pages[n];
+      if (pages[n] !== undefined) this.cache.set(keys[i]!, pages[n]);
+    }
+    return found;
   }
 
   visibleAt(_at: number, deletions: Deletions): SlotSet {
@@ -173,9 +199,12 @@ export class DiskSegment implements Segment, SegmentBlocks {
     return this.cached(section.owners, numbers, asIs);
   }
 
-  *#fetch(of: number, numbers: readonly number[]): Reads<(Uint8Array | undefined)[]> {
+  #fetch(of: number, numbers: readonly number[]): Reads<(Uint8Array | undefined)[]> {
+    return this.#get(numbers.map((number) => blockKey(this.prefix, of, number)));
+  }
+
+  *#get(keys: readonly Uint8Array[]): Reads<(Uint8Array | undefined)[]> {
     let values: (Uint8Array | undefined)[] = [];
-    const keys = numbers.map((number) => blockKey(this.prefix, of, number));
     yield Promise.resolve(this.#deps.engine.multiGet(keys)).then(
       (found) => (values = found),
       (error: unknown) => {

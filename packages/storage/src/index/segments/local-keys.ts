@@ -1,11 +1,12 @@
-import { concatBytes } from '@themisdb/base';
+import { concatBytes, utf8Encode } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import type { KvOperation } from '@themisdb/kv';
 import { getU32, setU32, setU53 } from '../../format/codec/integers.ts';
 import { KeySpace, metaName, ownedPrefixBytes, rangeOf, space } from '../../format/keys.ts';
 
 const localShards = 2 ** 31;
-const tag = { manifest: 1, journal: 2, segment: 3 } as const;
+const tag = { manifest: 1, journal: 2, segment: 3, columnNames: 4 } as const;
+const columnSection = 252;
 
 /**
  * The keys of a replica's search indexes. They use the shard number plus 2^31, so that Raft snapshots, checksums and
@@ -17,6 +18,8 @@ const tag = { manifest: 1, journal: 2, segment: 3 } as const;
  * | index | `[index u32][1]` | the manifest |
  * | index | `[index u32][2][log index u64]` | the journal entry of one batch |
  * | index | `[index u32][3][segment u32][section u8][number u32]` | a block of a segment |
+ * | index | `[index u32][3][segment u32][252][name][number u32]` | a page of a column |
+ * | index | `[index u32][4]` | the names of the columns |
  */
 export class LocalKeys {
   readonly #keys: KeySpace;
@@ -42,6 +45,10 @@ export class LocalKeys {
 
   manifest(indexId: number): Uint8Array {
     return concatBytes(this.index(indexId), Uint8Array.of(tag.manifest));
+  }
+
+  columnNames(indexId: number): Uint8Array {
+    return this.#tagged(indexId, tag.columnNames, 0);
   }
 
   journal(indexId: number, logIndex: number): Uint8Array {
@@ -71,6 +78,17 @@ export function blockKey(prefix: Uint8Array, section: number, number: number): U
   key.set(prefix);
   key[prefix.length] = section;
   setU32(key, prefix.length + 1, number);
+  return key;
+}
+
+/** The prefix of the pages of a column. Its name is JSON, so no name is a prefix of another. */
+export function columnPrefix(prefix: Uint8Array, name: string): Uint8Array {
+  return concatBytes(prefix, Uint8Array.of(columnSection), utf8Encode(name));
+}
+
+export function columnPageKey(prefix: Uint8Array, name: string, number: number): Uint8Array {
+  const key = concatBytes(columnPrefix(prefix, name), new Uint8Array(4));
+  setU32(key, key.length - 4, number);
   return key;
 }
 

@@ -11,7 +11,7 @@ import { ownedPrefixBytes, ownerBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { KeyWrite, OwnerRange } from '../memory/record-writes.ts';
 import { SlotTable } from '../memory/slot-table.ts';
-import type { Column } from './column.ts';
+import type { ColumnBuilder } from './column.ts';
 import type { OwnerPage, Segment } from './segment.ts';
 import { without, type Deletions } from './slot-sets.ts';
 
@@ -36,7 +36,7 @@ let lastId = 0;
 export class MemorySegment implements Segment {
   readonly id: number = ++lastId;
   readonly index: InMemoryIndex;
-  readonly columns: Map<string, Column> = new Map();
+  readonly columns: Map<string, ColumnBuilder> = new Map();
   versionMin: number = Infinity;
   versionMax = 0;
   /** The size of the records that were indexed. */
@@ -61,7 +61,9 @@ export class MemorySegment implements Segment {
 
   get bytes(): number {
     const { owners, at } = this.#replaced;
-    return this.#table.bytes + this.index.bytes + owners.bytes.length + 16 * at.length;
+    let bytes = this.#table.bytes + this.index.bytes + owners.bytes.length + 16 * at.length;
+    for (const { byteLength } of this.columns.values()) bytes += byteLength;
+    return bytes;
   }
 
   /** Applies a write of the batch that ends at log index `at`. */

@@ -358,6 +358,7 @@ export class SearchIndexes implements MemoryHolder {
       isStored,
       cleared: this.#clearing ?? Promise.resolve(),
       memoryBytes: () => this.#sealedBytes / Math.max(1, this.#byId.size),
+      canSpare: (bytes) => this.canSpare(bytes),
       onResized: () => this.#saveMemory(),
       onDamaged: (what) => this.#rebuild(declared, what),
     });
@@ -395,7 +396,7 @@ export class SearchIndexes implements MemoryHolder {
   }
 
   /**
-   * Frees memory until the budget is met. It evicts filter columns first, then adjacency lists, and then the segments
+   * Frees memory until the budget is met. It evicts the columns in memory first, then adjacency lists, and then the segments
    * that only old transactions need. The node's cache of blocks gets the memory that remains.
    */
   #saveMemory(): void {

@@ -1,4 +1,4 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { hasCode, utf8Decode, utf8Encode, type Env } from '@themisdb/base';
 import type { KvEngine, KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/catalog';
@@ -6,7 +6,14 @@ import { closingError } from '../../contract/errors.ts';
 import type { Reads, SegmentKind, SegmentSource } from '../../contract/search-index.ts';
 import { DiskSegment, section } from './disk-segment.ts';
 import type { VisibleSegment } from './layout.ts';
-import { blockKey, deletePrefix, segmentIdOf, type LocalKeys } from './local-keys.ts';
+import {
+  blockKey,
+  columnPageKey,
+  columnPrefix,
+  deletePrefix,
+  segmentIdOf,
+  type LocalKeys,
+} from './local-keys.ts';
 import type { NodeResources } from './node-resources.ts';
 import type { Layer } from './segment.ts';
 import { Deletions } from './slot-sets.ts';
@@ -52,6 +59,7 @@ export class SegmentStore {
   #nextId = 1;
   /** The segments on disk that a manifest has named. */
   readonly #stored = new Set<DiskSegment>();
+  readonly #deleted = new WeakSet<DiskSegment>();
   #stoppedBy: Error | undefined;
   #isReadable = true;
 
@@ -142,11 +150,6 @@ export class SegmentStore {
     progress: Progress,
   ): Promise<void> {
     const { local, index, kind } = this.#deps;
-    const put = (key: Uint8Array, bytes: Uint8Array): KvOperation => ({
-      type: 'put',
-      key,
-      value: withChecksum(key, bytes),
-    });
     const known = new Map(before.map(({ segment, deletions }) => [segment, deletions]));
     const changed = after.filter(
       ({ segment, deletions }) => deletions.count > 0 && deletions !== known.get(segment),
@@ -177,8 +180,45 @@ export class SegmentStore {
 
   /** Deletes all other adopted segments. */
   retain(used: ReadonlySet<DiskSegment>): void {
-    for (const segment of this.#stored)
-      if (!used.has(segment) && this.#stored.delete(segment)) this.#delete(segment.prefix);
+    for (const segment of this.#stored) {
+      if (used.has(segment)) continue;
+      this.#stored.delete(segment);
+      this.#deleted.add(segment);
+      this.#delete(segment.prefix);
+    }
+  }
+
+  /** Returns none if they are damaged. */
+  async readColumnNames(): Promise<readonly string[]> {
+    const { engine, local, index } = this.#deps;
+    const key = local.columnNames(index.id);
+    try {
+      const bytes = checked(key, await engine.get(key));
+      return bytes === undefined ? [] : (JSON.parse(utf8Decode(bytes)) as string[]);
+    } catch (error) {
+      if (hasCode(error, 'DATA_CORRUPT')) return [];
+      throw error;
+    }
+  }
+
+  writeColumnNames(names: readonly string[]): Promise<void> {
+    const { local, index } = this.#deps;
+    return this.#write([put(local.columnNames(index.id), utf8Encode(JSON.stringify(names)))]);
+  }
+
+  async writeColumnPage(
+    segment: DiskSegment,
+    name: string,
+    number: number,
+    bytes: Uint8Array,
+  ): Promise<void> {
+    if (!this.#deleted.has(segment))
+      await this.#write([put(columnPageKey(segment.prefix, name, number), bytes)]);
+  }
+
+  async deleteColumn(segments: readonly DiskSegment[], name: string): Promise<void> {
+    if (segments.length > 0)
+      await this.#write(segments.map(({ prefix }) => deletePrefix(columnPrefix(prefix, name))));
   }
 
   async #read(at: number): Promise<StoredIndex | undefined> {
@@ -264,6 +304,10 @@ export class SegmentStore {
     this.mustBeCurrent();
     await this.#deps.engine.write(operations);
   }
+}
+
+function put(key: Uint8Array, bytes: Uint8Array): KvOperation {
+  return { type: 'put', key, value: withChecksum(key, bytes) };
 }
 
 /** The error for a snapshot that the index can no longer serve. */

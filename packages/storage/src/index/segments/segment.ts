@@ -1,6 +1,6 @@
 import type { Reads, SegmentIndex, SlotSet } from '../../contract/search-index.ts';
 import type { OwnerRange } from '../memory/record-writes.ts';
-import type { Column } from './column.ts';
+import type { ColumnBuilder } from './column.ts';
 import type { Deletions } from './slot-sets.ts';
 
 /**
@@ -14,8 +14,8 @@ export interface Segment {
   /** Bounds of the rounded versions of the entities. */
   readonly versionMin: number;
   readonly versionMax: number;
-  /** The attributes that searches have filtered by or returned. They are a cache, and may be dropped at any time. */
-  readonly columns: Map<string, Column>;
+  /** The columns in memory, which may be dropped at any time. A segment on disk has only those that are being loaded. */
+  readonly columns: Map<string, ColumnBuilder>;
   /** Returns the slots that the snapshot at log index `at` can see, unless they are in `deletions`. */
   visibleAt(at: number, deletions: Deletions): SlotSet;
   ownersOf(slots: readonly number[]): Reads<Uint8Array[]>;

@@ -37,10 +37,11 @@ import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { ownedPrefixBytes, rangeOf, space, type KeySpace } from '../../format/keys.ts';
-import type { ReadView, ReadViews } from '../../mvcc/read-views.ts';
+import type { ReadView } from '../../mvcc/read-views.ts';
 import type { RecordWrite } from '../memory/record-writes.ts';
 import type { DiskSegment } from './disk-segment.ts';
-import { segmentsAt, type Layout } from './layout.ts';
+import { IndexColumns, type IndexColumnsDeps } from './index-columns.ts';
+import { segmentsAt, type Layout, type VisibleSegment } from './layout.ts';
 import type { SegmentLimits } from './limits.ts';
 import { MemorySegment } from './memory-segment.ts';
 import { chooseMerge, livingIn } from './merge-policy.ts';
@@ -56,10 +57,8 @@ import { Deletions } from './slot-sets.ts';
 import { indexedAs } from '../../catalog/index-info.ts';
 import { isUnreadable } from '../../contract/errors.ts';
 
-export interface SegmentedIndexDeps extends SegmentStoreDeps {
+export interface SegmentedIndexDeps extends SegmentStoreDeps, IndexColumnsDeps {
   readonly keys: KeySpace;
-  readonly views: ReadViews;
-  readonly collection: CollectionInfo;
   readonly limits: SegmentLimits;
   /** Whether the engine may hold a manifest and a journal for the index. */
   readonly isStored: boolean;
@@ -99,6 +98,7 @@ const checkedMergeBytesMin = 16 * 2 ** 20;
 /** A search index of one replica. The top of this file describes the protocol. */
 export class SegmentedIndex {
   readonly store: SegmentStore;
+  readonly columns: IndexColumns;
   /** Whether the index holds all entities. Searches wait until then. */
   isLoaded = false;
   readonly #deps: SegmentedIndexDeps;
@@ -130,7 +130,6 @@ export class SegmentedIndex {
   /** Unlike `merging`, this does not include the wait for the merges of other indexes. */
   #mergeInFlight: Promise<void> | undefined;
   #working: Promise<void> | undefined;
-  #background: Promise<unknown> = Promise.resolve();
   /** The error that the last attempt to load or to seal has met. */
   #failure: unknown;
   #waiters: (() => void)[] = [];
@@ -141,6 +140,7 @@ export class SegmentedIndex {
   constructor(deps: SegmentedIndexDeps) {
     this.#deps = deps;
     this.store = new SegmentStore(deps);
+    this.columns = new IndexColumns(deps, this);
     this.#prefix = deps.keys.owned(space.record, deps.collection.id);
     this.#writtenAt = deps.views.current.index;
     this.#layout = { from: this.#writtenAt, disk: [], memory: [this.#newSegment()] };
@@ -176,7 +176,7 @@ export class SegmentedIndex {
     return (
       sumOf([...memory, ...older], ({ bytes }) => bytes) +
       sumOf(disk, ({ deletions }) => deletions.bits.length) +
-      sumOf(this.#segments, ({ columns }) => sumOf([...columns.values()], ({ bytes }) => bytes))
+      sumOf(disk, ({ segment }) => sumOf([...segment.columns.values()], (each) => each.byteLength))
     );
   }
 
@@ -295,11 +295,6 @@ export class SegmentedIndex {
     return { layout, release };
   }
 
-  /** Runs optional work after the work that was queued earlier. `idle` waits for it, and errors are ignored. */
-  inBackground(work: () => Promise<void>): void {
-    this.#background = this.#background.then(work).catch(() => undefined);
-  }
-
   /** Reads the records of some entities. */
   async readRecords(
     owners: readonly Uint8Array[],
@@ -332,7 +327,12 @@ export class SegmentedIndex {
 
   /** Resolves when no background work uses the engine any more. Call `stop` first. */
   async idle(): Promise<void> {
-    await Promise.allSettled([this.#sealing, this.#mergeInFlight, this.#working, this.#background]);
+    await Promise.allSettled([
+      this.#sealing,
+      this.#mergeInFlight,
+      this.#working,
+      this.columns.idle,
+    ]);
   }
 
   get #active(): MemorySegment {
@@ -373,7 +373,9 @@ export class SegmentedIndex {
       const { catalog } = views.current;
       return indexedAs(catalog.byId(collection.id) ?? collection, catalog.indexById(index.id));
     };
-    return new MemorySegment(definition, kind.create(index));
+    const segment = new MemorySegment(definition, kind.create(index));
+    this.columns.addTo(segment);
+    return segment;
   }
 
   #wake(): void {
@@ -453,6 +455,7 @@ export class SegmentedIndex {
   async #recover(view: ReadView, into: MemorySegment): Promise<void> {
     const snapshot = view.snapshot();
     const stored = await this.store.recover(view.index);
+    await this.columns.recover();
     this.#needsRecovery = false;
     if (stored === undefined) return this.#build(view, into);
     const { disk, journal, upTo, position } = stored;
@@ -523,7 +526,7 @@ export class SegmentedIndex {
     this.#isSealDue = true;
     this.#wake();
     const inputs = await this.store.run(segmentsAt({ from, disk: [], memory }, from));
-    const { segment } = await this.store.write(inputs);
+    const { segment } = await this.#write(inputs);
     await this.#commits.run(async () => {
       const before = this.#layout.disk;
       const seen = await this.store.run(segmentsAt({ from, disk: before, memory }, from));
@@ -540,6 +543,14 @@ export class SegmentedIndex {
     this.#release();
     this.#deps.onResized();
     this.#startMerging();
+  }
+
+  /** Writes a segment with its columns. */
+  async #write(inputs: readonly VisibleSegment[]): ReturnType<SegmentStore['write']> {
+    const { segment, sources } = await this.store.write(inputs);
+    const segments = inputs.map((input) => input.segment);
+    if (segment !== undefined) await this.columns.write(segment, segments, sources);
+    return { segment, sources };
   }
 
   async #commit(
@@ -592,7 +603,7 @@ export class SegmentedIndex {
       if (bytes >= checkedMergeBytesMin && (await env.disk.availableBytes('')) < 2 * bytes)
         throw themisError('DISK_FULL', { message: `a merge needs ${2 * bytes} free bytes` });
       const inputs = await this.store.run(segmentsAt({ ...pin.layout, disk: chosen }, Infinity));
-      const { segment, sources } = await this.store.write(inputs);
+      const { segment, sources } = await this.#write(inputs);
       await this.#commits.run(async () => {
         const now = new Map(this.#layout.disk.map((layer) => [layer.segment, layer]));
         // Sealings may have deleted more entities since the merge began.

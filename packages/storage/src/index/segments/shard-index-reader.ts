@@ -41,7 +41,7 @@ import { narrowed, without } from './slot-sets.ts';
 const waitMs = 20;
 const waitMsMax = 10_000;
 
-type Context = Pick<ShardState, 'engine' | 'env' | 'keys' | 'views'> & {
+type Context = Pick<ShardState, 'engine' | 'env' | 'keys'> & {
   readonly searchIndexes: SearchIndexes;
 };
 
@@ -59,15 +59,14 @@ export class ShardIndexReader implements IndexReader {
     request: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
-    const { searchIndexes, views } = this.#context;
+    const { searchIndexes } = this.#context;
     if (!searchIndexes.find(index).isLoaded) for await (const _ of this.#loading(index)) yield [];
     const segmented = searchIndexes.find(index);
     const collection = view.catalog.byId(index.collectionId)!;
     const pin = segmented.pin(view.index);
     try {
-      const canSpare = searchIndexes.canSpare.bind(searchIndexes);
-      const columnDeps = { views, collection, index: segmented, canSpare };
-      const columns = new ColumnSearch(columnDeps, searchIndexes.kindOf(index), request);
+      const kind = searchIndexes.kindOf(index);
+      const columns = new ColumnSearch(segmented.columns, collection, kind, request);
       const asked = { view, collection, segmented, layout: pin.layout, columns };
       for (const step of this.#search(asked, request, changes)) {
         if (step instanceof Promise) await step;
@@ -274,7 +273,7 @@ function* measureAll(
 }
 
 function* withRecords(
-  { view, collection, segmented }: Asked,
+  { view, collection, segmented, columns }: Asked,
   search: IndexSearch,
   found: readonly SegmentHit[],
 ): Reads<HitWithUuid[]> {
@@ -285,6 +284,7 @@ function* withRecords(
     records.forEach(({ key, value }, i) => {
       assert(value !== undefined, 'every visible slot has a record');
       const record = new CommittedRecord(collection, key, value);
+      columns.noteFetched(found[i]!, record);
       if (search.isApproximate === true) hits.push(...hitOf(search, record));
       else hits.push({ uuid: record.uuid, score: found[i]!.score, record });
     });
@@ -299,7 +299,7 @@ function* withProjection(
   found: readonly SegmentHit[],
   paths: NonNullable<SearchRequest['projection']>,
 ): Reads<HitWithUuid[]> {
-  const projected = asked.columns.project(found);
+  const projected = yield* asked.columns.project(found);
   const others = yield* withRecords(
     asked,
     search,

@@ -181,6 +181,7 @@ export { recordResolutions } from './sql/stored/resolved-text.ts';
 export { SourceTokens } from './sql/stored/source-tokens.ts';
 export { storeSql, type StoreOptions } from './sql/stored/store-sql.ts';
 export { derivedAttributes } from './optimizer/search/index-columns.ts';
+export { portableFilter } from './plan/search/portable-filter.ts';
 export { substitute } from './plan/rewrite.ts';
 export { decisiveAttributes } from './optimizer/decisive-attributes.ts';
 export { variablesAt } from './sql/scope.ts';

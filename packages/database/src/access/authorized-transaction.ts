@@ -241,7 +241,7 @@ export class AuthorizedTransaction
       inner,
       collection,
       policies: privileges.policiesOn(principal, table)!,
-      matches: (condition, rows, paths, onPlan) => {
+      matches: (condition, rows, options) => {
         const step = `${table.id} ${condition}`;
         if (conditions.includes(step))
           throw sqlError(
@@ -262,8 +262,7 @@ export class AuthorizedTransaction
             ),
             condition,
             rows,
-            paths,
-            onPlan,
+            ...options,
             transaction,
           }),
         );

@@ -3,7 +3,7 @@
  * predicate of a query receives a hidden row:
  *
  * - A scan of a whole table asks the policy for its keys or its columns, with a query that can use indexes.
- * - All other reads test the rows that they have found.
+ * - All other reads test the rows that they have found. A search that fetches records also lets the index test the policy.
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
 import { valueBytes } from '@themisdb/expression';
@@ -22,6 +22,7 @@ import {
   type Policy,
   hasServerKeys,
 } from '@themisdb/catalog';
+import { vectorIndex } from '@themisdb/models';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, unsupported } from '@themisdb/sql';
@@ -38,6 +39,7 @@ import {
   type RowLoader,
   type ScannedColumns,
   type ScanRequest,
+  type SearchFilter,
   type SearchHit,
   type SearchRequest,
   type StoredRecord,
@@ -47,7 +49,7 @@ import {
   type CommandSnapshot,
 } from '@themisdb/storage';
 import { derivedAttributes, printStored } from '@themisdb/planner';
-import type { QueryRun } from '@themisdb/query';
+import { guardedBy, type QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 
 type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes'>;
@@ -63,9 +65,11 @@ export interface PolicyQuery {
   /** The rows to test. Default: those of the table. */
   readonly rows: readonly ValueObject[] | undefined;
   /** The attributes to return. Default: `_key`. */
-  readonly paths: readonly ColumnPath[] | undefined;
+  readonly paths?: readonly ColumnPath[] | undefined;
+  /** Asks for the condition as a filter for a search index, instead of the rows. See `policyFilterQuery` of the planner. */
+  readonly asFilter?: boolean | undefined;
   /** Receives what the planner knows about the condition. */
-  readonly onPlan: ((facts: PolicyFacts) => void) | undefined;
+  readonly onPlan?: ((facts: PolicyFacts) => void) | undefined;
   readonly transaction: Transaction;
 }
 
@@ -106,8 +110,7 @@ export interface RowFilterDeps {
   matches(
     condition: string,
     rows?: readonly ValueObject[],
-    paths?: PolicyQuery['paths'],
-    onPlan?: PolicyQuery['onPlan'],
+    options?: Pick<PolicyQuery, 'paths' | 'asFilter' | 'onPlan'>,
   ): ReturnType<PolicyRunner>;
 }
 
@@ -171,7 +174,7 @@ export class RowFilter {
     for await (const { length } of this.#deps.matches(
       conditionOf(this.#deps, commands, isNewRow),
       rows,
-      [],
+      { paths: [] },
     ))
       count += length;
     return count;
@@ -229,11 +232,9 @@ export class RowFilter {
   ): AsyncIterable<ScannedColumns<StoredRecord>> {
     const table = this.#table;
     const condition = conditionOf(this.#deps, this.#reading, false);
-    for await (const { length, vectors } of this.#deps.matches(
-      condition,
-      undefined,
-      readsRecords ? [...paths, ['_key']] : paths,
-    ))
+    for await (const { length, vectors } of this.#deps.matches(condition, undefined, {
+      paths: readsRecords ? [...paths, ['_key']] : paths,
+    }))
       yield {
         length,
         vectors: vectors.slice(0, paths.length),
@@ -268,14 +269,21 @@ export class RowFilter {
     index: IndexInfo,
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
-    const names = request.projection && (await this.#decisiveAttributes());
+    const decisive = await this.#decisiveAttributes();
+    const names = request.projection && decisive;
     const projection = names && [...request.projection!, ...names.map((name) => [name])];
-    // No expression of the query may see a hidden row.
-    const unfiltered = { ...request, filters: undefined, projection };
+    const filters =
+      decisive === undefined || projection !== undefined
+        ? []
+        : await this.#filtersFor(index, request);
     // As in `kept`, the size of a batch must not depend on the hidden rows.
     const size = Math.min(request.wanted || Infinity, batchRowsMax);
     const pending: SearchHit[] = [];
-    for await (const hits of this.#inner.search(this.#table, index, unfiltered)) {
+    for await (const hits of this.#inner.search(this.#table, index, {
+      ...request,
+      filters,
+      projection,
+    })) {
       const visible =
         hits.length === 0
           ? []
@@ -288,6 +296,31 @@ export class RowFilter {
       yield [];
     }
     yield pending;
+  }
+
+  /**
+   * Returns the filters with which the index leaves out hidden rows, and those that fail the query's own filters. No
+   * expression of the query may see a hidden row, so these need the whole policy as their guard.
+   */
+  async #filtersFor(index: IndexInfo, { filters = [] }: SearchRequest): Promise<SearchFilter[]> {
+    const policy = conditionOf(this.#deps, this.#reading, false);
+    let row: Value[] = [];
+    try {
+      for await (const { vectors } of this.#deps.matches(policy, [], { asFilter: true }))
+        row = vectors.map((vector) => vector.at(0));
+    } catch (error) {
+      // A part of the policy may fail that no row would reach. Any other error recurs when the hits are tested.
+      if (!isThemisError(error) || error.retryable) throw error;
+    }
+    const [paths, condition, isWhole] = row;
+    if (condition === undefined || valueBytes(condition) > filterBytesMax) return [];
+    // A text search has its own candidates, which are usually fewer than the rows.
+    const isSelective = index.type === vectorIndex.type ? null : false;
+    const guard = { paths: paths as SearchFilter['paths'], condition, isSelective };
+    return [
+      ...(guard.paths.length > 0 ? [guard] : []),
+      ...(isWhole === true ? filters.map((filter) => guardedBy(guard, filter)) : []),
+    ];
   }
 
   /** The attributes on which the visibility of a row depends, if the columns of an index can supply them. */
@@ -357,7 +390,7 @@ export class RowFilter {
         snapshot,
         (known ??= { use, commands, attributes: facts.decisiveAttributes, keys: new Set() }),
       );
-    for await (const { length } of this.#deps.matches(condition, [row], [], onPlan))
+    for await (const { length } of this.#deps.matches(condition, [row], { paths: [], onPlan }))
       count += length;
     const key = keyOf(row, known!);
     if (count > 0 && key !== undefined && known!.keys.size < admittedMax) known!.keys.add(key);
@@ -408,7 +441,8 @@ export class RowFilter {
 
   async #factsOf(condition: string): Promise<PolicyFacts> {
     let facts: PolicyFacts | undefined;
-    for await (const _ of this.#deps.matches(condition, [], [], (given) => (facts = given)));
+    const onPlan: PolicyQuery['onPlan'] = (given) => (facts = given);
+    for await (const _ of this.#deps.matches(condition, [], { paths: [], onPlan }));
     return facts!;
   }
 
@@ -517,6 +551,7 @@ async function* kept<Given, Item>(
 
 const batchRowsMax = 256;
 const measuredRowsMax = 2048;
+const filterBytesMax = 256 * 1024;
 const keptBytesMax = 2048;
 const admittedMax = 1000;
 const loadBatchBytes = 256 * 1024;

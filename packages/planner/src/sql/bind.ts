@@ -39,6 +39,7 @@ import {
   type SqlSchema,
 } from './context.ts';
 import { ownKey } from './expressions/operators.ts';
+import { policyFilterQuery } from './policy-filter.ts';
 import { Scope as NameScope, variablesAt, type Variables } from './scope.ts';
 import { searchedTexts } from './expressions/text-search.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
@@ -126,14 +127,13 @@ export function bindStatement(
         ? bindMerge(tree.MergeStmt, scope, context)
         : bindWrite(tree, scope, context);
   const outputs = given?.map(({ name, value }) => ({ name, value: resolved(value, context) }));
-  const root = outputs
-    ? [
-        ...nodes,
-        context.return(
-          arrayOf(context.subjectValues ?? outputs.map(({ value }) => value.expression)),
-        ),
-      ]
-    : nodes;
+  const results = context.subjectValues ?? outputs?.map(({ value }) => value.expression);
+  const root =
+    subject?.asFilter === true
+      ? policyFilterQuery(nodes, context)
+      : results
+        ? [...nodes, context.return(arrayOf(results))]
+        : nodes;
   restrictSystemScans(root, context);
   for (const numbers of context.parametersOfOneType)
     for (const number of numbers)

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
+import { sqlError } from '@themisdb/sql';
 import { byEffort } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 import { withSearchedTable } from '../testing/searched-table.ts';
@@ -30,10 +31,6 @@ const queries: Readonly<Record<string, number>> = {
   [`SELECT body ${from} OR title ILIKE «'%C4CA%'» ORDER BY ts_rank(words, q), id LIMIT 10`]: 11,
   [`SELECT body, count(*) OVER () ${from} ORDER BY bm25(words, q) DESC, id LIMIT 10`]: 10,
   [`SELECT bm25(words, q) ${from} AND id % 20 = «4» ORDER BY 1 DESC LIMIT 10`]: 20,
-};
-
-/** Under policies, these also fetch the hits that fail their filters. */
-const withoutPolicies: typeof queries = {
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' < «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE 1 - (embedding <=> '[1,200]') >= «0.9999» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
   [`SELECT id FROM posts WHERE embedding <=> '[1,200]' > «0.0001» ORDER BY embedding <=> '[1,200]' LIMIT 10`]: 100,
@@ -49,22 +46,24 @@ test.each(byEffort([4], [1, 4]))(
   'a search fetches only the records that it needs, on %i shards',
   (shards) =>
     withSearchedTable(shards, async ({ sql, search, searchAgain, underPolicy }) => {
-      const count = async (limits: typeof queries, step = 1): Promise<void> => {
-        for (const [query, recordsMax] of Object.entries(limits).filter((_, i) => i % step === 0)) {
+      const count = async (step: number): Promise<void> => {
+        for (const [query, recordsMax] of Object.entries(queries).filter(
+          (_, i) => i % step === 0,
+        )) {
           const { recordsFetched, rowsScanned } = await searchAgain(query);
           expect.soft(recordsFetched, query).toBeLessThanOrEqual(recordsMax);
           expect.soft(rowsScanned, query).toBe(0);
         }
       };
-      const all = { ...queries, ...withoutPolicies };
-      await count(all);
+      await count(1);
       await underPolicy();
-      await count(queries, byEffort(6, 1));
+      await count(byEffort(6, 1));
       await sql.rows('RESET ROLE');
       const inBoth = (...texts: string[]): Promise<unknown> =>
         sql.rows(...texts.flatMap((text) => [text, text.replace('posts', 'plain')]));
       const compare = async (): Promise<void> => {
-        for (const query of Object.keys(all).slice(1, byEffort(6, Infinity))) await search(query);
+        for (const query of Object.keys(queries).slice(1, byEffort(6, Infinity)))
+          await search(query);
       };
       await inBoth(
         "UPDATE posts SET tag = NULL, title = repeat('za', 300) || id WHERE id % 90 = 1",
@@ -109,6 +108,24 @@ test('a filter that fails on the columns of an index is still an error', () =>
     await searchAgain(query(1000));
     const { message } = await sql.outcome(query(3).replace(/[«»]/g, ''));
     expect(message).toBe('division by zero');
+  }));
+
+test('a search can be cancelled in the middle', () =>
+  withSearchedTable(1, async ({ sql, search, env, files: { engine } }) => {
+    const multiGet = engine.multiGet.bind(engine);
+    for (const query of [
+      `SELECT tag, count(*) ${from} GROUP BY 1`,
+      `SELECT id FROM posts WHERE title LIKE '%ab%' ${nearest}`,
+    ]) {
+      engine.multiGet = async (keys, options) => {
+        engine.multiGet = multiGet;
+        sql.session.cancel(sqlError('57014', 'cancelled'));
+        await env.timers.sleep(10);
+        return await multiGet(keys, options);
+      };
+      expect((await sql.outcome(query.replace(/[«»]/g, ''))).sqlstate).toBe('57014');
+      await search(query);
+    }
   }));
 
 test('the columns of an index tell numbers apart by their trailing zeros', () =>

@@ -8,8 +8,10 @@ import { settingsKey, type StatementScope } from './statement.ts';
 /** Implements `PolicyRunner` with the settings and functions of a session. */
 export async function* runPolicy(
   scope: StatementScope,
-  { caller: { principal }, table, name, condition, rows, paths, onPlan, transaction }: PolicyQuery,
+  query: PolicyQuery,
 ): ReturnType<PolicyRunner> {
+  const { table, name, condition, rows, paths, asFilter, onPlan, transaction } = query;
+  const { principal } = query.caller;
   if (scope.setting('row_security') === 'off')
     throw sqlError(
       '42501',
@@ -25,7 +27,7 @@ export async function* runPolicy(
     text,
     params: statementParams(values, context),
     sql: {
-      variant: `${settingsKey(context)} policy ${table.id} ${table.schemaVersion} ${values.length} ${JSON.stringify(paths)}`,
+      variant: `${settingsKey(context)} policy ${table.id} ${table.schemaVersion} ${values.length} ${asFilter === true ? 'filter' : JSON.stringify(paths)}`,
       kept: {},
 
       bind: (catalog, joinsSubqueries) => {
@@ -35,6 +37,7 @@ export async function* runPolicy(
         return bindPolicy(table, tree, bindingSchema(running, catalog, context), {
           values,
           paths,
+          asFilter,
           joinsSubqueries,
         });
       },

@@ -9,6 +9,7 @@ import {
   type TestDatabase,
   type TestDatabaseOptions,
 } from '@themisdb/database/testing';
+import { isRecordKey } from '@themisdb/storage';
 import { resultLines, statementsOf, type PostgresReference } from './postgres-reference.ts';
 import { TestSql, type SqlOutcome } from './sql.ts';
 
@@ -122,6 +123,17 @@ export function withCountingSql(
     };
     return body({ ...test, sql, measure });
   });
+}
+
+/** Counts the records that are read by key, including the hidden ones and those of background work. */
+export function countRecordReads({ files: { engine } }: TestDatabase): { count: number } {
+  const reads = { count: 0 };
+  const multiGet = engine.multiGet.bind(engine);
+  engine.multiGet = (keys, options) => {
+    reads.count += keys.filter((key) => isRecordKey(key)).length;
+    return multiGet(keys, options);
+  };
+  return reads;
 }
 
 /**

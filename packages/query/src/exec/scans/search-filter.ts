@@ -3,27 +3,24 @@
 import type { Value } from '@themisdb/base';
 import {
   decodeExpression,
-  encodeExpression,
-  hasPart,
-  mapOperands,
   truthy,
   type Evaluate,
   type EvaluationContext,
 } from '@themisdb/expression';
 import {
-  asAccess,
   compileForPlanning,
-  reference,
-  sameSteps,
-  variablesOf,
+  portableFilter,
   type Expression,
   type IndexFilter,
 } from '@themisdb/planner';
 import type { FilterTest, SearchFilter } from '@themisdb/storage';
 import type { Row } from '../operator.ts';
 
-/** The variables of the expression are the tested attributes, and the values of parameters and outer rows. */
-type Condition = readonly [
+/**
+ * The condition of a `SearchFilter` is a list of steps, which take the filter's paths in turn. A row reaches a step only
+ * if it is known to pass the earlier ones. See `PortableFilter` for the parts.
+ */
+type Step = readonly [
   expression: string,
   names: readonly string[],
   inputs: readonly Value[],
@@ -38,42 +35,45 @@ export function lowerSearchFilter(
   variable: string,
   compile: (expression: Expression) => Evaluate,
 ): FilterCode {
-  const free = variablesOf(condition);
-  const paths: (readonly string[])[] = [];
-  const inputs: Evaluate[] = [];
-  const rename = (part: Expression): Expression => {
-    const access = asAccess(part);
-    if (access === undefined || !free.has(access.variable)) return mapOperands(part, rename);
-    if (access.variable !== variable)
-      return reference(`@${inputs.push(compile(part)) - 1}`, part.span);
-    const known = paths.findIndex((steps) => sameSteps(steps, access.steps));
-    return reference(`#column${known >= 0 ? known : paths.push(access.steps) - 1}`, part.span);
-  };
-  const text = encodeExpression(rename(condition));
-  const names = [...paths.map((_, i) => `#column${i}`), ...inputs.map((_, i) => `@${i}`)];
-  // Without the time, the condition is the same in each run, and the shards can cache its result.
-  const mayUseTime = hasPart(condition, (part) =>
-    part.type === 'Call'
-      ? part.volatility !== 'immutable'
-      : part.type === 'FunctionCall' && part.name.endsWith('NOW'),
-  );
+  const { text, names, paths, inputs, mayUseTime } = portableFilter(condition, variable);
+  const codes = inputs.map((input) => compile(input));
   return (outer, context) => {
-    const values = inputs.map((input) => input(outer, context));
-    return {
-      paths,
-      condition: [text, names, values, mayUseTime ? context.nowMs : 0] satisfies Condition,
-      isSelective,
-    };
+    const values = codes.map((code) => code(outer, context));
+    const step: Step = [text, names, values, mayUseTime ? context.nowMs : 0];
+    return { paths, condition: [step], isSelective };
+  };
+}
+
+/** Returns a filter that is evaluated only for the rows that pass `guard`, and rejects the others. */
+export function guardedBy(guard: SearchFilter, filter: SearchFilter): SearchFilter {
+  return {
+    paths: [...guard.paths, ...filter.paths],
+    condition: [...(guard.condition as readonly Step[]), ...(filter.condition as readonly Step[])],
+    isSelective: filter.isSelective,
   };
 }
 
 /** Rows pass if their evaluation fails, warns or takes too long. The query tests them again, and reports the error. */
 export function compileSearchFilter(condition: Value): FilterTest {
-  const [text, names, inputs, nowMs] = condition as Condition;
-  const evaluate = compileForPlanning(decodeExpression(text), names);
-  return (rows) =>
-    evaluate(
-      rows.map((row) => [...row, ...inputs]),
-      nowMs,
-    )?.map(truthy) ?? rows.map(() => true);
+  let end = 0;
+  const steps = (condition as readonly Step[]).map(([text, names, inputs, nowMs]) => {
+    const evaluate = compileForPlanning(decodeExpression(text), names);
+    const from = end;
+    const to = from + names.length - inputs.length;
+    end = to;
+    return (rows: readonly Value[][]) =>
+      evaluate(
+        rows.map((row) => [...row.slice(from, to), ...inputs]),
+        nowMs,
+      );
+  });
+  return (rows) => {
+    const passes = rows.map(() => true);
+    for (const step of steps) {
+      const results = step(rows.filter((_, i) => passes[i]));
+      if (results === undefined) break;
+      for (let i = 0, next = 0; i < rows.length; i++) passes[i] &&= truthy(results[next++]!);
+    }
+    return passes;
+  };
 }

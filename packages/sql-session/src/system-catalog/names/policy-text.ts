@@ -20,12 +20,12 @@ export function bindPolicy(
   table: CollectionInfo,
   tree: pg.Node,
   schema: SqlSchema,
-  options: BindOptions & { readonly paths?: PolicyQuery['paths'] } = {},
+  options: BindOptions & Pick<PolicyQuery, 'paths' | 'asFilter'> = {},
 ): BoundStatement {
   const [range] = sqlTree.nodesAs(sqlTree.nodeAs(tree, 'SelectStmt')!.fromClause, 'RangeVar');
   const isGiven = options.values?.length === 1;
   return bindStatement(tree, schema, isGiven ? [types.jsonb] : [], {
     ...options,
-    subject: { range: range!, table, isGiven, paths: options.paths },
+    subject: { range: range!, table, isGiven, paths: options.paths, asFilter: options.asFilter },
   });
 }

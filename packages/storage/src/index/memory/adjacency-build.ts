@@ -83,6 +83,10 @@ export class AdjacencyBuild {
     } finally {
       view.release();
     }
+    for (const _ of this.lists.finishLoad()) {
+      await env.timers.yield();
+      if (this.isStopped) throw closingError();
+    }
     this.isLoaded = true;
     this.#written.clear();
     this.#cleared.length = 0;

@@ -5,9 +5,11 @@ import { PathReader } from '../../format/codec/path-reader.ts';
 import type { EdgeList, EdgeLists, EdgeRequest } from '../../contract/adjacency.ts';
 import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
-import { EdgeChains, noVertex } from './edge-chains.ts';
+import { EdgeChains } from './edge-chains.ts';
+import { noVertex, type EdgeStore } from './edge-store.ts';
 import { edgeWeight, vertexId } from './edge-values.ts';
 import { LoadedSlots } from './loaded-slots.ts';
+import { PackedEdges } from './packed-edges.ts';
 import type { RecordWrite } from './record-writes.ts';
 import { SlotTable } from './slot-table.ts';
 
@@ -21,7 +23,7 @@ const responseUnitsMax = 4_000_000;
  * Limits the memory for vertex ids separately, because they are stored on the JavaScript heap, which has
  * its own limit.
  */
-const idBytesMax = 256 * 1024 * 1024;
+const idBytesMaxDefault = 256 * 1024 * 1024;
 /** Lists are not worth loading again for fewer changes than this. */
 const changesMin = 1000;
 
@@ -41,22 +43,24 @@ export class Adjacency {
   readonly #source: AdjacencySource;
   readonly #reader: PathReader;
   readonly #loadedSlots: LoadedSlots;
-  readonly #loaded: EdgeChains;
+  readonly #loaded: PackedEdges;
   readonly #writtenSlots = new SlotTable();
   readonly #written: EdgeChains;
   readonly #ids: string[] = [];
   readonly #numbers = new Map<string, number>();
+  readonly #idBytesMax: number;
   #idBytes = 0;
 
   /** @param expected The number of edges that will be loaded. */
-  constructor(source: AdjacencySource, expected: number) {
+  constructor(source: AdjacencySource, expected: number, idBytesMax: number = idBytesMaxDefault) {
     const { link, weights } = source;
     const attributes = [link?._from.column ?? '_from', link?._to.column ?? '_to', ...weights];
     this.#source = source;
+    this.#idBytesMax = idBytesMax;
     this.#reader = new PathReader(attributes.map((name) => ({ steps: [name] })));
     this.#loadedSlots = new LoadedSlots(expected);
-    this.#loaded = new EdgeChains(expected, weights.length, false);
-    this.#written = new EdgeChains(0, weights.length, true);
+    this.#loaded = new PackedEdges(expected, weights.length);
+    this.#written = new EdgeChains(weights.length);
   }
 
   get bytes(): number {
@@ -81,7 +85,7 @@ export class Adjacency {
 
   /** If true, edges may be missing and the lists must be evicted. */
   get isFull(): boolean {
-    return this.#idBytes > idBytesMax;
+    return this.#idBytes > this.#idBytesMax;
   }
 
   /**
@@ -92,6 +96,11 @@ export class Adjacency {
     const slot = this.#loadedSlots.add(key.subarray(ownedPrefixBytes));
     if (supersededAt < Infinity) this.#loadedSlots.kill(slot, supersededAt);
     this.#put(this.#loaded, slot, key, value);
+  }
+
+  /** Must run to its end before the first `read`. Yields where the caller may pause. */
+  finishLoad(): Generator<void, void> {
+    return this.#loaded.pack(this.#ids.length);
   }
 
   /** Applies a write of the batch that ends at log index `at`. */
@@ -117,6 +126,7 @@ export class Adjacency {
     at: number,
     replaced: readonly Uint8Array[],
   ): EdgeLists {
+    if (this.isFull) return [];
     const loaded = this.#loaded;
     const written = this.#written;
     const [isLoadedVisible, isWrittenVisible] = this.#visibilityAt(at, replaced);
@@ -183,7 +193,7 @@ export class Adjacency {
       .map(({ edge }) => edge);
   }
 
-  #put(chains: EdgeChains, slot: number, key: Uint8Array, value: Uint8Array): void {
+  #put(edges: EdgeStore, slot: number, key: Uint8Array, value: Uint8Array): void {
     if (this.isFull) return;
     const { collection, link, weights } = this.#source;
     const values = new Array<Value>(2 + weights.length).fill(null);
@@ -195,7 +205,7 @@ export class Adjacency {
       const weight = edgeWeight(collection, name, values[2 + i]!);
       return isNumber(weight) ? Number(weight) : weight === null ? NaN : -1;
     });
-    chains.add(slot, from, to, numbers);
+    edges.add(slot, from, to, numbers);
   }
 
   #numberOf(id: string | null): number {

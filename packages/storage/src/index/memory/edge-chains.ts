@@ -1,41 +1,28 @@
+import { noVertex, type EdgeStore, type Side } from './edge-store.ts';
 import { grown } from './slot-table.ts';
-
-/** Stands for a foreign key that is null. */
-export const noVertex = -1;
 
 const mapEntryBytes = 40;
 
-/** 0 for the outgoing edges of a vertex, and 1 for the incoming ones. */
-export type Side = 0 | 1;
-
-/**
- * The edges of numbered vertices as linked lists, which need no spare room to grow. An edge takes 16 bytes, and 8 for
- * each weight.
- */
-export class EdgeChains {
-  /** By attribute and slot. */
+/** Edges that can be added at any time, in linked lists. Only the vertices that have edges here take memory. */
+export class EdgeChains implements EdgeStore {
   readonly weights: Float64Array[];
   /** Two cells for each slot and side: the vertex at the other end, and the previous slot of the list. */
-  #edges: Int32Array;
+  #edges = new Int32Array(0);
   /** Two cells for each vertex and side: the length of the list, and its last slot. */
   #lists = new Int32Array(0);
-  /** The position of each vertex in `lists`. Without it, that is the number of the vertex. */
-  readonly #positions: Map<number, number> | undefined;
+  /** The position of each vertex in `lists`. */
+  readonly #positions = new Map<number, number>();
 
-  /** @param isSparse Whether only a few of the numbered vertices will have edges here. */
-  constructor(capacity: number, weightCount: number, isSparse: boolean) {
-    this.#positions = isSparse ? new Map() : undefined;
-    this.#edges = new Int32Array(4 * capacity);
-    this.weights = Array.from({ length: weightCount }, () => new Float64Array(capacity));
+  constructor(weightCount: number) {
+    this.weights = Array.from({ length: weightCount }, () => new Float64Array(0));
   }
 
   get bytes(): number {
     const weightBytes = this.weights.length * (this.weights[0]?.byteLength ?? 0);
-    const listBytes = this.#lists.byteLength + mapEntryBytes * (this.#positions?.size ?? 0);
+    const listBytes = this.#lists.byteLength + mapEntryBytes * this.#positions.size;
     return this.#edges.byteLength + listBytes + weightBytes;
   }
 
-  /** Slots are consecutive from 0. */
   add(slot: number, from: number, to: number, weights: readonly number[]): void {
     if (4 * slot >= this.#edges.length) {
       const capacity = 2 * slot + 1;
@@ -53,7 +40,6 @@ export class EdgeChains {
     return list < this.#lists.length ? this.#lists[list]! : 0;
   }
 
-  /** Returns the slots of a list in ascending order. */
   slotsOf(vertex: number, side: Side, isWanted: (slot: number) => boolean): number[] {
     const slots: number[] = [];
     let left = this.degreeOf(vertex, side);
@@ -71,16 +57,14 @@ export class EdgeChains {
 
   /** For a vertex without a position, this is the next free list, which is empty. */
   #listOf(vertex: number, side: Side): number {
-    const positions = this.#positions;
-    const position = positions === undefined ? vertex : (positions.get(vertex) ?? positions.size);
-    return 4 * position + 2 * side;
+    return 4 * (this.#positions.get(vertex) ?? this.#positions.size) + 2 * side;
   }
 
   #append(vertex: number, side: Side, slot: number, other: number): void {
     const list = this.#listOf(vertex, side);
-    this.#positions?.set(vertex, list >> 2);
+    this.#positions.set(vertex, list >> 2);
     if (list >= this.#lists.length)
-      this.#lists = grown(this.#lists, new Int32Array(4 * ((list >> 2) + (list >> 5) + 16)));
+      this.#lists = grown(this.#lists, new Int32Array(8 * this.#positions.size));
     this.#edges[4 * slot + 2 * side] = other;
     this.#edges[4 * slot + 2 * side + 1] = this.#lists[list + 1]!;
     this.#lists[list]!++;

@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { run } from './programs.ts';
 
-/** Vitest's global setup: leaves the image's `root/` and `config.json` in the folder THEMIS_TEST_IMAGE. */
+/** Vitest's global setup: leaves the image's `root/`, `config.json` and `image.tar` in the folder THEMIS_TEST_IMAGE. */
 export async function setup(): Promise<() => void> {
   if (process.getuid?.() !== 0) throw new Error('these tests need Linux and root, for namespaces');
   const scratch = mkdtempSync(join(tmpdir(), 'themis-image-'));
@@ -55,6 +55,7 @@ async function build(scratch: string, image: string): Promise<void> {
   const built = await buildah('mount', await buildah('from', 'localhost/themisdb'));
   await run('mkdir', '-p', image);
   await run('cp', '--archive', built, join(image, 'root'));
+  await buildah('push', 'localhost/themisdb', `docker-archive:${image}/image.tar:themisdb:latest`);
   const { Docker } = JSON.parse(
     await buildah('inspect', '--type', 'image', 'localhost/themisdb'),
   ) as {

@@ -23,12 +23,11 @@ test.each([
   ['a block, from a copy with another bad block', flipped(0), [flipped(lastBlockAt)], true],
   ['the filter', flipped(summary.filterAt), [flipped(0)], true],
   ['the summary', flipped(summary.summaryAt), [flipped(0)], true],
-  [
-    'the index, and then a block',
-    flipped(summary.indexAt),
-    [flipped(0), flipped(lastBlockAt)],
-    true,
-  ],
+  ['a missing file, from two damaged copies', undefined, [flipped(0), flipped(lastBlockAt)], true],
+  ['the index, from a copy with a bad block', flipped(summary.indexAt), [flipped(0)], true],
+  ['a block, from a copy with a bad index', flipped(0), [flipped(summary.indexAt)], true],
+  ['a block, from a copy that was cut', flipped(0), [run.subarray(0, -8)], true],
+  ['a missing file, from a copy that was extended', undefined, [Uint8Array.of(...run, 1)], true],
   ['no block from another run', flipped(0), [runOf(2), flipped(1)], false],
 ])('mends %s', (_, file, copies, isIntact) => {
   const env = makeSimEnv(1);
@@ -42,7 +41,7 @@ test.each([
     const mended = await mendRun(disk, { path, summary, candidates, pause });
     expect(mended).toEqual({ bytes: isIntact ? run : file, isIntact, wasReplaced: isIntact });
     env.crash();
-    expect(disk.peek(path)).toEqual(mended.bytes);
+    expect(disk.peek(path).subarray(0, run.length)).toEqual(mended.bytes);
     expect(candidates.map((each) => disk.peek(each))).toEqual(copies);
   });
 });

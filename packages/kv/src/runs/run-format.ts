@@ -482,9 +482,11 @@ function hasIntactSummary(file: Uint8Array, { summaryAt }: RunSummary): boolean 
 /** Replaces the damaged parts of a file by the intact ones of `copy`, unless that is another run. Returns whether there were any. */
 export function takeIntactParts(file: Uint8Array, copy: Uint8Array, summary: RunSummary): boolean {
   const { indexAt, filterAt, summaryAt, blocks, checksum } = summary;
-  // The checksum of the index depends on all blocks, so it identifies the run.
-  if (!isIntact(copy, indexAt, filterAt, checksum)) return false;
-  if (!isIntact(file, indexAt, filterAt, checksum)) {
+  const hasIndex = (bytes: Uint8Array): boolean => isIntact(bytes, indexAt, filterAt, checksum);
+  const hasFilter = (bytes: Uint8Array): boolean => isIntact(bytes, filterAt, summaryAt, checksum);
+  // The checksums of the index and of the filter depend on all blocks, so each identifies the run.
+  if (!hasIndex(copy) && !(hasFilter(copy) && hasIndex(file))) return false;
+  if (!hasIndex(file) && !hasFilter(file)) {
     file.set(copy);
     return true;
   }
@@ -494,13 +496,14 @@ export function takeIntactParts(file: Uint8Array, copy: Uint8Array, summary: Run
     file.set(copy.subarray(start, end), start);
     hasTaken = true;
   };
-  const index = new BlockIndex(copy.subarray(indexAt, filterAt), summary, unnamed);
+  take(indexAt, filterAt, hasIndex);
+  const index = new BlockIndex(file.subarray(indexAt, filterAt), summary, unnamed);
   for (let block = 0; block < blocks; block++) {
     const start = index.startOf(block);
     const end = index.startOf(block + 1);
     take(start, end, (bytes) => isIntact(bytes, start, end, start));
   }
-  take(filterAt, summaryAt, (bytes) => isIntact(bytes, filterAt, summaryAt, checksum));
+  take(filterAt, summaryAt, hasFilter);
   take(summaryAt, file.length, (bytes) => hasIntactSummary(bytes, summary));
   return hasTaken;
 }

@@ -63,3 +63,8 @@ export class OffendingRow {
 export function isUnreadable(error: unknown): boolean {
   return hasCode(error, 'DATA_CORRUPT', 'WRITE_CONFLICT');
 }
+
+/** For `catch`. See `isUnreadable`. */
+export function unlessUnreadable(error: unknown): undefined {
+  if (!isUnreadable(error)) throw error;
+}

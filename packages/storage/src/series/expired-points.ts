@@ -1,5 +1,6 @@
 import { retentionNowMs } from '@themisdb/base';
 import { type CollectionInfo, CatalogIndex } from '@themisdb/catalog';
+import { unlessUnreadable } from '../contract/errors.ts';
 import { CommandWriter } from '../format/command.ts';
 import { rangeOf, space } from '../format/keys.ts';
 import type { ShardState } from '../mvcc/shard-state.ts';
@@ -33,7 +34,7 @@ export class ExpiredPoints {
     const nowMs = retentionNowMs(env.clock);
     const { catalog } = views.current;
     for (const collection of catalog.lookupEverywhere(withRetention))
-      await this.#clean(collection, oldestKept(collection, nowMs));
+      await this.#clean(collection, oldestKept(collection, nowMs)).catch(unlessUnreadable);
   }
 
   async #clean({ id }: CollectionInfo, oldest: number): Promise<void> {

@@ -1,5 +1,7 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { equalBytes } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { themisError } from '@themisdb/protocol';
 import { rangeOf, space } from '../format/keys.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
 import { oldestKept } from './retention.ts';
@@ -70,3 +72,25 @@ test.each([
   const now = Date.UTC(2026, 2, 28, 10);
   expect(oldestKept({ retention } as CollectionInfo, now)).toBe(Date.parse(expected));
 });
+
+test('the points of a time series expire although another one cannot be read', () =>
+  withStore(1, async ({ store, env, engine }) => {
+    const create = (name: string): Promise<CollectionInfo> =>
+      store.createCollection('default', { name, model: 'timeseries', retention: 'PT1H' });
+    const all = [await create('a'), await create('b'), await create('c')];
+    const points = { tags: doc({ host: 'a' }), times: [env.clock.nowMs()], values: [1] };
+    await write(store, (t) => t.putPoints(all[1]!, [points]));
+    const damaged = [all[0]!, all[2]!].map(({ id }) => store.context.keys.owned(space.record, id));
+    const scan = engine.scan.bind(engine);
+    vi.spyOn(engine, 'scan').mockImplementation((range, options) => {
+      if (damaged.some((prefix) => range.gte !== undefined && equalBytes(prefix, range.gte)))
+        throw themisError('DATA_CORRUPT', { message: 'a damaged file' });
+      return scan(range, options);
+    });
+    for (let i = 0; i < 3; i++) {
+      await env.timers.sleep(2 * day);
+      await store.checkpoint();
+      await store.context.sealer.idle();
+    }
+    expect(await blocksIn(store)).toBe(0);
+  }));

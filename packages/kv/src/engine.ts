@@ -70,6 +70,8 @@ export interface KvEngine {
 /** The parts of sorted runs that cannot be read. All other reads, and all writes, go on. */
 export interface KvDamage {
   ranges(): DamagedRange[];
+  /** The ranges of which the listener has found no intact copy. */
+  lost(): DamagedRange[];
   /** Replaces the listener. */
   listen(listener: DamageListener): void;
   /** The paths of the run files that a crash has left behind, and that the log may need. See `LayersOptions.listCopies`. */
@@ -80,6 +82,7 @@ export interface KvDamage {
 export interface DamageListener {
   /** Called when `ranges` may have grown. */
   onFound(): void;
+  isLost(range: DamagedRange): boolean;
   /** Returns the error for a lookup or a scan that has met damage. Reads of a `KvPiece` throw the cause itself. */
   errorFor(region: Uint8Array, cause: Error): Promise<Error>;
 }

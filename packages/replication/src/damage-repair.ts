@@ -15,7 +15,10 @@ import { themisError } from '@themisdb/protocol';
 import type { RangeCopy, RangeRepair } from '@themisdb/storage';
 import type { DamageReport, RaftTransport, Replica, SnapshotRequest } from './contract/contract.ts';
 
-type RepairedReplica = Replica & { readonly repair: RangeRepair };
+type RepairedReplica = Replica & {
+  readonly repair: RangeRepair;
+  readonly isSnapshotBlocked: boolean;
+};
 
 interface DamageRepairDeps {
   readonly env: Env;
@@ -41,6 +44,9 @@ const fetchMsMax = 10_000;
  *
  * A read that meets the damage waits for these steps, and then fails with a conflict, because its snapshot still has
  * the damaged file. It is repeated as after a change of leader. A long repair hands the leadership to the peer.
+ *
+ * A range is lost while every peer answers that it has no intact and current copy. The store then deletes it once its data has
+ * expired or has been dropped.
  */
 export class DamageRepair implements DamageListener {
   /** The number of ranges that were replaced since the start. */
@@ -64,7 +70,7 @@ export class DamageRepair implements DamageListener {
       ...this.#replicaOf(range.region)!.repair.describe(range.region),
       shard: shardOf(range.region),
       path: range.path,
-      isLost: this.#isLost(range),
+      isLost: this.isLost(range),
     }));
   }
 
@@ -76,15 +82,19 @@ export class DamageRepair implements DamageListener {
     });
   }
 
+  isLost({ gte }: DamagedRange): boolean {
+    return this.#replicaOf(gte)?.isAlone === true || this.#lost.has(toHex(gte));
+  }
+
   async errorFor(region: Uint8Array, cause: Error): Promise<Error> {
     const replica = this.#replicaOf(region);
     if (replica === undefined) return cause;
     this.onFound();
     const remaining = (): DamagedRange[] =>
       this.#ranges().filter((range) => equalBytes(range.region, region));
-    await this.#until(() => !this.#isWriting && remaining().every((range) => this.#isLost(range)));
+    await this.#until(() => !this.#isWriting && remaining().every((range) => this.isLost(range)));
     const problem = `${replica.repair.describe(region).name} cannot be read on node ${replica.nodeId} (${cause.message})`;
-    return replica.isAlone || remaining().some((range) => this.#isLost(range))
+    return replica.isAlone || remaining().some((range) => this.isLost(range))
       ? themisError('DATA_CORRUPT', {
           message: `${problem}, and there is no intact copy; run themisdb doctor for the way to restore it`,
         })
@@ -98,9 +108,11 @@ export class DamageRepair implements DamageListener {
     replica: RepairedReplica,
     range: NonNullable<SnapshotRequest['range']>,
   ): AsyncIterable<Uint8Array> {
-    const { shard } = replica.status();
+    const { shard, appliedIndex } = replica.status();
     if (shardOf(range.gte) !== shard || shardOf(range.lt) !== shard)
       throw themisError('PROTOCOL_ERROR', { message: `the range is not part of shard ${shard}` });
+    // Waiting would be pointless, because the snapshot in turn waits for a repair.
+    if (replica.isSnapshotBlocked && appliedIndex < range.index) throw noCurrentCopy(shard);
     if (!(await this.#reaches(replica, range.index)) || !(await replica.repair.isReplicated()))
       throw themisError('SNAPSHOT_GONE', { message: `this replica of shard ${shard} is behind` });
     const { index, lt, file } = await replica.repair.read(range);
@@ -123,10 +135,6 @@ export class DamageRepair implements DamageListener {
     return (this.#deps.damage?.ranges() ?? []).filter(({ region }) => this.#replicaOf(region));
   }
 
-  #isLost({ gte }: DamagedRange): boolean {
-    return this.#replicaOf(gte)!.isAlone || this.#lost.has(toHex(gte));
-  }
-
   async #run(): Promise<void> {
     const { clock, timers } = this.#deps.env;
     let sinceMs = clock.monotonicMs();
@@ -138,10 +146,22 @@ export class DamageRepair implements DamageListener {
         if ((await this.#repair(range, sinceMs)) === 'lost') lost.add(toHex(range.gte));
       this.#lost = lost;
       if (this.repairs > repairs) continue;
+      await this.#giveUp();
       await timers.sleep(retryMs, this.#closing.signal);
       sinceMs = clock.monotonicMs();
     }
+    this.#lost = new Set();
     this.#isRunning = false;
+  }
+
+  async #giveUp(): Promise<void> {
+    for (const range of this.#ranges().filter((each) => this.isLost(each)))
+      try {
+        await this.#replicaOf(range.region)?.repair.giveUp(range);
+      } catch (error) {
+        // The next round tries again.
+        if (!isThemisError(error)) throw error;
+      }
   }
 
   #logNew(): void {
@@ -221,6 +241,13 @@ export class DamageRepair implements DamageListener {
       await this.#deps.env.timers.sleep(pollMs, this.#closing.signal);
     return isMet();
   }
+}
+
+/** The answer of a node that has to get the shard from the replicas that ask it for a repair. */
+export function noCurrentCopy(shard: number): Error {
+  return themisError('DATA_CORRUPT', {
+    message: `this node has no current copy of shard ${shard}`,
+  });
 }
 
 function shardOf(key: Uint8Array): number {

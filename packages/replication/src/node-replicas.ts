@@ -10,7 +10,7 @@ import { NodeHeartbeats } from './transport/node-heartbeats.ts';
 import type { Budgets, RaftReplica, Ticker } from './replica/replica.ts';
 import { defaultTiming, type Timing } from './contract/timing.ts';
 import { NodeLoop } from './transport/node-loop.ts';
-import { DamageRepair } from './damage-repair.ts';
+import { DamageRepair, noCurrentCopy } from './damage-repair.ts';
 
 export interface NodeReplicasOptions extends SharedOptions {
   /** A positive id that no other machine has ever used. Default 1. */
@@ -55,6 +55,8 @@ export class NodeReplicas {
   readonly #replicas = new Map<number, RaftReplica>();
   /** By shard. A log that is still being opened is undefined. */
   readonly #logs = new Map<number, ReplicaLog | undefined>();
+  /** The shards whose state is being fetched, because the engine was damaged. */
+  readonly #rebuilding = new Set<number>();
   /** Shards that were opened here, or already logged as unknown. */
   readonly #known = new Set<number>();
   /** Replicas waiting to transfer their leadership after a stall, one per tick. */
@@ -113,6 +115,7 @@ export class NodeReplicas {
     const { shard = 1 } = options;
     this.#known.add(shard);
     this.#logs.set(shard, undefined);
+    if (options.rebuild === true) this.#rebuilding.add(shard);
     const host = {
       nodeId: this.#nodeId,
       transport: this.#transport,
@@ -126,6 +129,7 @@ export class NodeReplicas {
     };
     const replica = await makeReplica(host, { ...this.#options, ...options });
     this.#replicas.set(shard, replica);
+    this.#rebuilding.delete(shard);
     this.#ticker.ticking.add(replica);
     this.#ticker.heartbeats.membersChanged();
     this.#startTicking();
@@ -191,6 +195,8 @@ export class NodeReplicas {
           return request.range === undefined
             ? replica.serveSnapshot(request, signal)
             : this.damage.serve(replica, request.range);
+        if (request.range !== undefined && this.#rebuilding.has(request.shard))
+          throw noCurrentCopy(request.shard);
         throw themisError('SNAPSHOT_GONE', {
           message: `node ${this.#nodeId} holds no replica of shard ${request.shard}`,
         });

@@ -213,25 +213,17 @@ test('the lost files of an interrupted load leave no damage behind', () =>
     expect(await damageAfterScrub(given)).toEqual([]);
   }));
 
-test('the lost change log of a staged update expires once its table is dropped', () => {
-  const options = {
-    nodes: 1,
-    replicaOptions: { ...replicaOptions, checkpointMs: 5000 },
-    settings: { 'store.historyMs': 10_000, 'store.changesMs': 10_000 },
-  };
-  return withSqlCluster(options, async (given) => {
-    const { cluster, leader, connect } = given;
+test('the lost files of a staged update go with their table', () =>
+  withSqlCluster({ nodes: 1, replicaOptions }, async (given) => {
+    const { leader, connect } = given;
     const sql = await prepare(given, copy);
     await sql.query('UPDATE big SET id = id + 1000');
     leader.stop('power failure');
     await fatal['both copies are missing']!(filesOf(leader));
     await start(given, leader);
     await (await connect(leader)).query('DROP TABLE big');
-    expect(await damageAfterScrub(given)).toMatchObject([{ data: 'the change log' }]);
-    await cluster.sleep(30_000);
     expect(await damageAfterScrub(given)).toEqual([]);
-  });
-});
+  }));
 
 test('the size of the log includes its run files, also after a restart', () =>
   withSqlCluster({ nodes: 1 }, async (given) => {

@@ -38,7 +38,7 @@ export class ShardMachine implements StateMachine {
     },
   ) {
     this.#context = context;
-    this.repair = new ShardRepair(context);
+    this.repair = new ShardRepair(context, parts.checkpointer);
     this.#changes = parts.changes;
     this.#checkpointer = parts.checkpointer;
 

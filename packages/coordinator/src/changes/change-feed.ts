@@ -154,7 +154,14 @@ export async function readDistributedChanges(
       skip,
     ))
       if (!records.every((record) => take(record, hasHistory))) return false;
-    return true;
+    if (current.n === n + changes) return true;
+    // The pages were lost, and were deleted with their table. Deliver the earlier changes first.
+    if (found.length > 0) return false;
+    const oldest = tokenOfVersion({ ...current, n: n + changes });
+    throw themisError('CHANGES_TRIMMED', {
+      message: `the changes of a dropped table up to ${oldest} were lost with a damaged file`,
+      details: { oldest },
+    });
   };
   const takeEvents = (
     records: readonly ChangeRecord[],

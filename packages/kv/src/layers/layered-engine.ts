@@ -139,6 +139,7 @@ const preparedMsMax = 60_000;
 class LayeredEngine implements KvEngine {
   readonly damage: KvDamage = {
     ranges: () => this.#damagedRanges(),
+    lost: () => this.#damagedRanges().filter((range) => this.#store.damageListener?.isLost(range)),
     listen: (listener) => void (this.#store.damageListener = listener),
     leftovers: () => this.#store.files.leftovers,
     removeLeftovers: () => this.#store.files.removeLeftovers(() => this.#store.inner.flush()),

@@ -216,6 +216,10 @@ export class RaftReplica implements Replica {
     return this.#fetching.receivedShare;
   }
 
+  get isSnapshotBlocked(): boolean {
+    return this.#fetching.isBlocked;
+  }
+
   status(): ReplicaStatus {
     return statusOf(this.#context, this.#quiescence.isQuiesced, this.#deps.ticker.heartbeats);
   }

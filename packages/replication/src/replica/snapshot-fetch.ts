@@ -1,4 +1,4 @@
-import { utf8Decode } from '@themisdb/base';
+import { hasCode, utf8Decode } from '@themisdb/base';
 import type { Message, Snapshot } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import { IncomingSnapshot } from '../snapshots/incoming-snapshot.ts';
@@ -24,12 +24,19 @@ const installCost = 0.5;
 export class SnapshotFetch {
   readonly #context: Pick<ReplicaContext, 'env' | 'machine' | 'shard' | 'transport' | 'step'>;
   #incoming: Incoming | undefined;
+  /** The index of the last snapshot, if its download has ended at damage in the sender's files. */
+  #blockedIndex = 0;
   #isInstalling = false;
   #installedBytes = 0;
   #isClosed = false;
 
   constructor(context: Pick<ReplicaContext, 'env' | 'machine' | 'shard' | 'transport' | 'step'>) {
     this.#context = context;
+  }
+
+  /** Whether this replica needs a snapshot that its sender cannot read. */
+  get isBlocked(): boolean {
+    return this.#context.machine.applied.index < this.#blockedIndex;
   }
 
   /** See `Replica.receivedShare`. */
@@ -83,6 +90,7 @@ export class SnapshotFetch {
       .then(() => {
         if (this.#incoming !== current || this.#isClosed) return undefined;
         current.state = 'fetched';
+        this.#blockedIndex = 0;
         this.#deliverToCore(message);
         return undefined;
       })
@@ -90,6 +98,7 @@ export class SnapshotFetch {
         if (this.#isClosed || this.#incoming !== current) return;
         env.log.write('warn', 'a snapshot could not be fetched', { from, error: String(error) });
         current.state = 'broken';
+        this.#blockedIndex = hasCode(error, 'DATA_CORRUPT') ? snapshot.metadata.index : 0;
       });
   }
 

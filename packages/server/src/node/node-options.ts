@@ -18,6 +18,7 @@ export interface NodeOptions extends Pick<
   | 'replicaOptions'
   | 'drainOperations'
   | 'layers'
+  | 'memoryPlan'
 > {
   /**
    * Called after a broken invariant was logged and its request has received an error. The node must not

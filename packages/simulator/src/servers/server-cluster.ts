@@ -27,7 +27,10 @@ export interface ServerClusterOptions {
   /** Further server settings. */
   readonly settings?: ConfigInput['flags'];
   readonly replicaOptions?: NodeOptions['replicaOptions'];
-  readonly machine?: Pick<SimServerDeps, 'isEngineOnDisk' | 'drainOperations' | 'openBackups'>;
+  readonly machine?: Pick<
+    SimServerDeps,
+    'isEngineOnDisk' | 'drainOperations' | 'openBackups' | 'memoryPlan'
+  >;
 }
 
 /**

@@ -36,6 +36,7 @@ export interface SimServerDeps {
   /** The time that is added to every write to the log. Concurrent writes do not wait for each other. */
   readonly syncMs: number;
   readonly replicaOptions: NodeOptions['replicaOptions'];
+  readonly memoryPlan?: NodeOptions['memoryPlan'];
   readonly openBackups?: NodeOptions['openBackups'];
 }
 
@@ -126,6 +127,7 @@ export class SimServer {
         env,
         log: env.log,
         drainOperations: this.#deps.drainOperations ?? prng.pick([1, 8, 60, 1000]),
+        memoryPlan: this.#deps.memoryPlan,
         layers: {
           foldKeys: 96,
           fileBytes: 4096,

@@ -120,6 +120,8 @@ export interface RangeRepair {
   read(range: Pick<DamagedRange, 'gte' | 'lt'>): Promise<RangeCopy>;
   /** Resolves when the repair is durable, and new transactions see it. The copy's index must have been applied. */
   write(range: DamagedRange, copy: RangeCopy): Promise<void>;
+  /** Deletes a lost range, now or in a checkpoint, if its data is no longer needed. Call it regularly while the range exists. */
+  giveUp(range: DamagedRange): Promise<void>;
 }
 
 export interface RegionOwner {

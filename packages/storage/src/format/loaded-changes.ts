@@ -36,15 +36,30 @@ export function encodePage(changes: Uint8Array | readonly ChangeRecord[]): Uint8
     : concatBytes(Uint8Array.of(1), encodeChanges(0n, changes));
 }
 
+/** Returns the region with the pages of a `load` record. */
+export function regionOfLoad(
+  keys: KeySpace,
+  version: bigint,
+  { detail }: ChangeRecord,
+): Uint8Array {
+  return keys.loaded(version, getU64(detail!, 0));
+}
+
+/** The inverse of `regionOfLoad`. */
+export function versionOfPages(region: Uint8Array): bigint {
+  return getU64(region, region.length - 16);
+}
+
 /** Yields the changes of a `load` record of one shard, after the first `skip`. */
 export async function* loadedChanges(
   source: Pick<KvEngine, 'scan'>,
   keys: KeySpace,
   version: bigint,
-  { collectionId, detail }: ChangeRecord,
+  load: ChangeRecord,
   skip = 0,
 ): AsyncGenerator<readonly ChangeRecord[], void> {
-  const region = keys.loaded(version, getU64(detail!, 0));
+  const { collectionId } = load;
+  const region = regionOfLoad(keys, version, load);
   const range = { gte: concatBytes(region, encodeCount(skip)), lt: rangeOf(region).lt };
   for await (const batch of source.scan(range, { batchEntries: 4 }))
     for (const { key, value } of batch) {

@@ -21,6 +21,8 @@ const periodMs = 20 * 60_000;
 const live = { before: 3, after: 1 };
 /** This does not divide the periods of a day, so a server that runs at the same hour every day clears all slots. */
 const slotCount = 7;
+/** A key is certainly refused this long after its record was written. */
+export const timedKeyMsMax: number = slotCount * periodMs;
 
 /** The first key byte of each slot in the dedup space. */
 export const slotTags: readonly number[] = Array.from({ length: slotCount }, (_, n) =>

@@ -1,6 +1,7 @@
 import { hasCode, type TimerHandle } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import type { KvOperation } from '@themisdb/kv';
+import type { CatalogView } from '../catalog/catalog.ts';
 import { ExpiredIdempotencyRecords } from '../changes/expired-idempotency-records.ts';
 import { metaName } from '../format/keys.ts';
 import { GarbageCollector } from '../mvcc/garbage-collector.ts';
@@ -8,7 +9,7 @@ import { ExpiredPoints } from '../series/expired-points.ts';
 import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
 import { DroppedRows } from '../mvcc/dropped-rows.ts';
-import { isUnreadable } from '../contract/errors.ts';
+import { unlessUnreadable } from '../contract/errors.ts';
 
 export interface CheckpointOptions {
   /** A checkpoint is due after this many bytes were logged. */
@@ -31,6 +32,8 @@ export class Checkpointer {
   #inFlight: Promise<void> | undefined;
   #timer: TimerHandle | undefined;
   #bytesAtLast = 0;
+  /** The lost files that have caused a checkpoint under each catalog. */
+  readonly #notedFiles = new WeakMap<CatalogView, Set<string>>();
   #isClosed = false;
   /** Identifies the shard's current state. It is undefined while a snapshot replaces that state. */
   #generation: symbol | undefined = Symbol();
@@ -62,6 +65,17 @@ export class Checkpointer {
     const { pipeline, env } = this.#context;
     if (pipeline.bytesLogged - this.#bytesAtLast >= this.#options.everyBytes) this.#start();
     else this.#timer ??= env.timers.after(this.#options.everyMs, () => this.#start());
+  }
+
+  /** Lost data must expire even if nothing more is written. After a drop it goes at once, because it blocks snapshots. */
+  noteLostFile(path: string): void {
+    const { pipeline, views } = this.#context;
+    if (!pipeline.isLeading || this.#inFlight !== undefined) return;
+    const { catalog } = views.current;
+    const noted = this.#notedFiles.get(catalog) ?? new Set();
+    if (noted.has(path) || catalog.dropped.length === 0) return this.runWhenDue();
+    this.#notedFiles.set(catalog, noted.add(path));
+    this.#start();
   }
 
   run(): Promise<void> {
@@ -150,8 +164,4 @@ export class Checkpointer {
     });
     if (operations.length > 0) await engine.write(operations);
   }
-}
-
-function unlessUnreadable(error: unknown): void {
-  if (!isUnreadable(error)) throw error;
 }

@@ -1,4 +1,4 @@
-import { compareBytes, hasCode, Pacer } from '@themisdb/base';
+import { compareBytes, hasCode, Pacer, retentionNowMs, toHex } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
   blockOf,
@@ -14,7 +14,12 @@ import {
 import type { RangeCopy, RangeRepair, RegionOwner } from '../contract/command-log.ts';
 import { metaName, ownedPrefixBytes, ownerOf, space, spaceOf } from '../format/keys.ts';
 import { regions, sentFileBytes } from '../format/regions.ts';
+import { timedKeyMsMax } from '../format/timed-keys.ts';
+import { msOfTimestamp } from '../format/timestamp.ts';
+import { isCollectedUpTo } from '../mvcc/garbage-collector.ts';
 import { ReadView } from '../mvcc/read-views.ts';
+import { type Applied, decodeApplied } from './applied.ts';
+import type { Checkpointer } from './checkpoint.ts';
 import type { StoreContext } from './context.ts';
 import { sharedFlush } from './shared-flush.ts';
 
@@ -25,9 +30,13 @@ const mergedFilesMax = 32;
 
 export class ShardRepair implements RangeRepair {
   readonly #context: StoreContext;
+  readonly #checkpointer: Checkpointer;
+  /** For each lost file, a position of the log at which it existed. */
+  readonly #lostAt = new Map<string, Applied>();
 
-  constructor(context: StoreContext) {
+  constructor(context: StoreContext, checkpointer: Checkpointer) {
     this.#context = context;
+    this.#checkpointer = checkpointer;
   }
 
   describe(region: Uint8Array): RegionOwner {
@@ -95,6 +104,30 @@ export class ShardRepair implements RangeRepair {
     await sharedFlush(engine);
     views.renew(new ReadView(engine, views.current));
     recentStates.clear();
+  }
+
+  async giveUp(range: DamagedRange): Promise<void> {
+    this.#checkpointer.noteLostFile(range.path);
+    // Deleting expired keys only covers them with tombstones, because a damaged run is never merged.
+    if (await this.#hasExpired(range))
+      await this.write(range, { index: 0, lt: range.lt, file: undefined });
+  }
+
+  /** Whether all entries of the damaged layer, and of the layers beneath it, have expired. */
+  async #hasExpired({ region, path }: DamagedRange): Promise<boolean> {
+    const { env, engine, keys, retention, views } = this.#context;
+    const of = spaceOf(region);
+    if (of !== space.history && of !== space.dedup) return false;
+    // The view can lag behind the engine.
+    const stored = await engine.get(keys.meta(metaName.applied));
+    if (stored === undefined || !(await this.isReplicated())) return false;
+    const name = `${path} ${toHex(region)}`;
+    const lostAt = this.#lostAt.get(name) ?? decodeApplied(stored);
+    this.#lostAt.set(name, lostAt);
+    if (lostAt.index > views.current.index) return false;
+    if (of === space.history) return await isCollectedUpTo(this.#context, lostAt.timestamp);
+    const ageMs = retentionNowMs(env.clock) - msOfTimestamp(lostAt.timestamp);
+    return ageMs > Math.max(retention.idempotencyMs, timedKeyMsMax);
   }
 
   /** Unlike a scan, the pieces do not wait for a repair, which may itself be waiting for the replica that asks. */

@@ -2,14 +2,20 @@
 // version, because the change feed and incremental backups read the documents of earlier changes there. They keep their
 // count, and move with their ring range. The catalog entry is deleted once the change log no longer reaches back to the
 // drop, and that of a temporary table at once.
+//
+// What a damaged file has taken with it is not kept, because no Raft snapshot of the shard can be read past it.
 
-import { emptyBytes, retentionNowMs } from '@themisdb/base';
+import { emptyBytes, equalBytes, retentionNowMs } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
+import type { Timestamp } from '../contract/transaction.ts';
+import { decodeChanges } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
-import { metaName, rangeOf, space, textRangeOf } from '../format/keys.ts';
+import { metaName, ownerOf, rangeOf, space, textRangeOf } from '../format/keys.ts';
+import { regionOfLoad, versionOfPages } from '../format/loaded-changes.ts';
 import { msOfTimestamp } from '../format/timestamp.ts';
+import { lostRegions } from './lost-data.ts';
 import type { BuiltCommand, ShardState } from './shard-state.ts';
 import { type ForgottenPage, pagesOf } from '../catalog/forgotten.ts';
 
@@ -96,6 +102,37 @@ export class DroppedRows {
           this.#build(new CommandWriter(timestamp, sizeHint), collections, true),
       });
     }
+    await this.#deleteLost();
+  }
+
+  async #deleteLost(): Promise<void> {
+    const context = this.#context;
+    const { keys, views, pipeline } = context;
+    const ids = [space.record, space.history].flatMap((of) =>
+      lostRegions(context, keys.whole(of)).map(ownerOf),
+    );
+    for (const { info } of views.current.catalog.dropped)
+      if (ids.includes(info.id)) await this.#deleteRowsOf(info);
+    for (const pages of lostRegions(context, keys.whole(space.loaded))) {
+      if (!(await this.#isOfDropped(pages))) continue;
+      const build = (timestamp: Timestamp): BuiltCommand => {
+        const command = new CommandWriter(timestamp, 128);
+        command.deletePrefix(pages);
+        return { command: command.finish(), written: [] };
+      };
+      await pipeline.submit({ sizeHint: 128, build });
+    }
+  }
+
+  /** Whether a region has the change pages of a dropped collection. The change feed notices if they are missing. */
+  async #isOfDropped(pages: Uint8Array): Promise<boolean> {
+    const { engine, keys, views } = this.#context;
+    const version = versionOfPages(pages);
+    for await (const batch of engine.scan(rangeOf(keys.version(version))))
+      for (const load of batch.flatMap(({ value }) => decodeChanges(value).changes))
+        if (load.operation === 'load' && equalBytes(regionOfLoad(keys, version, load), pages))
+          return views.current.catalog.entry(load.collectionId)?.isDropped === true;
+    return false;
   }
 
   /** The change feed reads the entries of shard 1. Another shard can lack the drop in its own change log. */
@@ -109,7 +146,7 @@ export class DroppedRows {
   }
 
   async #deleteRows(): Promise<void> {
-    const { env, engine, keys, retention, pipeline } = this.#context;
+    const { env, engine, keys, retention } = this.#context;
     let bytesLeft = retention.historyBytesMax?.() ?? Infinity;
     for (const entry of this.#retained) {
       const { id } = entry.info;
@@ -120,12 +157,15 @@ export class DroppedRows {
         bytes > bytesLeft ? keptMsMin : Infinity,
       );
       if (ageMs < keptMs) bytesLeft -= bytes;
-      else
-        await pipeline.submit({
-          sizeHint: 128,
-          build: (timestamp) => this.#build(new CommandWriter(timestamp, 128), [entry.info], false),
-        });
+      else await this.#deleteRowsOf(entry.info);
     }
+  }
+
+  async #deleteRowsOf(collection: CollectionInfo): Promise<void> {
+    await this.#context.pipeline.submit({
+      sizeHint: 128,
+      build: (timestamp) => this.#build(new CommandWriter(timestamp, 128), [collection], false),
+    });
   }
 
   #build(

@@ -1,17 +1,18 @@
 import type { KvRange } from '@themisdb/kv';
-import { retentionNowMs } from '@themisdb/base';
+import { hasCode, retentionNowMs } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { tokenOf } from '@themisdb/sharding';
-import { isUnreadable } from '../contract/errors.ts';
+import { unlessUnreadable } from '../contract/errors.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges, type ChangeRecord } from '../format/change-codec.ts';
 import { CommandWriter } from '../format/command.ts';
 import { changeOfKey, metaName, rangeOf, space } from '../format/keys.ts';
 import { encodeRetained, type Retained } from '../format/retained.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
+import { lostRegions } from './lost-data.ts';
 import { movedHistoryUpTo } from './moved-history.ts';
 import type { BuiltCommand, ShardState } from './shard-state.ts';
-import { loadedChanges, sizeOfLoad } from '../format/loaded-changes.ts';
+import { loadedChanges, regionOfLoad, sizeOfLoad } from '../format/loaded-changes.ts';
 
 /** The maximum number of deletes per command, kept small so that writers are not delayed. */
 const deletesMax = 2000;
@@ -20,12 +21,12 @@ const measuredBytesMax = 256 * 1024 * 1024;
 /** Younger versions are kept regardless of their size, for reads and change feeds that are in progress. */
 const historyMsMin = 10_000;
 
-/** The versions that a run of consecutive commands superseded, and the watermarks after their deletion. */
+/** The versions that a run of consecutive commands superseded, and the version of the last command. */
 interface Step {
   readonly keys: Uint8Array[];
   /** These have superseded further versions, too many for one command. */
   readonly loads: { readonly version: Timestamp; readonly load: ChangeRecord }[];
-  readonly next: Retained;
+  readonly last: Timestamp;
 }
 
 /**
@@ -46,6 +47,10 @@ interface Step {
  * Each command carries its deletes together with the new `Retained` watermarks, and is its own commit
  * point. After a crash or leader change at any step, the next run resumes from the stored watermarks.
  * Open transactions are unaffected, because they read engine snapshots.
+ *
+ * If a damaged file has taken expired changes with it, step 2 cannot find the versions that they superseded. These
+ * must not stay, because a historical read would find them once a later removal has expired. The history of their
+ * table, or of the shard if the table is unknown, is therefore deleted early. Step 4 then trims the lost changes by age.
  *
  * Invariants:
  * 1. The watermarks never move backwards.
@@ -75,10 +80,11 @@ export class GarbageCollector {
 
   async run(): Promise<void> {
     const ageMsMax = (await this.#fillsDisk()) ? historyMsMin : Infinity;
+    const { trimmedVersion, collectedVersion } = this.#retained;
     await this.#collectHistory(this.#ago(Math.min(this.#context.retention.historyMs, ageMsMax)));
     const cutoff = await this.#cutoffBySize();
     if (cutoff !== undefined) await this.#collectHistory(cutoff);
-    await this.#trimChanges(ageMsMax);
+    await this.#trimChanges(ageMsMax, lowest(trimmedVersion, collectedVersion));
   }
 
   /** Whether old versions remain, which a later run must delete. */
@@ -103,7 +109,7 @@ export class GarbageCollector {
     this.#measured = this.#measured.filter(
       ({ version }) => version > collectedVersion && estimate > bytesMax / 2,
     );
-    if (estimate > bytesMax / 2) await this.#measure();
+    if (estimate > bytesMax / 2) await this.#measure().catch(unlessUnreadable);
     if (estimate <= bytesMax) return undefined;
     let excess = this.#measured.reduce((sum, { bytes }) => sum + bytes, -bytesMax);
     if (excess <= 0) return undefined;
@@ -122,28 +128,39 @@ export class GarbageCollector {
       // Versions are read in groups of about 4 MB, whatever their size.
       for (let at = 0, count = 1; at < step.keys.length;) {
         const keys = step.keys.slice(at, (at += count));
-        for (const [i, value] of (await engine.multiGet(keys)).entries())
+        const values = await Promise.resolve(engine.multiGet(keys)).catch(unlessUnreadable);
+        for (const [i, value] of (values ?? []).entries())
           if (value !== undefined) bytes += keys[i]!.length + value.length;
         count = Math.ceil(Math.min(4 * count, 256, (4e6 * at) / (bytes + 1)));
       }
-      this.#measured.push({ version: step.next.collectedVersion, bytes });
+      this.#measured.push({ version: step.last, bytes });
       total += bytes;
     }
   }
 
   async #collectHistory(cutoff: Timestamp): Promise<void> {
+    const { keys, views } = this.#context;
     // First delete the old versions that arrived with a range move, because they are the oldest. If a newer
     // version were deleted first, a historical read would wrongly find the older one in its place.
     if (this.#context.pipeline.catalog.owned !== undefined) await this.#collectMoved(cutoff);
     for (;;) {
-      const step = await this.#supersededAfter(this.#retained.collectedVersion, cutoff);
+      const step = await this.#supersededAfter(this.#retained.collectedVersion, cutoff).catch(
+        async (error: unknown) => {
+          this.#mustBeLost(error, keys.whole(space.change));
+          const ids = [...views.current.catalog.content.entries].map(({ info }) => info.id);
+          await this.#deleteHistory(ids, this.#closedVersion());
+        },
+      );
       if (step === undefined) return;
-      for (const { version, load } of step.loads) await this.#collectLoad(version, load, cutoff);
-      await this.#commit(step.next, (command) => step.keys.forEach((key) => command.delete(key)));
+      for (const { version, load } of step.loads) await this.#collectLoad(version, load);
+      await this.#commit(
+        { ...this.#withoutHistoryBefore(step.last), collectedVersion: step.last },
+        (command) => step.keys.forEach((key) => command.delete(key)),
+      );
     }
   }
 
-  async #collectLoad(version: Timestamp, load: ChangeRecord, cutoff: Timestamp): Promise<void> {
+  async #collectLoad(version: Timestamp, load: ChangeRecord): Promise<void> {
     const { engine, keys, views } = this.#context;
     try {
       for await (const changes of loadedChanges(engine, keys, version, load))
@@ -151,11 +168,32 @@ export class GarbageCollector {
           this.#addSuperseded(changes, []).forEach((key) => command.delete(key)),
         );
     } catch (error) {
-      // The whole history of a dropped table is about to expire, and `DroppedRows` deletes it without these pages.
-      const entry = views.current.catalog.entry(load.collectionId!);
-      const isExpired = entry === undefined || (entry.isDropped && entry.historyStart <= cutoff);
-      if (!isUnreadable(error) || !isExpired) throw error;
+      this.#mustBeLost(error, regionOfLoad(keys, version, load));
+      // A dropped table has no historical reads, and `DroppedRows` deletes its history.
+      if (views.current.catalog.entry(load.collectionId)?.isDropped === false)
+        await this.#deleteHistory([load.collectionId]);
     }
+  }
+
+  /** Throws the error of a read again, unless it has met damage that no replica can repair. */
+  #mustBeLost(error: unknown, region: Uint8Array): void {
+    if (!hasCode(error, 'DATA_CORRUPT') || lostRegions(this.#context, region).length === 0)
+      throw error;
+  }
+
+  /** Deletes all old versions of some collections, whatever their age. */
+  async #deleteHistory(
+    ids: readonly number[],
+    collectedVersion = this.#retained.collectedVersion,
+  ): Promise<void> {
+    const { env, keys } = this.#context;
+    await this.#commit(
+      (timestamp) => ({ ...this.#withoutHistoryBefore(timestamp), collectedVersion }),
+      (command) => ids.forEach((id) => command.deletePrefix(keys.owned(space.history, id))),
+    );
+    env.log.write('warn', 'old versions were deleted early, because their changes are lost', {
+      shard: keys.shard,
+    });
   }
 
   async #collectMoved(cutoff: Timestamp): Promise<void> {
@@ -176,20 +214,19 @@ export class GarbageCollector {
     const loads: Step['loads'] = [];
     const range = this.#changesBetween(after, cutoff);
     const found: Uint8Array[] = [];
-    let next: Retained | undefined;
+    let last = after;
     for await (const batch of engine.scan(range)) {
       for (const { value } of batch) {
         const { version, changes } = decodeChanges(value);
-        if (found.length >= deletesMax && version > next!.collectedVersion)
-          return { keys: found, loads, next: next! };
+        if (found.length >= deletesMax && version > last) return { keys: found, loads, last };
         this.#addSuperseded(changes, found);
         for (const load of changes)
           if (load.operation === 'load' && sizeOfLoad(load).historyBytes > 0)
             loads.push({ version, load });
-        next = { ...this.#withoutHistoryBefore(version), collectedVersion: version };
+        last = version;
       }
     }
-    return next && { keys: found, loads, next };
+    return last === after ? undefined : { keys: found, loads, last };
   }
 
   #addSuperseded(changes: readonly ChangeRecord[], found: Uint8Array[]): Uint8Array[] {
@@ -205,12 +242,13 @@ export class GarbageCollector {
     return found;
   }
 
-  async #trimChanges(ageMsMax: number): Promise<void> {
+  /** @param deleted The version up to which earlier runs have deleted the changes. */
+  async #trimChanges(ageMsMax: number, deleted: Timestamp): Promise<void> {
     const { keys } = this.#context;
     const trimmedVersion = await this.#lastExpiredChange(ageMsMax);
-    if (trimmedVersion === this.#retained.trimmedVersion) return;
+    const last = lowest(trimmedVersion, this.#retained.collectedVersion);
+    if (trimmedVersion === this.#retained.trimmedVersion && last === deleted) return;
     await this.#commit({ ...this.#retained, trimmedVersion }, (command) => {
-      const last = lowest(trimmedVersion, this.#retained.collectedVersion);
       command.deleteRange(keys.version(0n), keys.version(last + 1n));
       command.deleteRange(keys.loaded(0n, 0n), keys.loaded(last + 1n, 0n));
     });
@@ -218,19 +256,24 @@ export class GarbageCollector {
 
   /** Returns the version up to which all changes exceed the age or the length of the change log. */
   async #lastExpiredChange(ageMsMax: number): Promise<Timestamp> {
-    const { engine, retention, views } = this.#context;
+    const { engine, keys, retention, views } = this.#context;
     const byCount = views.current.index - retention.changesMax;
     const byAge = this.#ago(Math.min(retention.changesMs, ageMsMax));
     let last = this.#retained.trimmedVersion;
     const range = this.#changesBetween(last, views.current.timestamp);
-    for await (const batch of engine.scan(range, { keysOnly: true })) {
-      for (const { key } of batch) {
-        const { version, index } = changeOfKey(key);
-        if (version > byAge && index > byCount) return last;
-        last = version;
+    try {
+      for await (const batch of engine.scan(range, { keysOnly: true })) {
+        for (const { key } of batch) {
+          const { version, index } = changeOfKey(key);
+          if (version > byAge && index > byCount) return last;
+          last = version;
+        }
       }
+      return last;
+    } catch (error) {
+      this.#mustBeLost(error, keys.whole(space.change));
+      return byAge > last ? lowest(byAge, this.#closedVersion()) : last;
     }
-    return last;
   }
 
   /** The events of published tables can make the change log as large as the history. */
@@ -250,19 +293,23 @@ export class GarbageCollector {
     return { gte: keys.version(lowest(after, last) + 1n), lt: keys.version(last + 1n) };
   }
 
-  async #commit(next: Retained, write: (command: CommandWriter) => void): Promise<void> {
+  async #commit(
+    watermarks: Retained | ((timestamp: Timestamp) => Retained),
+    write: (command: CommandWriter) => void,
+  ): Promise<void> {
     const { keys, pipeline } = this.#context;
-    const now = this.#retained;
-    assert(next.historyStart >= now.historyStart, 'invariant 1: historyStart never decreases');
-    assert(
-      next.collectedVersion >= now.collectedVersion,
-      'invariant 1: collectedVersion never decreases',
-    );
-    assert(
-      next.trimmedVersion >= now.trimmedVersion,
-      'invariant 1: trimmedVersion never decreases',
-    );
     const build = (timestamp: Timestamp): BuiltCommand => {
+      const next = typeof watermarks === 'function' ? watermarks(timestamp) : watermarks;
+      const now = this.#retained;
+      assert(next.historyStart >= now.historyStart, 'invariant 1: historyStart never decreases');
+      assert(
+        next.collectedVersion >= now.collectedVersion,
+        'invariant 1: collectedVersion never decreases',
+      );
+      assert(
+        next.trimmedVersion >= now.trimmedVersion,
+        'invariant 1: trimmedVersion never decreases',
+      );
       const command = new CommandWriter(timestamp, 64 * deletesMax);
       write(command);
       command.put(keys.meta(metaName.retention), encodeRetained(next));
@@ -274,6 +321,16 @@ export class GarbageCollector {
     };
     await pipeline.submit({ build, sizeHint: 64 * deletesMax });
   }
+}
+
+/** Whether all versions that were superseded up to a timestamp have been deleted. */
+export async function isCollectedUpTo(context: ShardState, timestamp: Timestamp): Promise<boolean> {
+  const { engine, keys, retained } = context;
+  for await (const _ of movedHistoryUpTo(context, timestamp)) return false;
+  const after = lowest(retained.current.collectedVersion, timestamp);
+  const range = { gte: keys.version(after + 1n), lt: keys.version(timestamp + 1n) };
+  for await (const _ of engine.scan(range, { limit: 1, keysOnly: true })) return false;
+  return true;
 }
 
 function lowest(a: Timestamp, b: Timestamp): Timestamp {

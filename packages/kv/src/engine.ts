@@ -77,6 +77,8 @@ export interface KvDamage {
   /** The paths of the run files that a crash has left behind, and that the log may need. See `LayersOptions.listCopies`. */
   leftovers(): readonly string[];
   removeLeftovers(): Promise<void>;
+  /** Inspects the run files that have vanished from their folder. Call it before the log deletes its copies. */
+  findMissing(): Promise<void>;
 }
 
 export interface DamageListener {

@@ -114,7 +114,7 @@ export async function makeReplica(
           env,
           folder,
           shard,
-          leftovers: () => options.engine.damage?.leftovers() ?? [],
+          copies: options.engine.damage,
           watch: (writing) => logStall.watch(writing),
         });
   const log = await ReplicaLog.open({

@@ -201,6 +201,19 @@ test("a read that meets damage gets its rows from the log's copy", () =>
     expect(await resultsOf(await connect(leader))).toEqual(wanted);
   }));
 
+test("the log restores the engine's missing files before it deletes its own", () =>
+  withSqlCluster({ nodes: 1, replicaOptions: { checkpointMs: 2000 } }, async (given) => {
+    const { cluster, leader, connect } = given;
+    const wanted = await resultsOf(await prepare(given, copy));
+    const { disk, runs } = filesOf(leader);
+    expect(runs).not.toEqual([]);
+    await change(disk, runs, missing);
+    await cluster.sleep(3000);
+    expect(pathsOf(disk, '.entry')).toEqual([]);
+    expect(await damageAfterScrub(given)).toEqual([]);
+    expect(await resultsOf(await connect(leader))).toEqual(wanted);
+  }));
+
 test('the lost files of an interrupted load leave no damage behind', () =>
   withSqlCluster({ nodes: 1 }, async (given) => {
     const { leader } = given;

@@ -141,6 +141,7 @@ class LayeredEngine implements KvEngine {
     ranges: () => this.#damagedRanges(),
     lost: () => this.#damagedRanges().filter((range) => this.#store.damageListener?.isLost(range)),
     listen: (listener) => void (this.#store.damageListener = listener),
+    findMissing: () => this.#store.files.findMissing(),
     leftovers: () => this.#store.files.leftovers,
     removeLeftovers: () => this.#store.files.removeLeftovers(() => this.#store.inner.flush()),
   };

@@ -138,6 +138,16 @@ export class RunFiles {
     this.leftovers = [...ids].map((id) => this.pathOf(id));
   }
 
+  /** See `KvDamage.findMissing`. */
+  async findMissing(): Promise<void> {
+    const files = [...this.all.values()];
+    const paths = new Set(
+      (await this.#disk.list(this.#folder)).map((name) => `${this.#folder}/${name}`),
+    );
+    for (const file of files)
+      if (file.extents > 0 && !paths.has(this.pathOf(file.id))) await this.inspect(file);
+  }
+
   /** @param flush Makes the recovered manifest durable, because an earlier one may name these files. */
   async removeLeftovers(flush: () => Promise<void>): Promise<void> {
     const paths = this.leftovers;

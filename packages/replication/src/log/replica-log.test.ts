@@ -26,7 +26,7 @@ async function openLog(
       env,
       folder: 'wal',
       shard: 1,
-      leftovers: () => [],
+      copies: undefined,
       watch: (write) => write,
     }),
     logged: await new LogReader(wal).read(logGroupsOf(1)),

@@ -3,7 +3,7 @@
 //
 // 1. Write the file, named by the entry's shard, index and term. Sync it and its folder.
 // 2. Append the entry to the WAL without the file, except for its summary. This is the commit point.
-// 3. Remove the file's name once the WAL is truncated beyond its index.
+// 3. Remove the file's name once the WAL is truncated beyond its index. If the engine's copy has vanished, it is mended first.
 //
 // A crash before step 2 or step 3 leaves a file that the next start or truncation removes.
 //
@@ -15,7 +15,7 @@
 //    until the files of all unapplied entries have been mended from them.
 
 import { concatBytes, writeFile, type Disk, type Env } from '@themisdb/base';
-import { describeRun, mendingEnding, mendRun } from '@themisdb/kv';
+import { describeRun, mendingEnding, mendRun, type KvDamage } from '@themisdb/kv';
 import { ingestedFileOf, markFileAsDamaged } from '@themisdb/storage';
 import type { WalRecord } from '@themisdb/wal';
 import type { LogPosition } from './entry-cache.ts';
@@ -27,8 +27,8 @@ export interface SideloadDeps {
   readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
   readonly folder: string;
   readonly shard: number;
-  /** See invariant 3. */
-  readonly leftovers: () => readonly string[];
+  /** The engine's copies, for step 3 and invariant 3. */
+  readonly copies: Pick<KvDamage, 'leftovers' | 'findMissing'> | undefined;
   /** Is told of each write, which holds up the log as a write to the WAL does. */
   readonly watch: (writing: Promise<void>) => Promise<void>;
 }
@@ -124,7 +124,7 @@ export class SideloadedRuns {
     const { bytes, isIntact, wasReplaced } = await mendRun(disk, {
       path,
       summary,
-      candidates: this.#deps.leftovers(),
+      candidates: this.#deps.copies?.leftovers() ?? [],
       pause: () => timers.yield(),
     });
     if (wasReplaced) log.write('warn', 'the run file of a log entry was mended', { path });
@@ -142,9 +142,10 @@ export class SideloadedRuns {
 
   /** Performs step 3. */
   async remove(isUnused: (index: number) => boolean): Promise<void> {
-    for (const [path, { index }] of Array.from(this.#files))
-      if (isUnused(index) && this.#files.delete(path))
-        await this.#deps.env.disk.remove(path, { gradually: true });
+    const unused = [...this.#files].filter(([, { index }]) => isUnused(index));
+    if (unused.length > 0) await this.#deps.copies?.findMissing();
+    for (const [path] of unused)
+      if (this.#files.delete(path)) await this.#deps.env.disk.remove(path, { gradually: true });
   }
 
   async #write(entry: LogPosition, file: Uint8Array): Promise<void> {

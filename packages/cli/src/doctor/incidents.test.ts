@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { followerFindings, incidentFindings } from './incidents.ts';
+import { damageFindings, followerFindings, incidentFindings } from './incidents.ts';
 
 /** `checkHealth` and `examine` have tests of their own. They report the last three as NodeDown, DiskFilling and CertificateExpiringSoon. */
 const others =
@@ -40,4 +40,15 @@ test('doctor has a finding for every alert', () => {
   expect([...findings.map(({ check }) => check), ...others.split(' ')].sort()).toEqual(
     rules.match(/(?<=alert: )\w+/g)!.sort(),
   );
+});
+
+test.each([
+  ['table "t"', /Drop it.*cannot catch up/],
+  ['the history of table "t"', /deleted when it expires/],
+  ['the change log', /deleted when it expires/],
+])('the advice for the loss of %s', (data, advice) => {
+  const damage = [
+    { data, namespace: 'default', shard_id: 'shard-001', file: '1.run', is_lost: true },
+  ];
+  expect(damageFindings({ id: 1, damage })[0]!.advice).toMatch(advice);
 });

@@ -72,7 +72,7 @@ export function incidentFindings(nodes: readonly NodeIncidents[]): Finding[] {
   return found;
 }
 
-export function damageFindings({ id, damage }: NodeIncidents): Finding[] {
+export function damageFindings({ id, damage }: Pick<NodeIncidents, 'id' | 'damage'>): Finding[] {
   return damage.map((each) => ({
     check: 'DataDamaged',
     severity: each.is_lost ? 'critical' : 'warning',
@@ -81,14 +81,17 @@ export function damageFindings({ id, damage }: NodeIncidents): Finding[] {
   }));
 }
 
-function remedyFor({ is_lost, shard_id, namespace }: DamageBody): string {
+function remedyFor({ data, is_lost, shard_id, namespace }: DamageBody): string {
   if (!is_lost)
     return 'The node is fetching the damaged part. Make sure that the other nodes are up.';
   if (shard_id === undefined)
     return 'The node is rebuilt once the other replicas of all its shards are up. Without any, restore a backup into a new folder.';
-  return namespace === undefined
-    ? 'There is no intact copy. Take a full backup, and restore it into a new folder.'
-    : 'There is no intact copy. Drop it, and then restore the table from a backup, or create the index again.';
+  const remedy = /^the (change log|history of|idempotency log)/.test(data)
+    ? 'Take a full backup. The damaged part is deleted when it expires, by default after a day.'
+    : namespace === undefined
+      ? 'Take a full backup, and restore it into a new folder.'
+      : 'Drop it, and then restore the table from a backup, or create the index again.';
+  return `There is no intact copy that is up to date. ${remedy} Until then, ${shard_id} gets no new replica, and one that is far behind cannot catch up.`;
 }
 
 export function followerFindings({ followers }: ReplicationBody): Finding[] {

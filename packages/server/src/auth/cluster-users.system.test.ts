@@ -77,8 +77,11 @@ test('a forwarded change that withdraws its own permission still gets its respon
   // The follower learns of the change before the leader responds.
   const spy = vi.spyOn(Users.prototype, 'remove');
   spy.mockImplementationOnce(async function (this: Users, ...given) {
-    await this.remove(...given);
-    while ((await follower.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
+    const publish = await this.remove(...given);
+    return async () => {
+      await publish();
+      while ((await follower.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
+    };
   });
   const removed = await insist(follower, 'DELETE', '/api/admin/users/otto', { headers });
   spy.mockRestore();

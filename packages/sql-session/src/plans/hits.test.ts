@@ -139,6 +139,20 @@ test('the columns of an index tell numbers apart by their trailing zeros', () =>
     await searchAgain(`SELECT id, meta->>'a' ${from} AND meta::text LIKE '%1.50}'`);
   }));
 
+test('a vector search compares `_id` under the present name of its table', () =>
+  withCountingSql(1, async ({ sql, env }) => {
+    const nearestIn = (table: string): Promise<string[]> =>
+      sql.rows(`SELECT id FROM ${table} WHERE _id > '${table}' ORDER BY e <-> '[0,0]' LIMIT 2`);
+    await sql.rows(
+      'CREATE TABLE drafts AS SELECT g AS id, ARRAY[g, 0]::vector(2) AS e FROM generate_series(1, 200) g',
+      'CREATE INDEX ON drafts USING hnsw (e vector_l2_ops)',
+    );
+    expect(await nearestIn('drafts')).toEqual(['1', '2']);
+    await env.timers.sleep(100);
+    await sql.rows('ALTER TABLE drafts RENAME TO posts');
+    expect(await nearestIn('posts')).toEqual(['1', '2']);
+  }));
+
 test("a filter on the columns of an index follows the session's settings", () =>
   withSearchedTable(1, async ({ sql, searchAgain }) => {
     for (const table of ['posts', 'plain'])

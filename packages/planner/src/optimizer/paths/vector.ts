@@ -17,7 +17,7 @@ import { list, literal } from '../../plan/search/search-term.ts';
 import { sameExpression, show } from '../../plan/show.ts';
 import { operatorOf } from '../condition.ts';
 import { costs } from '../cost-factors.ts';
-import { canTestOnColumns } from '../search/index-columns.ts';
+import { canTestOnColumns, derivedAttributes } from '../search/index-columns.ts';
 import {
   cheapest,
   isKnown,
@@ -136,7 +136,10 @@ function comparisonsOf({ scan, filters, context }: PathRequest): Expression | un
       .conditions(ofElements ?? filter, scan)
       .filter(
         ({ kind, steps, onlyFor }) =>
-          kind !== 'contains' && steps.length > 0 && onlyFor === undefined,
+          kind !== 'contains' &&
+          steps.length > 0 &&
+          !derivedAttributes.includes(steps[0]!) &&
+          onlyFor === undefined,
       )
       .map((condition) => {
         const { steps, value } = condition;

@@ -220,6 +220,7 @@ const edgeRequest = c.struct<EdgeRequest>({
   link: c.optional(c.struct({ _from: linkColumn, _to: linkColumn })),
   weight: c.optional(c.text),
   isUnordered: c.optional(c.flag),
+  needsRecords: c.optional(c.flag),
 });
 const edgeList: c.Codec<EdgeList> = {
   write(out, edges) {

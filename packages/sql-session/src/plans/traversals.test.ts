@@ -114,6 +114,19 @@ test.each([
   }),
 );
 
+test('the first traversal loads the lists of links whose indexes lack the far end', () =>
+  withCountingSql(1, async ({ sql, measure, env }) => {
+    await sql.rows(
+      ...graph(50),
+      'INSERT INTO e SELECT g % 50, g % 3 FROM generate_series(1, 2500) g',
+    );
+    const text = "SELECT DISTINCT vertex->>'id' FROM traverse('e', 'v/7')";
+    const first = await measure(text);
+    await env.timers.sleep(1000);
+    // The vertex has 50 edges. The other records are vertices.
+    expect((await measure(text)).recordsFetched).toBe(first.recordsFetched - 50);
+  }));
+
 const edgeCount = byEffort(4000, 20_000, 300_000);
 
 test.each(byEffort([1], [1, 4]))(

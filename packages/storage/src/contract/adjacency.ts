@@ -11,6 +11,8 @@ export interface EdgeRequest {
   readonly weight?: string | undefined;
   /** Whether the caller reads all edges of each vertex, in any order. It then gets longer lists too. */
   readonly isUnordered?: boolean | undefined;
+  /** Whether the edge index lacks the far end, so that the caller needs a record for each edge of a missing list. */
+  readonly needsRecords?: boolean | undefined;
 }
 
 /** A foreign key whose value determines the `_id` of a vertex. */

@@ -87,7 +87,7 @@ export class IndexNeighbours implements Neighbours {
     const weight = isEncrypted ? undefined : side.weight;
     const lists = await this.#run.transaction.edges(
       collection,
-      { end, vertices, link, weight, isUnordered },
+      { end, vertices, link, weight, isUnordered, needsRecords: side.farInEntry === undefined },
       link && ((vertex) => tryValueOfId(link[end], vertex)),
     );
     return weightInEntry === undefined ? lists : lists.map((list) => list?.weights && list);

@@ -15,7 +15,7 @@ export interface AdjacencyCacheDeps extends AdjacencyBuildDeps {
 
 /**
  * Loading adjacency lists reads all edges, so it is put off until traversals have requested one vertex for
- * every this many edges.
+ * every this many edges. The first lists of a collection do not wait if traversals need records without them.
  */
 const edgesPerVertexAsked = 1000;
 /** The expected memory for an edge without weights, and for its share of the vertices. */
@@ -65,7 +65,7 @@ export class AdjacencyCache {
   /** Starts a build once it pays, and fits. */
   #demand(
     id: number,
-    { link, vertices }: EdgeRequest,
+    { link, vertices, needsRecords }: EdgeRequest,
     weights: readonly string[],
     kept: readonly AdjacencyBuild[],
   ): void {
@@ -74,8 +74,8 @@ export class AdjacencyCache {
     if (collection === undefined || (collection.type !== 'edge' && link === undefined)) return;
     const asked = (this.#verticesAsked.get(id) ?? 0) + vertices.length;
     this.#verticesAsked.set(id, asked);
-    const edges = counters.get(id);
-    if (asked * edgesPerVertexAsked < edges) return;
+    const isUrgent = needsRecords === true && !this.#builds.has(id);
+    if (!isUrgent && asked * edgesPerVertexAsked < counters.get(id)) return;
     const source = { collection, link, weights };
     if (this.#deps.canSpare(this.#bytesFor(source) - bytesOf(this.buildsOf(id))))
       this.#replace(source, kept);

@@ -109,6 +109,15 @@ test('the owner of a database migrates and drops it, but changes no named graph'
   await ann.sql('DROP DATABASE d WITH (FORCE)');
 });
 
+test('the owner of a database cannot drop it while another role is connected', async () => {
+  await root.sql('CREATE DATABASE busy OWNER ann');
+  const login = { user: 'root', password: 'correct horse', database: 'busy' };
+  const client = await connectSql(server.running.port, login);
+  await expectDenied(ann, 'DROP DATABASE busy WITH (FORCE)');
+  await client.end();
+  await ann.sql('DROP DATABASE busy');
+});
+
 test('a role does not gain a closed schema public by creating it', async () => {
   await root.sql('DROP SCHEMA public CASCADE; GRANT CREATE ON DATABASE postgres TO ann');
   await expectDenied(

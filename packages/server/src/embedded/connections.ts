@@ -169,6 +169,10 @@ export function localMonitor(own: SqlSession): Monitor {
       locks: lockRows(own.engine.sessions, own.session.namespace),
       unreachable: [],
     }),
+    pidsIn: async (namespace) =>
+      [...own.engine.sessions]
+        .filter(({ session }) => session.namespace === namespace)
+        .map(({ backendPid }) => backendPid),
     async signal(pid, signal) {
       const session = visible().find(({ backendPid }) => backendPid === pid);
       if (signal === 'cancel') session?.cancel(cancelledByUser());

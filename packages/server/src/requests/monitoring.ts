@@ -19,6 +19,10 @@ import { audited, type ClientRequest } from './pipeline.ts';
 export function monitorOf(request: ClientRequest): Monitor {
   return {
     signal: (pid, signal) => signalSession(request, pid, signal),
+    async pidsIn(namespace) {
+      const { found } = await fromAllNodes(request.services, 'sessions');
+      return found.flat().flatMap(({ body }) => (body.namespace === namespace ? body.pid : []));
+    },
     async collect(kind) {
       const { services, principal, namespace } = request;
       if (kind === 'sessions') return await sessionsOf(request);

@@ -24,6 +24,8 @@ export type SessionSignal = 'cancel' | 'terminate';
 /** The view of the whole cluster, within the permissions of one user. */
 export interface Monitor {
   collect(kind: ClusterFigure): Promise<Figures & { readonly unreachable: readonly number[] }>;
+  /** The process ids of all sessions in a namespace, including those that the user may not see. */
+  pidsIn(namespace: string): Promise<readonly number[]>;
   /** Returns false if there is no such session. @throws PERMISSION_DENIED */
   signal(pid: number, signal: SessionSignal): Promise<boolean>;
 }
@@ -46,6 +48,8 @@ export function unmonitored(
         counters: own.engine.counters.report(),
         unreachable: [],
       }),
+    pidsIn: (namespace) =>
+      Promise.resolve(namespace === own.session.namespace ? [own.describe().pid] : []),
     signal: () => Promise.resolve(false),
   };
 }

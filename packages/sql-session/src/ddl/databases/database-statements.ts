@@ -243,16 +243,15 @@ async function awaitUnused(
   { scope: { monitor }, session: { caller, database } }: Ddl,
 ): Promise<void> {
   for (let poll = 0; ; poll++) {
-    const { sessions = [] } = await caller.wait(monitor.collect('sessions'));
-    const users = sessions.filter((each) => each.namespace === namespace);
-    if (users.length === 0) return;
+    const pids = await caller.wait(monitor.pidsIn(namespace));
+    if (pids.length === 0) return;
     if (poll === closing.polls)
       throw sqlError(
         '55006',
         `database "${databaseNameOf(namespace)}" is being accessed by other users`,
         { hint: 'Close their connections, or add WITH (FORCE).' },
       );
-    if (isForced) for (const { pid } of users) await monitor.signal(pid, 'terminate');
+    if (isForced) for (const pid of pids) await monitor.signal(pid, 'terminate');
     await caller.wait(database.env.timers.sleep(closing.pollMs));
   }
 }

@@ -338,18 +338,25 @@ export class Privileges {
   }
 
   /** Whether a principal is the role of `ALTER DATABASE … OWNER TO`, or a member. As in PostgreSQL, that opens no table. */
-  #ownsDatabaseEntry({ principal, namespace }: Owner): boolean {
+  ownsDatabaseEntry({ principal, namespace }: Owner): boolean {
     const owner = this.#catalog().find(namespace, databaseEntryName)?.access?.owner;
     return owner !== undefined && this.rolesOf(principal).includes(owner);
   }
 
-  /** The schema `public` goes with the database until a role creates it or receives it. */
+  /** The schema `public` goes with the database until a role creates it or receives it. Until then, this returns the database's role. */
+  impliedOwnerOf({ namespace, name }: Pick<Securable, 'namespace' | 'name'>): string | undefined {
+    if (name !== publicSchemaName) return undefined;
+    const { owner, creator } = this.#catalog().find(namespace, name)?.access ?? {};
+    if ((owner ?? creator) !== undefined) return undefined;
+    return this.#catalog().find(namespace, databaseEntryName)?.access?.owner;
+  }
+
   #ownsPublicSchema(principal: Principal, request: AccessRequest): boolean {
     const { permission, namespace, collection } = request;
     if (collection !== publicSchemaName || !builtInRoles.owner.permissions.includes(permission))
       return false;
-    const { owner, creator } = this.#catalog().find(namespace, collection)?.access ?? {};
-    return (owner ?? creator) === undefined && this.#ownsDatabaseEntry({ principal, namespace });
+    const owner = this.impliedOwnerOf({ namespace, name: collection });
+    return owner !== undefined && this.rolesOf(principal).includes(owner);
   }
 
   /** Whether the credential and the memberships of a user leave room for a request. */
@@ -625,7 +632,7 @@ export class Privileges {
     const applies = ({ roles, isPermissive }: Policy): boolean =>
       roles.some((role) =>
         role === databaseOwner
-          ? this.ownsDatabase(caller) || (!isPermissive && this.#ownsDatabaseEntry(caller))
+          ? this.ownsDatabase(caller) || (!isPermissive && this.ownsDatabaseEntry(caller))
           : role === everyRole || this.rolesOf(principal).includes(role),
       );
     return access && (access.policies ?? []).filter(applies);
@@ -655,7 +662,7 @@ export class Privileges {
           privileges.includes('c') &&
           (role === everyRole || this.rolesOf(principal).includes(role)),
       ) ||
-      this.#ownsDatabaseEntry({ principal, namespace }) ||
+      this.ownsDatabaseEntry({ principal, namespace }) ||
       this.hasRight(principal, { permission: 'query:run', namespace })
     );
   }

@@ -118,6 +118,18 @@ test('the owner of a database cannot drop it while another role is connected', a
   await ann.sql('DROP DATABASE busy');
 });
 
+test('a dump by a superuser leaves the schema public to the owner of the database', async () => {
+  await root.sql('CREATE DATABASE dumped OWNER ann');
+  const login = { user: 'root', password: 'correct horse', database: 'dumped' };
+  const client = await connectSql(server.running.port, login);
+  const { rows } = await client.query(
+    "SELECT nspowner::regrole::text, nspacl::text FROM pg_namespace WHERE nspname = 'public'",
+  );
+  await client.end();
+  expect(rows).toEqual([{ nspowner: 'ann', nspacl: '{ann=UC/ann,=U/ann}' }]);
+  await root.sql('DROP DATABASE dumped');
+});
+
 test('a role does not gain a closed schema public by creating it', async () => {
   await root.sql('DROP SCHEMA public CASCADE; GRANT CREATE ON DATABASE postgres TO ann');
   await expectDenied(

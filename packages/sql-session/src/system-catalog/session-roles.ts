@@ -282,9 +282,14 @@ export class SessionRoles implements SettingsGuard {
   }
 
   /** The owner of an object as the system tables have it. */
-  ownerOf(object: Owned): string {
+  ownerOf(object: Securable): string {
     const owner = this.privileges.definerOf(object);
-    return owner === bootstrapRole ? databaseOwner : owner;
+    if (owner !== bootstrapRole) return owner;
+    // A client that sees its own name for `databaseOwner` would dump the schema `public` as its own.
+    const implied = this.privileges.impliedOwnerOf(object);
+    return implied !== undefined && this.shown(databaseOwner) !== databaseOwner
+      ? implied
+      : databaseOwner;
   }
 
   as<Result>(definer: Principal, work: () => Awaitable<Result>): Awaitable<Result> {

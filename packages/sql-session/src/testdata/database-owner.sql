@@ -92,6 +92,37 @@ DROP TABLE secrets, notes, theirs;
 --> DROP TABLE
 DROP PROCEDURE on_database;
 --> DROP PROCEDURE
+DROP SCHEMA public;
+--> DROP SCHEMA
+CREATE SCHEMA public AUTHORIZATION pg_database_owner;
+--> CREATE SCHEMA
+SET ROLE app;
+--> SET
+ALTER SCHEMA public OWNER TO pg_database_owner;
+--> ALTER SCHEMA
+ALTER SCHEMA public OWNER TO other;
+--> ERROR 42501
+ALTER SCHEMA public OWNER TO app;
+--> ALTER SCHEMA
+ALTER SCHEMA public OWNER TO pg_database_owner;
+--> ALTER SCHEMA
+SELECT has_schema_privilege('public', 'CREATE');
+--> SELECT 1 (has_schema_privilege 16)
+--> ["t"]
+DROP SCHEMA public;
+--> DROP SCHEMA
+CREATE SCHEMA public AUTHORIZATION pg_database_owner;
+--> CREATE SCHEMA
+ALTER SCHEMA public OWNER TO app;
+--> ALTER SCHEMA
+GRANT CREATE ON SCHEMA public TO other;
+--> GRANT
+SET ROLE other;
+--> SET
+ALTER SCHEMA public OWNER TO pg_database_owner;
+--> ERROR 42501
+ALTER SCHEMA public OWNER TO other;
+--> ERROR 42501
 SET ROLE app;
 --> SET
 DROP SCHEMA public;

@@ -10,7 +10,6 @@ import {
   privilegesOfKind,
   privilegesOfOwner,
   databaseOwner,
-  publicSchemaName,
 } from '@themisdb/database';
 import {
   collectionNameOf,
@@ -38,7 +37,7 @@ import {
 import { changeDatabase, entryOf } from '../databases/database-statements.ts';
 import { objectNameOf, objectWord, type Ddl } from '../ddl-context.ts';
 import { targetType } from '../types/enum-statements.ts';
-import { changeOwner, mustActFor, ownerNamed, tryOwner } from './owners.ts';
+import { giveTo, mustActFor, ownerNamed } from './owners.ts';
 import { mustRoutine } from '../routines/routine-signature.ts';
 import { schemaCollection } from '../databases/schema-statements.ts';
 import { targetCollation } from '../types/collation-statements.ts';
@@ -395,8 +394,5 @@ export async function alterOwner(
   { objectType, object, newowner }: pg.AlterOwnerStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const target = await objectOf(object!, objectType!, ddl);
-  await changeOwner(target, await tryOwner(newowner!, ddl, target), ddl);
-  if (target.name === publicSchemaName && newowner!.rolename === databaseOwner)
-    await ddl.changeAccess(target, { creator: undefined });
+  await giveTo(newowner!, await objectOf(object!, objectType!, ddl), ddl);
 }

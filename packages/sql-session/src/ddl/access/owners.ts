@@ -1,5 +1,16 @@
-import { databaseOwner, everyCollection, mustBeAllowed, ownerOf } from '@themisdb/database';
-import { databaseEntryName, sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
+import {
+  databaseOwner,
+  everyCollection,
+  mustBeAllowed,
+  ownerOf,
+  publicSchemaName,
+} from '@themisdb/database';
+import {
+  databaseEntryName,
+  sqlSchemaOf,
+  type CollectionInfo,
+  type ObjectAccess,
+} from '@themisdb/catalog';
 import { sqlError, type pg } from '@themisdb/sql';
 import { creatorOf, ownership } from './access-lists.ts';
 import type { Ddl } from '../ddl-context.ts';
@@ -57,6 +68,17 @@ export async function tryOwner(
   return undefined;
 }
 
+/** Gives an object to the role that a statement names. With `pg_database_owner`, the schema `public` goes with the database again. */
+export async function giveTo(spec: pg.RoleSpec, object: CollectionInfo, ddl: Ddl): Promise<void> {
+  if (object.name !== publicSchemaName || spec.rolename !== databaseOwner)
+    return await changeOwner(object, await tryOwner(spec, ddl, object), ddl);
+  ddl.mustManage(object.name);
+  if (!ddl.session.privileges.ownsDatabaseEntry(ddl.session.caller)) mustGiveTo(databaseOwner, ddl);
+  mustOwn(object, ddl);
+  const grants = grantsUnder(databaseOwner, object);
+  await ddl.changeAccess(object, { owner: undefined, creator: undefined, grants });
+}
+
 /** A table takes its sequences with it. */
 export async function changeOwner(
   object: CollectionInfo,
@@ -67,14 +89,7 @@ export async function changeOwner(
   const { caller, privileges } = ddl.session;
   ddl.mustManage(object.name);
   mustGiveTo(role, ddl);
-  if (
-    !privileges.ownsDatabase(caller) &&
-    !privileges.rolesOf(caller.principal).includes(ownerOf(object))
-  )
-    throw sqlError(
-      '42501',
-      `must be owner of ${object.sql?.kind === 'schema' ? `schema ${sqlSchemaOf(object)}` : ddl.shown(object)}`,
-    );
+  mustOwn(object, ddl);
   // PostgreSQL asks for CREATEDB.
   if (object.name === databaseEntryName)
     mustBeAllowed(
@@ -86,8 +101,27 @@ export async function changeOwner(
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {
       ...ownership(each, role, ddl.session),
-      grants: each.access?.grants
-        ?.filter((grant) => grant.role !== role)
-        .map((grant) => (grant.grantor === role ? { ...grant, grantor: undefined } : grant)),
+      grants: grantsUnder(role, each),
     });
+}
+
+function mustOwn(object: CollectionInfo, ddl: Ddl): void {
+  const { caller, privileges } = ddl.session;
+  if (
+    !privileges.ownsDatabase(caller) &&
+    !privileges
+      .rolesOf(caller.principal)
+      .includes(privileges.impliedOwnerOf(object) ?? ownerOf(object))
+  )
+    throw sqlError(
+      '42501',
+      `must be owner of ${object.sql?.kind === 'schema' ? `schema ${sqlSchemaOf(object)}` : ddl.shown(object)}`,
+    );
+}
+
+/** The grants that an object keeps under a new owner. */
+function grantsUnder(owner: string, { access }: CollectionInfo): ObjectAccess['grants'] {
+  return access?.grants
+    ?.filter(({ role }) => role !== owner)
+    .map((grant) => (grant.grantor === owner ? { ...grant, grantor: undefined } : grant));
 }

@@ -294,7 +294,8 @@ export async function reassignOwned(
 ): Promise<void> {
   const [names, owner] = [formerOwners(roles, ddl), ownerNamed(newrole!, ddl)];
   for (const object of ddl.everyCollection)
-    if (names.includes(ddl.scope.roles.ownerOf(object))) await changeOwner(object, owner, ddl);
+    if (names.includes(ddl.session.privileges.definerOf(object)))
+      await changeOwner(object, owner, ddl);
 }
 
 export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl): Promise<void> {

@@ -16,7 +16,7 @@ import { qualifiedNameOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownersOf } from '../dependencies.ts';
 import { dropObjects } from '../drop-objects.ts';
 import { creatorOf, ownership } from '../access/access-lists.ts';
-import { changeOwner, tryOwner } from '../access/owners.ts';
+import { giveTo } from '../access/owners.ts';
 import { move } from '../rename.ts';
 import { moveExtensions } from './extension-statements.ts';
 
@@ -89,7 +89,7 @@ export async function createSchema(
   if (await claimName(name, ddl, if_not_exists)) {
     const schema = await schemaCollection(name, ddl);
     if (name === 'public') await ddl.changeAccess(schema, { grants: [], ...claimed(schema, ddl) });
-    await changeOwner(ddl.current(schema)!, authrole && (await tryOwner(authrole, ddl)), ddl);
+    if (authrole !== undefined) await giveTo(authrole, ddl.current(schema)!, ddl);
   }
   if (schemaElts !== undefined) await createElements(name, ddl);
 }

@@ -1,5 +1,6 @@
 import {
   byOid,
+  databaseEntryName,
   isDeepEqual,
   isTemporary,
   sqlNameOf,
@@ -245,9 +246,23 @@ class VisibleCatalog implements Catalog, CatalogReader {
 
   #seen(info: CollectionInfo | undefined): CollectionInfo | undefined {
     return info !== undefined &&
-      (this.#sees(info) || this.#privileges.maySee(this.#owner.principal, info))
+      (this.#sees(info) ||
+        this.#privileges.maySee(this.#owner.principal, info) ||
+        this.#isInOwnDatabase(info))
       ? info
       : undefined;
+  }
+
+  /** The role that owns a database sees all definitions, so that its dump fails instead of leaving out tables. */
+  #isInOwnDatabase({ namespace, name }: CollectionInfo): boolean {
+    const { principal } = this.#owner;
+    const request = { permission: 'collection:read', namespace, collection: name } as const;
+    return (
+      name !== databaseEntryName &&
+      !isTemporary(name) &&
+      this.#privileges.ownsDatabaseEntry({ principal, namespace }) &&
+      this.#privileges.isWithinLimits(principal, request)
+    );
   }
 
   #sees({ namespace, name }: Pick<CollectionInfo, 'namespace' | 'name'>): boolean {

@@ -118,6 +118,27 @@ test('the owner of a database cannot drop it while another role is connected', a
   await ann.sql('DROP DATABASE busy');
 });
 
+test('the owner of a database sees the tables of others, but no interface gives it their rows', async () => {
+  await root.sql(
+    "CREATE TABLE vault AS SELECT 'gold' AS item; ALTER DATABASE postgres OWNER TO ann",
+  );
+  expect(
+    await ann.sql(
+      "SELECT attname FROM pg_attribute WHERE attrelid = 'vault'::regclass AND attnum > 0",
+    ),
+  ).toBe('item');
+  await expectDenied(ann, 'BEGIN; LOCK vault IN ACCESS SHARE MODE');
+  await ann.sql('ROLLBACK');
+  for (const { status, text } of [
+    await ann.http('POST /query/aql', { query: 'FOR v IN vault RETURN v' }),
+    await ann.http('POST /query/aql', { query: 'RETURN LENGTH(vault)' }),
+    await ann.http('GET /collections/vault?count=exact'),
+    await ann.http('DELETE /collections/vault'),
+  ])
+    expect(status, text).toBe(403);
+  await root.sql('ALTER DATABASE postgres OWNER TO root');
+});
+
 test('a dump by a superuser leaves the schema public to the owner of the database', async () => {
   await root.sql('CREATE DATABASE dumped OWNER ann');
   const login = { user: 'root', password: 'correct horse', database: 'dumped' };

@@ -35,7 +35,13 @@ export async function lockTables(
 
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
     const table = await currentRelation(catalog, name);
-    if (mode === undefined) continue;
+    if (mode === undefined) {
+      // Readers take no lock, but pg_dump relies on this check.
+      const { principal, namespace } = caller;
+      if (!isAllowed(principal, { permission: 'entity:write', namespace, collection: table.name }))
+        mustBeAllowed(caller, 'entity:read', isAllowed, table.name);
+      continue;
+    }
     if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
     mustBeAllowed(caller, 'entity:write', isAllowed, table.name);
     if (locks === undefined)

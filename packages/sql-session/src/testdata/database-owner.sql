@@ -26,6 +26,27 @@ SET ROLE app;
 --> SET
 TABLE secrets;
 --> ERROR 42501
+SELECT relname FROM pg_class WHERE relname = 'secrets';
+--> SELECT 1 (relname 19)
+--> ["secrets"]
+DO $$ BEGIN LOCK TABLE secrets IN ACCESS SHARE MODE; END $$;
+--> ERROR 42501
+SELECT count(*) FROM secrets;
+--> ERROR 42501
+EXPLAIN TABLE secrets;
+--> ERROR 42501
+CREATE TABLE copied (LIKE secrets);
+--> ERROR 42501
+CREATE INDEX ON secrets (s);
+--> ERROR 42501
+CREATE VIEW peek AS TABLE secrets;
+--> CREATE VIEW
+TABLE peek;
+--> ERROR 42501
+DROP VIEW IF EXISTS peek;
+--> DROP VIEW
+TRUNCATE secrets;
+--> ERROR 42501
 DELETE FROM secrets;
 --> ERROR 42501
 GRANT SELECT ON secrets TO app;
@@ -143,6 +164,17 @@ CREATE SCHEMA public;
 SELECT has_schema_privilege('app', 'public', 'CREATE'), has_schema_privilege('app', 'public', 'USAGE');
 --> SELECT 1 (has_schema_privilege 16, has_schema_privilege 16)
 --> ["f","f"]
+GRANT USAGE ON SCHEMA public TO PUBLIC;
+--> GRANT
+ALTER SCHEMA public OWNER TO other;
+--> ALTER SCHEMA
+DROP OWNED BY other;
+--> DROP OWNED
+CREATE SCHEMA public;
+--> CREATE SCHEMA
+SELECT has_schema_privilege('other', 'public', 'USAGE');
+--> SELECT 1 (has_schema_privilege 16)
+--> ["f"]
 GRANT USAGE ON SCHEMA public TO PUBLIC;
 --> GRANT
 REASSIGN OWNED BY app TO CURRENT_USER;

@@ -27,6 +27,7 @@ import { withoutOrphans } from './access-lists.ts';
 import { settingsAfter } from '../databases/database-statements.ts';
 import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn } from '../dependencies.ts';
+import { closePublic } from '../databases/schema-statements.ts';
 import { dropObjects } from '../drop-objects.ts';
 import { changeOwner, mustActFor, ownerNamed } from './owners.ts';
 
@@ -311,6 +312,7 @@ export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl)
     throw dependedOn(`schema ${sqlSchemaOf(inside[0]!)}`, inside[0]!, ddl);
   for (const { name } of [...owned, ...inside]) ddl.mustManage(name);
   await dropObjects([...owned, ...inside], cascades, ddl);
+  if (schemas.includes('public')) await closePublic(ddl);
   const isKept = (role: string): boolean => !names.includes(role);
   const kept = (grants: readonly ObjectGrant[]): readonly ObjectGrant[] =>
     withoutOrphans(grants.filter(({ role }) => isKept(role)));

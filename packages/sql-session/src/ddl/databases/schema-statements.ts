@@ -42,7 +42,7 @@ export async function schemaCollection(schema: string, ddl: Ddl): Promise<Collec
 }
 
 /** Only the `public` of a new database is open to every role, so a closed one replaces it when it is dropped or renamed. */
-async function closePublic(ddl: Ddl): Promise<void> {
+export async function closePublic(ddl: Ddl): Promise<void> {
   await ddl.scope.roles.as(backgroundWorker, async () =>
     ddl.changeAccess(await schemaCollection('public', ddl), { grants: [] }),
   );

@@ -1,3 +1,4 @@
+import { mustBeAllowed } from '@themisdb/database';
 // CREATE TABLE … (LIKE source INCLUDING …).
 
 import { mustRelation, sqlTree, tableColumns, storedExpression } from '@themisdb/planner';
@@ -21,6 +22,8 @@ const included = {
 export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLikeClause): void {
   const { ddl } = draft;
   const source = mustRelation(relation!, ddl.schema);
+  if (source.sql?.kind !== 'composite')
+    mustBeAllowed(ddl.session.caller, 'entity:read', ddl.session.isAllowed, source.name);
   const includes = (part: keyof typeof included): boolean => (options & included[part]) !== 0;
   for (const column of tableColumns(source).filter(({ isHidden }) => isHidden !== true)) {
     const { name, spec } = column;

@@ -52,11 +52,11 @@ export const sessionBugs: readonly PlantedBug[] = [
       'known === undefined',
     ],
   ),
-  sqlBug(model, 'a restore gives old rows the defaults of their columns', [
-    'models/src/rules/collection-rules.ts',
-    "if (collection.state === 'hidden') return [];",
-    '',
-  ]),
+  sqlBug(
+    'backup/src/restore/online.test.ts',
+    'a restore gives old rows the defaults of their columns',
+    ['models/src/rules/collection-rules.ts', "if (collection.state === 'hidden') return [];", ''],
+  ),
   sqlBug(model, "a change of type ignores the session's time zone", [
     'query/src/storage-extensions.ts',
     'this.#origin.clock?.timeZone',

@@ -12,19 +12,24 @@ describe.each([1, 3])('an open cursor on %i shards', (shards) => {
     { writer: 'its own', level: 'READ COMMITTED' },
     { writer: 'its own', level: 'REPEATABLE READ' },
     { writer: 'another', level: 'READ COMMITTED' },
-  ])('is not affected by a later write of $writer transaction at $level', ({ writer, level }) =>
-    withDatabase({ shards }, async ({ open }) => {
-      const [own, other] = [new TestConnection(open), new TestConnection(open)];
-      await own.must(
-        'CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (id int PRIMARY KEY)',
-      );
-      await own.must('INSERT INTO t SELECT i, 0 FROM generate_series(1, 9) i');
-      // Until its first write, a block at READ COMMITTED reads outside a transaction.
-      await own.must(`BEGIN ISOLATION LEVEL ${level}; INSERT INTO log VALUES (1)`);
-      expect(await own.must(openCursor)).toBe('0');
-      await (writer === 'another' ? other : own).must('UPDATE t SET n = 1');
-      expect(await own.query('MOVE 3999 IN c; FETCH ALL FROM c')).toBe('0, 0, 0, 0, 0, 0, 0, 0');
-      expect(await own.must('COMMIT; SELECT sum(n) FROM t')).toBe('9');
-    }),
+    // This statement moves the transaction to a snapshot that has the write.
+    { writer: 'another', level: 'READ COMMITTED', next: 'INSERT INTO log SELECT sum(n) FROM t' },
+  ])(
+    'is not affected by a later write of $writer transaction at $level (%#)',
+    ({ writer, level, next }) =>
+      withDatabase({ shards }, async ({ open }) => {
+        const [own, other] = [new TestConnection(open), new TestConnection(open)];
+        await own.must(
+          'CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (id int PRIMARY KEY)',
+        );
+        await own.must('INSERT INTO t SELECT i, 0 FROM generate_series(1, 9) i');
+        // Until its first write, a block at READ COMMITTED reads outside a transaction.
+        await own.must(`BEGIN ISOLATION LEVEL ${level}; INSERT INTO log VALUES (1)`);
+        expect(await own.must(openCursor)).toBe('0');
+        await (writer === 'another' ? other : own).must('UPDATE t SET n = 1');
+        if (next !== undefined) await own.must(next);
+        expect(await own.query('MOVE 3999 IN c; FETCH ALL FROM c')).toBe('0, 0, 0, 0, 0, 0, 0, 0');
+        expect(await own.must('COMMIT; SELECT sum(n) FROM t')).toBe('9');
+      }),
   );
 });

@@ -63,15 +63,17 @@ test.each([
           'COPY t FROM STDIN',
           Array.from({ length: 80 }, (_, i) => `${21 + i}\t0\n`),
         );
-        await a.must(`BEGIN; ${deletion}`);
         // Some parents are on an earlier shard than their child, and some on a later one.
         const inserting = [1, 2, 3, 4, 5, 6].map(async (id) => {
           const other = new TestConnection(open);
           return await other
-            .query(`${begin} INSERT INTO child VALUES (${id})`)
+            .query(`${begin} INSERT INTO child SELECT ${id} FROM pg_sleep(1)`)
             .finally(() => other.session.close());
         });
-        await env.timers.sleep(1000);
+        // An insert that began later would wait for the table lock before it reads its parent.
+        await env.timers.sleep(100);
+        await a.must(`BEGIN; ${deletion}`);
+        await env.timers.sleep(2000);
         await a.must('COMMIT');
         expect(await Promise.all(inserting)).toEqual(Array(6).fill('ERROR 23503'));
       },

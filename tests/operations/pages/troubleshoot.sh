@@ -7,7 +7,10 @@ log_in_to_sql
 THEMIS=postgres://localhost:8080
 psql $THEMIS -c "CREATE TABLE orders AS SELECT n, repeat('x', 1000) AS v FROM generate_series(1, 5000) n"
 themisdb backup run
+# A run that the log still has is mended from there.
 grep -l xxxxxxxx data/state/runs/* | xargs rm
+run 2
+grep -l xxxxxxxx data/state/runs/* data/log/*.entry | xargs rm
 fails 'table "orders"' 2
 run 3
 run 2

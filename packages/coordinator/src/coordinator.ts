@@ -225,7 +225,7 @@ export class Coordinator implements Store, ChangeFeed {
       beginOn: (states, catalog) => {
         const view = new DistributedView(this.#viewDeps, { readOnly: true }, catalog);
         view.borrow(states);
-        return this.#beginOn(view, { readOnly: true });
+        return this.#beginOn(view, { readOnly: true, isShardLocal: states.states.size === 1 });
       },
     });
     for (const store of options.stores.values()) this.addReplica(store);

@@ -37,6 +37,11 @@ import type { TransactionCode, CodeCaller, WriteEvent } from './stored-code.ts';
 export type Isolation = 'serializable' | 'snapshot' | 'read committed';
 
 export interface TransactionOptions {
+  /**
+   * For the part of a query that runs on one shard, and sees only that shard. It reads the shard's own index entries,
+   * because a claim or a global entry can lie on another shard than its row.
+   */
+  readonly isShardLocal?: boolean | undefined;
   /** Set for the writes of a standby, which are stored as they are given: no default, check, trigger or encryption applies. */
   readonly isReplay?: boolean | undefined;
   /**

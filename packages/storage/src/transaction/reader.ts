@@ -180,14 +180,20 @@ export async function* scanEntries(
 ): AsyncIterableIterator<IndexEntry[]> {
   const index = mustBeUsable(state, given);
   const range = keyRangeOf(state.context.encoderOf(index), indexRange);
-  if (isUniqueFor(index, indexRange.equal) && indexRange.equal.length === index.paths.length) {
+  const seesAllShards = state.options.isShardLocal !== true;
+  if (
+    seesAllShards &&
+    isUniqueFor(index, indexRange.equal) &&
+    indexRange.equal.length === index.paths.length
+  ) {
     const entry = await readUnique(state, index, range.gte, indexRange.equal, visible);
     if (entry !== undefined && (request.limit ?? 1) > 0) yield [entry];
     return;
   }
   const ringRanges = ringRangesOfEntries(index, indexRange.equal) ?? request.ringRanges;
   if (ringRanges?.length === 0) return;
-  const isGlobal = ringRanges === undefined && readsGlobalEntries(index, indexRange.equal.length);
+  const isGlobal =
+    seesAllShards && ringRanges === undefined && readsGlobalEntries(index, indexRange.equal.length);
   const scanned = isGlobal ? globalRangeOf(state.context.encoderOf(index), indexRange) : range;
   const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
     new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);

@@ -8,7 +8,7 @@
 // keeps its columns up to date with each write. A sealing or merge writes the pages of the new segment before its
 // commit point.
 //
-// Crash or damage. Each page is valid by itself. A search that misses one starts a load, which writes the missing pages.
+// Crash or damage. No page depends on another. A search that misses one starts a load, which writes the missing pages.
 //
 // Invariants:
 // 1. The value of a slot is either unknown, or that of its version of the record.

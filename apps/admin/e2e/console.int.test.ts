@@ -182,8 +182,10 @@ describe('the console in a browser', needsChromium, () => {
       ['time series', /^Retention in days/, '7'],
       ['rows', /^Column name/, 'sku'],
     ] as const;
+    // An empty namespace repeats the button of the banner, once its list has loaded.
+    await button(page.getByRole('main'), 'New collection').waitFor();
     for (const [n, [kind, label, typed]] of kinds.entries()) {
-      await button(page, 'New collection').click();
+      await button(page.getByRole('banner'), 'New collection').click();
       await field(page, 'Name').fill(`c${n}`);
       await button(page, kind).click();
       await field(page, label).fill(typed);

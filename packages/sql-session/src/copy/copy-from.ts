@@ -75,7 +75,7 @@ export class CopyFrom {
     const canLoad = await block.run((transaction) =>
       transaction.canLoad(usedIn(transaction), hasDefaults),
     );
-    if (!canLoad || collection.layout === undefined)
+    if (!canLoad || collection.layout === undefined || columns.length === 0)
       return await this.#runSpooled(canLoad || collection.model === 'timeseries');
     const loader = await block.run((transaction) =>
       transaction.beginLoad(usedIn(transaction), {

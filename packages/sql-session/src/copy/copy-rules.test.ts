@@ -97,3 +97,16 @@ test('COPY needs the privilege INSERT on the columns that it lists', () =>
       expect(await sql.query('COPY t FROM STDIN', ['9\t1\n'])).toBe('ERROR 42501');
     }
   }));
+
+test.each(['', 'n int GENERATED ALWAYS AS (7) STORED'])(
+  'an empty line is a row of a table (%s)',
+  (columns) =>
+    withDatabase({}, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must(`CREATE TABLE t (${columns})`);
+      expect(await sql.query('COPY t FROM STDIN', ['\n\n', '\n\\.\n'])).toBe('COPY 3');
+      for (const line of ['x\n', '\t\n'])
+        expect(await sql.query('COPY t FROM STDIN', ['\n', line])).toBe('ERROR 22P04');
+      expect(await sql.query('SELECT count(*) FROM t')).toBe('3');
+    }),
+);

@@ -121,10 +121,11 @@ export async function copy(
       signal,
     );
   const format = formatFor(columns);
-  if (columns.length === 0)
-    throw unsupported('COPY into a table without columns', 'Use INSERT … DEFAULT VALUES.');
   // COPY accepts the tables and columns that INSERT does.
-  await target.prepare(insertOfTexts(table, columns), []);
+  await target.prepare(
+    columns.length === 0 ? `INSERT INTO ${table} DEFAULT VALUES` : insertOfTexts(table, columns),
+    [],
+  );
   const run = async (text: string, params: readonly Value[]): Promise<SqlRow[]> => {
     const all: SqlRow[] = [];
     const query = parsePrinted(text, target.engine.cache.parser);

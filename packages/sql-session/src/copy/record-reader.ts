@@ -56,7 +56,8 @@ export abstract class RecordReader {
   take(rowsMax: number): Records | undefined {
     if (!this.hasEnded && this.pendingBytes < this.#awaitedBytes) return undefined;
     const stride = 2 * this.width;
-    const needed = stride * Math.min(rowsMax, Math.ceil(this.pendingBytes / this.width) + 1) + 2;
+    const needed =
+      stride * Math.min(rowsMax, Math.ceil(this.pendingBytes / (this.width || 1)) + 1) + 2;
     if (this.#bounds.length < needed) this.#bounds = new Int32Array(needed);
     const bounds = this.#bounds;
     const lines: number[] = [];
@@ -127,6 +128,7 @@ export class TextReader extends RecordReader {
       this.line++;
       return this.readRow(bounds, first);
     }
+    if (this.width === 0 && bounds[first + 1] === start) return true;
     const count = (end - first) / 2;
     if (count > this.#columns.length)
       throw sqlError('22P04', 'extra data after last expected column');

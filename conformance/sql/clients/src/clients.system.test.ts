@@ -237,6 +237,23 @@ test('roles, privileges, policies and partitions are described and dumped as by 
   for (const each of found) expect(each).toBe(expected);
 });
 
+test('a dump leaves out a table that its role cannot see only on request', async ({ skip }) => {
+  skip(postgres === undefined, 'PostgreSQL is not installed');
+  const url = await createDatabase(server, 'partly');
+  const sql = (text: string): Promise<string> => run(`${psql} -c '${text}' $DATABASE_URL`, url);
+  const dump = (flags = ''): Promise<string> =>
+    run(`pg_dump --role clerk ${flags} $DATABASE_URL 2>&1 || echo refused`, url);
+  await sql(
+    'CREATE ROLE clerk; CREATE TABLE shown (n int); CREATE TABLE vault (n int); GRANT SELECT ON shown TO clerk',
+  );
+  expect(await dump()).toMatch(/permission denied.*--enable-row-security.*refused/s);
+  const part = await dump('--enable-row-security');
+  expect(part).toContain('COPY public.shown');
+  expect(part).not.toMatch(/vault|refused/);
+  await sql('GRANT SELECT ON vault TO clerk');
+  expect(await dump()).toMatch(/COPY public.vault.*dump complete/s);
+});
+
 test('a dump recreates every data model', async ({ skip }) => {
   skip(postgres === undefined, 'PostgreSQL is not installed');
   const names = ['models', 'models_copy'];

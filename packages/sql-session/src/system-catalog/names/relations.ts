@@ -214,6 +214,13 @@ export class Relations {
     return this.memo('all', () => this.#relationsAmong(this.#whole.collections(this.#namespace)));
   }
 
+  /** Whether `all` lacks a permanent relation of the namespace. */
+  get hidesAny(): boolean {
+    return this.#whole
+      .collections(this.#namespace)
+      .some((each) => isRelation(each) && !isTemporary(each.name) && !this.#isShown(each));
+  }
+
   get databaseEntry(): CollectionInfo | undefined {
     return this.#whole.find(this.#namespace, databaseEntryName);
   }

@@ -1,5 +1,5 @@
 import { isArray, type Value } from '@themisdb/base';
-import { types, type SqlType } from '@themisdb/sql';
+import { sqlError, types, type SqlType } from '@themisdb/sql';
 import { themisError } from '@themisdb/protocol';
 import { accessRows } from './access-rows.ts';
 import { partitionRows } from './partition-rows.ts';
@@ -58,6 +58,26 @@ function select({ relations }: SessionCatalog, table: string, key: Selection['ke
   };
 }
 
+/**
+ * PostgreSQL lists all relations, so a dump fails at one that it may not read. Here the list is filtered, and a dump
+ * would lack it. A reader sets `row_security = off` to get an error instead of filtered rows. Scripts that restore
+ * a dump set it too, so only read-only transactions are refused.
+ */
+function mustListAllRelations({ statement, relations, userName }: SessionCatalog): void {
+  if (
+    statement?.scope.setting('row_security') === 'off' &&
+    statement.scope.setting('transaction_read_only') === 'on' &&
+    relations.hidesAny
+  )
+    throw sqlError(
+      '42501',
+      `permission denied to list all relations: role "${userName}" has no privilege on some`,
+      {
+        hint: 'To dump only the tables and rows that this role can see, use pg_dump --enable-row-security. In SQL, set row_security to on.',
+      },
+    );
+}
+
 /** Returns the rows of a system table, or only those that have one of `keys` in the column at `position`. */
 export function* systemRows(
   catalog: SessionCatalog,
@@ -79,6 +99,7 @@ export function* systemRows(
           values: new Set<Value>(keys.filter((each) => each === null || typeof each !== 'object')),
         }
       : undefined;
+  if (table.name === 'pg_class' && key === undefined) mustListAllRelations(catalog);
   const absent = table.columns.map(({ type }) => (table.isView ? null : neutral(type)));
   for (const row of sources[table.name]?.(catalog, select(catalog, table.name, key)) ?? [])
     if (key?.values.has(row[key.column] ?? absent[position!]!) !== false)

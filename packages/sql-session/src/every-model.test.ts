@@ -357,6 +357,8 @@ test('shapes are combined, and planar geometry is refused', () =>
       SELECT ST_AsText(ST_Collect(NULL, ST_Point(1, 2))) → POINT(1 2)
       SELECT ST_AsText(ST_Collect(ST_Point(1, 2), ST_Point(3, 4))) → MULTIPOINT((1 2),(3 4))
       SELECT ST_Distance(ST_Point(1, 2), ST_Point(3, 4)) → ERROR 0A000
+      SELECT ST_Collect(ST_Point(1, 2), ST_Point(3, 4, 4326)) → ERROR 22023
+      SELECT ST_GeomFromGeoJSON('{"type":"Point","coordinates":[1,2],"crs":{"type":"name","properties":{"name":"EPSG:3857"}}}') → ERROR 0A000
       CREATE TABLE t (g geometry(Point, 3857)) → ERROR 0A000`,
     ),
   ));

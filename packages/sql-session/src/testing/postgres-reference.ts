@@ -29,16 +29,20 @@ export interface PostgresReference {
   end(): Promise<void>;
 }
 
-/** Returns undefined if PostgreSQL is not installed. */
-export async function startReference(): Promise<PostgresReference | undefined> {
+/** Returns undefined if PostgreSQL, or the PostGIS that was asked for, is not installed. */
+export async function startReference({
+  hasPostgis = false,
+}: { readonly hasPostgis?: boolean } = {}): Promise<PostgresReference | undefined> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-sql-'));
   const remove = (): void => rmSync(folder, { recursive: true, force: true });
-  const postgres = await PostgresProcess.create(folder, [
-    'fsync=off',
-    'jit=off',
-    'timezone=UTC',
-    'wal_level=logical',
-  ]);
+  const postgres = hasPostgis
+    ? await PostgresProcess.withPostgis(folder)
+    : await PostgresProcess.create(folder, [
+        'fsync=off',
+        'jit=off',
+        'timezone=UTC',
+        'wal_level=logical',
+      ]);
   if (postgres === undefined) {
     remove();
     return undefined;

@@ -40,7 +40,7 @@ import { zonedTimeOf } from './timetz.ts';
 import { configNamed, textSearchConfigs } from './tsvector.ts';
 import { untyped } from './untyped.ts';
 import { toDocument } from './json-forms.ts';
-import { isSpatial, shapeOfJson } from './shapes.ts';
+import { inWgs84, isSpatial, shapeOfJson, type Shape } from './shapes.ts';
 import { conversion } from './conversions.ts';
 
 type Convert = (value: Value, context: SqlContext) => Value;
@@ -284,12 +284,14 @@ function defineOtherCasts(): void {
   define<boolean>(t.bool, t.citext, 'assignment', (value) => String(value));
   define<string>(t.cidr, t.inet, 'implicit', (value) => inetText(parseAddress(value)));
   define<string>(t.inet, t.cidr, 'assignment', (value) => cidrText(networkOf(parseAddress(value))));
-  define(t.geometry, t.geography, 'implicit');
+  define<Shape>(t.geometry, t.geography, 'implicit', inWgs84, false);
   define(t.geography, t.geometry, 'explicit');
-  for (const type of [t.geometry, t.geography]) {
-    define(type, t.jsonb, 'explicit');
-    define(t.jsonb, type, 'explicit', shapeOfJson);
-  }
+  define<Shape>(t.geometry, t.jsonb, 'explicit', inWgs84, false);
+  define(t.geography, t.jsonb, 'explicit');
+  define(t.jsonb, t.geometry, 'explicit', shapeOfJson);
+  define(t.jsonb, t.geography, 'explicit', (value, context) =>
+    inWgs84(shapeOfJson(value, context)),
+  );
   define(t.bit, t.varbit, 'implicit');
   define(t.varbit, t.bit, 'implicit');
   for (const type of [t.int4, t.int8]) {
@@ -365,7 +367,7 @@ function fromUntyped(to: SqlType): Rule | undefined {
   const read = (type: SqlType, value: Value, context: SqlContext): Value => {
     if (value === null || type === t.jsonb) return value;
     if (type === t.json) return documentText(value);
-    if (isSpatial(type)) return shapeOfJson(value, context);
+    if (isSpatial(type)) return ruleOf(t.jsonb, type)!.convert!(value, context);
     if (isArray(value) && type.element?.array === type && type.element.category !== 'U')
       return value.map((item) => read(type.element!, item, context));
     if (type.fields !== undefined && isObject(value))

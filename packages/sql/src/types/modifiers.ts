@@ -5,7 +5,7 @@ import { vectorDimensionsMax } from './containers.ts';
 import { invalidParameter } from './define.ts';
 import { allIntervalFields, intervalFields } from './interval.ts';
 import { numericLimits } from './numeric.ts';
-import { isSpatial, shapeKinds, spatialModifier } from './shapes.ts';
+import { isSpatial, spatialModifier, spatialModifierText } from './shapes.ts';
 
 const anyPrecision = 0xffff;
 
@@ -16,7 +16,8 @@ export function typeModifier(type: SqlType, args: readonly number[]): number {
   const { name, applyModifier } = type.element ?? type;
   if (applyModifier === undefined)
     throw sqlError('42601', `type modifier is not allowed for type "${name}"`);
-  if (isSpatial(type.element ?? type) && args.length <= 2) return spatialModifier(first, second);
+  if (isSpatial(type.element ?? type) && args.length <= 2)
+    return spatialModifier(type.element ?? type, first, second);
   if (args.length > (name === 'numeric' || name === 'interval' ? 2 : 1))
     throw invalidParameter('invalid type modifier');
   switch (name) {
@@ -67,7 +68,7 @@ export function formatType(type: SqlType, typmod?: number): string {
       return `${type.displayName}(${typmod - 4})`;
     case 'geometry':
     case 'geography':
-      return `${type.name}(${shapeKinds[typmod]},4326)`;
+      return type.name + spatialModifierText(typmod);
     case 'varbit':
       return `bit varying(${typmod})`;
     case 'numeric': {

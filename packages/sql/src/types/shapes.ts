@@ -1,5 +1,6 @@
 /**
  * PostGIS's geography and geometry, in two dimensions and with the SRID 4326. A value is a GeoJSON object, as in AQL.
+ * A geometry can also lack an SRID. It then has the further member `srid: 0`.
  * The text form is hexadecimal EWKB. WKT, EWKT and GeoJSON are accepted too.
  */
 import { isArray, isObject, objectFrom, type Value } from '@themisdb/base';
@@ -20,7 +21,7 @@ import { decimalOf, parseDocument } from './json.ts';
 import { bytea } from './strings.ts';
 
 type List = readonly Value[];
-export type Shape = { readonly type: string; readonly coordinates: List };
+export type Shape = { readonly type: string; readonly coordinates: List; readonly srid?: 0 };
 
 /** By their numbers in WKB, which also serve as type modifiers. */
 export const shapeKinds: readonly string[] = [
@@ -37,17 +38,46 @@ const [point, line, polygon, multiPoint] = [1, 2, 3, 4];
 const ring = -1;
 const hasSrid = 0x20000000;
 export const wgs84 = 4326;
+/** Set in a type modifier that names no SRID, as in `geometry(Point)`. */
+const anySrid = 8;
 
 function partOf(kind: number): number {
   return kind >= multiPoint ? kind - 3 : kind === polygon ? ring : point;
 }
 
-export function mustBeWgs84(srid: number = wgs84): void {
+function mustBeWgs84(srid: number): void {
   if (srid !== wgs84 && srid !== 0)
     throw unsupported(
       `the SRID ${srid}`,
       'Transform the coordinates to longitude and latitude, whose SRID is 4326.',
     );
+}
+
+export function sridOf({ srid }: Shape): number {
+  return srid ?? wgs84;
+}
+
+/** @throws 0A000 unless the SRID is 4326, or 0 for none. */
+export function withSrid(shape: Shape, srid: number): Shape {
+  mustBeWgs84(srid);
+  if (sridOf(shape) === srid) return shape;
+  const { type, coordinates } = shape;
+  return objectFrom({ type, coordinates, ...(srid === 0 && { srid }) }) as Shape;
+}
+
+/** A shape as a geography, which is also its standard GeoJSON. */
+export function inWgs84(shape: Shape): Shape {
+  return withSrid(shape, wgs84);
+}
+
+/** Reads the member `srid`, or the `crs` of older GeoJSON, which has a name such as `EPSG:4326`. */
+function declaredSrid(value: Value): number | undefined {
+  if (!isObject(value)) return undefined;
+  const { srid, crs } = value;
+  if (typeof srid === 'number') return srid;
+  const name = isObject(crs) && isObject(crs['properties']) && crs['properties']['name'];
+  if (typeof name !== 'string') return undefined;
+  return Number(/EPSG:(?:[\d.]*:)?(\d+)$/i.exec(name)?.[1] ?? wgs84);
 }
 
 function mustBeKind(kind: number): number {
@@ -61,6 +91,8 @@ function mustBeKind(kind: number): number {
 /** Validates a GeoJSON object or a pair of longitude and latitude, and leaves out its other members. */
 export function shapeOfJson(value: Value, context: SqlContext): Shape {
   const { type, coordinates } = isObject(value) ? value : { type: 'Point', coordinates: value };
+  const srid = declaredSrid(value) ?? wgs84;
+  mustBeWgs84(srid);
   const budget = budgetOf(context);
   const checked = (kind: number, items: Value | undefined): List => {
     budget.spend(4 * elementUnits);
@@ -84,7 +116,10 @@ export function shapeOfJson(value: Value, context: SqlContext): Shape {
     return parts;
   };
   const kind = mustBeKind(shapeKinds.indexOf(type as string));
-  return objectFrom({ type: type!, coordinates: checked(kind, coordinates) }) as Shape;
+  return withSrid(
+    objectFrom({ type: type!, coordinates: checked(kind, coordinates) }) as Shape,
+    srid,
+  );
 }
 
 /** As in PostGIS, a coordinate has a limited number of decimal places, and an exponent only if it is tiny. */
@@ -135,13 +170,18 @@ function parseWkt(text: string, context: SqlContext): Shape {
   };
   const coordinates = read(kind);
   if (tokens.length > 0) throw invalidInput('geometry', text);
-  return shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context);
+  return withSrid(
+    shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context),
+    Number(srid),
+  );
 }
 
 function parseWkb(bytes: Uint8Array, context: SqlContext = utcContext): Shape {
   budgetOf(context).spend(4 * bytes.length);
   const view = viewOf(bytes);
-  let [at, isLittle] = [0, true];
+  let at = 0;
+  let isLittle = true;
+  let srid = 0;
   const take = (length: number): number => {
     if ((at += length) > bytes.length) throw invalidBinary();
     return at - length;
@@ -150,7 +190,8 @@ function parseWkb(bytes: Uint8Array, context: SqlContext = utcContext): Shape {
   const header = (): number => {
     isLittle = bytes[take(1)] === 1;
     const flags = integer();
-    if (flags & hasSrid) mustBeWgs84(integer());
+    if (flags & hasSrid) srid = integer();
+    mustBeWgs84(srid);
     return mustBeKind(flags & ~hasSrid);
   };
   const read = (kind: number): List => {
@@ -166,11 +207,11 @@ function parseWkb(bytes: Uint8Array, context: SqlContext = utcContext): Shape {
   const kind = header();
   const coordinates = read(kind);
   if (at < bytes.length) throw invalidBinary();
-  return shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context);
+  return withSrid(shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context), srid);
 }
 
-/** WKB, or with the SRID, EWKB. */
-export function shapeBytes({ type, coordinates }: Shape, withSrid: boolean): Uint8Array {
+/** WKB, or with an SRID other than 0, EWKB. */
+export function shapeBytes({ type, coordinates }: Shape, srid: number): Uint8Array {
   const fields: (readonly [length: 1 | 4 | 8, value: number])[] = [];
   const add = (kind: number, items: List): void => {
     if (kind === point) return void fields.push([8, items[0] as number], [8, items[1] as number]);
@@ -181,8 +222,8 @@ export function shapeBytes({ type, coordinates }: Shape, withSrid: boolean): Uin
     }
   };
   const kind = shapeKinds.indexOf(type);
-  fields.push([1, 1], [4, withSrid ? kind | hasSrid : kind]);
-  if (withSrid) fields.push([4, wgs84]);
+  fields.push([1, 1], [4, srid === 0 ? kind : kind | hasSrid]);
+  if (srid !== 0) fields.push([4, srid]);
   add(kind, coordinates);
   return written(
     fields.reduce((sum, [length]) => sum + length, 0),
@@ -198,25 +239,33 @@ export function shapeBytes({ type, coordinates }: Shape, withSrid: boolean): Uin
   );
 }
 
-function spatialType(name: string, oid: number): SqlType {
+function parseShape(given: string, context: SqlContext): Shape {
+  budgetOf(context).spend(8 * given.length);
+  const text = given.trim();
+  if (text.startsWith('{')) {
+    const value = parseDocument(text, context);
+    return withSrid(shapeOfJson(value, context), declaredSrid(value) ?? 0);
+  }
+  const isHex = text.startsWith('0') && text.length % 2 === 0 && !/[^\da-f]/i.test(text);
+  return isHex ? parseWkb(bytea.send(text.toLowerCase()), context) : parseWkt(text, context);
+}
+
+function spatialType(name: string, oid: number, normalize: (shape: Shape) => Shape): SqlType {
+  const send = (shape: Shape): Uint8Array => shapeBytes(shape, sridOf(shape));
   return defineType<Shape>({
     oid,
     name,
     category: 'U',
     extension: 'postgis',
-    input(given, context) {
-      budgetOf(context).spend(8 * given.length);
-      const text = given.trim();
-      if (text.startsWith('{')) return shapeOfJson(parseDocument(text, context), context);
-      const isHex = text.startsWith('0') && text.length % 2 === 0 && !/[^\da-f]/i.test(text);
-      return isHex ? parseWkb(bytea.send(text.toLowerCase()), context) : parseWkt(text, context);
-    },
+    input: (text, context) => normalize(parseShape(text, context)),
     output: (shape, context) =>
-      (bytea.receive(shapeBytes(shapeOfJson(shape, context), true)) as string).toUpperCase(),
-    receive: (bytes) => parseWkb(bytes),
-    send: (shape) => shapeBytes(shape, true),
-    applyModifier(shape, kind) {
-      if (kind === 0 || shape.type === shapeKinds[kind]) return shape;
+      (bytea.receive(send(shapeOfJson(shape, context))) as string).toUpperCase(),
+    receive: (bytes) => normalize(parseWkb(bytes)),
+    send,
+    applyModifier(shape, typmod) {
+      const kind = typmod & ~anySrid;
+      if (kind === 0 || shape.type === shapeKinds[kind])
+        return typmod & anySrid ? shape : inWgs84(shape);
       throw invalidParameter(
         `Geometry type (${shape.type}) does not match column type (${shapeKinds[kind]})`,
       );
@@ -224,15 +273,21 @@ function spatialType(name: string, oid: number): SqlType {
   });
 }
 
-export const geometry: SqlType = spatialType('geometry', 9006);
-export const geography: SqlType = spatialType('geography', 9008);
+export const geometry: SqlType = spatialType('geometry', 9006, (shape) => shape);
+export const geography: SqlType = spatialType('geography', 9008, inWgs84);
 
 export function isSpatial(type: SqlType): boolean {
   return type === geometry || type === geography;
 }
 
 /** Encodes the arguments of `geography(Point, 4326)`. */
-export function spatialModifier(kind: number, srid: number | undefined): number {
+export function spatialModifier(type: SqlType, kind: number, srid: number = 0): number {
   mustBeWgs84(srid);
-  return kind === 0 ? kind : mustBeKind(kind);
+  return (kind === 0 ? kind : mustBeKind(kind)) | (type === geometry && srid === 0 ? anySrid : 0);
+}
+
+/** The inverse of `spatialModifier`, with its parentheses. */
+export function spatialModifierText(typmod: number): string {
+  if (typmod === anySrid) return '';
+  return `(${shapeKinds[typmod & ~anySrid]}${typmod & anySrid ? '' : `,${wgs84}`})`;
 }

@@ -21,6 +21,7 @@ export function overloadFor<Routine>(
   if (!given.includes(untyped)) return resolve(given);
   const candidates = [
     ...(/^(to_jsonb?|jsonb?_(build_\w+|(object_)?agg))$/.test(name) ? [untyped] : []),
+    ...(name.startsWith('st_') ? [types.geography] : []),
     ...(/json|^count$/.test(name) ? [types.jsonb] : []),
     ...(/^[-+*/%^]$/.test(name) ? [types.numeric] : []),
     types.text,

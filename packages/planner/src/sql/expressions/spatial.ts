@@ -1,7 +1,15 @@
 // The measurements and predicates of PostGIS. They become calls of AQL's functions, which a geo index can serve.
 
 import { earthRadius } from '@themisdb/models';
-import { isSpatial, sqlError, types, unsupported, untyped, type SqlType } from '@themisdb/sql';
+import {
+  castRoutine,
+  isSpatial,
+  sqlError,
+  types,
+  unsupported,
+  untyped,
+  type SqlType,
+} from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
 import { coerce, tryCoerce } from './coerce.ts';
 import type { BindContext } from '../context.ts';
@@ -132,7 +140,9 @@ export function bindSpatialCall(
     );
   const call = found.build(
     ...operands.map(({ type, expression }) =>
-      type === bool ? form('case', [expression, literal('wgs84'), literal('sphere')]) : expression,
+      type === bool
+        ? form('case', [expression, literal('wgs84'), literal('sphere')])
+        : withoutCast(expression),
     ),
   );
   const present = operands
@@ -144,6 +154,13 @@ export function bindSpatialCall(
   const truth = (holds: boolean): Expression =>
     holds ? joined('&&', [...present, checked]) : binary('==', value, literal(false));
   return typed(value, result, operands, { truth: result === bool ? truth : undefined });
+}
+
+/** AQL's functions ignore the SRID that a cast to geography sets, and an index serves only the column itself. */
+function withoutCast(shape: Expression): Expression {
+  return shape.type === 'Call' && shape.routine.key === castRoutine(geometry, geography).key
+    ? withoutCast(shape.arguments[0]!)
+    : shape;
 }
 
 function isGeography({ type }: Typed): boolean {
@@ -172,6 +189,6 @@ export function bindNearness(
     each.type === untyped ? each : coerce(each, geography, context),
   ) as [Typed, Typed];
   const result = bindSpatialCall('st_distancesphere', [a, b], context)!;
-  const search = aqlCall('ST_DISTANCE', a.expression, b.expression);
+  const search = aqlCall('ST_DISTANCE', withoutCast(a.expression), withoutCast(b.expression));
   return { ...result, expression: form('searched', [result.expression, search]) };
 }

@@ -1,0 +1,66 @@
+import { needs } from '@themisdb/testing/needs';
+import { afterAll, expect, test } from 'vitest';
+import { startReference } from './testing/postgres-reference.ts';
+
+const postgis = await startReference({ hasPostgis: true });
+afterAll(() => postgis?.end());
+
+const json = `'{"type":"Point","coordinates":[1,2]}'`;
+const points = [
+  "'POINT(1 2)'",
+  "'SRID=4326;POINT(1 2)'",
+  "'0101000000000000000000F03F0000000000000040'",
+  'ST_MakePoint(1, 2)',
+  'ST_Point(1, 2)',
+  'ST_Point(1, 2, 4326)',
+  'ST_Point(1, 2)::geography::geometry',
+  'ST_SetSRID(ST_Point(1, 2), 4326)',
+  'ST_SetSRID(ST_Point(1, 2, 4326), 0)',
+  "ST_GeomFromText('POINT(1 2)')",
+  "ST_GeomFromText('POINT(1 2)', 4326)",
+  "ST_GeogFromText('POINT(1 2)')::geometry",
+  'ST_GeomFromWKB(ST_AsBinary(ST_Point(1, 2, 4326)))',
+  'ST_GeomFromEWKB(ST_AsEWKB(ST_Point(1, 2, 4326)))',
+  `ST_GeomFromGeoJSON(${json})`,
+  json,
+];
+const columnTypes = [
+  'geometry',
+  'geometry(Point)',
+  'geometry(Geometry)',
+  'geometry(Point, 4326)',
+  'geometry(Geometry, 4326)',
+  'geography',
+  'geography(Point)',
+];
+
+test(
+  'a shape has the SRID that PostGIS gives it',
+  needs('PostGIS', postgis !== undefined),
+  async () => {
+    const statements = [
+      'CREATE EXTENSION postgis',
+      ...columnTypes.flatMap((type) => [
+        `CREATE TABLE t (id int, g ${type})`,
+        'CREATE INDEX ON t USING gist (g)',
+        "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'g'",
+        ...points.map(
+          (point, id) =>
+            `INSERT INTO t VALUES (${id}, ${point === json ? `${json}::geometry` : point}) RETURNING g::text`,
+        ),
+        'SELECT id, ST_SRID(g), ST_AsEWKT(g) FROM t',
+        'SELECT id, g::geography::text, ST_AsEWKB(g::geometry) FROM t',
+        'SELECT count(DISTINCT g), count(DISTINCT g::geography) FROM t',
+        'SELECT id FROM t WHERE ST_DWithin(g, ST_Point(1, 2)::geography, 1)',
+        'SELECT id, ST_SRID(ST_MakeLine(p, p)), ST_SRID(ST_Collect(p, p)) FROM (SELECT id, g::geometry p FROM t) s',
+        'ALTER TABLE t ALTER g TYPE geometry(Point, 4326) USING g::geometry',
+        'SELECT DISTINCT ST_SRID(g) FROM t',
+        'DROP TABLE t',
+      ]),
+      'SELECT ST_SRID(ST_MakeEnvelope(0, 0, 1, 1)), ST_SRID(ST_MakeEnvelope(0, 0, 1, 1, 4326))',
+      "SELECT ST_AsEWKT('POINT(1 2)'), ST_AsEWKT(ST_MakePolygon('LINESTRING(0 0, 1 0, 1 1, 0 0)'))",
+      'SELECT to_jsonb(ST_Point(1, 2)), ST_Point(1, 2)::jsonb, ST_AsGeoJSON(ST_Point(1, 2))',
+    ];
+    expect((await postgis!.differences(statements, [{ shards: 1 }])).join('\n')).toBe('');
+  },
+);

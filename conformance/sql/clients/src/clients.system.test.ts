@@ -252,6 +252,10 @@ test('a dump leaves out a table that its role cannot see only on request', async
   expect(part).not.toMatch(/vault|refused/);
   await sql('GRANT SELECT ON vault TO clerk');
   expect(await dump()).toMatch(/COPY public.vault.*dump complete/s);
+  await sql('CREATE SCHEMA closed; CREATE FUNCTION closed.f() RETURNS int RETURN 1');
+  expect(await dump()).toContain('refused');
+  await sql('GRANT USAGE ON SCHEMA closed TO clerk');
+  expect(await dump()).toContain('CREATE FUNCTION closed.f');
 });
 
 test('a dump recreates every data model', async ({ skip }) => {

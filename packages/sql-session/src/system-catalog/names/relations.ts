@@ -214,11 +214,14 @@ export class Relations {
     return this.memo('all', () => this.#relationsAmong(this.#whole.collections(this.#namespace)));
   }
 
-  /** Whether `all` lacks a permanent relation of the namespace. */
+  /** Whether a permanent object of the namespace is not shown. */
   get hidesAny(): boolean {
     return this.#whole
       .collections(this.#namespace)
-      .some((each) => isRelation(each) && !isTemporary(each.name) && !this.#isShown(each));
+      .some(
+        (each) =>
+          each.name !== databaseEntryName && !isTemporary(each.name) && !this.#isShown(each),
+      );
   }
 
   get databaseEntry(): CollectionInfo | undefined {

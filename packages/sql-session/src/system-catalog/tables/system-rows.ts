@@ -59,11 +59,11 @@ function select({ relations }: SessionCatalog, table: string, key: Selection['ke
 }
 
 /**
- * PostgreSQL lists all relations, so a dump fails at one that it may not read. Here the list is filtered, and a dump
- * would lack it. A reader sets `row_security = off` to get an error instead of filtered rows. Scripts that restore
+ * PostgreSQL lists all objects, so a dump fails at a table that it may not read. Here the list is filtered, and a dump
+ * would be incomplete. A reader sets `row_security = off` to get an error instead of filtered rows. Scripts that restore
  * a dump set it too, so only read-only transactions are refused.
  */
-function mustListAllRelations({ statement, relations, userName }: SessionCatalog): void {
+function mustListAllObjects({ statement, relations, userName }: SessionCatalog): void {
   if (
     statement?.scope.setting('row_security') === 'off' &&
     statement.scope.setting('transaction_read_only') === 'on' &&
@@ -71,9 +71,9 @@ function mustListAllRelations({ statement, relations, userName }: SessionCatalog
   )
     throw sqlError(
       '42501',
-      `permission denied to list all relations: role "${userName}" has no privilege on some`,
+      `permission denied to list all objects: role "${userName}" has no privilege on some`,
       {
-        hint: 'To dump only the tables and rows that this role can see, use pg_dump --enable-row-security. In SQL, set row_security to on.',
+        hint: 'To dump only the objects and rows that this role can see, use pg_dump --enable-row-security. In SQL, set row_security to on.',
       },
     );
 }
@@ -99,7 +99,7 @@ export function* systemRows(
           values: new Set<Value>(keys.filter((each) => each === null || typeof each !== 'object')),
         }
       : undefined;
-  if (table.name === 'pg_class' && key === undefined) mustListAllRelations(catalog);
+  if (table.name === 'pg_class' && key === undefined) mustListAllObjects(catalog);
   const absent = table.columns.map(({ type }) => (table.isView ? null : neutral(type)));
   for (const row of sources[table.name]?.(catalog, select(catalog, table.name, key)) ?? [])
     if (key?.values.has(row[key.column] ?? absent[position!]!) !== false)

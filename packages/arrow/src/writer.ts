@@ -5,6 +5,7 @@ import {
   decimals,
   formatType,
   innerArray,
+  isSpatial,
   numericLimits,
   toJsonText,
   types,
@@ -228,6 +229,7 @@ export function encodingOf(
     type === types.json ||
     type === types.jsonb ||
     type === types.hstore ||
+    isSpatial(type) ||
     type.fields !== undefined
   )
     return jsonEncoding((value) => toJsonText(type, value, context));

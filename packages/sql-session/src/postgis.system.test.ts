@@ -50,6 +50,7 @@ test(
         ),
         'SELECT id, ST_SRID(g), ST_AsEWKT(g) FROM t',
         'SELECT id, g::geography::text, ST_AsEWKB(g::geometry) FROM t',
+        'SELECT id, ST_SRID((jsonb_populate_record(NULL::t, to_jsonb(t))).g) FROM t',
         'SELECT count(DISTINCT g), count(DISTINCT g::geography) FROM t',
         'SELECT id FROM t WHERE ST_DWithin(g, ST_Point(1, 2)::geography, 1)',
         'SELECT id, ST_SRID(ST_MakeLine(p, p)), ST_SRID(ST_Collect(p, p)) FROM (SELECT id, g::geometry p FROM t) s',
@@ -59,7 +60,13 @@ test(
       ]),
       'SELECT ST_SRID(ST_MakeEnvelope(0, 0, 1, 1)), ST_SRID(ST_MakeEnvelope(0, 0, 1, 1, 4326))',
       "SELECT ST_AsEWKT('POINT(1 2)'), ST_AsEWKT(ST_MakePolygon('LINESTRING(0 0, 1 0, 1 1, 0 0)'))",
-      'SELECT to_jsonb(ST_Point(1, 2)), ST_Point(1, 2)::jsonb, ST_AsGeoJSON(ST_Point(1, 2))',
+      'SELECT to_json(p)::jsonb, to_jsonb(p), p::jsonb, ST_AsGeoJSON(p) FROM ST_Point(1, 2, 4326) p',
+      "SELECT ST_AsEWKB('POINT(1 2)')",
+      'CREATE EXTENSION hstore',
+      "CREATE TABLE lists AS SELECT 1 AS id, '{POINT(1 2):SRID=4326;POINT(3 4)}'::geometry[] g, ARRAY['a=>1'::hstore] h",
+      'ALTER TABLE lists ADD PRIMARY KEY (id)',
+      'SELECT g::text, g::geography[]::text, h::text FROM lists',
+      "SELECT typname, typdelim FROM pg_type WHERE typname IN ('geometry', '_geography')",
     ];
     expect((await postgis!.differences(statements, [{ shards: 1 }])).join('\n')).toBe('');
   },

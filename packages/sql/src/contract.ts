@@ -174,6 +174,8 @@ export interface SqlType {
   readonly array?: SqlType;
   /** The extension that has the type in PostgreSQL, which installs it in the schema `public`. */
   readonly extension?: string;
+  /** Separates values of this type in the text of an array. Default: a comma. */
+  readonly delimiter?: string;
   /** For the results of `enumType`. */
   readonly enum?: EnumDefinition;
   /** For the results of `compositeType`. */

@@ -139,6 +139,17 @@ print(pq.read_table("empty.parquet").schema.types[0])`);
       expect(found.split('\n')).toEqual(['5000', 'True', 'decimal128(18, 3)']);
     });
 
+    test('shapes are exported and imported with their SRIDs', async () => {
+      await client.sql(`create table shapes (a geometry, b geometry, c geography);
+        create table shapes_again (like shapes);
+        insert into shapes values ('POINT(1 2)', 'SRID=4326;POINT(3 4)', 'POINT(5 6)')`);
+      await save('shapes.parquet', 'shapes');
+      await load('shapes.parquet', 'shapes_again');
+      expect((await client.sql('table shapes_again')).rows).toEqual(
+        (await client.sql('table shapes')).rows,
+      );
+    });
+
     test('documents get the types that hold all their values', async () => {
       const query =
         'FOR d IN [{ id: 1, x: 1, big: 9007199254740993, mixed: "1" }, { id: 2, x: 0.5, big: 0.5, mixed: { a: [1] } }] RETURN d';

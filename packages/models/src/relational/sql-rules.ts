@@ -289,17 +289,15 @@ export function storedFrom(value: Value, column: ColumnSpec): Value {
 
 /** Checks the nesting of arrays and objects, which the text form of a value would hide. @throws SCHEMA_VIOLATION */
 export function mustHaveShape(type: SqlType, stored: Value): void {
-  if (
-    isArray(stored) &&
-    type.element?.composite === undefined &&
-    type.element !== types.jsonb &&
-    (type === types.vector ? stored : stored.flat(5)).some(
-      (item) => typeof item === 'object' && item !== null,
-    )
-  )
-    throw themisError('SCHEMA_VIOLATION', {
-      message: 'its elements cannot be objects',
-    });
+  if (isArray(stored) && type.element?.composite === undefined && type.element !== types.jsonb) {
+    const holdsObjects =
+      type.element !== undefined && columnStorage(type.element, -1).column.type === 'object';
+    const items = type === types.vector ? stored : stored.flat(5);
+    if (items.some((item) => item !== null && (typeof item === 'object') !== holdsObjects))
+      throw themisError('SCHEMA_VIOLATION', {
+        message: `its elements ${holdsObjects ? 'must' : 'cannot'} be objects`,
+      });
+  }
   if (isArray(stored) && type.element !== types.jsonb && isRagged(stored))
     throw themisError('SCHEMA_VIOLATION', { message: 'it mixes elements and arrays' });
   mustHaveFields(type, stored);

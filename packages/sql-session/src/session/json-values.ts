@@ -18,6 +18,7 @@ import { withoutClock } from '@themisdb/query';
 import { valueBytes } from '@themisdb/expression';
 import {
   columnStorage,
+  findCast,
   formatType,
   innerArray,
   plainDocument,
@@ -64,6 +65,8 @@ function fromJson(type: SqlType, value: Value, context: SqlContext): Value {
     return value.map((item) => fromJson(innerArray(element, item) ? type : element, item, context));
   if (type === types.hstore && isObject(value))
     return type.input(Object.entries(value).map(hstorePair).join(), context);
+  if (type === types.geometry && isObject(value))
+    return findCast(types.jsonb, type, 'explicit')!.convert!(value, context);
   if (type.fields !== undefined && isObject(value))
     return type.fields.map((field) => fromJson(field.type, value[field.name] ?? null, context));
   // As with PostgreSQL's drivers, a string is the text of a value, also of `json`.
@@ -95,6 +98,7 @@ function documentFormOf(
   const { element, fields } = type;
   const unlessNull = (convert: (value: Value) => Value) => (value: Value) =>
     value === null ? null : convert(value);
+  if (type === types.geometry) return (value) => value;
   if (element !== undefined) {
     const convert = documentFormOf(element, typmod, context);
     return unlessNull((value) => mapElements(element, value, convert));

@@ -141,12 +141,13 @@ export function defineShapes(library: Library): void {
     'st_asewkt text': extendedText,
     'st_asewkb bytea': (shape) => bytea.receive(shapeBytes(shape, sridOf(shape))),
   };
-  // As in PostGIS, this overload takes a literal, which would otherwise be ambiguous.
-  library.define<[string]>(
-    'st_asewkt(text) → text',
-    ([text], context) => extendedText(geometry.input(text, context) as Shape),
-    slow,
-  );
+  // These take a literal, which would otherwise be ambiguous.
+  for (const [signature, read] of Object.entries(sridAccessors))
+    library.define<[string]>(
+      signature.replace(' ', '(text) → '),
+      ([text], context) => read(geometry.input(text, context) as Shape),
+      slow,
+    );
   const byType = { geography: { ...accessors, ...sridAccessors }, geometry: sridAccessors };
   for (const [type, readers] of Object.entries(byType))
     for (const [signature, read] of Object.entries(readers))

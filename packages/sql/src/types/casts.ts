@@ -40,7 +40,7 @@ import { zonedTimeOf } from './timetz.ts';
 import { configNamed, textSearchConfigs } from './tsvector.ts';
 import { untyped } from './untyped.ts';
 import { toDocument } from './json-forms.ts';
-import { inWgs84, isSpatial, shapeOfJson, type Shape } from './shapes.ts';
+import { geometryDocument, inWgs84, isSpatial, shapeOfJson, type Shape } from './shapes.ts';
 import { conversion } from './conversions.ts';
 
 type Convert = (value: Value, context: SqlContext) => Value;
@@ -286,7 +286,7 @@ function defineOtherCasts(): void {
   define<string>(t.inet, t.cidr, 'assignment', (value) => cidrText(networkOf(parseAddress(value))));
   define<Shape>(t.geometry, t.geography, 'implicit', inWgs84, false);
   define(t.geography, t.geometry, 'explicit');
-  define<Shape>(t.geometry, t.jsonb, 'explicit', inWgs84, false);
+  define<Shape>(t.geometry, t.jsonb, 'explicit', geometryDocument, false);
   define(t.geography, t.jsonb, 'explicit');
   define(t.jsonb, t.geometry, 'explicit', shapeOfJson);
   define(t.jsonb, t.geography, 'explicit', (value, context) =>
@@ -390,7 +390,7 @@ function fromUntyped(to: SqlType): Rule | undefined {
 function toUntyped(from: SqlType): Rule {
   if (from === t.unknown) return unchanged;
   const convert: Convert = (value, context) =>
-    from === t.timestamptz
+    from === t.timestamptz || from === t.geometry
       ? value
       : storedDocument(toDocument(from === t.vector ? t._float4 : from, value, context));
   return { context: 'assignment', convert, isStable: hasStableText(from), canFail: true };

@@ -42,6 +42,8 @@ function parseArray(text: string, element: SqlType, budget: Budget): List {
   const malformed = (): Error => sqlError('22P02', `malformed array literal: ${quoted(text)}`);
   const [prefix, bounds] = /^\s*(?:((?:\[[-\d:]+\]){1,7})\s*=\s*)?/.exec(text)!;
   if (/\[(?!1:)-?\d+:/.test(prefix)) throw otherLowerBound();
+  const { delimiter = ',' } = element;
+  const specials = `"{}${delimiter}`;
   let at = prefix.length;
   const accept = (token: string): boolean => {
     while (text[at]! <= ' ') at++;
@@ -52,7 +54,7 @@ function parseArray(text: string, element: SqlType, budget: Budget): List {
     const start = at;
     let end = at;
     for (
-      const stops = isQuoted ? '"' : '",{}';
+      const stops = isQuoted ? '"' : specials;
       at < text.length && !stops.includes(text[at]!);
       at++
     )
@@ -73,7 +75,7 @@ function parseArray(text: string, element: SqlType, budget: Budget): List {
       if (inner.length === 0) texts.push(item());
       if (!equalValues((shape ??= inner), inner)) throw malformed();
       length++;
-    } while (accept(','));
+    } while (accept(delimiter));
     if (!accept('}')) throw malformed();
     return [length, ...shape];
   };
@@ -185,7 +187,7 @@ function listKey(items: List, typeAt: (index: number) => SqlType): List {
 
 /** Creates the array type of `element`, and links the two. */
 export function addArrayType(element: SqlType, oid: number): SqlType {
-  const { applyModifier } = element;
+  const { applyModifier, delimiter = ',' } = element;
   const array: SqlType = defineType<List>({
     ...binaryArrayForms(element, 1),
     oid,
@@ -202,8 +204,8 @@ export function addArrayType(element: SqlType, oid: number): SqlType {
           shapeOf(element, items).reduce((units, length) => units * length, itemUnits(element)),
         );
       if (innerArray(element, items[0]))
-        return `{${items.map((item) => array.output(innerArray(element, item)!, budget)).join(',')}}`;
-      return `{${items.map((item) => (item === null ? 'NULL' : elementText(itemOutput(element, item, budget)))).join(',')}}`;
+        return `{${items.map((item) => array.output(innerArray(element, item)!, budget)).join(delimiter)}}`;
+      return `{${items.map((item) => (item === null ? 'NULL' : elementText(itemOutput(element, item, budget)))).join(delimiter)}}`;
     },
     sortKey(items) {
       const [key, shape] = [

@@ -14,6 +14,7 @@ export interface TypeSpec<T extends Value> {
   readonly length?: number;
   readonly element?: SqlType;
   readonly extension?: string;
+  readonly delimiter?: string;
   readonly input: (text: string, context: SqlContext, typmod?: number) => T;
   readonly output: (value: T, context: SqlContext) => string;
   readonly receive: (bytes: Uint8Array) => T;

@@ -8,7 +8,7 @@ import { hstoreJson, type Hstore } from './hstore.ts';
 import { documentText, exactNumber, fromJsonb, objectOf, parseDocument } from './json.ts';
 import { openRecord, types } from './registry.ts';
 import { untyped } from './untyped.ts';
-import { inWgs84, isSpatial, type Shape } from './shapes.ts';
+import { geometryDocument, isSpatial, type Shape } from './shapes.ts';
 
 const integers = new Set([types.int2, types.int4, types.int8]);
 const fractions = new Set([types.float4, types.float8, types.numeric]);
@@ -24,8 +24,8 @@ function stringOf(type: SqlType, value: Value, context: SqlContext): string {
 export function toDocument(type: SqlType, value: Value, context: SqlContext): Value {
   if (value === null || type === types.bool || integers.has(type)) return value;
   if (type === types.record) ({ type, items: value } = openRecord(value));
-  if (type === untyped) return value;
-  if (isSpatial(type)) return inWgs84(value as Shape);
+  if (type === untyped || type === types.geography) return value;
+  if (type === types.geometry) return geometryDocument(value as Shape);
   if (type === types.jsonb || type === types.hstore) return fromJsonb(value);
   if (type === types.json) return parseDocument(value as string, context);
   if (fractions.has(type)) {

@@ -65,9 +65,17 @@ export function withSrid(shape: Shape, srid: number): Shape {
   return objectFrom({ type, coordinates, ...(srid === 0 && { srid }) }) as Shape;
 }
 
-/** A shape as a geography, which is also its standard GeoJSON. */
+/** A shape as a geography. */
 export function inWgs84(shape: Shape): Shape {
   return withSrid(shape, wgs84);
+}
+
+const wgs84Crs = objectFrom({ type: 'name', properties: objectFrom({ name: `EPSG:${wgs84}` }) });
+
+/** A geometry in SQL's JSON. It states its SRID, because the default is 0 in SQL's text input and 4326 in a document. */
+export function geometryDocument(shape: Shape): Value {
+  const { type, coordinates } = shape;
+  return sridOf(shape) === 0 ? shape : objectFrom({ type, crs: wgs84Crs, coordinates });
 }
 
 /** Reads the member `srid`, or the `crs` of older GeoJSON, which has a name such as `EPSG:4326`. */
@@ -257,6 +265,7 @@ function spatialType(name: string, oid: number, normalize: (shape: Shape) => Sha
     name,
     category: 'U',
     extension: 'postgis',
+    delimiter: ':',
     input: (text, context) => normalize(parseShape(text, context)),
     output: (shape, context) =>
       (bytea.receive(send(shapeOfJson(shape, context))) as string).toUpperCase(),

@@ -64,7 +64,8 @@ function typeRow(listed: ListedType, relations?: Relations): SystemRow {
     typcategory: codes[1],
     typispreferred: type?.isPreferred,
     typisdefined: true,
-    typdelim: (element ?? listed).prefix === 'box_' ? ';' : ',',
+    typdelim:
+      (element ?? listed).prefix === 'box_' ? ';' : ((type?.element ?? type)?.delimiter ?? ','),
     typrelid: relationOid,
     typelem: (element ?? type?.element)?.oid ?? rawElements.get(oid),
     typarray: arrayOid,

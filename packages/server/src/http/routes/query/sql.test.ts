@@ -89,6 +89,7 @@ test('each type has one form in SQL, AQL and parameters', async () => {
     'vector(2)': '[0.1,2]',
     hstore: 'a=>b',
     geography: 'POINT(1 2)',
+    'geometry[]': '{POINT(1 2):SRID=4326;POINT(1 2)}',
   });
   const { database } = server.running;
   await database.sql(`create domain price as numeric(5,2); create type sale as (n price, at timestamptz);

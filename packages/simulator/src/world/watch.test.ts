@@ -80,7 +80,7 @@ test('one vote a term: for another, for itself, and over a restart', () => {
   say(3, MessageType.VoteResp, { term: 3, to: 1 });
   say(3, MessageType.VoteResp, { term: 3, to: 1 });
   expect(broken()).toBeUndefined();
-  watch.logOpened(3, new Map(), { term: 3, vote: 1 });
+  watch.logOpened(3, new Map(), { replicaId: 3, term: 3, vote: 1 });
   expect(broken()).toBeUndefined();
   say(3, MessageType.Vote, { term: 3, to: 1 });
   expect(broken()).toBe('one vote a term');
@@ -88,8 +88,14 @@ test('one vote a term: for another, for itself, and over a restart', () => {
 
 test('a vote that was forgotten is found when the log opens', () => {
   say(3, MessageType.VoteResp, { term: 3, to: 1 });
-  watch.logOpened(3, new Map(), { term: 3, vote: 0 });
+  watch.logOpened(3, new Map(), { replicaId: 3, term: 3, vote: 0 });
   expect(broken()).toBe('one vote a term');
+});
+
+test('a new replica on the same node has not voted', () => {
+  say(3, MessageType.VoteResp, { term: 3, to: 1 });
+  watch.logOpened(3, new Map(), { replicaId: 4, term: 3, vote: 0 });
+  expect(broken()).toBeUndefined();
 });
 
 test('log matching: in a log, and in what a leader sends', () => {

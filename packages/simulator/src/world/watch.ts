@@ -29,6 +29,8 @@ interface Seen {
   isLeading: boolean;
   /** The candidate the node voted for in each term, kept over restarts. */
   readonly votes: Map<number, number>;
+  /** The replica id under which it has cast these votes. */
+  voter: number;
   /** The last index of the log as the replica sees it; the last entries may not be written yet. */
   lastIndex: () => number;
 }
@@ -77,6 +79,7 @@ export class Watch {
         commit: 0,
         isLeading: false,
         votes: new Map(),
+        voter: 0,
         lastIndex: () => 0,
       };
       this.#seen.set(id, seen);
@@ -97,9 +100,11 @@ export class Watch {
   logOpened(
     id: number,
     found: ReadonlyMap<number, LoggedEntry>,
-    state: { readonly term: number; readonly vote: number } | undefined,
+    state: { readonly replicaId: number; readonly term: number; readonly vote: number } | undefined,
   ): void {
-    const { ledger, votes } = this.node(id);
+    const { ledger, votes, voter } = this.node(id);
+    // A node can store a new replica id, and stop before it reports that.
+    if (state !== undefined && state.replicaId > voter) votes.clear();
     const voted = state && votes.get(state.term);
     this.#violations.check(
       voted === undefined || voted === state?.vote,
@@ -252,16 +257,17 @@ export class Watch {
         this.#mustBeDurable(from, seen, term);
         return;
       case MessageType.VoteResp:
-        if (!reject) this.#votes(from, seen, term, to);
+        if (!reject) this.#votes(from, seen, message, to);
         return;
       case MessageType.Vote:
         // A candidate's vote for itself must be durable too. Otherwise it could win the same term again
         // after a restart.
-        this.#votes(from, seen, term, message.from);
+        this.#votes(from, seen, message, message.from);
     }
   }
 
-  #votes(id: number, seen: Seen, term: number, candidate: number): void {
+  #votes(id: number, seen: Seen, { from, term }: Message, candidate: number): void {
+    seen.voter = from;
     const before = seen.votes.get(term);
     this.#violations.check(
       before === undefined || before === candidate,

@@ -91,13 +91,15 @@ export async function entriesIn(wal: Wal, group: number): Promise<Map<number, Lo
 export async function hardStateIn(
   wal: Wal,
   shard: number,
-): Promise<{ readonly term: number; readonly vote: number } | undefined> {
+): Promise<
+  { readonly replicaId: number; readonly term: number; readonly vote: number } | undefined
+> {
   let last: Uint8Array | undefined;
   for await (const records of wal.replay(stateGroupOf(shard)))
     last = records.at(-1)?.payload.slice() ?? last;
   if (last === undefined) return undefined;
-  const [, , , term, vote] = varintsOf(last.subarray(1), 5);
-  return { term: term!, vote: vote! };
+  const [, replicaId, , term, vote] = varintsOf(last.subarray(1), 5);
+  return { replicaId: replicaId!, term: term!, vote: vote! };
 }
 
 function varintsOf(bytes: Uint8Array, count: number): number[] {

@@ -166,7 +166,9 @@ export class World {
   async compareStates(): Promise<void> {
     for (const node of this.running())
       for (const [shard, watch] of this.watches.byShard) {
-        const { index, hash } = await stateOf(node.replica!.store.context.engine, shard);
+        // A node can stop while the states before its own are read.
+        if (node.replica === undefined) break;
+        const { index, hash } = await stateOf(node.replica.store.context.engine, shard);
         // Skip nodes that are installing a snapshot, because their partly replaced state corresponds to no
         // log index.
         const isWhole = index > 0 && node.replicas.get(shard)?.status().appliedIndex === index;

@@ -6,6 +6,7 @@ import type { RaftReceiver, RaftTransport } from './contract/contract.ts';
 import { isSnapshotIntact, removeSnapshotFiles } from './snapshots/incoming-snapshot.ts';
 import { finishInstall } from './snapshots/install.ts';
 import { decodeMembership, firstMembership, type Membership } from './log/membership.ts';
+import { discardState } from './snapshots/discard.ts';
 import { OutgoingSnapshots } from './snapshots/outgoing-snapshots.ts';
 import { fetchState } from './snapshots/rebuild.ts';
 import type { LogReader } from './log/log-reader.ts';
@@ -131,15 +132,19 @@ export async function makeReplica(
     snapshot: () => outgoing.snapshot(log.firstIndex()),
   });
   await onLogOpened(log);
-  const { installing } = log.state;
+  const { installing, isDiscarded, replicaId } = log.state;
   // Once an installation has begun the old state is unusable, so a lost snapshot file forces a rebuild.
   const isLost = installing !== undefined && !(await isSnapshotIntact(env.disk, installing.file));
   // A replica that was never added to a group has no state to rebuild.
-  if (isLost || (rebuild && installing === undefined && log.state.replicaId > 0)) {
+  const lacksState = isLost || (rebuild && installing === undefined && replicaId > 0);
+  const installation = { env, log, machine, shard, signal, failsIfFull: options.rebuild };
+  if (lacksState && isDiscarded)
+    await discardState({ ...installation, nextReplica: replicaId + 1 });
+  else if (lacksState) {
     const sources = [...new Set([...sourcesOf(log, membership()), ...(options.peers ?? [])])];
     await fetchState({ env, log, machine, shard, transport, sources, signal });
   }
-  await finishInstall({ env, log, machine, shard, signal, failsIfFull: options.rebuild });
+  await finishInstall(installation);
   await removeSnapshotFiles(env.disk, shard);
   return new RaftReplica({
     env,

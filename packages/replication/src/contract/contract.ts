@@ -162,6 +162,8 @@ export interface Replica {
    */
   forceQuorum(options: {
     readonly lostNodes: readonly number[];
+    /** The running nodes that have deleted their replicas after a removal that this one has missed. These are removed. */
+    readonly emptyNodes?: readonly number[];
     readonly timeoutMs: number;
   }): Promise<void>;
   /**

@@ -63,6 +63,16 @@ async function withFullDisk(
   });
 }
 
+test('the commit index of a membership change is not lowered to an earlier applied index', async () => {
+  const { after } = await withFullDisk(
+    () => false,
+    async (log) => {
+      await Promise.all([log.saveCommitted(9), log.saveCommitted(8)]);
+    },
+  );
+  expect(after.state.changedAt).toBe(9);
+});
+
 test('old state records are kept while a newer one waits for space', async () => {
   const isFull = (index: number): boolean => index > 64;
   const { before, after } = await withFullDisk(isFull, async (log, env) => {

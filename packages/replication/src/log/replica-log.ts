@@ -119,6 +119,7 @@ export class ReplicaLog implements Storage {
       // A log written before replication existed has no state record, and all its entries have term 1.
       term: entries.at(-1)?.term ?? applied.term,
       vote: 0,
+      isDiscarded: false,
       installing: undefined,
       changedAt: 0,
       peers: new Map<number, KnownPeer>(),
@@ -211,6 +212,19 @@ export class ReplicaLog implements Storage {
       const record = this.#stateRecord({ ...this.#state, ...change });
       this.#write([record], (error) => (error === undefined ? resolve() : reject(error as Error)));
     });
+  }
+
+  /** Raises `changedAt` to an index that is known to be committed. */
+  saveCommitted(index: number, change?: Partial<ReplicaState>): Promise<void> {
+    return this.saveState({ ...change, changedAt: Math.max(this.#state.changedAt, index) });
+  }
+
+  /** The lowest index of a snapshot that, together with the log, holds all entries that this replica has acknowledged. */
+  get snapshotIndexMin(): number {
+    const { changedAt, installing } = this.#state;
+    return this.cache.lastIndex > 0
+      ? this.cache.before.index
+      : Math.max(changedAt, installing?.index ?? 0);
   }
 
   /**

@@ -19,12 +19,17 @@ export interface ReplicaState {
   readonly incarnation: number;
   readonly term: number;
   readonly vote: number;
+  /**
+   * Set once the group has removed `replicaId` and its log is deleted. It must then never vote or acknowledge again:
+   * with an empty log it would vote for anyone, also for a member that has missed the removal and later commits.
+   */
+  readonly isDiscarded: boolean;
   /** A snapshot installation in progress, which must be finished first at startup. */
   readonly installing: PendingInstall | undefined;
   /**
    * A log index that is known to be committed, and is at or above the last applied membership change. A power
    * failure can roll the engine back to before that change. This index lets the replica reapply the change at
-   * startup, instead of acting on an obsolete membership.
+   * startup, instead of acting on an obsolete membership. If the WAL has no entries, it is the end of the log.
    */
   readonly changedAt: number;
   /** The replicas this one has heard from, by id. */
@@ -46,10 +51,11 @@ export interface PendingInstall {
 }
 
 const currentFormat = 2;
+const flag = { installing: 1, discarded: 2 } as const;
 
 /**
- * `[format u8][node][replica][incarnation][term][vote][count][replica, node, incarnation]...[0, or 1 and
- * the installation][changed at]`, integers as varints.
+ * `[format u8][node][replica][incarnation][term][vote][count][replica, node, incarnation]...[flags u8]
+ * [the installation, if flagged][changed at]`, integers as varints.
  */
 export function encodeState(state: ReplicaState): Uint8Array {
   const out = new ByteWriter(96);
@@ -58,7 +64,7 @@ export function encodeState(state: ReplicaState): Uint8Array {
   for (const value of [nodeId, replicaId, incarnation, term, vote, peers.size]) out.varint(value);
   for (const [id, peer] of peers)
     for (const value of [id, peer.nodeId, peer.incarnation]) out.varint(value);
-  out.u8(installing === undefined ? 0 : 1);
+  out.u8((installing ? flag.installing : 0) | (state.isDiscarded ? flag.discarded : 0));
   if (installing !== undefined) {
     out.varint(installing.index);
     out.varint(installing.term);
@@ -94,9 +100,11 @@ function readState(reader: ByteReader): ReplicaState {
     const node = reader.varint();
     peers.set(id, { nodeId: node, incarnation: reader.varint() });
   }
-  const installing = reader.u8() === 0 ? undefined : readInstall(reader);
+  const flags = reader.u8();
+  const isDiscarded = (flags & flag.discarded) !== 0;
+  const installing = flags & flag.installing ? readInstall(reader) : undefined;
   const changedAt = reader.varint();
-  return { nodeId, replicaId, incarnation, term, vote, peers, installing, changedAt };
+  return { nodeId, replicaId, incarnation, term, vote, peers, isDiscarded, installing, changedAt };
 }
 
 function readInstall(reader: ByteReader): PendingInstall {

@@ -11,7 +11,7 @@ test('a membership change is skipped if a newer snapshot arrives while its state
     state,
     core: { applyConfChange },
     machine: { applied: { index: 4 }, apply },
-    log: { saveState: () => Promise.resolve() },
+    log: { saveCommitted: () => Promise.resolve() },
   };
   const change: Entry = {
     index: 5,

@@ -35,7 +35,7 @@ export class Applier {
     const change = missing.findLast(isConfChangeEntry);
     if (change === undefined) return this.#apply(missing);
     return this.#context.log
-      .saveState({ changedAt: change.index })
+      .saveCommitted(change.index)
       .then(() => this.#apply(this.#missing(entries)));
   }
 
@@ -63,7 +63,7 @@ export class Applier {
     this.#saveTimer ??= env.timers.after(commitSaveMs, () => {
       this.#saveTimer = undefined;
       if (context.isStopped || log.isGivenUp || log.state.installing !== undefined) return;
-      log.saveState({ changedAt: machine.applied.index }).catch(context.fail);
+      log.saveCommitted(machine.applied.index).catch(context.fail);
     });
   }
 

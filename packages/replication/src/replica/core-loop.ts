@@ -66,6 +66,8 @@ export class CoreLoop implements LoopMember {
   #outbox: Message[] = [];
   #isDraining = false;
   #isPaused = false;
+  /** The index of the last membership change that the core has asked to store or to apply. */
+  #changeIndex = 0;
 
   constructor(context: ReplicaContext, deps: CoreLoopDeps) {
     this.#context = context;
@@ -156,6 +158,7 @@ export class CoreLoop implements LoopMember {
   /** Sends one batch to a replica. */
   send(to: number, given: readonly Message[]): void {
     const notice = this.#notices.take(to);
+    if (this.#withholdsCommit) return;
     const messages = notice === undefined ? given : [notice, ...given];
     const { transport, shard, log, group, state } = this.#context;
     const node = group.nodeOf(to);
@@ -184,6 +187,22 @@ export class CoreLoop implements LoopMember {
   /** Waits for in-flight appends and applies. */
   idle(): Promise<void> {
     return this.#until(() => !this.#hasToPersist && !this.#hasToApply);
+  }
+
+  /**
+   * One of two voters needs the other for every election. The other refuses its vote once it is deleted, or is a learner
+   * with a longer log. So it may learn that a membership change has committed only when a crash can no longer make the
+   * leader forget that.
+   */
+  get #withholdsCommit(): boolean {
+    const { state, group, core } = this.#context;
+    const { voters, votersOutgoing } = group.membership.confState;
+    return (
+      (voters.length === 2 || votersOutgoing.length === 2) &&
+      state.leading !== undefined &&
+      state.commitIndex >= this.#changeIndex &&
+      core.basicStatus().applied < this.#changeIndex
+    );
   }
 
   get #hasToPersist(): boolean {
@@ -227,6 +246,10 @@ export class CoreLoop implements LoopMember {
     if (holdsSnapshot(ready.snapshot))
       state.lastIndex = state.restoredTo = ready.snapshot.metadata.index;
     if (ready.entries.some(isInternal)) this.markUrgent();
+    const change =
+      ready.entries.findLast(isConfChangeEntry) ??
+      ready.committedEntries.findLast(isConfChangeEntry);
+    if (change !== undefined) this.#changeIndex = change.index;
     this.#deps.roles.take(ready);
     for (const message of deferVoteRequests(ready.messages)) this.#route(message);
     if (ready.readStates.length > 0) this.#deps.reads.take(ready.readStates);
@@ -248,7 +271,7 @@ export class CoreLoop implements LoopMember {
   }
 
   #sendAll(): void {
-    while (this.#outbox.length > 0) {
+    while (this.#outbox.length > 0 && !this.#withholdsCommit) {
       const { to } = this.#outbox[0]!;
       let messages = this.#outbox;
       this.#outbox = messages.length === 1 ? [] : messages.filter((message) => message.to !== to);

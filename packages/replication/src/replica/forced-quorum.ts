@@ -19,6 +19,7 @@ import {
   StateType,
   type Message,
 } from '@themisdb/raft';
+import type { Replica } from '../contract/contract.ts';
 import type { ReplicaContext } from './context.ts';
 import { changeRefused } from './errors.ts';
 
@@ -27,7 +28,7 @@ const pollMs = 50;
 /** See `Replica.forceQuorum`. */
 export async function forceQuorum(
   context: ReplicaContext,
-  { lostNodes, timeoutMs }: { readonly lostNodes: readonly number[]; readonly timeoutMs: number },
+  { lostNodes, emptyNodes = [], timeoutMs }: Parameters<Replica['forceQuorum']>[0],
 ): Promise<void> {
   const { env, group, log, shard, nodeId } = context;
   const endMs = env.clock.monotonicMs() + timeoutMs;
@@ -39,7 +40,7 @@ export async function forceQuorum(
     context.mustRun();
     const { voters, votersOutgoing } = group.membership.confState;
     const voting = [...new Set([...voters, ...votersOutgoing])];
-    const lost = voting.filter((id) => lostNodes.includes(group.nodeOf(id)!));
+    const lost = voting.filter((id) => [...lostNodes, ...emptyNodes].includes(group.nodeOf(id)!));
     if (lost.length === 0) return;
     if (!voting.includes(log.state.replicaId) || voters.every((id) => lost.includes(id)))
       throw changeRefused(`shard ${shard} cannot continue on node ${nodeId}, which is not a voter`);
@@ -47,13 +48,17 @@ export async function forceQuorum(
       throw themisError('REQUEST_TIMEOUT', {
         message: `shard ${shard} was not recovered in time; run the command again`,
       });
-    await advance(context, lost);
+    await advance(context, lost, emptyNodes);
     await env.timers.sleep(pollMs);
   }
 }
 
 /** Takes the next step from follower to candidate to leader, and then towards the new membership. */
-async function advance(context: ReplicaContext, lost: readonly number[]): Promise<void> {
+async function advance(
+  context: ReplicaContext,
+  lost: readonly number[],
+  emptyNodes: readonly number[],
+): Promise<void> {
   const { log, group, state } = context;
   const { hardState, softState } = context.core.basicStatus();
   const { term } = hardState;
@@ -81,7 +86,12 @@ async function advance(context: ReplicaContext, lost: readonly number[]): Promis
       const isJoint = group.membership.confState.votersOutgoing.length > 0;
       const changes = isJoint
         ? []
-        : lost.map((nodeId) => ({ type: ConfChangeType.AddLearnerNode, nodeId }));
+        : lost.map((id) => ({
+            type: emptyNodes.includes(group.nodeOf(id)!)
+              ? ConfChangeType.RemoveNode
+              : ConfChangeType.AddLearnerNode,
+            nodeId: id,
+          }));
       context.step(
         (core) => void core.proposeConfChange({ changes, transition: ConfChangeTransition.Auto }),
       );

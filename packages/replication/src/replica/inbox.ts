@@ -47,6 +47,7 @@ export class Inbox {
     const { peers, quiescence, step } = this.#deps;
     if (isStopped) return;
     if (batch.to !== log.state.replicaId) return this.#handleMisaddressed(batch);
+    if (log.state.isDiscarded) return;
     if (!this.#isSameIncarnation(batch) || !peers.accepts(node, batch)) return;
     group.activity.noteMessage(batch.from);
     quiescence.beforeBatch(batch);

@@ -132,6 +132,82 @@ test.each(sampleByEffort([81, 82, 83], 1))(
     }),
 );
 
+/** Node 4 replaces `node`, which deletes its replica, while `stale` is down. Then a write commits. */
+async function missRemoval(
+  group: SimGroup,
+): Promise<{ leader: Replica; stale: number; node: number }> {
+  const leader = await group.leader();
+  const [stale, node] = [1, 2, 3].filter((id) => id !== leader.nodeId) as [number, number];
+  await group.sleep(1000);
+  group.crash(stale);
+  await group.open(4);
+  await leader.changeMembers({ type: 'replace', nodeId: node, by: 4 });
+  await put(leader, 'k0', 100);
+  await group.replica(node).discard({ replicaId: node, nextReplica: leader.status().nextReplica });
+  // These two are a majority of the voters that the stale one knows.
+  group.loses = (from, _, to) => [stale, node].includes(from) !== [stale, node].includes(to);
+  return { leader, stale, node };
+}
+
+test.each(['keeps running', 'restarts', 'loses its engine'])(
+  'a deleted replica that %s does not elect a member that has missed its removal',
+  (event) =>
+    withGroup(85, async (group) => {
+      const { leader, stale, node } = await missRemoval(group);
+      const { term } = (await group.open(stale, [1, 2, 3])).status();
+      if (event !== 'keeps running') {
+        group.crash(node);
+        if (event === 'loses its engine') group.loseEngine(node);
+        await group.open(node, [1, 2, 3], { rebuild: event === 'loses its engine' });
+      }
+      await group.sleep(10_000);
+      expect(group.replica(stale).status().term).toBe(term);
+      expect(group.replica(node).status()).toMatchObject({ appliedIndex: 0, members: [] });
+      group.loses = () => false;
+      await leader.changeMembers({ type: 'add', nodeId: node });
+      await expectEqual(group, [1, 2, 3, 4]);
+      expect(await get(group.replica(stale), 'k0')).toBe(100);
+    }),
+);
+
+test('a forced quorum removes a deleted replica, whose node can then be added again', () =>
+  withGroup(85, async (group) => {
+    const { leader, stale, node } = await missRemoval(group);
+    const survivor = await group.open(stale, [1, 2, 3]);
+    await survivor.forceQuorum({
+      lostNodes: [leader.nodeId, 4],
+      emptyNodes: [node],
+      timeoutMs: 60_000,
+    });
+    await (await group.leader([stale])).changeMembers({ type: 'add', nodeId: node });
+    await expectEqual(group, [stale, node]);
+  }));
+
+test.each(['remove', 'demote'] as const)(
+  'the last voter recovers if it crashes just when the other learns of a change: %s',
+  (type) =>
+    withGroup(86, async (group) => {
+      const leader = await group.leader();
+      const [first, second] = [1, 2, 3].filter((id) => id !== leader.nodeId) as [number, number];
+      await leader.changeMembers({ type: 'remove', nodeId: first });
+      await group.stop(first);
+      const wal = group.member(leader.nodeId).wal!;
+      const append = wal.append.bind(wal);
+      wal.append = (records) => group.sleep(200).then(() => append(records));
+      void leader.changeMembers({ type, nodeId: second }).catch(() => undefined);
+      const other = group.replica(second);
+      // These writes make the other's log longer than the leader's.
+      for (let n = 0; votersOf(other).includes(second); n++) {
+        void put(leader, `w${n}`, n).catch(() => undefined);
+        await group.sleep(20);
+      }
+      group.crash(leader.nodeId);
+      if (type === 'remove') await other.discard(other.status());
+      await group.open(leader.nodeId, [1, 2, 3]);
+      await put(await group.leader([leader.nodeId]), 'k0', 100);
+    }),
+);
+
 test.each([0, 30, 120])(
   'a node that shuts down %i ms into the deletion of a replica completes the deletion first',
   (delayMs) =>

@@ -270,7 +270,7 @@ export class RaftReplica implements Replica {
 
   async releaseLog(options: ReadOptions): Promise<void> {
     const { log, machine, group, shard } = this.#context;
-    const mustBeSettled = (isSettled: boolean): void => {
+    const mustBeSettled = (isSettled = true): void => {
       this.#mustRun();
       if (!isSettled || this.#isRenewing || log.state.installing !== undefined)
         throw themisError('NO_LEADER', {
@@ -280,6 +280,9 @@ export class RaftReplica implements Replica {
     if (!this.status().isMember) return mustBeSettled(group.membership.nodes.size === 0);
     await this.awaitReadable({ type: 'strong' }, options);
     const { index } = machine.applied;
+    mustBeSettled();
+    // The WAL may become empty, and a rebuild must still know where the log has ended.
+    await log.saveCommitted(index);
     await this.store.checkpoint();
     mustBeSettled(index <= Math.min(log.cache.lastIndex, this.store.stats().flushedIndex));
     log.backlog.clear();
@@ -453,7 +456,7 @@ export class RaftReplica implements Replica {
     const { env, log, shard } = this.#context;
     const before = log.state.replicaId;
     await this.#renew(async () => {
-      await log.saveState({ replicaId: id, vote: 0 });
+      await log.saveState({ replicaId: id, vote: 0, isDiscarded: false });
       env.log.write('info', 'the group has a new replica on this node', { shard, id, before });
     });
   }

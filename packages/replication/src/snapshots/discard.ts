@@ -1,26 +1,21 @@
-import type { Env } from '@themisdb/base';
-import type { StateMachine } from '@themisdb/storage';
 import { votersOnly } from '../contract/conf-state.ts';
 import { writeSnapshotFile } from './incoming-snapshot.ts';
 import { finishInstall, retryWhileDiskIsFull } from './install.ts';
 import { encodeMembership } from '../log/membership.ts';
-import type { ReplicaLog } from '../log/replica-log.ts';
 
 /**
  * Deletes the state and log of a replica that its group has removed. The replica is left with an empty
  * membership. If it fell back to the initial membership, several removed replicas could take themselves for
- * the initial voters and elect a leader.
+ * the initial voters and elect a leader. Its id stays retired; see `ReplicaState.isDiscarded`.
  *
  * The deletion installs an empty snapshot, so it resumes at the next start after a crash.
  */
-export async function discardState(deps: {
-  readonly env: Pick<Env, 'disk' | 'log' | 'timers'>;
-  readonly log: ReplicaLog;
-  readonly machine: StateMachine;
-  readonly shard: number;
-  /** The id that the next new replica of the group gets. */
-  readonly nextReplica: number;
-}): Promise<void> {
+export async function discardState(
+  deps: Parameters<typeof finishInstall>[0] & {
+    /** The id that the next new replica of the group gets. */
+    readonly nextReplica: number;
+  },
+): Promise<void> {
   const { env, log, machine, shard, nextReplica } = deps;
   const emptyMembership = {
     confState: votersOnly([]),
@@ -32,6 +27,6 @@ export async function discardState(deps: {
   const file = await retryWhileDiskIsFull(deps, () =>
     writeSnapshotFile(env, shard, { head: { id: 'nothing', ...place }, entries }),
   );
-  await log.saveState({ installing: { ...place, file }, changedAt: 0, vote: 0 });
+  await log.saveState({ installing: { ...place, file }, changedAt: 0, isDiscarded: true });
   await finishInstall(deps);
 }

@@ -46,7 +46,7 @@ export async function finishInstall(deps: {
     'the installed state is at the position that the snapshot names',
   );
   await log.startFrom({ index, term });
-  await log.saveState({ installing: undefined });
+  await log.saveCommitted(index, { installing: undefined });
   await removeSnapshotFiles(env.disk, shard, keep);
   env.log.write('info', 'a snapshot was installed', { shard, index, term });
 }

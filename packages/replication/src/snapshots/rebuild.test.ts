@@ -33,7 +33,7 @@ async function rebuild(
     },
   };
   const log = {
-    cache: { before: { index: 7, term: 1 } },
+    snapshotIndexMin: 7,
     saveState: async (change: Partial<ReplicaState>) => void (installing = change.installing),
   };
   await env.run(() =>

@@ -33,7 +33,7 @@ export async function fetchState(deps: {
       const incoming = new IncomingSnapshot(env, { shard, id: undefined }, deps.machine);
       const { index, term, confState } = await incoming.fetch(transport, from, signal);
       // A node outside the group serves an empty snapshot at index 0.
-      if (index > 0 && index >= log.cache.before.index) {
+      if (index > 0 && index >= log.snapshotIndexMin) {
         await log.saveState({ installing: { index, term, confState, file: incoming.file } });
         return;
       }

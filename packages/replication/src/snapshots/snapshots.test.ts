@@ -21,6 +21,7 @@ async function withStraggler(
     for (let n = 0; n < 10; n++) await put(leader, `k${n}`, n);
     const straggler = leader.nodeId === 1 ? 2 : 1;
     await group.until(() => group.replica(straggler).status().appliedIndex > 5);
+    await group.replica(straggler).store.checkpoint();
     group.crash(straggler);
     for (let n = 0; n < 150; n++) await put(leader, `k${n}`, n + 1);
     await body(group, straggler);
@@ -154,6 +155,23 @@ test('a replica whose engine is lost gets its state from a peer and keeps its lo
     await group.open(straggler, [1, 2, 3], { rebuild: true });
     expect(group.replica(straggler).status().term).toBeGreaterThanOrEqual(term);
     await put(await group.leader(), 'k0', 7);
+    await expectEqual(group, [1, 2, 3]);
+  }));
+
+test('a replica with an empty log is not rebuilt from a peer that lacks what it has acknowledged', () =>
+  withStraggler(51, async (group, straggler) => {
+    const leader = await group.leader();
+    const node = [1, 2, 3].find((id) => id !== straggler && id !== leader.nodeId)!;
+    await group.replica(node).releaseLog(soon);
+    group.cut(leader.nodeId);
+    await group.open(straggler, [1, 2, 3]);
+    group.crash(node);
+    group.loseEngine(node);
+    const opening = group.open(node, [1, 2, 3], { rebuild: true });
+    await group.sleep(10_000);
+    group.heal();
+    await opening;
+    expect(await get(await group.leader(), 'k149')).toBe(150);
     await expectEqual(group, [1, 2, 3]);
   }));
 

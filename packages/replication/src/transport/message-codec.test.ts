@@ -112,6 +112,7 @@ test('a state record survives a round trip', () => {
       vote: 0,
       installing: undefined,
       changedAt: 0,
+      isDiscarded: false,
       peers: new Map(),
     },
     {
@@ -122,6 +123,7 @@ test('a state record survives a round trip', () => {
       vote: 3,
       installing: { index: 9, term: 8, confState, file: 'snapshots/1-ä' },
       changedAt: 77,
+      isDiscarded: true,
       peers: new Map([[11, { nodeId: 1, incarnation: 2 ** 48 - 1 }]]),
     },
   ];

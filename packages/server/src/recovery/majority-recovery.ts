@@ -35,7 +35,7 @@ const order = { lost: z.array(z.int()), proof: z.string() };
 const stepSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('survey') }),
   z.object({ type: z.literal('fence'), ...order }),
-  z.object({ type: z.literal('force'), ...order, shard: z.int() }),
+  z.object({ type: z.literal('force'), ...order, shard: z.int(), empty: z.array(z.int()) }),
 ]);
 type Step = z.infer<typeof stepSchema>;
 
@@ -71,7 +71,10 @@ export class MajorityRecovery {
     await Promise.all(survivors.map(({ node }) => this.#ask(node, { type: 'fence', ...given })));
     const { shards } = await this.#survey(lost);
     await Promise.all(
-      shards.map(({ source, shard }) => this.#ask(source, { type: 'force', ...given, shard })),
+      shards.map(({ source, shard, voters, survivors: left }) => {
+        const empty = voters.filter((id) => !left.includes(id) && !lost.includes(id));
+        return this.#ask(source, { type: 'force', ...given, shard, empty });
+      }),
     );
     return shards;
   }
@@ -92,13 +95,20 @@ export class MajorityRecovery {
       const replica = data.shards.get(step.shard);
       if (replica === undefined || step.lost.some((id) => nodes.isAdmitted(id)))
         throw refused(`node ${nodes.nodeId} is not prepared to recover shard ${step.shard}`);
-      await replica.forceQuorum({ lostNodes: step.lost, timeoutMs: forceMsMax });
+      await replica.forceQuorum({
+        lostNodes: step.lost,
+        emptyNodes: step.empty,
+        timeoutMs: forceMsMax,
+      });
     }
     return {
       node: nodes.nodeId,
       shardCount: data.shardCount,
       connected: nodes.ids.filter((id) => nodes.peerOf(id)?.state === 'up'),
       replicas: [...data.shards.values()].flatMap(describe),
+      emptyShards: [...data.shards].flatMap(([shard, replica]) =>
+        replica.status().members.length === 0 ? shard : [],
+      ),
     };
   }
 

@@ -19,7 +19,7 @@ function survivor(
     ...positions,
     ...more,
   };
-  return { node, shardCount: 1, connected: [], replicas: [replica] };
+  return { node, shardCount: 1, connected: [], replicas: [replica], emptyShards: [] };
 }
 
 test('a shard continues from the log with the highest term, and then the highest index', () => {
@@ -36,6 +36,13 @@ test('a shard that has its majority is left alone', () => {
       [4, 5],
     ),
   ).toEqual([]);
+});
+
+test('a deleted replica does not count towards a majority', () => {
+  const deleted = { ...survivor(3, [0, 0]), replicas: [], emptyShards: [1] };
+  expect(planRecovery([survivor(1, [1, 1]), survivor(2, [1, 1]), deleted], [4, 5])).toMatchObject([
+    { survivors: [1, 2] },
+  ]);
 });
 
 const voters = [1, 4, 5];

@@ -20,6 +20,8 @@ export interface Survivor {
   /** The other nodes to which it is connected. */
   readonly connected: readonly number[];
   readonly replicas: readonly SurvivingReplica[];
+  /** The shards whose replicas on this node hold nothing. A replica that has missed their removal counts them as voters. */
+  readonly emptyShards: readonly number[];
 }
 
 /**
@@ -53,7 +55,9 @@ export function planRecovery(
       throw refused(
         `node ${silent} does not respond and may have newer data; start it, or name it as lost too`,
       );
-    const left = best.voters.filter((id) => !lost.includes(id));
+    const left = best.voters.filter((id) =>
+      survivors.some(({ node, emptyShards }) => node === id && !emptyShards.includes(shard)),
+    );
     if (2 * left.length > best.voters.length) return [];
     const ahead = own.find(({ committed }) => compare(committed, best.last) > 0);
     if (ahead !== undefined)

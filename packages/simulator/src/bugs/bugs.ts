@@ -302,8 +302,8 @@ const groupBugs: readonly PlantedBug[] = [
   {
     ...bug('a snapshot installation is not recorded in the WAL', [
       'replication/src/log/state-record.ts',
-      'out.u8(installing === undefined ? 0 : 1);\n  if (installing !== undefined) {',
-      'out.u8(0);\n  if (installing !== undefined && installing.index < 0) {',
+      'peers, installing } = state;',
+      'peers, installing } = { ...state, installing: undefined };',
     ]),
     fixed: crashedInstalls,
     test: 'replication/src/snapshots/snapshots.test.ts',
@@ -481,6 +481,14 @@ const groupBugs: readonly PlantedBug[] = [
       streamBreakPercent: 0,
     },
     test: 'replication/src/snapshots/snapshots.test.ts',
+  },
+  {
+    ...bug('a replica votes after its log was deleted', [
+      inbox,
+      'if (log.state.isDiscarded) return;',
+      '',
+    ]),
+    test: 'replication/src/replica/members.test.ts',
   },
   {
     ...bug('the entries that follow a snapshot in transit are evicted', [

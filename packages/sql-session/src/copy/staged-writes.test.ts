@@ -5,6 +5,7 @@ import { Prng, utf8Encode } from '@themisdb/base';
 import {
   FeedConsumer,
   openTestDatabase,
+  withDatabase,
   type TestDatabase,
   type TestDatabaseOptions,
 } from '@themisdb/database/testing';
@@ -12,7 +13,7 @@ import { makeMemoryEngine, removeSortFiles, withLayers, type KvEngine } from '@t
 import { verify } from '@themisdb/storage';
 import { rangeOf, regions, space } from '@themisdb/storage/internal';
 import { allOf, longTime } from '@themisdb/storage/testing';
-import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { alwaysStaged, makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { byEffort } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -380,4 +381,21 @@ test.each([
         expect((await files.engine.approximateSize({})) / rows).toBeLessThan(storedMax);
       },
     ),
+);
+
+test.each([1, 3])(
+  'the change feed stays consistent if staged rows are removed and inserted again, on %i shards',
+  (shards) =>
+    withDatabase({ shards, thresholds: alwaysStaged }, async (opened) => {
+      const insert = (n: number): string =>
+        `INSERT INTO t SELECT g, ${n} FROM generate_series(1, ${n}) g`;
+      const sql = new TestConnection(opened.open);
+      const feed = new FeedConsumer();
+      await sql.must('CREATE TABLE t (id int PRIMARY KEY, n int)');
+      await feed.catchUp(opened);
+      for (const first of [insert(6), 'UPDATE t SET n = 0']) {
+        await sql.must(`${first}; DELETE FROM t; ${insert(5)}; DELETE FROM t WHERE id = 1`);
+        await feed.catchUp(opened);
+      }
+    }),
 );

@@ -23,6 +23,12 @@ export interface FoundChange {
   /** The versions to read for `document` and for `previous`. */
   readonly document?: Timestamp | undefined;
   readonly previous?: Timestamp | undefined;
+  /**
+   * For a removal that follows a staged write, the version of their transaction. If the entity exists at that version, it was
+   * inserted again. The earlier write then shows that document, so the removal must name it as its previous one.
+   */
+  readonly reinserted?: Timestamp | undefined;
+  readonly includesPrevious?: boolean | undefined;
   /** Whether the key of a removed entity has to be read from the history. */
   readonly lacksKey?: boolean;
   /** The detail of a `points` record. */
@@ -52,7 +58,7 @@ function parentsOf(
 export function findChange(
   catalog: CatalogView,
   request: Omit<ChangesRequest, 'limit'>,
-  { operation, collectionId, uuid, previousVersion, detail }: ChangeRecord,
+  { operation, collectionId, uuid, previousVersion, followsOwnWrite, detail }: ChangeRecord,
   at: Pick<Change, 'token' | 'timestamp'>,
 ): FoundChange | undefined {
   const entry = catalog.entry(collectionId);
@@ -123,6 +129,8 @@ export function findChange(
     lacksKey,
     document: hasDocument ? at.timestamp : undefined,
     previous: request.includesPrevious === true ? previousVersion : undefined,
+    reinserted: followsOwnWrite === true ? at.timestamp : undefined,
+    includesPrevious: request.includesPrevious,
   };
 }
 
@@ -170,6 +178,7 @@ export async function changesPage(
     const part = found.slice(done, done + count);
     const records = await readVersions(source, snapshot, part, 'document');
     const earlier = await readVersions(source, snapshot, part, 'previous');
+    const reinserted = await readVersions(source, snapshot, part, 'reinserted');
     const keyless = part.filter(
       (each, i) =>
         each.lacksKey === true ||
@@ -183,7 +192,8 @@ export async function changesPage(
       done++;
       if (each.mayBeUndone === true && each.document !== undefined && records[i] === undefined)
         continue;
-      const [keyed, before] = [records[i] ?? others.get(each), earlier[i]];
+      const keyed = records[i] ?? others.get(each);
+      const before = each.includesPrevious === true ? (reinserted[i] ?? earlier[i]) : undefined;
       if (isErased(block) || (each.lacksKey === true && keyed === undefined)) {
         if (each.mayBeUndone === true) continue;
         if (changes.length > 0)
@@ -201,6 +211,7 @@ export async function changesPage(
         ...(keyed && keyOfRecord(collection, keyed)),
         ...(record && { document: record.document() }),
         ...(points && { points }),
+        ...(reinserted[i] && { previousVersion: each.reinserted }),
         ...(before && { previous: before.document() }),
       });
       bytes += (record?.byteLength ?? 0) + (before?.byteLength ?? 0);
@@ -214,7 +225,7 @@ async function readVersions(
   { engine, keys }: DocumentSource,
   snapshot: KvSnapshot,
   found: readonly FoundChange[],
-  side: 'document' | 'previous',
+  side: 'document' | 'previous' | 'reinserted',
 ): Promise<(CommittedRecord | undefined)[]> {
   const wanted = found.flatMap(({ change, collection, [side]: version }, i) => {
     if (version === undefined) return [];

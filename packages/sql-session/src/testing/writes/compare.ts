@@ -137,6 +137,9 @@ function kindOf(ours: string, { step, outcome: theirs }: Entry): Difference['kin
   if (ours === 'ERROR 0A000' || (ours === 'ERROR 55000' && step.text.includes('ON CONFLICT DO')))
     return 'refusal';
   if (!isError(theirs)) return 'error';
+  // The documented code for a conflict with a hidden row.
+  if (ours === 'ERROR 23505' && theirs === 'ERROR 42501' && step.text.includes('DO UPDATE'))
+    return undefined;
   return step.isUnordered === true && errorOfRow.test(ours) && errorOfRow.test(theirs)
     ? undefined
     : 'SQLSTATE';

@@ -168,10 +168,12 @@ export class World {
       for (const [shard, watch] of this.watches.byShard) {
         // A node can stop while the states before its own are read.
         if (node.replica === undefined) break;
+        const applied = (): number | undefined => node.replicas.get(shard)?.status().appliedIndex;
+        const before = applied();
         const { index, hash } = await stateOf(node.replica.store.context.engine, shard);
         // Skip nodes that are installing a snapshot, because their partly replaced state corresponds to no
-        // log index.
-        const isWhole = index > 0 && node.replicas.get(shard)?.status().appliedIndex === index;
+        // log index. An installation can also end while the state is read.
+        const isWhole = index > 0 && before === index && applied() === index;
         if (isWhole) watch.state(node.id, index, hash);
       }
   }

@@ -23,6 +23,8 @@ const reportMs = 1000;
  */
 const retryPollIntervalMs = 200;
 const giveWayMsMax = 60_000;
+/** A step can cover only a few tokens, from which the estimate would be millions of years. */
+const estimatedShareMin = 1e-4;
 
 /**
  * One attempt at a job. The remaining work is derived from the shard map, so any manager can resume the
@@ -59,7 +61,7 @@ export class JobRun {
       bytes: job.bytes + bytes,
       done: job.done + (1 - job.done) * share,
       bytesPerSecond: Math.round((1000 * bytes) / spentMs),
-      leftMs: share === 0 ? undefined : Math.round((spentMs * (1 - share)) / share),
+      leftMs: share < estimatedShareMin ? undefined : Math.round((spentMs * (1 - share)) / share),
       isHeldBack: this.#throttle.isHeldBack,
     };
   }

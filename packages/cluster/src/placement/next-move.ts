@@ -380,7 +380,9 @@ function placeSystemShard(
   if (voting.length === 0) return undefined;
   const leaving = nodes.all.filter(({ id, isLeaving }) => isLeaving && holders.includes(id));
   const emptied = leaving.find(({ id }) => nodes.load(id) === 0);
-  if (emptied !== undefined) return { type: 'remove', nodeId: emptied.id };
+  // This replica deletes itself as soon as it has applied its removal, so nobody must need its vote by then.
+  if (emptied !== undefined)
+    return { type: voters.includes(emptied.id) ? 'demote' : 'remove', nodeId: emptied.id };
   // Demote unreachable or surplus voters early. Draining takes a long time, during which a dead voter
   // would still count towards the size of the quorum.
   const surplus = leaving.find(

@@ -63,14 +63,15 @@ async function withFullDisk(
   });
 }
 
-test('the commit index of a membership change is not lowered to an earlier applied index', async () => {
-  const { after } = await withFullDisk(
-    () => false,
-    async (log) => {
-      await Promise.all([log.saveCommitted(9), log.saveCommitted(8)]);
-    },
-  );
-  expect(after.state.changedAt).toBe(9);
+test('an empty log keeps its highest commit index, and refuses an engine that is behind it', async () => {
+  const env = makeSimEnv(3);
+  await env.run(async () => {
+    const wal = await openWal(env, { directory: 'wal', segmentBytes: 64 * 1024 });
+    const log = await openLog(env, wal, { applied: 9 });
+    await Promise.all([log.saveCommitted(9), log.saveCommitted(8)]);
+    await expect(openLog(env, wal, { applied: 8 })).rejects.toMatchObject({ code: 'LOG_CORRUPT' });
+    expect((await openLog(env, wal, { applied: 9 })).state.changedAt).toBe(9);
+  });
 });
 
 test('old state records are kept while a newer one waits for space', async () => {

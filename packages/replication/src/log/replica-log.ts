@@ -111,6 +111,11 @@ export class ReplicaLog implements Storage {
         message: `the data belongs to node ${found.state.nodeId}; configured is node ${nodeId}`,
       });
     const isWithoutState = options.isRebuilding || found?.state.installing !== undefined;
+    const committed = found?.state.changedAt ?? 0;
+    if (!isWithoutState && entries.length === 0 && applied.index < committed)
+      throw themisError('LOG_CORRUPT', {
+        message: `the engine has applied the log up to index ${applied.index}, but the log was truncated up to ${committed}: they do not belong together`,
+      });
     const cache = isWithoutState ? uncheckedCache(entries) : cacheOf(entries, applied);
     const state = found?.state ?? {
       nodeId,

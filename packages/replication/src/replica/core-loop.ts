@@ -250,7 +250,9 @@ export class CoreLoop implements LoopMember {
       ready.entries.findLast(isConfChangeEntry) ??
       ready.committedEntries.findLast(isConfChangeEntry);
     if (change !== undefined) this.#changeIndex = change.index;
+    const wasWithholding = this.#withholdsCommit;
     this.#deps.roles.take(ready);
+    if (wasWithholding && state.leading === undefined) this.#outbox = [];
     for (const message of deferVoteRequests(ready.messages)) this.#route(message);
     if (ready.readStates.length > 0) this.#deps.reads.take(ready.readStates);
   }

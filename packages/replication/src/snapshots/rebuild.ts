@@ -37,6 +37,13 @@ export async function fetchState(deps: {
         await log.saveState({ installing: { index, term, confState, file: incoming.file } });
         return;
       }
+      if (index > 0)
+        env.log.write('warn', 'the state of a peer is too old for a rebuild', {
+          shard,
+          from,
+          index,
+          needed: log.snapshotIndexMin,
+        });
     } catch (error) {
       if (hasCode(error, 'STORE_FAILED', 'DISK_IO', 'DISK_FULL')) throw error;
       env.log.write('warn', 'could not fetch the state from a peer', {

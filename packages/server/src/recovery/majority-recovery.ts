@@ -95,6 +95,10 @@ export class MajorityRecovery {
       const replica = data.shards.get(step.shard);
       if (replica === undefined || step.lost.some((id) => nodes.isAdmitted(id)))
         throw refused(`node ${nodes.nodeId} is not prepared to recover shard ${step.shard}`);
+      // The operator has signed only the lost nodes.
+      for (const node of step.empty)
+        if (!(await this.#ask(node, { type: 'survey' })).emptyShards.includes(step.shard))
+          throw refused(`node ${node} still has its replica of shard ${step.shard}`);
       await replica.forceQuorum({
         lostNodes: step.lost,
         emptyNodes: step.empty,

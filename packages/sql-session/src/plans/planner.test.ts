@@ -212,6 +212,24 @@ test("AQL's negation of a boolean column implies the predicate of a partial inde
     expect(run.stats).toMatchObject({ scannedFull: 0, scannedIndex: 1 });
   }));
 
+test('a partial index serves LIKE with a parameter only while that is its pattern', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (id int, name text)',
+      "CREATE INDEX ON t (id) WHERE name LIKE '%77'",
+      'INSERT INTO t SELECT i, i FROM generate_series(1, 200) i',
+    );
+    const query = 'SELECT count(*) FROM t WHERE name LIKE $1';
+    for (const [pattern, count] of [
+      ['%77', '2'],
+      ['%7', '20'],
+      [null, '0'],
+      ['%77', '2'],
+    ] as const)
+      expect((await sql.outcome(query, [pattern])).rows).toEqual([[count]]);
+    expect((await measure(query, ['%77'])).rowsRead).toBe(2);
+  }));
+
 test('the rows read include those that shards read ahead', () =>
   withCountingSql(4, async ({ sql, measure }) => {
     await sql.rows(

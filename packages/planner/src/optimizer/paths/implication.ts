@@ -77,7 +77,8 @@ export function implies(
   goal: Expression,
   request: PathRequest,
 ): boolean {
-  if (filters.some((filter) => sameExpression(filter, goal))) return true;
+  if (filters.some((filter) => sameExpression(filter, goal) || isSameCall(filter, goal, request)))
+    return true;
   const [all, any] = [conjuncts(goal), disjuncts(goal)];
   if (all.length > 1) return all.every((part) => implies(filters, part, request));
   if (
@@ -91,6 +92,27 @@ export function implies(
     .some(
       (sides) => sides.length > 1 && sides.every((side) => implies(conjuncts(side), goal, request)),
     );
+}
+
+/** Whether a filter such as `name LIKE $1` is the call `goal`, with parameters in the place of its scalar constants. */
+function isSameCall(filter: Expression, goal: Expression, { context }: PathRequest): boolean {
+  if (filter.type !== 'Call' || goal.type !== 'Call' || filter.routine.key !== goal.routine.key)
+    return false;
+  return filter.arguments.every((given, i) => {
+    const wanted = goal.arguments[i]!;
+    return (
+      sameExpression(given, wanted) ||
+      context.parameters.assume(
+        `${printOf(given)} is ${printOf(wanted)}`,
+        [given, wanted],
+        areIdentical,
+      )
+    );
+  });
+}
+
+function areIdentical([a, b]: readonly Known[]): boolean {
+  return a !== undefined && Object.is(a, b);
 }
 
 function impliesTest(

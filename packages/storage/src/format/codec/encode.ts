@@ -50,9 +50,17 @@ export function encodeMapHeader(writer: ByteWriter, count: number): void {
 const encodedNames = new Map<string, Uint8Array>();
 const encodedNamesMax = 10_000;
 
-function encodeName(writer: ByteWriter, name: string): void {
+/** A document can repeat one long text, and so be far larger than the memory that it takes. */
+function mustHaveRoom(writer: ByteWriter, text: string, limits: StoreLimits): void {
+  const isDocument = valuesLeft !== Infinity;
+  if (isDocument && writer.length - documentStart + text.length > limits.documentBytesMax * 2)
+    refuseSize(limits);
+}
+
+function encodeName(writer: ByteWriter, name: string, limits: StoreLimits): void {
   const known = encodedNames.get(name);
   if (known === undefined) {
+    mustHaveRoom(writer, name, limits);
     const start = writer.length;
     encodeString(writer, name);
     if (encodedNames.size < encodedNamesMax && name.length <= 64)
@@ -74,13 +82,14 @@ export function encodeAttribute(
   value: Value,
   limits: StoreLimits,
 ): void {
-  encodeName(writer, name);
+  encodeName(writer, name, limits);
   write(writer, value, limits, 2);
 }
 
 function write(writer: ByteWriter, value: Value, limits: StoreLimits, depth: number): void {
   switch (typeof value) {
     case 'string':
+      mustHaveRoom(writer, value, limits);
       encodeString(writer, value);
       return;
     case 'number':
@@ -121,7 +130,7 @@ function writeNested(
   const hasHidden = digits !== undefined && !names.includes(digitsAttribute);
   encodeMapHeader(writer, names.length + (hasHidden ? 1 : 0));
   for (const name of names) {
-    encodeName(writer, name);
+    encodeName(writer, name, limits);
     write(writer, (value as ValueObject)[name]!, limits, depth + 1);
   }
   if (!hasHidden) return;

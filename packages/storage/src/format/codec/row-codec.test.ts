@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
-import { makeObject, Prng, type Value } from '@themisdb/base';
+import { ByteWriter, makeObject, Prng, type Value } from '@themisdb/base';
 import type { ColumnSpec } from '@themisdb/catalog';
 import { firstLayout, nextLayout } from '../../catalog/row-layout.ts';
 import { randomValue } from '../../testing/random-value.ts';
 import { BodyArena } from '../../commit/document.ts';
 import { defaultLimits } from '../limits.ts';
+import { beginDocument, encodeField } from './encode.ts';
 import { PathReader, valueOfPath } from './path-reader.ts';
 import { decodeBody } from './row-codec.ts';
 
@@ -108,4 +109,15 @@ test('a vector takes four bytes for each component, unless that would change it'
   expect(encode(vector).length - encode([]).length).toBe(4 * vector.length);
   for (const v of [vector, [0.5, 1 / 3], [1e300], [0.5, null]])
     expect(decodeBody(format, encode(v), 0)['v']).toEqual(v);
+});
+
+test('a document that repeats a long text is refused before all of it is encoded', () => {
+  const limits = { ...defaultLimits, documentBytesMax: 1000 };
+  const texts = Array.from({ length: 100 }, (_, n) => 'x'.repeat(500 + n));
+  for (const value of [texts, Object.fromEntries(texts.map((text) => [text, 1]))]) {
+    const out = new ByteWriter();
+    beginDocument(out, 1, limits);
+    expect(() => encodeField(out, value, limits)).toThrow('is larger than 1000 bytes');
+    expect(out.length).toBeLessThan(2100);
+  }
 });

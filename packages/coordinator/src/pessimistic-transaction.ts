@@ -350,7 +350,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       if (!this.#isReadCommitted && (reason === undefined || reason === 'row changed')) throw error;
       if (migrating !== undefined) {
         migrationLimit ??= new WaitLimit(this.#deps.env, wait.signal, wait.timeoutMs);
-        await migrationLimit.race(this.#awaitMigration(migrating));
+        // A request for a lock must not be abandoned, so it has a limit of its own.
+        await this.#awaitMigration(migrating);
+        await migrationLimit.race(this.#deps.env.timers.sleep(migrationPollMs));
       } else if (reason === undefined) {
         if (++conflicts === conflictsMax) throw error;
         await backOff(this.#deps.env, conflicts, backOffMs);
@@ -666,7 +668,6 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const key = tableKey(new KeySpace(1), id);
     await this.#holder.acquire(1, [{ key, modes: lockModes['key share'] }], this.#rows.wait);
     this.#holder.releaseTo(mark);
-    await this.#deps.env.timers.sleep(migrationPollMs);
   }
 
   #checkAborted(): void {

@@ -74,6 +74,8 @@ interface OnShard {
   /** Undefined until the leader has responded. */
   grant: number | undefined;
   readonly held: Map<KeyText, LockModes>;
+  /** The number of the newest request. The shard answers an older one with `waiting`, at once and forever. */
+  sequence: number;
   /** Settles when the releases that were sent have been served. */
   releasing: Promise<unknown> | undefined;
   /** The sessions for which the running request waits. */
@@ -187,7 +189,7 @@ export class LockHolder {
       this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
     }
     const request = {
-      sequence: ++this.#sequence,
+      sequence: this.#nextSequence(here),
       locks,
       ranges,
       since,
@@ -285,7 +287,7 @@ export class LockHolder {
       }
       // Without locks, it does not matter any more whether the grant is still valid.
       if (here.held.size === 0) here.grant = undefined;
-      const sequence = ++this.#sequence;
+      const sequence = this.#nextSequence(here);
       const send = async (): Promise<unknown> => this.#send(shard, { sequence, releases });
       here.releasing = (here.releasing?.then(send) ?? send()).catch(() => undefined);
     }
@@ -301,11 +303,15 @@ export class LockHolder {
     return (this.isKept = !this.#isClosed);
   }
 
+  #nextSequence(here: OnShard): number {
+    return (here.sequence = ++this.#sequence);
+  }
+
   #on(shard: number): OnShard {
     if (this.#isClosed) throw ended();
     let here = this.#shards.get(shard);
     if (here === undefined) {
-      here = { grant: undefined, held: new Map(), releasing: undefined, blockers: [] };
+      here = { grant: undefined, held: new Map(), sequence: 0, releasing: undefined, blockers: [] };
       this.#shards.set(shard, here);
     }
     this.#heartbeat ??= this.#scheduleHeartbeat();
@@ -329,6 +335,8 @@ export class LockHolder {
         const { status, blockers, waitedMs } = result;
         if (waitedMs > 0) onWait?.(blockers, waitedMs);
         if (status !== 'waiting') return result;
+        if (request.sequence !== here.sequence)
+          throw lockError('55P03', 'the request for a lock was withdrawn');
         if (request.policy === 'nowait' && blockers.length > 0)
           throw lockError('55P03', 'could not obtain a lock without waiting');
         if (this.#isVictim) throw lockError('40P01', 'deadlock detected');
@@ -336,7 +344,10 @@ export class LockHolder {
       }
     } catch (error) {
       // A request with a higher number takes this holder out of the queue.
-      Promise.resolve(this.#send(shard, { sequence: ++this.#sequence })).catch(() => undefined);
+      if (request.sequence === here.sequence)
+        Promise.resolve(this.#send(shard, { sequence: this.#nextSequence(here) })).catch(
+          () => undefined,
+        );
       throw error;
     } finally {
       limit.end();

@@ -64,6 +64,15 @@ test('a failed replica does not stop the others on its node', () =>
     await group.stop(2);
   }));
 
+test('a leader whose disk hangs while it preallocates the log is replaced', () =>
+  withShards(144, async (group) => {
+    const [leader] = await leadAll(group, 3);
+    group.member(3).wal!.reserve = () => group.sleep(60_000);
+    void put(leader!, 'k', 0).catch(() => undefined);
+    await group.sleep(12_000);
+    expect([1, 2]).toContain(group.replica(1).status().leader);
+  }));
+
 test('a stalled node transfers its leaderships one at a time', () =>
   withShards(144, async (group) => {
     const replicas = await leadAll(group, 3);

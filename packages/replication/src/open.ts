@@ -148,7 +148,12 @@ export async function makeReplica(
   await removeSnapshotFiles(env.disk, shard);
   return new RaftReplica({
     env,
-    wal,
+    wal: {
+      reserve(bytes) {
+        const reserving = wal.reserve(bytes);
+        return reserving && logStall.watch(reserving);
+      },
+    },
     shard,
     nodeId,
     store,

@@ -32,7 +32,7 @@ export class LogStall {
     return this.#ticks >= this.#ticksMax;
   }
 
-  /** Counts a write beside the WAL for which the log waits. */
+  /** Counts a write that must precede an append: a run file, or the preallocation of a segment. */
   watch(writing: Promise<void>): Promise<void> {
     this.#otherWrites++;
     return writing.finally(() => {

@@ -13,7 +13,7 @@ import type { NodeLoop } from '../transport/node-loop.ts';
  */
 export class Proposals implements CommandLog {
   readonly #context: ReplicaContext;
-  readonly #wal: Wal;
+  readonly #wal: Pick<Wal, 'reserve'>;
   readonly #retained: RetainedEntries;
   readonly #pending: PendingBytes;
   readonly #node: NodeLoop;
@@ -22,7 +22,7 @@ export class Proposals implements CommandLog {
   constructor(
     context: ReplicaContext,
     deps: {
-      readonly wal: Wal;
+      readonly wal: Pick<Wal, 'reserve'>;
       readonly node: NodeLoop;
       readonly markUrgent: () => void;
       readonly retained: RetainedEntries;

@@ -61,7 +61,7 @@ export interface ReplicaDeps extends Pick<
   ReplicaContext,
   'env' | 'shard' | 'nodeId' | 'timing' | 'transport' | 'machine' | 'log' | 'outgoing'
 > {
-  readonly wal: Wal;
+  readonly wal: Pick<Wal, 'reserve'>;
   readonly store: ShardStore;
   readonly membership: Membership;
   /** Settings of the core, apart from the replica's id and the applied index. */

@@ -243,8 +243,7 @@ print(pq.read_table("empty.parquet").schema.types[0])`);
           const at = prng.below(bytes.length - 8);
           cli.file(`${i}-${file}`, Buffer.from(bytes).fill(prng.below(256), at, at + 8));
           const { code, err } = await load(`${i}-${file}`, 'damaged');
-          if (code !== 0)
-            expect(err).toMatch(/BAD_REQUEST|INVALID_|LIMIT_EXCEEDED|NUMBER_OUT_OF_RANGE/);
+          if (code !== 0) expect(err).toMatch(/BAD_REQUEST|INVALID_|LIMIT_EXCEEDED/);
         }
       },
     );

@@ -76,7 +76,7 @@ function docOf(random: Prng): Doc {
   return { _key: keyOf(random), n: random.below(keyCount), g: random.below(8), text, v, pad };
 }
 
-/** A search in a dropped or truncated index fails with a conflict, and so does the commit of its transaction. */
+/** A search in a dropped index fails with a conflict, and so does the commit of its transaction. */
 const allowConflict = (held: Held) => (error: unknown) => {
   if (held.hasLostIndex !== true || !hasCode(error, 'WRITE_CONFLICT')) throw error;
 };
@@ -286,7 +286,6 @@ const events = {
   },
   async truncate(world) {
     const name = world.random.pick(['docs', 'edges', 'points'] as const);
-    for (const each of world.held) each.hasLostIndex ||= name === 'docs';
     await world.db.collection(name).truncate();
     world[name].clear();
     await reads.scan(world);

@@ -121,7 +121,7 @@ async function replay(
     const sql = new TestConnection(open);
     for (current of entries) {
       const ours = await sql.query(current.step.text, [current.step.input ?? '']);
-      const kind = kindOf(ours, current, sql.lastDetail);
+      const kind = kindOf(ours, current);
       if (kind !== undefined) return report(kind, ours, isError(ours) ? sql.lastMessage : '');
     }
   }).catch((error: Error) =>
@@ -130,18 +130,11 @@ async function replay(
   return difference;
 }
 
-function kindOf(
-  ours: string,
-  { step, outcome: theirs }: Entry,
-  detail: string | undefined,
-): Difference['kind'] | undefined {
+function kindOf(ours: string, { step, outcome: theirs }: Entry): Difference['kind'] | undefined {
   if (ours === theirs) return undefined;
   if (!isError(ours)) return 'silent';
   // ON CONFLICT refuses a deferrable arbiter at once, but PostgreSQL only when a row gets that far.
   if (ours === 'ERROR 0A000' || (ours === 'ERROR 55000' && step.text.includes('ON CONFLICT DO')))
-    return 'refusal';
-  // It also refuses to update a row that a policy hides. Only under a policy does the error lack the key.
-  if (ours === 'ERROR 23505' && detail === undefined && step.text.includes('DO UPDATE'))
     return 'refusal';
   if (!isError(theirs)) return 'error';
   return step.isUnordered === true && errorOfRow.test(ours) && errorOfRow.test(theirs)

@@ -437,8 +437,7 @@ class Generator {
       case 'n':
         return `${this.#value(scope)} % 64`;
       case 's':
-        // The subquery keeps PostgreSQL from rejecting a long constant while it plans, even if no row gets it.
-        return `'s' || ${this.#value(scope)} % ${this.#prng.chance(0.05) ? '64 * (SELECT 30)' : '64'}`;
+        return `'s' || ${this.#value(scope)} % ${this.#prng.chance(0.05) ? '64 * 30' : '64'}`;
     }
   }
 

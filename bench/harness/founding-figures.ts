@@ -8,11 +8,11 @@ const introduction = `# The founding documents' figures
 
 These are the figures of the [founding documents](../../conformance/specification/README.md) that software can meet. All servers and clients shared one
 machine with two cores. **Missed figures are bold.** A figure that such a machine cannot show is *calculated* from measured costs, and has not been tested.
-The [complete results](../../bench/results/README.md) give the date and the commit of each measurement.`;
+The [complete results](README.md) give the date and the commit of each measurement.`;
 
 const growthText = `## One node as it grows
 
-![The costs of a loaded row, a lookup and a restart, and the memory, by the size of the data](../images/growth.svg)
+![The costs of a loaded row, a lookup and a restart, and the memory, by the size of the data](../../docs/images/growth.svg)
 
 The node has a \`memoryBytes\` of 2 GiB. Each step loads 2 GB of rows of 4 kB with \`COPY\`, looks up random rows, and kills the server.
 Times are the server's CPU time, including the merges that run meanwhile. These begin after the fourth step, and about double the cost of a loaded row.
@@ -104,7 +104,7 @@ function requestRows(): Row[] {
       'shard-cost',
       'get',
       (us) => us < 100,
-      ' for a whole read',
+      ' for a whole read; the hash was not measured alone',
     ),
     measured(
       '100 management operations a second',
@@ -228,17 +228,17 @@ function operationRows(): Row[] {
 const countedRows: readonly Row[] = [
   [
     'Requests of 10 MB, and 100 connections to a shard',
-    '[By default](../reference/configuration.md) 16 MiB, and 10,000 to a node',
+    '[By default](../../docs/reference/configuration.md) 16 MiB, and 10,000 to a node',
     'npx themisdb start --help',
   ],
   [
     'A signed request is at most 60 s old',
-    '[Enforced](../reference/signed-requests.md)',
+    '[Enforced](../../docs/reference/signed-requests.md)',
     'npm run test:system -- signed-requests',
   ],
   [
     'The whole API is documented',
-    'The [reference](../reference/http.md) is generated from the routes',
+    'The [reference](../../docs/reference/http.md) is generated from the routes',
     'npm test -- openapi',
   ],
   [

@@ -15,7 +15,7 @@ interface Topic {
 
 /** The README compares these with PostgreSQL. */
 const headlines: readonly Case[] = [
-  ['Read a document from Node.js', 'point-read', 'one request each'],
+  ['Concurrent reads from Node.js', 'point-read', 'one request each'],
   ['Analytics (TPC-H), cached', 'tpch', 'geometric mean'],
   ['SQL lookup (pgbench)', 'pgbench', 'lookup, prepared'],
   ['SQL transaction (TPC-C)', 'tpcc', 'rate'],
@@ -89,6 +89,7 @@ const topics: readonly Topic[] = [
       ['Ten nearest vectors of one topic', 'vector-search', 'one topic, 6 %'],
       ['Vector index of four times its cache', 'large-vector-index', 'ten nearest'],
       ['Vertices within three hops', 'traversal', '3 hops'],
+      ['Three hops in AQL', 'traversal', '3 hops, AQL', 'PostgreSQL'],
       ['Weighted shortest path', 'traversal', 'weighted path'],
       ['Weekly averages of all series', 'series-queries', 'weekly averages by tag'],
       ['Last point of each series', 'series-queries', 'last point of each series'],
@@ -132,6 +133,7 @@ const topics: readonly Topic[] = [
       ['Split a shard', 'split', 'rate'],
       ['Merge two shards', 'merge', 'rate'],
       ['Throughput lost during a split', 'split', 'throughput lost'],
+      ['Uncertainty of that loss', 'split', 'noise, two standard errors'],
       ['Back up a table', 'backup', 'full backup, table'],
       ['Restore a table', 'backup', 'restore, table'],
       ['Reads on a secured server', 'security-cost', 'reads, one request each'],

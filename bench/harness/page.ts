@@ -37,7 +37,7 @@ export function generatedFiles(): Record<string, string> {
     'README.md': withHeadlines(readFileSync(benchPath('../README.md'), 'utf8')),
     'docs/performance.md': overviewPage(),
     'docs/images/performance.svg': overviewPlot(),
-    'docs/internals/founding-figures.md': foundingFiguresPage(),
+    'bench/results/founding-figures.md': foundingFiguresPage(),
     'docs/images/growth.svg': plotLines(growthSeries(), 'GB'),
   };
 }

@@ -92,6 +92,11 @@ export const published: readonly Section[] = [
         'geometric mean, AQL': { ratio: 2 },
         'first runs, AQL': {},
       },
+      'test-suite': {
+        'first query, empty': {},
+        'first query, from an image': {},
+        '200 tests, each on a copy': {},
+      },
       'sql-and-aql': { 'by key': { ratio: 0.91 }, join: { ratio: 0.91 } },
     },
   },

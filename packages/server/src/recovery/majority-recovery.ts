@@ -110,6 +110,9 @@ export class MajorityRecovery {
       shardCount: data.shardCount,
       connected: nodes.ids.filter((id) => nodes.peerOf(id)?.state === 'up'),
       replicas: [...data.shards.values()].flatMap(describe),
+      replicaIds: Object.fromEntries(
+        [...data.shards].map(([shard, replica]) => [shard, replica.status().replicaId]),
+      ),
       emptyShards: [...data.shards].flatMap(([shard, replica]) =>
         replica.status().members.length === 0 ? shard : [],
       ),
@@ -215,12 +218,13 @@ export class MajorityRecovery {
 }
 
 function describe(replica: Replica): SurvivingReplica[] {
-  const { shard, nodeId: node, members, isMember, role } = replica.status();
+  const { shard, nodeId: node, members, isMember, role, nextReplica } = replica.status();
   if (!isMember || role === 'failed') return [];
   return [
     {
       shard,
       node,
+      nextReplica,
       ...replica.logPositions(),
       voters: members.filter(({ isVoter }) => isVoter).map(({ nodeId }) => nodeId),
       members: members.map(({ nodeId }) => nodeId),

@@ -15,11 +15,19 @@ function survivor(
     node,
     voters: five,
     members: five,
+    nextReplica: 6,
     lastWriteMs: 0,
     ...positions,
     ...more,
   };
-  return { node, shardCount: 1, connected: [], replicas: [replica], emptyShards: [] };
+  return {
+    node,
+    shardCount: 1,
+    connected: [],
+    replicas: [replica],
+    emptyShards: [],
+    replicaIds: { 1: node },
+  };
 }
 
 test('a shard continues from the log with the highest term, and then the highest index', () => {
@@ -57,6 +65,14 @@ test.each<[Survivor[], number[], string]>([
     ],
     [3, 4, 5],
     'node 2 has writes',
+  ],
+  [
+    [
+      survivor(1, [1, 5], { voters: [1, 2, 3] }),
+      { ...survivor(2, [1, 9], { voters: [1, 3, 4] }), replicaIds: { 1: 6 } },
+    ],
+    [3, 4, 5],
+    'node 2 was added',
   ],
 ])('an unsafe recovery is refused (%#)', (survivors, lost, why) => {
   expect(() => planRecovery(survivors, lost)).toThrow(why);

@@ -9,6 +9,8 @@ export interface SurvivingReplica extends LogPositions {
   /** The nodes of the voters and of all members, according to this replica. */
   readonly voters: readonly number[];
   readonly members: readonly number[];
+  /** All replicas that it knows have lower ids. */
+  readonly nextReplica: number;
   /** The time of the newest write that the replica has applied. */
   readonly lastWriteMs: number;
 }
@@ -22,6 +24,8 @@ export interface Survivor {
   readonly replicas: readonly SurvivingReplica[];
   /** The shards whose replicas on this node hold nothing. A replica that has missed their removal counts them as voters. */
   readonly emptyShards: readonly number[];
+  /** By shard. A node that is added again gets a new id, and cannot vote under the old one. */
+  readonly replicaIds: Readonly<Record<number, number>>;
 }
 
 /**
@@ -58,7 +62,14 @@ export function planRecovery(
     const left = best.voters.filter((id) =>
       survivors.some(({ node, emptyShards }) => node === id && !emptyShards.includes(shard)),
     );
-    if (2 * left.length > best.voters.length) return [];
+    const readded = survivors.filter(
+      ({ node, replicaIds }) => left.includes(node) && (replicaIds[shard] ?? 0) >= best.nextReplica,
+    );
+    if (2 * (left.length - readded.length) > best.voters.length) return [];
+    if (readded.length > 0)
+      throw refused(
+        `node ${readded[0]!.node} was added to ${shardName(shard)} again and cannot vote; export the data that you need from it, stop it, and name it as lost too`,
+      );
     const ahead = own.find(({ committed }) => compare(committed, best.last) > 0);
     if (ahead !== undefined)
       throw refused(

@@ -273,7 +273,8 @@ describe('with PostgreSQL', needs('PostgreSQL', postgres !== undefined), () => {
       /FUNCTION total.*"author".*VIEW lent.*"author"/s,
     );
     await sql(ours, 'CREATE ROLE author');
-    await migrate('--finish');
+    await sql(theirs, 'CREATE SCHEMA AUTHORIZATION absent');
+    expect(await migrate('--finish')).toContain('you will own their objects:\n  absent\n');
     expect(await sql(ours, 'SELECT total()')).toBe('1');
     expect(await sql(ours, 'SET ROLE guest', 'TABLE lent')).toBe('1');
     for (const text of ['SELECT total()', 'CREATE TEMP TABLE t (n int)'])

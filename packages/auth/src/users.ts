@@ -172,9 +172,10 @@ export class Users {
     return this.#changeFor(caller, async (change) => {
       const user = mustUser(change, name);
       mustKnowRoles(change, grants);
+      const passwordEndsMs = user.sql?.hasValidUntil === true ? user.passwordEndsMs : undefined;
       const next = {
         ...user,
-        ...(hash === undefined ? {} : { ...hash, passwordEndsMs: undefined }),
+        ...(hash === undefined ? {} : { ...hash, passwordEndsMs }),
         grants: grants ?? user.grants,
       };
       await change.put(next);

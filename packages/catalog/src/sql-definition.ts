@@ -50,6 +50,8 @@ interface SqlProperties {
   readonly graphs?: readonly SqlGraph[] | undefined;
   /** Set by DISABLE TRIGGER ALL: writes to this table neither check foreign keys nor run their actions. */
   readonly skipsForeignKeys?: boolean | undefined;
+  /** Set while REFRESH replaces the rows of a materialized view. It is never committed. */
+  readonly isRefreshing?: boolean | undefined;
   readonly tuning?: SqlTuning | undefined;
   /** For a temporary table: the action at the end of each transaction. */
   readonly onCommit?: 'drop' | 'delete rows' | undefined;

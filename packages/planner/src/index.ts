@@ -156,6 +156,7 @@ export {
   isOutput,
   isPolymorphic,
   routinesIn,
+  namesakeWarning,
   signatureType,
 } from './sql/routines/routine-overloads.ts';
 export {
@@ -165,13 +166,13 @@ export {
   typeDefinedBy,
   typeEntryNamed,
 } from './sql/user-types.ts';
-export { identityFunction } from './sql/expressions/bind-call.ts';
+export { identityFunction, sequenceStateFunction } from './sql/expressions/bind-call.ts';
 export { defaultText, nextvalText } from './sql/writes/write-target.ts';
 export * as sqlTree from './sql/tree.ts';
 export type { Expression } from './plan/expression.ts';
 
 export type { Resolutions } from './sql/resolutions.ts';
-export { castName } from './sql/stored/explicit-text.ts';
+export { castName, literalCastName } from './sql/stored/explicit-text.ts';
 export {
   identifiedColumns,
   printStored,

@@ -30,7 +30,13 @@ export { innerArray, shapeOf } from './dimensions.ts';
 export * as calendar from './types/calendar.ts';
 export * as decimals from './types/decimal.ts';
 export { numericLimits } from './types/numeric.ts';
-export { castRoutine, commonType, findCast, listedCasts } from './types/casts.ts';
+export {
+  castRoutine,
+  commonType,
+  findCast,
+  listedCasts,
+  readsWithModifier,
+} from './types/casts.ts';
 export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';

@@ -141,6 +141,10 @@ export class PasswordMethod implements AuthMethod {
     this.#options.onLogin({ user: name, address, succeeded: found !== undefined && !hasExpired });
     if (found === undefined) throw unauthenticated('the user name or the password is wrong');
     if (!hasExpired) return { type: 'user', name, passwordId: passwordIdOf(found) };
+    if (this.#state.snapshot.user(name)?.sql?.hasValidUntil === true)
+      throw unauthenticated(
+        `this password has expired; an administrator can extend it with: ALTER ROLE ${name} VALID UNTIL …`,
+      );
     throw unauthenticated(
       `this first password has expired; an administrator can set a new one with: themisdb user password ${name}`,
     );

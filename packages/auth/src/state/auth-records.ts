@@ -13,7 +13,7 @@ export interface UserRecord {
   readonly password?: string;
   /** The SCRAM verifier of the same password. Users from before it existed get one at their next login over HTTP. */
   readonly scram?: string;
-  /** The expiry time of a generated password. Chosen passwords do not expire. */
+  /** The expiry time of a generated password, or the time of VALID UNTIL. */
   readonly passwordEndsMs?: number | undefined;
   readonly grants: readonly Grant[];
   /** The attributes that SQL has set. */

@@ -97,6 +97,7 @@ export class Migration {
         `these tables already exist in ThemisDB; drop them, or give another database with --to:${listed(existing)}`,
       );
     await this.#warnOfCollation();
+    await this.#warnOfOwners();
     const dumped = await dumpSchema(flags.from);
     const entries = await withAccess(dumped, source);
     say(`Checking ${dumped.length} objects.`);
@@ -146,6 +147,21 @@ export class Migration {
     if (!/^(C|POSIX|C\.utf-?8)$/i.test(locale))
       say(
         `Warning: in ThemisDB, the database has the collation "C" instead of "${locale}"; declare other collations on its columns.`,
+      );
+  }
+
+  async #warnOfOwners(): Promise<void> {
+    const { source, target, say } = this.#deps;
+    const known = await valuesOf(target, 'SELECT rolname FROM pg_roles');
+    const owners = await valuesOf(
+      source,
+      `SELECT DISTINCT rolname FROM pg_shdepend JOIN pg_roles r ON r.oid = refobjid JOIN pg_database d ON d.oid = dbid
+      WHERE datname = current_database() AND deptype = 'o' AND NOT rolsuper ORDER BY 1`,
+    );
+    const unknown = owners.filter((name) => !known.includes(name));
+    if (unknown.length > 0)
+      say(
+        `Warning: these roles do not exist in ThemisDB, so you will own their objects:${listed(unknown)}`,
       );
   }
 

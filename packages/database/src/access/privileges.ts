@@ -342,8 +342,27 @@ export class Privileges {
     if (definerIn !== undefined && principal.name === databaseOwner)
       return builtInRoles.owner.permissions.includes(request.permission);
     return (
-      this.rolesOf(principal).some((name) => this.#rights({ type: 'user', name }, request)) ||
-      this.#ownsPublicSchema(principal, request)
+      this.rolesOf(principal).some(
+        (name) =>
+          this.#rights({ type: 'user', name }, request) &&
+          (!this.#isOtherSuperuser(name, principal) || this.#hasCreated(name, request)),
+      ) || this.#ownsPublicSchema(principal, request)
+    );
+  }
+
+  /** SUPERUSER is not inherited: the members of such a role have its rights only on its own objects. */
+  #isOtherSuperuser(role: string, principal: Principal): boolean {
+    return (
+      principal.type === 'user' &&
+      role !== principal.name &&
+      this.directory.roles().get(role)?.isSuperuser === true
+    );
+  }
+
+  #hasCreated(role: string, { namespace, collection }: AccessRequest): boolean {
+    return (
+      collection !== undefined &&
+      this.#catalog().find(namespace, collection)?.access?.creator === role
     );
   }
 
@@ -382,9 +401,12 @@ export class Privileges {
     return this.directory.isWithinLimits(loginOf(principal), request);
   }
 
-  /** Whether a principal owns an object of a namespace, or has received a privilege on one. */
+  /** Whether a principal owns an object of a namespace, has received a privilege on one, or is a member of a superuser. */
   #holdsAny(principal: Principal, namespace: string): boolean {
-    return this.rolesOf(principal).some((role) => this.#catalog().has(namespace, byHolder, role));
+    return this.rolesOf(principal).some(
+      (role) =>
+        this.#catalog().has(namespace, byHolder, role) || this.#isOtherSuperuser(role, principal),
+    );
   }
 
   /** The roles under which a principal can hold privileges in a namespace. It includes PUBLIC, or is empty. */
@@ -587,7 +609,7 @@ export class Privileges {
     if (table.access?.hasRowSecurity !== true) {
       // A permission on the namespace must not lead around the policies of a partitioned table.
       const parent = parentOf(table, this.#catalog());
-      return parent && !this.granted(principal, table).includes('r')
+      return parent && !this.#reachesByGrant(principal, table)
         ? this.filtered(principal, parent)
         : undefined;
     }
@@ -600,6 +622,19 @@ export class Privileges {
         collection: table.name,
       });
     return isExempt ? undefined : table;
+  }
+
+  /** Whether a principal was granted SELECT on a table, or owes all its access to other grants on it. */
+  #reachesByGrant(principal: Principal, table: CollectionInfo): boolean {
+    const { namespace, name: collection } = table;
+    const held = this.granted(principal, table);
+    if (held.includes('r')) return true;
+    return (
+      (held !== '' || this.#columnGrants(principal, table).length > 0) &&
+      !(['entity:read', 'entity:write', 'changes:read'] as const).some((permission) =>
+        this.hasRight(principal, { permission, namespace, collection }),
+      )
+    );
   }
 
   /**

@@ -20,6 +20,8 @@ export interface SqlRole {
   /** Whether CREATE ROLE has created it. */
   readonly isFromSql: boolean;
   readonly passwordEndsMs?: number | undefined;
+  /** Whether VALID UNTIL has set `passwordEndsMs`, which then applies to later passwords too. */
+  readonly hasValidUntil?: boolean;
   /** Only within a change: the new password, or null to remove it. */
   readonly password?: string | null | undefined;
 }

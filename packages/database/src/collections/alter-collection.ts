@@ -44,12 +44,19 @@ export class Alteration {
   readonly #old: CollectionInfo;
   readonly #plan: ChangePlan;
   readonly #origin: WriteOrigin;
+  /** The generated columns of SQL keep their values, which can stem from other settings or an earlier function. */
+  readonly #keptGenerated: ReadonlySet<string>;
 
   /** @throws UNKNOWN_COLUMN, INVALID_FIELD, COLLECTION_IN_USE */
   constructor(session: Session, old: CollectionInfo, change: CollectionChange) {
     this.#session = session;
     this.#old = old;
     this.#plan = planChange(old, change);
+    this.#keptGenerated = new Set(
+      old.columns
+        ?.filter(({ generated, sql }) => generated !== undefined && sql?.expression !== undefined)
+        .flatMap(({ name }) => this.#plan.kept.get(name) ?? []),
+    );
     this.#origin = change.sql?.origin ?? { writer: session.caller };
     // SQL makes this check itself, because it can cascade.
     if (change.sql === undefined)
@@ -165,7 +172,10 @@ export class Alteration {
   #columnRules(target: CollectionInfo): CollectionRules | undefined {
     const sql = target.sql && { ...target.sql, checks: this.#unprovenChecks() };
     const compile = rowExpressionCompiler(this.#session.database.env);
-    return target.columns && compileRules(columnRules({ ...target, sql }, target.columns, compile));
+    const columns = target.columns?.map((column) =>
+      this.#keptGenerated.has(column.name) ? { ...column, generated: undefined } : column,
+    );
+    return columns && compileRules(columnRules({ ...target, sql }, columns, compile));
   }
 
   /** Visits all entities in batches. The caller's deadline cancels the change. */
@@ -256,7 +266,7 @@ export class Alteration {
       const { name, generated } = column;
       if (Object.hasOwn(row, name))
         row[name] =
-          generated !== undefined
+          generated !== undefined && !this.#keptGenerated.has(name)
             ? null
             : column.sql
               ? row[name]!

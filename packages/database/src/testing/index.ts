@@ -1,3 +1,4 @@
 export * from './test-database.ts';
 export { FeedConsumer } from './model/feed-consumer.ts';
 export { memoryStateStore } from './jobs.ts';
+export { rolesInMemory } from './test-users.ts';

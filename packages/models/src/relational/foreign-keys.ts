@@ -529,7 +529,8 @@ function violation(key: ForeignKey, why: string): Error {
 
 /** The violation of a foreign key that SQL has declared, by the row at one of its ends. */
 function namedViolation(key: ForeignKey, end: End, row: ValueObject): Error {
-  const [from, to, constraint] = [sqlNameOf(key.from), sqlNameOf(key.to), key.spec.name!];
+  const table = end === 'from' ? key.from : key.root;
+  const [from, to, constraint] = [sqlNameOf(table), sqlNameOf(key.to), key.spec.name!];
   const columns = columnsAt(key, end);
   const shown = `Key (${columns.map(columnOfAttribute).join(', ')})=(${shownValues(key[end], columns, row)})`;
   const [message, detail] =
@@ -545,5 +546,5 @@ function namedViolation(key: ForeignKey, end: End, row: ValueObject): Error {
           `${shown} is still referenced from table "${from}".`,
         ];
   const facts = { sqlstate: '23503', constraint, detail, references: key.spec.references };
-  return sqlViolation('FOREIGN_KEY_VIOLATION', key.from, message, facts);
+  return sqlViolation('FOREIGN_KEY_VIOLATION', table, message, facts);
 }

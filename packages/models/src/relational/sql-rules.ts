@@ -277,7 +277,8 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
  * @throws A ThemisError with a SQLSTATE if the text is not a value of the column's type.
  */
 export function storedFromText(text: string, column: ColumnSpec): Value {
-  return storedFrom(sqlColumnType(column).type.input(text, utcContext), column);
+  const { type, typmod } = sqlColumnType(column);
+  return storedFrom(type.input(text, utcContext, typmod), column);
 }
 
 /** Fits a value of a column's type to its modifier, as an assignment does, and returns its stored form. */

@@ -263,6 +263,8 @@ export class BindContext {
     const found = this.findCollection(name);
     if (found?.sql?.view?.isUnpopulated === true)
       throw this.notImplemented(span, `Reading the materialized view ${name} before its REFRESH`);
+    if (found?.sql?.isRefreshing === true)
+      throw this.notImplemented(span, `Reading the materialized view ${name} during its REFRESH`);
     try {
       if (found !== undefined) return mustHoldEntities(found);
     } catch (error) {

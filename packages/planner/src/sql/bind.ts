@@ -346,6 +346,11 @@ export function compileRowExpression(
   context.isRowExpression = true;
   const isBound = use.kind === 'check constraint' && use.isBound === true;
   context.followsFormats = use.kind !== 'index expression' && !isBound;
+  if (use.kind === 'column generation expression')
+    context.onWriterFormats = () =>
+      schema.context.warn?.(
+        `the generated column "${use.column.name}" converts a value to text, so any update of a row can change it if writers differ in bytea_output or extra_float_digits; use encode(), or cast to numeric first`,
+      );
   const read = new Set<string>();
   const isDefault = use.kind === 'DEFAULT expression';
   const columns = mentionedColumns([node, 'predicate' in use && use.predicate], table.columns).map(

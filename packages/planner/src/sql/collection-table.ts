@@ -19,6 +19,7 @@ import {
   columnStorage,
   documentStorage,
   resolveFunction,
+  resolveOperator,
   sqlError,
   types,
   untyped,
@@ -40,6 +41,7 @@ import type { SqlSchema } from './context.ts';
 import type { Column, Table } from './scope.ts';
 import type { ModifiedType, StoredName } from './tree.ts';
 import {
+  aqlCall,
   constant,
   dependence,
   form,
@@ -236,12 +238,15 @@ export function tableOver(
       name: 'ctid',
       isHidden: true,
       get() {
-        const own = { tableOid: schema.oidOf(collection), key: member(row, '_key') };
+        const key = member(row, '_key');
+        const concatenation = resolveOperator('||', types.text, types.text);
+        const version = immutableCall(concatenation, [member(row, '_rev'), key]);
+        const own = { tableOid: schema.oidOf(collection), key, version };
         return {
           ...rowIdCall(
             'row_ctid',
             own.tableOid,
-            typed(own.key, types.text, [], { isNullable: false }),
+            typed(version, types.text, [], { isNullable: false }),
             schema,
           ),
           row: own,
@@ -296,11 +301,23 @@ function rowIdCall(name: string, tableOid: number, value: Typed, { functions }: 
   });
 }
 
-/** The `_key` of the row of a table that has a `ctid`. */
-export function keyOfRow(ctid: Typed, tableOid: number, schema: SqlSchema): Typed {
-  return ctid.row?.tableOid === tableOid
-    ? typed(ctid.row.key, types.text, [], { isNullable: ctid.isNullable })
-    : rowIdCall('row_key', tableOid, ctid, schema);
+/** The version of the row of a table that has a `ctid`. */
+export function versionOfRow(ctid: Typed, tableOid: number, schema: SqlSchema): Typed {
+  const { row, isNullable } = ctid;
+  return row?.tableOid === tableOid
+    ? typed(row.version, types.text, [], { isNullable, rowKey: row.key })
+    : rowIdCall('row_version', tableOid, ctid, schema);
+}
+
+const revisionLength = 16;
+
+export function keyInVersion(version: Expression): Expression {
+  return aqlCall('SUBSTRING', version, literal(revisionLength));
+}
+
+/** A value with which the `ctid` of a table is compared by order. */
+export function boundOfRows(bound: Typed, tableOid: number, schema: SqlSchema): Typed {
+  return bound.row === undefined ? rowIdCall('row_bound', tableOid, bound, schema) : bound;
 }
 
 export type RelationName = Pick<pg.RangeVar, 'catalogname' | 'schemaname' | 'relname' | 'location'>;

@@ -305,6 +305,8 @@ export class BindContext {
    * for one setting of these, and the keys of an index always have the default formats.
    */
   followsFormats: boolean;
+  /** Called for each part of a row expression that follows the formats of its writer. */
+  onWriterFormats: (() => void) | undefined;
   /** In the body of a `Program`: the argument that holds the clock. */
   programClock: Expression | undefined;
   /** In the body of a `Program`: the context of its call, against whose limits the body counts. */

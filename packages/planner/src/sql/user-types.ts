@@ -84,7 +84,7 @@ export function typeDefinedBy(entry: CollectionInfo): ModifiedType {
       schema: sqlSchemaOf(entry),
       name: sqlNameOf(entry),
       isNotNull: column.notNull,
-      default: defaultOfColumn(column),
+      default: column.sql!.expression,
       collation: column.sql!.collation,
       checks,
       base: domainOf(column),

@@ -2,7 +2,7 @@
 
 import { characterPattern, indexOfText } from '@themisdb/base';
 import { sqlTree } from '@themisdb/planner';
-import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, tryParseBoolean, unsupported, type pg } from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
 
 export interface CopyFormat {
@@ -28,7 +28,8 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
   const format = options.get('format') ?? 'text';
   for (const [name, value] of options) {
     const isUnsupported =
-      (name === 'header' && value === 'match') || (name === 'encoding' && !/^utf-?8$/i.test(value));
+      (name === 'header' && /^match$/i.test(value)) ||
+      (name === 'encoding' && !/^utf-?8$/i.test(value));
     if (isUnsupported)
       throw unsupported(
         `COPY with ${name} ${value}`.trim(),
@@ -40,6 +41,8 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
       )
     )
       throw sqlError('42601', `option "${name}" not recognized`);
+    if (name === 'header' && tryParseBoolean(value) === undefined)
+      throw sqlError('42601', 'header requires a Boolean value or "match"');
     if (format === 'binary' && /^(delimiter|null)$/.test(name))
       throw sqlError('42601', `cannot specify ${name.toUpperCase()} in BINARY mode`);
     if (format === 'binary' && name === 'header' && isOn(value))
@@ -62,6 +65,10 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
     indexOfText(nullText, delimiter) >= 0
   )
     throw sqlError('22023', `COPY delimiter cannot be "${delimiter}"`);
+  if (/[\n\r]/.test(nullText))
+    throw sqlError('22023', 'COPY null representation cannot use newline or carriage return');
+  if (isCsv && indexOfText(nullText, quote) >= 0)
+    throw sqlError('0A000', 'CSV quote character must not appear in the NULL specification');
   return {
     isCsv,
     isBinary: format === 'binary',

@@ -175,7 +175,9 @@ export class CopyFrom {
       const text = fields[i]!;
       try {
         const value =
-          text === null ? null : this.#storing(column)(column.type.input(text, context));
+          text === null
+            ? null
+            : this.#storing(column)(column.type.input(text, context, column.typmod));
         if (column.rest !== undefined) rest = value;
         else if (column.isProperty !== true) own[column.attribute] = value;
         else if (value !== null) properties[column.attribute] = value;
@@ -277,14 +279,16 @@ export class CopyFrom {
 
   #textColumn(column: TableColumn): TextColumn {
     const { format, context } = this.#deps;
-    const { name, type } = column;
+    const { name, type, typmod } = column;
     const [form, limit = 0] = usualForm(column);
     const store = this.#storing(column);
     const parse: TextColumn['parse'] = (bytes, start, end) => {
       const text = format.isBinary ? undefined : decodeText(bytes, start, end);
       try {
         return store(
-          text === undefined ? type.receive(bytes.slice(start, end)) : type.input(text, context),
+          text === undefined
+            ? type.receive(bytes.slice(start, end))
+            : type.input(text, context, typmod),
         );
       } catch (error) {
         throw this.#at(error, placeOf(this.#line, name, text));

@@ -110,3 +110,34 @@ test.each(['', 'n int GENERATED ALWAYS AS (7) STORED'])(
       expect(await sql.query('SELECT count(*) FROM t')).toBe('3');
     }),
 );
+
+test('COPY refuses line ends and options that it could misread', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE t (a text)');
+    for (const [options, input, outcome] of [
+      ['CSV HEADER', 'heading\rfirst\rsecond\r', 'ERROR 0A000'],
+      ['', 'a\nb\rc\n', 'ERROR 22P04'],
+      ['', 'a\\.\n', 'ERROR 22P04'],
+      ["(HEADER 'MATCH')", 'a\n', 'ERROR 0A000'],
+      ["(HEADER 'maybe')", 'a\n', 'ERROR 42601'],
+      ['(FORMAT csv, FORMAT text)', 'a\n', 'ERROR 42601'],
+      ["(NULL E'\\n')", 'a\n', 'ERROR 22023'],
+      [`(FORMAT csv, NULL '""')`, 'a\n', 'ERROR 0A000'],
+      ['CSV', 'first\r\n"a\rb"\r\n', 'COPY 2'],
+    ] as const)
+      expect(await sql.query(`COPY t FROM STDIN ${options}`, [input])).toBe(outcome);
+  }));
+
+test.each(['', trigger('BEFORE INSERT ON t FOR EACH ROW', 'NULL')])(
+  'COPY reads an interval in the units of its column (%#)',
+  (setup) =>
+    withDatabase({}, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must(
+        `CREATE TABLE t (a interval year, b interval minute to second, c interval hour[]); ${setup}`,
+      );
+      expect(await sql.query('COPY t FROM STDIN', ['5\t1:30\t{2}\n'])).toBe('COPY 1');
+      expect(await sql.must('TABLE t')).toBe('5 years|00:01:30|{02:00:00}');
+    }),
+);

@@ -75,7 +75,10 @@ export async function copy(
     throw unsupported('COPY with a file or program of the server', "Use psql's \\copy.");
   if (whereClause !== undefined)
     throw unsupported('WHERE in COPY FROM', 'Filter the rows in the client.');
-  const plain = copyFormatOf(optionsOf(statement.options));
+  const options = optionsOf(statement.options);
+  if (options.size < (statement.options?.length ?? 0))
+    throw sqlError('42601', 'conflicting or redundant options');
+  const plain = copyFormatOf(options);
   const formatFor: FormatFor = (columns) => withForcedColumns(plain, statement, columns);
   if (query !== undefined)
     return copyTo(

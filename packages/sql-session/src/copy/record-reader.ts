@@ -1,5 +1,5 @@
 import { ByteWriter, utf8Encode } from '@themisdb/base';
-import { sqlError } from '@themisdb/sql';
+import { sqlError, unsupported } from '@themisdb/sql';
 import { escapes, type CopyFormat } from './copy-format.ts';
 
 /** Some rows of the input. They are valid until the reader's next call. */
@@ -74,16 +74,15 @@ export abstract class RecordReader {
 
 const [lineFeed, carriageReturn, backslash, period] = [0x0a, 0x0d, 0x5c, 0x2e];
 
-/** Skips bytes other than `a`, `b` and a line feed, four at a time. It stops before the last byte. */
+/** Skips bytes other than `a`, `b` and those up to a carriage return, four at a time. It stops before the last byte. */
 function skipPlain(view: DataView, start: number, end: number, a: number, b: number): number {
   let at = start;
   for (; at + 4 < end; at += 4) {
     const word = view.getInt32(at, true);
     const x = word ^ (a * 0x01010101);
     const y = word ^ (b * 0x01010101);
-    const z = word ^ 0x0a0a0a0a;
-    // The lowest bit marks the first zero byte ("Bit Twiddling Hacks").
-    const found = ((x - 0x01010101) | (y - 0x01010101) | (z - 0x01010101)) & ~word & 0x80808080;
+    // The lowest bit marks the first byte that is less than what is subtracted from it ("Bit Twiddling Hacks").
+    const found = ((x - 0x01010101) | (y - 0x01010101) | (word - 0x0e0e0e0e)) & ~word & 0x80808080;
     if (found !== 0) return at + ((31 - Math.clz32(found & ~(found - 1))) >> 3);
   }
   return at;
@@ -160,7 +159,8 @@ export class TextReader extends RecordReader {
         bounds[to++] = field;
         bounds[to++] = at;
         field = at + 1;
-      }
+      } else if (byte === carriageReturn && at + 1 < length && bytes[at + 1] !== lineFeed)
+        throw this.#strayReturn();
     }
     if (at >= length && !this.hasEnded) return first;
     for (let i = this.start; i <= specialEnd && i < length - 1; i++)
@@ -176,6 +176,14 @@ export class TextReader extends RecordReader {
     this.#hasSpecial = specialEnd >= 0;
     this.start = Math.min(length, at + 1);
     return to;
+  }
+
+  /** PostgreSQL takes a carriage return in the first line for the end of all lines. */
+  #strayReturn(): Error {
+    const hint = `End each line with a line feed, and write a carriage return in a value ${this.#format.isCsv ? 'inside quotes' : 'as \\r'}.`;
+    return this.line === 1
+      ? unsupported('a line of COPY that ends with only a carriage return', hint)
+      : sqlError('22P04', 'literal carriage return found in data', { hint });
   }
 
   /** Returns the length of the input if the quote is still open there. */
@@ -231,6 +239,7 @@ function unescape(bytes: Uint8Array, start: number, end: number): number {
       continue;
     }
     const letter = String.fromCharCode(bytes[++at]!);
+    if (letter === '.') throw sqlError('22P04', 'end-of-copy marker is not alone on its line');
     const isHex = letter === 'x';
     const code =
       isHex || (letter >= '0' && letter <= '7')

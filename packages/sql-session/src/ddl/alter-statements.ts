@@ -105,7 +105,9 @@ function alterColumn(
   const actions: string[] = [];
   if (preset !== undefined || change.defaultExpression === null) actions.push('DROP DEFAULT');
   if (change.generated === null) actions.push('DROP EXPRESSION IF EXISTS');
-  if (isRetyped)
+  const isGenerated = old.generated !== undefined && change.generated !== null;
+  if (isRetyped && isGenerated) actions.push(`TYPE ${target}`);
+  else if (isRetyped)
     actions.push(
       `TYPE ${target} USING ${type === types.jsonb ? `to_jsonb(${columnName(name)})` : `${columnName(name)}::${target}`}`,
     );

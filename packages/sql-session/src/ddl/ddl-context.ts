@@ -12,6 +12,7 @@ import {
   collectionNameOf,
   collectionNamesOf,
   isTemporary,
+  namespaceOfDatabase,
   sqlKindOf,
   sqlNameOf,
   sqlSchemaOf,
@@ -364,8 +365,16 @@ export class Ddl {
     return name;
   }
 
+  /** Checks the first of the three parts of a name. @throws 0A000 */
+  mustBeOwnDatabase(name: string | undefined): void {
+    if (name !== undefined && namespaceOfDatabase(name) !== this.session.namespace)
+      throw sqlError('0A000', `cross-database references are not implemented: "${name}"`);
+  }
+
   /** Determines the schema of a new object. */
-  place({ schemaname, relname, relpersistence, location }: pg.RangeVar): QualifiedName {
+  place(name: pg.RangeVar): QualifiedName {
+    const { catalogname, schemaname, relname, relpersistence, location } = name;
+    this.mustBeOwnDatabase(catalogname);
     const written = schemaname ?? (relpersistence === 't' ? 'pg_temp' : this.names.path.listed[0]);
     if (written === undefined)
       throw sqlError('3F000', 'no schema has been selected to create in', { location });

@@ -129,7 +129,7 @@ async function empty(order: readonly CollectionInfo[], restarts: boolean, ddl: D
         order.every(({ name }) => name !== owner.name),
       );
       if (other === undefined)
-        await ddl.scope.sequences.restart(
+        ddl.scope.sequences.restart(
           await ddl.redefine(sequence, {}),
           BigInt(sequence.sql!.sequence!.start),
         );

@@ -8,6 +8,7 @@ import {
   storesRows,
   type CollectionInfo,
 } from '@themisdb/catalog';
+import { namesakeWarning } from '@themisdb/planner';
 import { sqlTokens } from '@themisdb/sql';
 import { unlessInvalid } from '../system-catalog/names/bound-text.ts';
 import type { Ddl } from './ddl-context.ts';
@@ -27,9 +28,13 @@ export async function recompile(entry: CollectionInfo, ddl: Ddl): Promise<void> 
   await change.commit(false);
 }
 
-function identifiersIn(body: string): Set<string> {
+function identifiersIn(body: string, which: 'all' | 'unqualified' = 'all'): Set<string> {
   const names = new Set<string>();
+  let previous = '';
   for (const { kind, text } of sqlTokens(body)) {
+    const isSkipped = which === 'unqualified' && previous === '.';
+    previous = text;
+    if (isSkipped) continue;
     if (kind === 'word') names.add(text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase()));
     if (kind === 'quoted') names.add(text.slice(text.indexOf('"') + 1, -1).replaceAll('""', '"'));
   }
@@ -89,6 +94,21 @@ export function warnOfGeneratedValues(routine: CollectionInfo, ddl: Ddl): void {
   }
 }
 
+/** A new name in another schema leaves compiled bodies as they are, while PostgreSQL would let some writers find it. */
+function warnOfNamesake(object: CollectionInfo, ddl: Ddl): void {
+  const kind = sqlKindOf(object);
+  if (kind !== 'function' && kind !== 'type') return;
+  const { session, scope } = ddl;
+  const catalog = session.visibleCatalog(session.schema.catalog());
+  const name = object.sql!.routine?.name ?? sqlNameOf(object);
+  for (const user of catalog.lookup(session.namespace, byIdentifierInBody, name)) {
+    if (tablesContaining([user], ddl).size === 0) continue;
+    if (!identifiersIn(user.sql!.routine!.body, 'unqualified').has(name)) continue;
+    const warning = namesakeWarning(kind, name, user, catalog);
+    if (warning !== undefined) return scope.context.warn?.(warning);
+  }
+}
+
 /** Call this after the definitions of objects have changed. */
 export async function recompileUsers(objects: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
   for (const oid of tablesContaining(objects, ddl))
@@ -103,6 +123,7 @@ export async function recompileBodiesNaming(
   objects: readonly CollectionInfo[],
   ddl: Ddl,
 ): Promise<void> {
+  for (const object of objects) warnOfNamesake(object, ddl);
   const bodies = objects.flatMap((each) => bodiesNaming(each, ddl));
   for (const oid of tablesContaining(bodies, ddl)) {
     const table = ddl.lookup(byOid, oid)[0]!;

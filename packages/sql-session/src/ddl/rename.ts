@@ -21,6 +21,7 @@ import { targetIndex } from './tables/alter.ts';
 import { anyRelation, objectNameOf, objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { ownedSequences, ownersOf, withSequenceRenamed, renameInCopies } from './dependencies.ts';
 import { moveType, targetType } from './types/enum-statements.ts';
+import { inheritedNames, onlyRefused } from './tables/partition-draft.ts';
 import { renameInPartitions } from './tables/partitions.ts';
 import { moveRoutine } from './routines/routine-statements.ts';
 import { TableChange } from './tables/table-change.ts';
@@ -144,8 +145,15 @@ export async function rename(
     : targetObject(renameType!, object!, ddl);
   if (old === undefined) return;
   if (!isPart) return move(old, { ...qualifiedNameOf(old), name: to }, ddl);
-  if (renameType !== 'OBJECT_COLUMN') return renameConstraint(old, subname!, to, ddl);
   const catalog = ddl.session.schema.catalog();
+  const isColumn = renameType === 'OBJECT_COLUMN';
+  // Partitions share the names of columns and checks with their parent.
+  const isShared = isColumn || old.sql?.checks?.some(({ name }) => name === subname) === true;
+  if (isShared && relation!.inh !== true && partitionTree(old, catalog).length > 1)
+    throw onlyRefused();
+  if (!isColumn && inheritedNames(old, ddl).checks.includes(subname))
+    throw sqlError('42P16', `cannot rename inherited constraint "${subname}"`);
+  if (!isColumn) return renameConstraint(old, subname!, to, ddl);
   if (parentOf(old, catalog) !== undefined)
     throw sqlError('42P16', `cannot rename inherited column "${subname}"`);
   for (const table of partitionTree(old, catalog)) await renameColumn(table, subname!, to, ddl);

@@ -167,7 +167,8 @@ export abstract class ExpressionPrinter {
     const { context } = this.context.schema;
     const label = `::${this.context.typeName(type, typmod)}`;
     if (given === undefined) return `NULL${label}`;
-    const text = type.output(type.input(given, context, typmod), context);
+    // The binder reads the literal of an array without its modifier.
+    const text = type.output(type.input(given, context, type.element ? -1 : typmod), context);
     if (type === types.bool) return String(text === 't');
     if (
       (type === types.int4 && /^\d/.test(text)) ||

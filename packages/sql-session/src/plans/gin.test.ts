@@ -99,5 +99,25 @@ test('a ctid finds its row by the key until the transaction ends', () =>
     const ctids = await sql.rows('SELECT ctid FROM t WHERE n = 7');
     expect((await measure('UPDATE t SET n = 0 WHERE ctid = $1', ctids)).rowsRead).toBe(1);
     expect(await sql.rows('COMMIT', 'SELECT sum(n) FROM t')).toEqual(['203']);
-    expect(await sql.rows(`SELECT n FROM t WHERE ctid = '${ctids[0]}'`)).toEqual([]);
+    for (const condition of ['= #', '<> #', 'IN (#, #)', 'NOT IN (SELECT #)', "< '(10,0)'"]) {
+      const text = `DELETE FROM t WHERE ctid ${condition.replaceAll('#', `'${ctids[0]}'::tid`)}`;
+      await expect(sql.rows(text)).rejects.toThrow('0A000');
+    }
   }));
+
+test.each([
+  'WHERE ctid IN (SELECT ctid FROM batch)',
+  'WHERE ctid = ANY (ARRAY(SELECT ctid FROM batch))',
+  'USING batch WHERE t.ctid = batch.ctid',
+])('DELETE %s looks up its rows', (clauses) =>
+  withCountingSql(3, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE t (n int PRIMARY KEY)',
+      'INSERT INTO t SELECT generate_series(1, 400)',
+      'ANALYZE t',
+    );
+    const batch = 'WITH batch AS MATERIALIZED (SELECT ctid FROM t WHERE n IN (7, 8))';
+    expect((await measure(`${batch} DELETE FROM t ${clauses}`, [])).rowsRead).toBeLessThan(10);
+    expect(await sql.rows('SELECT count(*) FROM t')).toEqual(['398']);
+  }),
+);

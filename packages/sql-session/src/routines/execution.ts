@@ -511,9 +511,9 @@ export class Execution {
         '2D000',
         `cannot ${kind === 'commit' ? kind : 'roll back'} while a subtransaction is active`,
       );
-    const isolation = session.setting('transaction_isolation');
+    const modes = isChained ? session.parameters.transactionModes() : [];
     yield* awaited(session[kind]());
-    if (isChained) session.changeSetting('transaction_isolation', isolation, true);
+    for (const [name, value] of modes) session.changeSetting(name, value, true);
     yield* awaited(session.executor.beginNextTransaction());
     this.#adopt(session.block.transaction!);
   }

@@ -19,7 +19,8 @@ export class Frame implements Slots {
   readonly variables: readonly Variable[];
   readonly collations: (CollationRef | undefined)[] = [];
   readonly execution: Execution;
-  readonly #isRecord: boolean[] = [];
+  /** The fields of each assigned `record`, with the modifiers and domains that an anonymous row type lacks. */
+  readonly #recordFields: (readonly RecordField[] | undefined)[] = [];
   readonly #bytes: number[] = [];
 
   constructor(variables: readonly Variable[], given: Slots, execution: Execution) {
@@ -50,7 +51,7 @@ export class Frame implements Slots {
         this.execution.context.catalog.collationNames,
       );
     this.types[slot] = type;
-    this.#isRecord[slot] = false;
+    this.#recordFields[slot] = undefined;
     this.values[slot] = cursor === undefined ? null : name;
     if (initial !== undefined) yield* this.compute({ slot }, initial);
     else if (type.domain !== undefined)
@@ -63,7 +64,8 @@ export class Frame implements Slots {
     if (type === types.record) throw sqlError('55000', `record "${record}" is not assigned yet`);
     const position = type.fields?.findIndex((field) => field.name === name) ?? -1;
     if (position < 0) throw sqlError('42703', `record "${record}" has no field "${name}"`);
-    const { type: own, typmod = -1, domain } = type.fields![position]!;
+    const fields = this.#recordFields[slot] ?? type.fields!;
+    const { type: own, typmod = -1, domain } = fields[position]!;
     return { type: own, typmod, domain, position };
   }
 
@@ -72,7 +74,7 @@ export class Frame implements Slots {
     const type = this.types[slot]!;
     if (field !== undefined && (type.domain === undefined || part === undefined))
       return this.#field(slot, field);
-    return part !== undefined || type.type === types.record || this.#isRecord[slot] === true
+    return part !== undefined || type.type === types.record || this.#recordFields[slot]
       ? undefined
       : type;
   }
@@ -84,7 +86,7 @@ export class Frame implements Slots {
     else this.#put(target, datum.value);
   }
 
-  *assign(target: Target, datum: Datum): Task<void> {
+  *assign(target: Target, datum: Datum, columns?: readonly RecordField[]): Task<void> {
     const { slot, part } = target;
     const type = this.typeOf(target);
     if (type !== undefined) return this.#put(target, yield* this.execution.convert(datum, type));
@@ -92,7 +94,7 @@ export class Frame implements Slots {
       return this.#store(slot, yield* this.execution.withPart(target, datum, this));
     if (datum.type.fields === undefined && datum.value !== null)
       throw sqlError('42804', 'cannot assign non-composite value to a record variable');
-    this.#isRecord[slot] = true;
+    this.#recordFields[slot] = columns ?? datum.type.fields;
     this.define(
       slot,
       datum.type.fields === undefined ? { value: null, type: types.record } : datum,
@@ -112,10 +114,11 @@ export class Frame implements Slots {
       first.part === undefined &&
       (type === undefined || type.fields !== undefined);
     if (isWhole)
-      return yield* this.assign(first, {
-        value: row ?? columns.map(() => null),
-        type: rowTypeWith(columns),
-      });
+      return yield* this.assign(
+        first,
+        { value: row ?? columns.map(() => null), type: rowTypeWith(columns) },
+        columns,
+      );
     for (const [i, target] of targets.entries())
       yield* this.assign(target, opened(row?.[i] ?? null, columns[i]?.type ?? types.text));
   }

@@ -46,8 +46,8 @@ export async function runShipped(
 
   let draws = new Draws();
   const pack = (rows: readonly SqlRow[], reusable: readonly DrawnValue[] = []): Uint8Array => {
-    const { byOid, last = null } = session.sequences.drawn;
-    return packValues([rows, [...byOid], last, reusable]);
+    const { byOid, lastOid = null } = session.sequences.drawn;
+    return packValues([rows, [...byOid], lastOid, reusable]);
   };
   const attempt = async (transaction?: Transaction): Promise<ShippedResult> => {
     draws = new Draws(drawn);

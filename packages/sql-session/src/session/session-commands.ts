@@ -7,7 +7,7 @@ import {
   thenReturn,
   type Value,
 } from '@themisdb/base';
-import { sqlTree } from '@themisdb/planner';
+import { hasDomain, sqlTree } from '@themisdb/planner';
 import {
   findCast,
   sqlError,
@@ -107,8 +107,11 @@ function set(
   else if (kind === 'VAR_SET_MULTI') {
     if (name === 'TRANSACTION') warnOutsideBlock(target, 'SET TRANSACTION');
     setModes(target, args, name === 'TRANSACTION' ? '' : 'default_');
-  } else if (kind !== 'VAR_SET_CURRENT')
-    target.changeSetting(name, assignedText({ kind: kind!, name, args }), isLocal);
+  } else if (kind === 'VAR_SET_CURRENT') {
+    const value = target.parameters.get(name);
+    if (value === undefined) throw unknownSetting(name);
+    target.changeSetting(name, value, isLocal);
+  } else target.changeSetting(name, assignedText({ kind: kind!, name, args }), isLocal);
   return kind!.startsWith('VAR_RESET') ? 'RESET' : 'SET';
 }
 
@@ -182,11 +185,7 @@ function endTransaction(
   const { block, parameters } = target;
   if (isChained) mustBeInBlock(target, `${wanted} AND CHAIN`);
   if (!block.isExplicit) target.notice('WARNING', '25P01', 'there is no transaction in progress');
-  const modes = isChained
-    ? ['transaction_isolation', 'transaction_read_only', 'transaction_deferrable'].map(
-        (name) => [name, parameters.get(name)] as const,
-      )
-    : [];
+  const modes = isChained ? parameters.transactionModes() : [];
   const outcome = block.state === 'failed' ? 'ROLLBACK' : wanted;
   return andThen(outcome === 'COMMIT' ? target.commit() : target.rollback(), () => {
     if (isChained) block.makeExplicit();
@@ -265,6 +264,15 @@ function rowsOf(
     },
     close: () => close?.(),
   };
+}
+
+function parameterType({ catalog }: CommandTarget, name: pg.TypeName): SqlType {
+  const declared = sqlTree.resolveTypeName(name, catalog);
+  if (!hasDomain(declared)) return declared.type;
+  throw unsupported(
+    'a domain in the parameter types of PREPARE',
+    'Leave the types out, and cast the parameter in the statement, as in $1::my_domain.',
+  );
 }
 
 /** The arguments of EXECUTE are evaluated as the columns of a SELECT. */
@@ -476,9 +484,7 @@ function commandOf(
         await target.prepareParsed(
           source,
           { ...parsed, tree: query! },
-          sqlTree
-            .nodesAs(argtypes, 'TypeName')
-            .map((each) => sqlTree.resolveTypeName(each, target.catalog).type),
+          sqlTree.nodesAs(argtypes, 'TypeName').map((each) => parameterType(target, each)),
         ),
       );
       return 'PREPARE';

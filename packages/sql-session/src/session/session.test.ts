@@ -347,3 +347,11 @@ test('a session that runs out of memory loses its held cursors', () =>
       '0',
     ]);
   }));
+
+test('PREPARE refuses a domain as a parameter type, and checks a cast to it', () =>
+  withAccounts({}, async ({ a }) => {
+    await a.must('CREATE DOMAIN positive AS int CHECK (VALUE > 0)');
+    expect(await a.query('PREPARE p (positive) AS SELECT $1')).toBe('ERROR 0A000');
+    await a.must('PREPARE p AS SELECT $1::positive');
+    expect(await a.query('EXECUTE p (-1)')).toMatch(/^ERROR 23514/);
+  }));

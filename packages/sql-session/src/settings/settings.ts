@@ -123,6 +123,11 @@ export class SqlSettings {
     return fallback === undefined ? settingDefinitions.get(key)?.initial : this.get(fallback);
   }
 
+  /** The settings that AND CHAIN passes on to the next transaction. */
+  transactionModes(): [name: string, value: string][] {
+    return [...transactionDefaults.keys()].map((name) => [name, this.get(name)!]);
+  }
+
   /** Undefined if all formats are the defaults. */
   get formats(): OutputFormats | undefined {
     if (this.#formats?.[0] !== this.values) {

@@ -46,7 +46,7 @@ export interface ShippedResult<Bytes = Uint8Array> {
   /** Missing if the statement has failed or was declined. */
   readonly commandTag?: string;
   readonly error?: Error | undefined;
-  /** The rows, the results of `currval` and `lastval`, and the draws of a declined statement, from `packValues`. */
+  /** The rows, the results of `currval`, the sequence of `lastval`, and the draws of a declined statement, from `packValues`. */
   readonly values: Bytes;
 }
 
@@ -159,16 +159,16 @@ export async function startNearData(
   };
   if (result === undefined) return await startAgain(drawn);
   const { commandTag, error } = result;
-  const [rows, current, last, drawnThere] = unpackValues(result.values) as [
+  const [rows, current, lastOid, drawnThere] = unpackValues(result.values) as [
     SqlRow[],
     [number, Numeric][],
-    Numeric | null,
+    number | null,
     DrawnValue[],
   ];
   if (commandTag === undefined && error === undefined)
     return await startAgain(drawnThere.length > 0 ? drawnThere : drawn);
   for (const [oid, value] of current) sequences.drawn.byOid.set(oid, value);
-  if (last !== null) sequences.drawn.last = last;
+  if (lastOid !== null) sequences.drawn.lastOid = lastOid;
   if (error !== undefined) throw error;
   portal.start({ ...fixedRows(commandTag!, rows), isFinal: isWrite });
 }

@@ -52,6 +52,7 @@ import {
   type StatementContext,
 } from '../system-catalog/names/binding-schema.ts';
 import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
+import { seesValuesOf } from '../system-catalog/functions/sequences.ts';
 import { collectReplicationRows, replicationTablesIn } from '../system-catalog/publications.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
@@ -347,7 +348,9 @@ function prepareQuery(
   cache.addDescription(text, variant, description, catalog);
   const unused =
     bound.parameterTypes.length === 0 &&
-    bound.plan.reads.every(({ sql }) => sql?.view?.isUnpopulated !== true)
+    bound.plan.reads.every(
+      ({ sql }) => sql?.view?.isUnpopulated !== true && sql?.isRefreshing !== true,
+    )
       ? { bound, catalog, settings: settingsKey(contextOf(running)) }
       : undefined;
   return new Query(scope, statement, description, unused);
@@ -587,8 +590,9 @@ class Query implements PreparedStatement {
     for (const { kind, oid, collection } of this.#description.readsSequences
       ? scope.catalog.relations.all
       : []) {
-      const state = kind === 'S' ? await scope.sequences.state(collection) : undefined;
-      if (state?.isCalled === true) (figures.sequences ??= new Map()).set(oid, state.last);
+      if (kind !== 'S' || !seesValuesOf(collection, scope.session, scope.catalog.whole)) continue;
+      const state = await scope.sequences.state(collection);
+      if (state.isCalled) (figures.sequences ??= new Map()).set(oid, state.last);
     }
     for (const table of this.#description.replicationTables)
       (figures.replication ??= {})[table] = await collectReplicationRows(table, scope.catalog);

@@ -9,7 +9,7 @@ import {
   sqlstateOf,
   types,
 } from '@themisdb/sql';
-import { type CollectionInfo, partitionTree, sqlSchemaOf } from '@themisdb/catalog';
+import { type CollectionInfo, partitionTree, sqlNameOf, sqlSchemaOf } from '@themisdb/catalog';
 import { insertOfTexts } from '../copy/copy.ts';
 import type { SqlSession } from '../session/session.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
@@ -66,7 +66,16 @@ export class Applier {
 
   #asOwner(table: CollectionInfo, work: () => Promise<void>): Awaitable<void> {
     const { roles } = this.#sql;
-    return roles.restrictedTo(table, () => roles.unforced(work));
+    return roles.restrictedTo(table, () =>
+      roles.unforced(() => {
+        // The changes of hidden rows would be skipped, like those of missing ones.
+        if (roles.privileges.filtered(roles.current, table) !== undefined)
+          throw sqlError('42501', `policies hide rows of "${sqlNameOf(table)}" from its creator`, {
+            hint: 'Give the table another owner.',
+          });
+        return work();
+      }),
+    );
   }
 
   /** Begins a transaction unless one is open. */

@@ -1,6 +1,6 @@
 import { isThemisError, utf8Encode } from '@themisdb/base';
-import { unrestricted } from '@themisdb/database';
-import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
+import { unrestricted, type Authorizer } from '@themisdb/database';
+import { rolesInMemory, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import {
   decodeStatusUpdate,
   encodeLogical,
@@ -183,6 +183,21 @@ test('the code of a table runs as its owner, whose own policies hide no row from
       await sql.must("SELECT count(*), count(DISTINCT name) FROM seen WHERE role = 'own'"),
     ).toBe('7|3');
   }));
+
+test('a subscription stops if policies apply to the demoted creator of a table', () => {
+  let isOwner = true;
+  const isAllowed: Authorizer = (principal) => principal.type === 'unrestricted' || isOwner;
+  return withDatabase({ isAllowed, roles: rolesInMemory() }, async (database) => {
+    await new TestConnection(database.open).must('CREATE ROLE app; CREATE USER eve IN ROLE app');
+    const eve = new TestConnection(database.open, { type: 'user', name: 'eve' });
+    await eve.must(`CREATE TABLE t (id int PRIMARY KEY, n int); GRANT ALL ON t TO app; INSERT INTO t VALUES (1, 1);
+      ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (id = 0)`);
+    isOwner = false;
+    await expect(subscribe(database, [[], [row('update', 1, 2)]], {})).rejects.toThrow(
+      'policies hide rows',
+    );
+  });
+});
 
 const removal = (id: number, n: number | null): LogicalMessage => ({
   type: 'delete',

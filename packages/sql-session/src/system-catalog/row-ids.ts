@@ -1,43 +1,64 @@
+import { hashOfText } from '@themisdb/sharding';
+import { unsupported } from '@themisdb/sql';
 import type { SessionMemory } from '../settings/session-memory.ts';
 
 /** As in PostgreSQL, offsets start at 1. */
 const offsetsPerBlock = 65_535;
+/** No row has a lower block, so that a page number which a client has computed can be recognized. */
+const firstBlock = 2 ** 28;
+/** The last block is left out too, because clients use it as an upper bound. */
+const slots = (2 ** 32 - 1 - firstBlock) * offsetsPerBlock;
 
-/** The values of `ctid`. Rows have no address, so a transaction numbers the keys of each table as it first uses them. */
+/**
+ * The values of `ctid`. Rows have no address, so the value is a hash of the row's version: its `_rev` and `_key`.
+ * A transaction remembers the values that it has computed, to keep them distinct and to find their rows.
+ */
 export class RowIds {
   readonly #memory: SessionMemory;
-  readonly #tables = new Map<
-    number,
-    { readonly keys: string[]; readonly numbers: Map<string, number> }
-  >();
+  readonly #rows = new Map<number, { readonly tableOid: number; readonly version: string }>();
   #bytes = 0;
 
   constructor(memory: SessionMemory) {
     this.#memory = memory;
   }
 
-  ctidOf(tableOid: number, key: string): number {
-    if (!this.#tables.has(tableOid)) this.#tables.set(tableOid, { keys: [], numbers: new Map() });
-    const { keys, numbers } = this.#tables.get(tableOid)!;
-    if (!numbers.has(key)) {
-      const bytes = 80 + 2 * key.length;
+  ctidOf(tableOid: number, version: string): number {
+    const hash = Number(hashOfText(`${tableOid} ${version}`) % BigInt(slots));
+    for (let slot = hash; ; slot = (slot + 1) % slots) {
+      const ctid = firstBlock * 2 ** 16 + slot + 1 + Math.floor(slot / offsetsPerBlock);
+      const row = this.#rows.get(ctid);
+      if (row?.tableOid === tableOid && row.version === version) return ctid;
+      if (row !== undefined) continue;
+      const bytes = 80 + 2 * version.length;
       this.#memory.charge(bytes, 'the values of ctid');
       this.#bytes += bytes;
-      numbers.set(key, keys.push(key) - 1);
+      this.#rows.set(ctid, { tableOid, version });
+      return ctid;
     }
-    const number = numbers.get(key)!;
-    return number + 1 + Math.floor(number / offsetsPerBlock);
   }
 
-  /** Returns the empty string, which is the key of no row, for a value that was not handed out. */
-  keyOf(tableOid: number, ctid: number): string {
-    const [block, offset] = [Math.floor(ctid / 2 ** 16), ctid % 2 ** 16];
-    return offset === 0
-      ? ''
-      : (this.#tables.get(tableOid)?.keys[block * offsetsPerBlock + offset - 1] ?? '');
+  /** Returns the empty string for a value that no row of the table can have. @throws 0A000 */
+  versionOf(tableOid: number, ctid: number): string {
+    const row = this.#rows.get(ctid);
+    if (row === undefined && ctid % 2 ** 16 !== 0)
+      throw unsupported(
+        'a ctid that this transaction has not read',
+        'Read and use it in one transaction, or identify the row by its primary key or by _key.',
+      );
+    return row?.tableOid === tableOid ? row.version : '';
   }
 
   release(): void {
     this.#memory.release(this.#bytes);
   }
+}
+
+/** Checks a value with which `ctid` is compared by order. Up to `(0,1)`, it means the start of the table. @throws 0A000 */
+export function mustCtidBound(ctid: number): number {
+  if (ctid > 1 && ctid < firstBlock * 2 ** 16)
+    throw unsupported(
+      'selecting a range of pages by ctid',
+      'Divide the table by ranges of its primary key or of _key.',
+    );
+  return ctid;
 }

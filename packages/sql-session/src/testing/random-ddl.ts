@@ -125,7 +125,7 @@ export function randomDdl(prng: Prng, count: number): string[] {
       `${alter} ADD g${++n} numeric GENERATED ALWAYS AS (id * 1.5) STORED`,
       `${alter} ALTER ${column} ${either('SET NOT NULL; DROP DEFAULT; SET STATISTICS 50; SET STORAGE PLAIN; SET (n_distinct = 3)')}`,
       `${alter} ${either(`DROP ${column} CASCADE; REPLICA IDENTITY FULL; SET (autovacuum_enabled = false); RESET (fillfactor)`)}`,
-      `CREATE ${either('; UNIQUE')} INDEX ON ${table} (${column} ${either('; DESC; NULLS FIRST; varchar_pattern_ops')}) ${either(`; INCLUDE (id); WITH (fillfactor = 50); WHERE ${condition}`)}`,
+      `CREATE ${either('; UNIQUE')} INDEX ON ${table} (${column} ${either(`; DESC; NULLS FIRST; ${type === 'citext' ? type : 'varchar'}_pattern_ops`)}) ${either(`; INCLUDE (id); WITH (fillfactor = 50); WHERE ${condition}`)}`,
       `CREATE INDEX ON ${table} ${either(`USING hash (id); ((${condition})); (abs(id), (id + 1), (id - 1))`)}`,
       `CREATE TABLE l${n} (LIKE ${table} ${either('; INCLUDING ALL')})`,
       `CREATE VIEW v${n} AS ${query}`,

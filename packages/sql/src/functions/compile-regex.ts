@@ -144,7 +144,9 @@ function inRe2Pattern(pattern: string, flags: string): string {
 /** Like `characterTest`, under the collation C. */
 function asciiTest(source: string, flags: string): CharacterTest {
   const exact = characterTest(source, `${flags}c`);
-  const beyondAscii = linearCharacter(inRe2Pattern(source, flags), false)!;
+  // The control characters are the same in all locales.
+  const withControls = source.replace(/(?!^)\[:cntrl:\]/g, '\x80-\x9f');
+  const beyondAscii = linearCharacter(inRe2Pattern(withControls, flags), false)!;
   const [isFolded, isNegated] = [ignoresCase(flags), source.startsWith('[^')];
   return (code) => {
     if (code > 0x7f) return beyondAscii(code);

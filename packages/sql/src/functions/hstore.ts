@@ -3,7 +3,7 @@ import type { Value } from '@themisdb/base';
 import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { shaped, slow, stable, takesNulls } from '../routines/definition.ts';
-import type { List } from '../types/containers.ts';
+import { fitted, type List } from '../types/containers.ts';
 import {
   hstoreJson,
   hstoreOf,
@@ -103,17 +103,18 @@ export function defineHstore(library: Library): void {
         ),
     stable,
   );
-  library.generic<[List, Hstore]>(
+  library.generic<[List | null, Hstore | null]>(
     '#= populate_record(anyrecord, hstore) → anyrecord',
     ({ result }) =>
       ([row, store], context) =>
-        result.fields!.map(({ name, type }, i) =>
-          !has(store, name)
-            ? row[i]!
-            : store[name] === null
-              ? null
-              : type.input(store[name]!, context),
-        ),
-    stable,
+        store === null
+          ? row
+          : result.fields!.map((field, i) => {
+              const { name, type, typmod } = field;
+              if (!has(store, name)) return row?.[i] ?? null;
+              const text = store[name] ?? null;
+              return text === null ? null : fitted(field, type.input(text, context, typmod));
+            }),
+    { ...stable, ...takesNulls },
   );
 }

@@ -4,7 +4,7 @@ import { elementUnits, spend } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import { stable, takesNulls, type Library } from '../routines/definition.ts';
-import type { List } from '../types/containers.ts';
+import { fitted, type List } from '../types/containers.ts';
 import { invalidParameter } from '../types/define.ts';
 import { stacked } from '../dimensions.ts';
 import { types } from '../types/registry.ts';
@@ -15,14 +15,14 @@ function converter(
   context: SqlContext,
 ): (type: SqlType, base: Value, json: Value) => Value {
   const access = source === types.json ? jsonAccess : jsonbAccess;
-  const convert = (type: SqlType, base: Value, json: Value): Value => {
+  const convert = (type: SqlType, base: Value, json: Value, typmod?: number): Value => {
     const kind = access.typeOf(json);
     const { element, fields } = type;
     if (kind === 'null') return null;
     if (type === types.json || type === types.jsonb)
       return type.input(source.output(json, context), context);
     if (kind === 'string' || (element ?? fields) === undefined)
-      return type.input(access.text(json, context)!, context);
+      return type.input(access.text(json, context)!, context, typmod);
     if (fields !== undefined) {
       if (kind !== 'object') throw invalidParameter(`cannot convert a JSON ${kind} to a row`);
       spend(context, elementUnits * fields.length);
@@ -31,7 +31,9 @@ function converter(
           access.member(json, field.name, context),
           (base as List | null)?.[i] ?? null,
         ];
-        return member === null ? old : convert(field.type, old, member);
+        if (member === null) return old;
+        const value = convert(field.type, old, member, field.typmod);
+        return value === null ? null : fitted(field, value);
       });
     }
     if (kind !== 'array') throw sqlError('22P02', 'expected JSON array');
@@ -39,9 +41,9 @@ function converter(
     if (items.length > 0 && access.typeOf(items[0]!) === 'array')
       return stacked(
         element!,
-        items.map((item) => convert(type, null, item) as List | null),
+        items.map((item) => convert(type, null, item, typmod) as List | null),
       );
-    return items.map((item) => convert(element!, null, item));
+    return items.map((item) => convert(element!, null, item, typmod));
   };
   return convert;
 }

@@ -38,12 +38,29 @@ export function snowballStemmer(language: string): (word: string) => string {
       : (stem ??= snowballStemmers.newStemmer(language).stem)(word);
 }
 
+/** Adds the rules for the diaeresis of Snowball 2, which PostgreSQL has and the library lacks. */
+function postgresStemmer(language: string): (word: string) => string {
+  const stem = snowballStemmer(language);
+  if (language === 'russian') return (word) => stem(word.replaceAll('ё', 'е'));
+  if (language !== 'french') return stem;
+  return (word) => {
+    if (word.length > stemmedLengthMax) return word;
+    // Capitals count as consonants, and H stands for the diaeresis. An ï stays where an i would begin a verb's ending.
+    const marked = word
+      .replace(/(?<=[aeiouyâàëéêèïîôûù])[ui](?=[ëï])|y(?=[ëï])/g, (letter) => letter.toUpperCase())
+      .replaceAll('ë', 'He')
+      .replaceAll('ï', 'Hï')
+      .replace(/ï(?!(e?s?|t|ments?|r.*|ss(?!ements?$).*)$)/g, 'i');
+    return stem(marked).replaceAll('He', 'ë').replaceAll('Hi', 'ï').replaceAll('H', '');
+  };
+}
+
 type Dictionary = (word: string, context: SqlContext) => string;
 const dictionaries = new Map<string, Dictionary>([['simple', (word) => word]]);
 
 function dictionaryOf(language: string): Dictionary {
   if (!dictionaries.has(language)) {
-    const [stem, stopWords] = [snowballStemmer(language), stopWordsOf(language)];
+    const [stem, stopWords] = [postgresStemmer(language), stopWordsOf(language)];
     const stems = new LRUCache<string, string>({ max: 4_096 });
     dictionaries.set(language, (word, context) => {
       if (stopWords.has(word)) return '';
@@ -52,10 +69,8 @@ function dictionaryOf(language: string): Dictionary {
       spend(context, language === 'english' ? 40 : 400);
       // A slice would keep its whole text in memory.
       const copy = word.split('').join('');
-      stems.set(
-        copy,
-        (lexeme = stem(language === 'russian' ? copy.replaceAll('ё', 'е') : copy) || copy),
-      );
+      lexeme = stem(copy) || copy;
+      stems.set(copy, lexeme);
       return lexeme;
     });
   }

@@ -1,8 +1,8 @@
 /** The casts between types, as in `pg_cast`, and the choice of a common type. */
-import { isArray, isObject, type Numeric, type Value, assert } from '@themisdb/base';
+import { equalValues, isArray, isObject, type Numeric, type Value, assert } from '@themisdb/base';
 import { itemUnits, spend } from '../budget.ts';
-import type { Cast, CastContext, SqlContext, SqlType, Routine } from '../contract.ts';
-import { sqlError } from '../errors.ts';
+import type { Cast, CastContext, RecordField, SqlContext, SqlType, Routine } from '../contract.ts';
+import { sqlError, unsupported } from '../errors.ts';
 import {
   datePart,
   dayTime,
@@ -14,7 +14,7 @@ import {
   timeValue,
   zonedTimestamp,
 } from './calendar.ts';
-import { checkVector, type List } from './containers.ts';
+import { checkVector, fitted, type List } from './containers.ts';
 import {
   decimalFromNumber,
   decimalText,
@@ -440,6 +440,21 @@ function recordRule(from: SqlType, to: SqlType): Rule | undefined {
   };
 }
 
+/**
+ * Whether the modifier of a type decides what its literals mean, as `'3'` is three days for `interval day`. The
+ * elements of an array are read in that way only if they have a domain.
+ */
+export function readsWithModifier({
+  type,
+  typmod = -1,
+  domain,
+}: Omit<RecordField, 'name'>): boolean {
+  return (
+    typmod >= 0 &&
+    (type === t.interval || (type.element === t.interval && domain?.isArray === true))
+  );
+}
+
 /** The literals of a row constructor have become texts by now, so a text converts to any field. */
 function compositeRule(
   from: SqlType,
@@ -454,11 +469,21 @@ function compositeRule(
   return {
     context: isOther || isLoose ? 'explicit' : 'implicit',
     convert: (items, context) =>
-      to.fields!.map(({ type, typmod = -1 }, i) => {
+      to.fields!.map((field, i) => {
         const item = (items as List)[i] ?? null;
         if (item === null) return null;
-        const value = parts[i]!.convert?.(item, context) ?? item;
-        return typmod < 0 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
+        const value = fitted(field, parts[i]!.convert?.(item, context) ?? item);
+        // PostgreSQL reads a literal with the modifier, but any other text without it.
+        if (
+          readsWithModifier(field) &&
+          typeof item === 'string' &&
+          !equalValues(value, fitted(field, field.type.input(item, context, field.typmod)))
+        )
+          throw unsupported(
+            `the ambiguous interval ${quoted(item)} in a row`,
+            "Name its units, as in '3 days'.",
+          );
+        return value;
       }),
     isStable: parts.some((part) => part!.isStable),
     canFail: true,

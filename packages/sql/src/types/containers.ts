@@ -38,7 +38,7 @@ export function otherLowerBound(): ThemisError {
   return unsupported('an array that does not start at index 1', 'Number its elements from 1.');
 }
 
-function parseArray(text: string, element: SqlType, budget: Budget): List {
+function parseArray(text: string, element: SqlType, budget: Budget, typmod?: number): List {
   const malformed = (): Error => sqlError('22P02', `malformed array literal: ${quoted(text)}`);
   const [prefix, bounds] = /^\s*(?:((?:\[[-\d:]+\]){1,7})\s*=\s*)?/.exec(text)!;
   if (/\[(?!1:)-?\d+:/.test(prefix)) throw otherLowerBound();
@@ -88,7 +88,7 @@ function parseArray(text: string, element: SqlType, budget: Budget): List {
     throw malformed();
   return withShape(
     element,
-    texts.map((each) => (each === null ? null : itemInput(element, each, budget))),
+    texts.map((each) => (each === null ? null : itemInput(element, each, budget, typmod))),
     shape,
   );
 }
@@ -99,9 +99,9 @@ function unescaped(text: string, budget: Budget): string {
   return text.replace(/\\([^])/g, '$1');
 }
 
-function itemInput(type: SqlType, text: string, budget: Budget): Value {
+function itemInput(type: SqlType, text: string, budget: Budget, typmod?: number): Value {
   budget.spend(itemUnits(type));
-  return type.input(text, budget);
+  return type.input(text, budget, typmod);
 }
 
 /** The text is counted, because each level of nesting can double the quotes in it. */
@@ -196,7 +196,7 @@ export function addArrayType(element: SqlType, oid: number): SqlType {
     category: element.category === 'P' ? 'P' : 'A',
     isComparable: element.isComparable,
     element,
-    input: (text, context) => parseArray(text, element, budgetOf(context)),
+    input: (text, context, typmod) => parseArray(text, element, budgetOf(context), typmod),
     output(items, context) {
       const budget = budgetOf(context);
       if (budget !== context)
@@ -248,7 +248,7 @@ function fieldText(text: string): string {
   return /^$|[ \t\n\r\v\f(),"\\]/.test(text) ? `"${text.replace(/["\\]/g, '$&$&')}"` : text;
 }
 
-function fitted({ type, typmod = -1 }: RecordField, value: Value): Value {
+export function fitted({ type, typmod = -1 }: RecordField, value: Value): Value {
   return typmod < 0 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
 }
 
@@ -269,7 +269,7 @@ function parseRecord(given: string, fields: readonly RecordField[], budget: Budg
       else if (text[at] === '"') isQuoted = !isQuoted;
       else item += text[at];
     }
-    return at === start ? null : fitted(field, itemInput(field.type, item, budget));
+    return at === start ? null : fitted(field, itemInput(field.type, item, budget, field.typmod));
   });
   if (text[at] !== ')') throw malformed('Too many columns.');
   if (at + 1 < text.length) throw malformed('Junk after right parenthesis.');

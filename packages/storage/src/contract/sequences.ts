@@ -24,5 +24,10 @@ export interface Sequences {
   /** Gives back the values that this process has leased but not used, so that a copy of the data has no gaps. */
   release(): Promise<void>;
   position(sequence: CollectionInfo): Promise<SequencePosition>;
+  /**
+   * Ends this process's lease, and returns the position without its unused values, or undefined for a sequence that
+   * has not been committed. The caller must have locked the sequence against new leases.
+   */
+  reclaim(sequence: CollectionInfo): Promise<SequencePosition | undefined>;
   set(sequence: CollectionInfo, position: SequencePosition, waiter: SequenceWaiter): Promise<void>;
 }

@@ -114,14 +114,19 @@ export class LeasedSequences implements Sequences {
 
   /** The unused values of the newest lease do not count, if this process holds it. */
   async position(sequence: CollectionInfo): Promise<Position> {
-    const { result } = await runTransaction(this.#store, { readOnly: true }, (each) =>
-      readSequence(each, sequence),
-    );
-    const { lease } = this.#entryOf(sequence);
-    const isNewest =
-      lease?.epoch === result.epoch &&
-      lease.next + lease.left * incrementOf(sequence) === result.next;
-    return isNewest ? { ...result, next: lease.next } : result;
+    const state = await this.#read(sequence);
+    return { ...state, next: (this.#newestLease(sequence, state) ?? state).next };
+  }
+
+  async reclaim({ id }: CollectionInfo): Promise<Position | undefined> {
+    const sequence = this.#store.catalog().byId(id);
+    if (sequence === undefined) return undefined;
+    const state = await this.#read(sequence);
+    const lease = this.#newestLease(sequence, state);
+    // As in PostgreSQL, the values of a declared CACHE count as used.
+    if (lease === undefined || sequence.sql!.sequence!.cache !== undefined) return state;
+    lease.left = 0n;
+    return { ...state, next: lease.next };
   }
 
   async set(sequence: CollectionInfo, position: Position, user: SequenceWaiter): Promise<void> {
@@ -151,6 +156,21 @@ export class LeasedSequences implements Sequences {
         if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
       });
     }
+  }
+
+  async #read(sequence: CollectionInfo): Promise<SequenceState> {
+    const { result } = await runTransaction(this.#store, { readOnly: true }, (each) =>
+      readSequence(each, sequence),
+    );
+    return result;
+  }
+
+  /** The lease of this process, unless another one has been taken since. */
+  #newestLease(sequence: CollectionInfo, { epoch, next }: SequenceState): Lease | undefined {
+    const { lease } = this.#entryOf(sequence);
+    return lease?.epoch === epoch && lease.next + lease.left * incrementOf(sequence) === next
+      ? lease
+      : undefined;
   }
 
   #entryOf(planned: CollectionInfo): Entry {

@@ -39,6 +39,8 @@ export const windowFunctionNames: readonly string[] =
 
 /** The `nextval` of an identity column, which needs no privilege on the sequence. Clients cannot call it. */
 export const identityFunction = 'nextval:identity';
+/** Reads a sequence in FROM. It checks no privilege, so users cannot call it either. */
+export const sequenceStateFunction = 'sequence_state';
 
 export interface ResolvedCall {
   readonly routine: Routine;
@@ -167,7 +169,10 @@ export function bindFuncCall(
     (call as MarkedCall).isProcedure === true || routinesFor(call, site.context.schema).length > 0;
   const own = isOfUser ? bindUserCall(call, site, onSet) : undefined;
   if (own !== undefined) return own;
-  if (name === identityFunction && (call as MarkedCall).isStored !== true)
+  if (
+    (name === identityFunction || name === sequenceStateFunction) &&
+    (call as MarkedCall).isStored !== true
+  )
     throw noSuchRoutine(call, bindRoutineArguments(call, site));
   if (schema !== undefined && !site.context.schema.hasRoutines(schema) && !isOfUser)
     throw noSuchRoutine(call, bindRoutineArguments(call, site));

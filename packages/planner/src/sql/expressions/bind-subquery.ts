@@ -198,7 +198,9 @@ function bindQuantified(
   }
   if (left.length === 1 && isMembership) {
     const [key, item] = membershipKeys(left[0]!, outputs[0]!.value, context, location);
-    const found = isIn(key, emitSubquery(nodes, item.expression, site, { isJoinable: true }));
+    // The array of versions is read twice, because it also gives the keys of the rows.
+    const isJoinable = key.rowKey === undefined;
+    const found = isIn(key, emitSubquery(nodes, item.expression, site, { isJoinable }));
     return isAll ? not(found) : found;
   }
   const rows = emitSubquery(nodes, value, site, { isJoinable: true });

@@ -6,6 +6,7 @@ import {
   findCast,
   isCollatable,
   modifierRoutine,
+  readsWithModifier,
   resolveFunction,
   implementationOf,
   sqlError,
@@ -25,9 +26,11 @@ import type { BindContext } from '../context.ts';
 import type { ModifiedType } from '../tree.ts';
 import { commonDomain, domainOfResult } from './domains.ts';
 import {
+  collationOf,
   commonCollation,
   constant,
   dependence,
+  inheritedDefault,
   form,
   literal,
   span,
@@ -60,6 +63,7 @@ export function invoke(
   const volatility = readsCatalog ? 'session' : isFormatted ? 'stable' : declared;
   // A generated column may follow the formats of its writer, but must not read the time.
   const isOfWriter = isFormatted && context.isRowExpression;
+  if (isOfWriter) context.onWriterFormats?.();
   if (
     routine.kind === 'scalar' &&
     volatility === 'immutable' &&
@@ -211,13 +215,16 @@ export function tryCoerce(
     context.schema.resolutions?.note(value.location, { rowType: type });
   if (cast.routine !== undefined) {
     const keepsValues = type !== types.time && type !== types.timetz && type !== untyped;
-    return { ...invoke(cast.routine, [value], context, { keepsValues }), type };
+    const result = { ...invoke(cast.routine, [value], context, { keepsValues }), type };
+    const keepsDefault = type === types.name && isCollatable(value.type) && !value.collation;
+    return keepsDefault ? { ...result, collation: inheritedDefault } : result;
   }
   if (type === types.record) return value;
   return {
     ...value,
     type,
     typmod: -1,
+    collation: collationOf(value),
     stored: undefined,
     origin: undefined,
     declared: undefined,
@@ -280,7 +287,7 @@ export function cannotCast(value: Typed, type: SqlType, location: number | undef
 /** Converts a value to a type and fits it to the type's modifier, as CAST or an assignment does. */
 export function tryFit(
   value: Typed,
-  { type, typmod }: ModifiedType,
+  { type, typmod, domain }: ModifiedType,
   kind: CastContext,
   context: BindContext,
 ): Typed | undefined {
@@ -297,8 +304,7 @@ export function tryFit(
       ),
       typmod,
     };
-  // The fields of an interval type decide what a bare number in its literal means.
-  const isInterval = type === types.interval && typmod >= 0 && value.type === types.unknown;
+  const isInterval = value.type === types.unknown && readsWithModifier({ type, typmod, domain });
   const given =
     isInterval && typeof value.constant === 'string'
       ? constant(type.input(value.constant, context.schema.context, typmod), type, value.location)

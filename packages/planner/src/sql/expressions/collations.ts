@@ -122,7 +122,8 @@ export function bindCollatedCall(
   context: BindContext,
 ): Typed | undefined {
   if (operands.length !== 1) return undefined;
-  const [{ type, collation }] = operands as [Typed];
+  const { type } = operands[0]!;
+  const collation = commonCollation(operands);
   if (name === 'pg_collation_for') {
     if (!isCollatable(type) && type !== types.unknown)
       throw sqlError('42804', `collations are not supported by type ${type.displayName}`);
@@ -138,7 +139,7 @@ export function bindCollatedCall(
   if (localeOf(operands) === undefined && !hasOnlyAsciiLetters(builtIn)) return undefined;
   return invoke(
     resolveFunction(`${name}:collated`, [types.text, types.name]),
-    [coerce(operands[0]!, types.text, context), constant(builtIn, types.name)],
+    [coerce(operands[0]!, types.text, context), { ...constant(builtIn, types.name), collation }],
     context,
   );
 }

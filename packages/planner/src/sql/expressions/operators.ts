@@ -16,7 +16,7 @@ import { objectWithOnly, type FormName } from '@themisdb/expression';
 import type { Binary, Expression } from '../../plan/expression.ts';
 import { coerce, constantOf, converted, invoke, tryCoerce } from './coerce.ts';
 import { collatedKey, foldedOperands, localeOf, withCollatedPattern } from './collations.ts';
-import { keyOfRow } from '../collection-table.ts';
+import { boundOfRows, keyInVersion, versionOfRow } from '../collection-table.ts';
 import { shared, type BindContext, type Site } from '../context.ts';
 import { bindMatch, bindSimilarity } from './text-search.ts';
 import {
@@ -24,6 +24,7 @@ import {
   binary,
   connective,
   constant,
+  dependence,
   form,
   isNull,
   joined,
@@ -82,9 +83,11 @@ function keysFor(
   const { stored, type, row } = value;
   if (isEquality && row !== undefined)
     return [
-      keyOfRow(value, row.tableOid, context.schema),
-      (other) => keyOfRow(other, row.tableOid, context.schema),
+      versionOfRow(value, row.tableOid, context.schema),
+      (other) => versionOfRow(other, row.tableOid, context.schema),
     ];
+  if (row !== undefined)
+    return [value, (other) => boundOfRows(other, row.tableOid, context.schema)];
   // Equal labels are equal values, so an index on the column serves the comparison.
   if (isEquality && type.enum !== undefined) return [value, (other) => other];
   if (stored === undefined) return [sortKey(value, context), (other) => sortKey(other, context)];
@@ -127,6 +130,12 @@ function comparedKeys(
   const locale = name === '=' || name === '<>' ? undefined : localeOf([a, b]);
   if (locale !== undefined)
     return [collatedKey(sortKey(a, context), locale), collatedKey(sortKey(b, context), locale)];
+  // A statement sees one version of each row, so the keys suffice.
+  if ((name === '=' || name === '<>') && a.row && b.row && a.row.tableOid === b.row.tableOid)
+    return [
+      typed(a.row.key, types.text, [], { isNullable: a.isNullable }),
+      typed(b.row.key, types.text, [], { isNullable: b.isNullable }),
+    ];
   const isSwapped = (a.stored ?? a.row) === undefined && (b.stored ?? b.row) !== undefined;
   const [key, keyOfOther] = keysFor(isSwapped ? b : a, context, name === '=' || name === '<>');
   return isSwapped ? [keyOfOther(a), key] : [key, keyOfOther(b)];
@@ -166,6 +175,7 @@ export function compare(
     ];
     return joined('&&', [
       ...lookup,
+      ...(operator === '==' ? [...rowLookup(a, '==', b), ...rowLookup(b, '==', a)] : []),
       ...bounds,
       binary(operator, a.expression, b.expression),
       ...guards,
@@ -175,6 +185,16 @@ export function compare(
     truth,
     isNullable: a.isNullable || b.isNullable,
   });
+}
+
+/** For a comparison of a row's version with one or more others, derives the condition on its key. */
+function rowLookup({ rowKey }: Typed, operator: '==' | 'IN', other: Typed): Expression[] {
+  if (rowKey === undefined || other.dependence >= dependence.volatile) return [];
+  if (operator === '==') return [binary('==', rowKey, keyInVersion(other.expression))];
+  // The expansion of null is empty, which is right for a lookup.
+  const versions = { ...other, isNullable: false };
+  const keys = mapElements(versions, (item) => typed(keyInVersion(item), types.text));
+  return [binary('IN', rowKey, keys.expression)];
 }
 
 function mirrored(operator: Binary['operator']): string {
@@ -335,7 +355,10 @@ export function isIn(key: Typed, keys: Typed): Typed {
   const result = typedForm('in', types.bool, [key, keys]);
   const truth = (wanted: boolean): Expression => {
     if (!wanted) return binary('==', result.expression, literal(false));
-    const test = binary('IN', key.expression, keys.expression);
+    const test = joined('&&', [
+      ...rowLookup(key, 'IN', keys),
+      binary('IN', key.expression, keys.expression),
+    ]);
     return key.isNullable ? binary('&&', test, isNull(key.expression, false)) : test;
   };
   return { ...result, truth };

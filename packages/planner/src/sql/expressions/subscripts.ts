@@ -5,7 +5,7 @@ import { mustBe, tryCoerce, tryFit } from './coerce.ts';
 import { bind, shared, type Site } from '../context.ts';
 import { applyOperator } from './operators.ts';
 import { fieldsOf } from '../scope.ts';
-import { namesOf, nodesAs } from '../tree.ts';
+import { namesOf, nodesAs, type ModifiedType } from '../tree.ts';
 import { arrayOf, constant, typed, type Typed } from './typed.ts';
 
 function notSubscriptable({ type, location }: Typed): Error {
@@ -114,7 +114,7 @@ export function bindSubscripts(
 export function withPart(
   whole: Typed,
   indirection: readonly pg.Node[],
-  fit: (type: SqlType) => Typed,
+  fit: (type: SqlType, typmod?: number) => Typed,
   site: Site,
 ): Typed {
   const fieldAt = indirection.findIndex((step) => !('A_Indices' in step));
@@ -150,7 +150,7 @@ export function withPart(
   const { isSlice, bounds } = bindBounds(subscripts, site);
   return callFunction(
     isSlice ? 'array_set_slice' : 'array_set_element',
-    [whole, fit(isSlice ? type : type.element), ...bounds],
+    [whole, fit(isSlice ? type : type.element, whole.typmod), ...bounds],
     site,
   );
 }
@@ -158,7 +158,7 @@ export function withPart(
 function withField(
   row: Typed,
   [step, ...rest]: readonly pg.Node[],
-  fit: (type: SqlType) => Typed,
+  fit: (type: SqlType, typmod?: number) => Typed,
   site: Site,
 ): Typed {
   const [name] = namesOf([step!]);
@@ -174,7 +174,7 @@ function withField(
   const values = fieldsOf(shared(row, site));
   const old = values[at]!;
   values[at] = tryFit(
-    rest.length === 0 ? fit(old.type) : withPart(old, rest, fit, site),
+    rest.length === 0 ? fit(old.type, old.typmod) : withPart(old, rest, fit, site),
     old,
     'assignment',
     site.context,
@@ -182,8 +182,16 @@ function withField(
   return typed(arrayOf(values.map(({ expression }) => expression)), row.type, values);
 }
 
-export function typeOfPart(whole: SqlType, indirection: readonly pg.Node[], site: Site): SqlType {
+export function typeOfPart(
+  whole: ModifiedType,
+  indirection: readonly pg.Node[],
+  site: Site,
+): ModifiedType {
   let found = whole;
-  withPart(constant(null, whole), indirection, (type) => constant(null, (found = type)), site);
+  const fit = (type: SqlType, typmod = -1): Typed => {
+    found = { type, typmod };
+    return constant(null, type);
+  };
+  withPart({ ...constant(null, whole.type), typmod: whole.typmod }, indirection, fit, site);
   return found;
 }

@@ -47,8 +47,12 @@ export interface Typed {
   readonly unfiltered?: Expression | undefined;
   /** For a text whose collation is not the default. */
   readonly collation?: Collation | undefined;
-  /** For `ctid`: the oid of the table, and the `_key` of the row. */
-  readonly row?: { readonly tableOid: number; readonly key: Expression } | undefined;
+  /** For `ctid`: the oid of the table, the `_key` of the row, and its version, which is `_rev || _key`. */
+  readonly row?:
+    | { readonly tableOid: number; readonly key: Expression; readonly version: Expression }
+    | undefined;
+  /** For the version of a row: its `_key`, by which the row can be looked up. */
+  readonly rowKey?: Expression | undefined;
   /** For a rank: the unrounded score, by which a text index can order its hits. */
   readonly sortedBy?: Expression | undefined;
   /** For a column of a table. */
@@ -61,12 +65,25 @@ export interface Collation {
   readonly isExplicit: boolean;
 }
 
+/** Marks a `name` that was cast from a text with the default collation, which it keeps. */
+export const inheritedDefault: Collation = { name: 'default', isExplicit: false };
+
+/** The type `name` has the collation C by default. */
+export function collationOf({
+  type,
+  collation,
+}: Pick<Typed, 'type' | 'collation'>): Collation | undefined {
+  if (collation === inheritedDefault) return undefined;
+  return collation ?? (type === types.name ? { name: 'C', isExplicit: false } : undefined);
+}
+
 /** The collation of a value that is computed from these. @throws 42P21 */
 export function commonCollation(
-  values: readonly Pick<Typed, 'collation'>[],
+  values: readonly Pick<Typed, 'type' | 'collation'>[],
 ): Collation | undefined {
   let common: Collation | undefined;
-  for (const { collation } of values) {
+  for (const value of values) {
+    const collation = collationOf(value);
     if (collation === undefined || (common?.isExplicit === true && !collation.isExplicit)) continue;
     if (common?.isExplicit !== collation.isExplicit || isSameCollation(common.name, collation.name))
       common = collation;

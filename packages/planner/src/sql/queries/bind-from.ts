@@ -3,12 +3,12 @@ import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
 import type { Expression } from '../../plan/expression.ts';
 import { type PlanNode } from '../../plan/node.ts';
-import { invokeCall, resolveCall } from '../expressions/bind-call.ts';
+import { invokeCall, resolveCall, sequenceStateFunction } from '../expressions/bind-call.ts';
 import { coalesce } from '../expressions/bind-expression.ts';
 import { bindFunctions, noteRowTypes } from './bind-functions.ts';
 import { bindCondition } from '../expressions/bind-subquery.ts';
 import { resolved, unified } from '../expressions/coerce.ts';
-import { mustRelation, tableOver } from '../collection-table.ts';
+import { deniedUse, mustRelation, tableOver } from '../collection-table.ts';
 import {
   bind,
   type BindContext,
@@ -341,6 +341,11 @@ function fromEntry(collection: CollectionInfo, range: pg.RangeVar, context: Bind
     throw sqlError('55000', `materialized view "${name}" has not been populated`, {
       hint: 'Use the REFRESH MATERIALIZED VIEW command.',
     });
+  if (collection.sql?.isRefreshing === true && context.values !== undefined)
+    throw unsupported(
+      `reading the materialized view "${name}" during its own REFRESH`,
+      'Copy its rows to a table first, and read that.',
+    );
   if (sqlKindOf(collection) === 'view')
     return fromSelect(bindView(collection, context), name, alias, context);
   if (collection.sql?.kind === 'sequence')
@@ -426,8 +431,10 @@ function fromSubject(
 /** A sequence is a relation with one row. */
 function bindSequence(sequence: CollectionInfo, context: BindContext): BoundSelect {
   const { schema, binders } = context;
+  if (schema.catalog.reader?.readsAllOf(sequence) === false)
+    throw deniedUse(sequence, `sequence ${sqlNameOf(sequence)}`, 'SELECT', schema);
   const text = `SELECT state[1] AS last_value, 0::int8 AS log_cnt, state[2] = 1 AS is_called
-    FROM (SELECT sequence_state(${schema.oidOf(sequence)}) AS state OFFSET 0) AS sequence`;
+    FROM (SELECT ${sequenceStateFunction}(${schema.oidOf(sequence)}) AS state OFFSET 0) AS sequence`;
   return binders.select(
     nodeAs(storedStatement(text, schema), 'SelectStmt')!,
     new NameScope(),

@@ -115,7 +115,7 @@ export function resolveRoutine(
     throw deniedUse(entry, `${routine.kind} ${routine.name}`, 'EXECUTE', schema);
   schema.catalog.reader?.mustBeCurrent(entry);
   context.definitions.add(entry);
-  warnOfNamesakes(call, entry, context);
+  if (call.funcname!.length === 1) warnOfNamesakes('function', routine.name, context);
   const defaults = routine.parameters.map(({ default: text }, i) =>
     text === undefined || positions.includes(i)
       ? undefined
@@ -153,16 +153,12 @@ export function resolveRoutine(
       const items = own.map((each) => coerce(each, type.element!, context));
       return typed(arrayOf(items.map(({ expression }) => expression)), type, items);
     }
-    const value = mustBe(
-      type,
-      own[0] ?? defaults[i] ?? constant(null, type),
-      routine.name,
-      context,
-    );
+    const argument = own[0] ?? defaults[i] ?? constant(null, type);
+    const value = mustBe(type, argument, routine.name, context);
     if (!isInput(parameter)) return constant(null, type);
     if (type === types.record) parameters[i] = { type: value.type, typmod: -1 };
     return domain
-      ? inDomain(tryFit(value, parameters[i]!, 'assignment', context)!, domain, site)
+      ? inDomain(tryFit(argument, parameters[i]!, 'assignment', context)!, domain, site)
       : value;
   });
   const aggregate = routine.aggregate && {

@@ -22,7 +22,7 @@ export function assignedInCode(given: Typed, target: AssignmentTarget, site: Sit
     ? withPart(
         bind(part.whole, site),
         part.steps,
-        (type) => converted(given, { type, typmod: -1 }, site),
+        (type, typmod = -1) => converted(given, { type, typmod }, site),
         site,
       )
     : given;

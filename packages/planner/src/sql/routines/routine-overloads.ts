@@ -1,5 +1,7 @@
 // Finds the function of a user that a call means.
 import {
+  sqlKindOf,
+  sqlNameOf,
   sqlSchemaOf,
   type Catalog,
   type CollectionInfo,
@@ -29,6 +31,9 @@ import {
 import type { Typed } from '../expressions/typed.ts';
 
 const byRoutineName = new CatalogIndex(({ sql }) => sql?.routine && [sql.routine.name]);
+const byTypeName = new CatalogIndex((entry) =>
+  sqlKindOf(entry) === 'type' ? [sqlNameOf(entry)] : undefined,
+);
 
 /** The overloads of a name, in the order of the schemas. */
 export function routinesIn(
@@ -68,6 +73,10 @@ export function inBodyOf<Result>(
     ...schema,
     searchPath: schemas,
     beforeCatalog: schemas.slice(0, Math.max(0, schemas.indexOf('pg_catalog'))),
+    userType(name, qualifier, isStored) {
+      if (qualifier === undefined) warnOfNamesakes('type', name, context);
+      return schema.userType(name, qualifier, isStored);
+    },
   };
   try {
     return work();
@@ -77,26 +86,38 @@ export function inBodyOf<Result>(
   }
 }
 
-/** Warns if a compiled body calls `chosen` by a name that PostgreSQL could resolve differently for some writer. */
+/**
+ * Returns a warning if PostgreSQL could resolve an unqualified name in the body of `caller` differently for some writer.
+ * That matters only where the body is compiled into a table.
+ */
+export function namesakeWarning(
+  kind: 'function' | 'type',
+  name: string,
+  caller: CollectionInfo,
+  catalog: Catalog,
+): string | undefined {
+  const { searchPath, settings, name: callerName } = caller.sql!.routine!;
+  if (
+    searchPath === undefined ||
+    settings?.some((each) => each.startsWith('search_path=')) === true
+  )
+    return undefined;
+  const index = kind === 'function' ? byRoutineName : byTypeName;
+  const schemas = new Set(catalog.lookup(caller.namespace, index, name).map(sqlSchemaOf));
+  const home = [...searchPath, sqlSchemaOf(caller)].find((each) => schemas.has(each));
+  if (schemas.size < 2 || home === undefined) return undefined;
+  return `several schemas have a ${kind} "${name}", and in the definition of a table, "${callerName}" ${kind === 'function' ? 'calls' : 'uses'} the one in "${home}" whatever the writer's search path; qualify the name, or declare "${callerName}" with SET search_path`;
+}
+
+/** Call this for each unqualified name of a user's function or type. */
 export function warnOfNamesakes(
-  call: MarkedCall,
-  chosen: CollectionInfo,
+  kind: 'function' | 'type',
+  name: string,
   { isRowExpression, inlining, schema }: BindContext,
 ): void {
-  const caller = isRowExpression ? inlining.at(-1)?.sql?.routine : undefined;
-  if (
-    caller?.searchPath === undefined ||
-    caller.settings?.some((each) => each.startsWith('search_path=')) === true ||
-    namesOf(call.funcname).length > 1
-  )
-    return;
-  const { name } = chosen.sql!.routine!;
-  const home = sqlSchemaOf(chosen);
-  const namesakes = schema.catalog.lookup(schema.namespace, byRoutineName, name);
-  if (namesakes.some((each) => sqlSchemaOf(each) !== home))
-    schema.context.warn?.(
-      `several schemas have a function "${name}", and in the definition of a table, "${caller.name}" calls the one in "${home}" whatever the writer's search path; qualify the name, or declare "${caller.name}" with SET search_path`,
-    );
+  const caller = isRowExpression ? inlining.at(-1) : undefined;
+  const warning = caller && namesakeWarning(kind, name, caller, schema.catalog);
+  if (warning !== undefined) schema.context.warn?.(warning);
 }
 
 export function callsRoutine(tree: unknown, schema: SqlSchema): boolean {

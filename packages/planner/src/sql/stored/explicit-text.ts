@@ -3,12 +3,13 @@ import {
   formatType,
   qualifiedName,
   quoteIdentifier,
+  readsWithModifier,
   userTypeOf,
   type pg,
   type SqlType,
 } from '@themisdb/sql';
 import type { ResolvedColumn } from '../resolutions.ts';
-import { locationOf, namesOf, nodeAs, itemsOf } from '../tree.ts';
+import { locationOf, namesOf, nodeAs, itemsOf, type ModifiedType } from '../tree.ts';
 import {
   entryOfType,
   soleCallOf,
@@ -24,6 +25,15 @@ export function castName(type: SqlType): string {
   return own === undefined
     ? formatType(type, -1)
     : qualifiedName(own.name, own.schema) + (type.element ? '[]' : '');
+}
+
+/** The name of the type as which a string is read when it is assigned to `target`. */
+export function literalCastName(target: ModifiedType): string {
+  const { type, typmod, domain } = target;
+  if (!readsWithModifier(target)) return castName(type);
+  return domain?.isArray === true
+    ? `${qualifiedName(domain.name, domain.schema)}[]`
+    : formatType(type, typmod);
 }
 
 /** Returns no edits once the text is explicit. */

@@ -90,8 +90,7 @@ export function bindNewRows(
       written[i]!.indirection
         ? {
             ...column,
-            typmod: -1,
-            type: typeOfPart(column.type, written[i]!.indirection, target.site('INSERT', [])),
+            ...typeOfPart(column, written[i]!.indirection, target.site('INSERT', [])),
           }
         : column,
     );
@@ -387,7 +386,8 @@ export function bindAssignments(
     if (indirection !== undefined) {
       const part = value;
       if (part === undefined) throw sqlError('0A000', 'cannot set an array element to DEFAULT');
-      const fit = (type: SqlType): Typed => assigned({ ...column, type }, part, site.context);
+      const fit = (type: SqlType, typmod = -1): Typed =>
+        assigned({ ...column, type, typmod }, part, site.context);
       value = withPart(
         attributeAs(
           types.jsonb,

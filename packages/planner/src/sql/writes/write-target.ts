@@ -1,4 +1,4 @@
-import { mustNotBeMaterialized } from '@themisdb/models';
+import { domainOf, mustNotBeMaterialized } from '@themisdb/models';
 import { sqlNameOf, type CollectionInfo, type StoredSql } from '@themisdb/catalog';
 import {
   qualifiedName,
@@ -348,7 +348,8 @@ export function assigned(
   context: BindContext,
   what: string = 'expression',
 ): Typed {
-  const result = tryFit(value, column, 'assignment', context);
+  const { type, typmod, domain = domainOf(column.spec) } = column;
+  const result = tryFit(value, { type, typmod, domain }, 'assignment', context);
   if (result !== undefined) return result;
   throw sqlError(
     '42804',

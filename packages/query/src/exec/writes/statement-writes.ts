@@ -28,9 +28,10 @@ export async function asSqlViolation(
     ) ?? named;
   const stored = collection.indexes.find(({ name }) => name === error.details['index']);
   const { primaryKey, indexes = [] } = collection.sql ?? {};
-  const declared = indexes.find(
+  const alike = indexes.filter(
     ({ isEnforcing, fields }) => isEnforcing && fields.join() === stored?.fields.join(),
   );
+  const declared = alike.find(({ name }) => name === stored?.name) ?? alike[0];
   const constraint = (declared ?? stored ?? primaryKey)?.name ?? `${collection.name}_pkey`;
   const columns = declared?.keys.map(({ column }) => column) ??
     stored?.fields ??

@@ -98,18 +98,54 @@ export function ownership(
   return { owner: undefined, creator: isRecorded ? creator : undefined };
 }
 
+type DefaultGrants = NonNullable<ObjectAccess['defaults']>[number];
+
+/** The stored name of `current_user`. */
+export function currentRoleOf({ caller: { principal } }: Session): string {
+  return principal.type === 'user' && principal.name !== bootstrapRole
+    ? principal.name
+    : databaseOwner;
+}
+
+/**
+ * The default privileges of a role in a schema or a database. Those from before authentication was turned on pass to the
+ * owners of the namespace, except the roles of SQL.
+ */
+export function defaultsIn(
+  { access }: Securable,
+  { owner, kind }: Omit<DefaultGrants, 'grants'>,
+  { privileges, namespace }: Session,
+): DefaultGrants | undefined {
+  const [own, shared] = [owner, databaseOwner].map((role) =>
+    access?.defaults?.find((each) => each.owner === role && each.kind === kind),
+  );
+  if (own !== undefined || shared === undefined) return own;
+  const principal = { type: 'user', name: owner } as const;
+  return !privileges.isSqlRole(principal) && privileges.ownsDatabase({ principal, namespace })
+    ? shared
+    : undefined;
+}
+
 /** Applies ALTER DEFAULT PRIVILEGES. The grants for a schema add to those for the database. */
+export function grantsOfNew(
+  object: Securable,
+  owner: string,
+  session: Session,
+): ObjectAccess['grants'] {
+  const kind = privilegeKindOf(object);
+  const [general, special] = ['pg_catalog', sqlSchemaOf(object)].map((schema) => {
+    const entry = schemaEntryOf(session.schema.catalog(), session.namespace, schema);
+    return defaultsIn(entry, { owner, kind }, session)?.grants;
+  });
+  return special?.reduce(withGrant, general ?? initialGrants(kind)) ?? general;
+}
+
 export function accessOfNew(object: Securable, session: Session): ObjectAccess | undefined {
   if (object.name === publicSchemaName) return undefined;
-  const [owner, kind] = [creatorOf(session), privilegeKindOf(object)];
-  const [general, special] = ['pg_catalog', sqlSchemaOf(object)].map(
-    (schema) =>
-      schemaEntryOf(session.schema.catalog(), session.namespace, schema).access?.defaults?.find(
-        (each) => each.owner === owner && each.kind === kind,
-      )?.grants,
-  );
-  const grants = special?.reduce(withGrant, general ?? initialGrants(kind)) ?? general;
-  const access = { ...ownership(object, owner, session), grants };
+  const access = {
+    ...ownership(object, creatorOf(session), session),
+    grants: grantsOfNew(object, currentRoleOf(session), session),
+  };
   return Object.values(access).some((each) => each !== undefined) ? access : undefined;
 }
 

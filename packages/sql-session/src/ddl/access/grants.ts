@@ -28,6 +28,8 @@ import { routinesNamed } from '../../system-catalog/tables/listed-routines.ts';
 import { privilegeNames } from '../../system-catalog/functions/privileges.ts';
 import {
   creatorOf,
+  currentRoleOf,
+  defaultsIn,
   except,
   withGrant,
   withoutGrant,
@@ -37,7 +39,7 @@ import {
 import { changeDatabase, entryOf } from '../databases/database-statements.ts';
 import { objectNameOf, objectWord, type Ddl } from '../ddl-context.ts';
 import { targetType } from '../types/enum-statements.ts';
-import { giveTo, mustActFor, ownerNamed } from './owners.ts';
+import { giveTo, mustActFor, mustBeRealRole, ownerNamed } from './owners.ts';
 import { mustRoutine } from '../routines/routine-signature.ts';
 import { schemaCollection } from '../databases/schema-statements.ts';
 import { targetCollation } from '../types/collation-statements.ts';
@@ -204,6 +206,22 @@ function mustApplyToColumns(name: string, table: CollectionInfo, statement: pg.G
     );
 }
 
+/** As in PostgreSQL, a statement acts for one role: the first of those that may pass on most of the wanted privileges. */
+function bestGrantor(
+  object: CollectionInfo,
+  wanted: string,
+  roles: readonly string[],
+): Pick<ObjectGrant, 'role' | 'grantable'> | undefined {
+  return roles
+    .map((role) => ({
+      role,
+      grantable: grantsOf(object)
+        .map((each) => (each.role === role ? each.grantable : ''))
+        .join(''),
+    }))
+    .sort((a, b) => except(wanted, a.grantable).length - except(wanted, b.grantable).length)[0];
+}
+
 async function grantOn(
   object: CollectionInfo,
   statement: pg.GrantStmt,
@@ -228,13 +246,7 @@ async function grantOn(
       '42501',
       `permission denied for ${objectWord(statement.objtype).toLowerCase()} ${shown}`,
     );
-  const option = isOwner
-    ? undefined
-    : grantsOf(object).find(
-        ({ role, grantable }) =>
-          privileges.rolesOf(principal).includes(role) &&
-          except(wanted, grantable) !== except(wanted, ''),
-      );
+  const option = isOwner ? undefined : bestGrantor(object, wanted, privileges.rolesOf(principal));
   const letters = Array.from(wanted)
     .filter((each) =>
       isOwner
@@ -346,6 +358,14 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
   }
 }
 
+/** The role of FOR ROLE. As in OWNER TO, the `postgres` of another server's dump means the user who loads it. */
+function roleForDefaults(spec: pg.RoleSpec, ddl: Ddl): string {
+  mustBeRealRole(spec, 'ALTER DEFAULT PRIVILEGES');
+  const { roles } = ddl.scope;
+  const role = ddl.role(spec);
+  return roles.isTrusted ? role : roles.stored(roles.shown(role))!;
+}
+
 export async function alterDefaultPrivileges(
   { options, action }: pg.AlterDefaultPrivilegesStmt,
   ddl: Ddl,
@@ -356,7 +376,7 @@ export async function alterDefaultPrivileges(
     );
   const [kind, schemas] = [kindOf(action!.objtype!), namesOf(listed('schemas'))];
   const letters = lettersOf(action!, kind);
-  const owners = nodesAs(listed('roles'), 'RoleSpec').map((spec) => ownerNamed(spec, ddl));
+  const owners = nodesAs(listed('roles'), 'RoleSpec').map((spec) => roleForDefaults(spec, ddl));
   const { caller, privileges, namespace } = ddl.session;
   if (
     !privileges.holdsAnywhere(caller, 'C') ||
@@ -365,7 +385,7 @@ export async function alterDefaultPrivileges(
     mustBeAllowed(caller, 'collection:manage', privileges.isAllowed);
   if (kind === 'n' && schemas.length > 0)
     throw sqlError('0LP01', 'cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS');
-  for (const owner of owners.length > 0 ? owners : [creatorOf(ddl.session)])
+  for (const owner of owners.length > 0 ? owners : [currentRoleOf(ddl.session)])
     for (const schema of schemas.length > 0 ? schemas : [undefined]) {
       mustActFor(owner, ddl);
       if (
@@ -379,11 +399,11 @@ export async function alterDefaultPrivileges(
         ? databaseEntry(ddl.scope.databaseName, ddl)
         : schemaEntry(schema, ddl));
       const { defaults = [] } = entry.access ?? {};
-      const old = defaults.find((each) => each.owner === owner && each.kind === kind);
+      const old = defaultsIn(entry, { owner, kind }, ddl.session);
       const initial = schema === undefined ? initialGrants(kind) : [];
       const grants = applied(old?.grants ?? initial, action!, { letters, owner }, ddl);
       const own =
-        JSON.stringify(grants) === JSON.stringify(initial) ? [] : [{ owner, kind, grants }];
+        JSON.stringify(grants) === JSON.stringify(initial) ? [] : [{ owner, kind, ...old, grants }];
       await ddl.changeAccess(entry, {
         defaults: [...defaults.filter((each) => each !== old), ...own],
       });

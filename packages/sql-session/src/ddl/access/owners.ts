@@ -4,17 +4,20 @@ import {
   mustBeAllowed,
   ownerOf,
   publicSchemaName,
+  schemaEntryOf,
 } from '@themisdb/database';
 import {
   databaseEntryName,
+  isTemporary,
+  sqlNameOf,
   sqlSchemaOf,
   type CollectionInfo,
   type ObjectAccess,
 } from '@themisdb/catalog';
-import { sqlError, type pg } from '@themisdb/sql';
-import { creatorOf, ownership } from './access-lists.ts';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { creatorOf, grantsOfNew, mayCreateIn, ownership } from './access-lists.ts';
 import type { Ddl } from '../ddl-context.ts';
-import { ownedSequences } from '../dependencies.ts';
+import { ownedSequences, ownersOf } from '../dependencies.ts';
 
 /** @throws 42501 unless the caller owns the database, or is a member of a role. */
 export function mustActFor(role: string, ddl: Ddl): void {
@@ -45,6 +48,18 @@ export function ownerNamed(spec: pg.RoleSpec, ddl: Ddl): string {
   return role === ddl.names.userName ? creatorOf(ddl.session) : role;
 }
 
+/** `pg_database_owner` has few rights in PostgreSQL, but here it can stand for a superuser. @throws 0A000 */
+export function mustBeRealRole({ rolename }: pg.RoleSpec, what: string): void {
+  if (rolename === databaseOwner)
+    throw unsupported(`${what} for the role ${databaseOwner}`, 'Name another role.');
+}
+
+/** Checks the new owner of an object that can lend its owner's rights. @throws 0A000 */
+export function mustSuitCode(spec: pg.RoleSpec, { sql }: CollectionInfo): void {
+  if (sql?.kind === 'function' || sql?.view !== undefined)
+    mustBeRealRole(spec, 'ownership of a function or a view');
+}
+
 /** Dumps name the owners of another server, so an unknown role is an error only if `object` would lend the wrong rights. */
 export async function tryOwner(
   spec: pg.RoleSpec,
@@ -54,6 +69,7 @@ export async function tryOwner(
   const { roles } = ddl.scope;
   const isKnown = (): boolean =>
     spec.rolename === undefined || roles.stored(spec.rolename) !== undefined;
+  if (object !== undefined) mustSuitCode(spec, object);
   if (!isKnown()) await roles.catchUp();
   if (isKnown()) return ownerNamed(spec, ddl);
   const { routine, view } = object?.sql ?? {};
@@ -91,6 +107,12 @@ export async function changeOwner(
   ddl.mustManage(object.name);
   mustGiveTo(role, ddl);
   mustOwn(object, ddl);
+  if (object.sql?.kind === 'sequence' && ownersOf(object, ddl).length > 0) {
+    if ([ownerOf(object), privileges.definerOf(object)].includes(role)) return;
+    throw sqlError('0A000', `cannot change owner of sequence "${sqlNameOf(object)}"`, {
+      hint: 'Change the owner of its table.',
+    });
+  }
   // PostgreSQL asks for CREATEDB.
   if (object.name === databaseEntryName)
     mustBeAllowed(
@@ -99,11 +121,55 @@ export async function changeOwner(
       privileges.isAllowed,
       everyCollection,
     );
+  else if (!privileges.ownsDatabase(caller)) mustHaveCreate(role, object, ddl);
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {
       ...ownership(each, role, ddl.session),
       grants: grantsUnder(role, each),
     });
+}
+
+/** The new owner needs CREATE on the object's schema. For a schema, the caller needs it on the database. @throws 42501 */
+function mustHaveCreate(
+  owner: string,
+  object: CollectionInfo,
+  { session, scope, statement }: Ddl,
+): void {
+  // PostgreSQL's REASSIGN OWNED makes this check only for functions and schemas.
+  if (
+    'ReassignOwnedStmt' in statement.tree &&
+    object.sql?.kind !== 'function' &&
+    object.sql?.kind !== 'schema'
+  )
+    return;
+  if (object.sql?.kind === 'schema') {
+    if (mayCreateIn('pg_catalog', session)) return;
+    throw sqlError('42501', `permission denied for database ${scope.databaseName}`);
+  }
+  const schema = sqlSchemaOf(object);
+  const entry = schemaEntryOf(session.schema.catalog(), object.namespace, schema);
+  if (!isTemporary(schema) && !session.privileges.has(scope.roles.inquired(owner), entry, 'C'))
+    throw sqlError('42501', `permission denied for schema ${schema}`, {
+      hint: 'The new owner needs the privilege CREATE on it.',
+    });
+}
+
+export function haveSameOwner(a: CollectionInfo, b: CollectionInfo, ddl: Ddl): boolean {
+  const { privileges } = ddl.session;
+  return ownerOf(a) === ownerOf(b) || privileges.definerOf(a) === privileges.definerOf(b);
+}
+
+/** Gives the sequence of a new column the owner of its table, and that role's default privileges. */
+export async function adoptSequence(
+  sequence: CollectionInfo,
+  table: CollectionInfo,
+  ddl: Ddl,
+): Promise<void> {
+  const { owner, creator } = table.access ?? {};
+  const role = owner ?? creator ?? databaseOwner;
+  if (role === ownerOf(sequence)) return;
+  const grants = grantsOfNew(sequence, role, ddl.session);
+  await ddl.changeAccess(sequence, { owner, creator, grants });
 }
 
 function mustOwn(object: CollectionInfo, ddl: Ddl): void {

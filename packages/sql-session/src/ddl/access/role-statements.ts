@@ -27,10 +27,10 @@ import { isPredefinedRole } from '../../system-catalog/session-roles.ts';
 import { withoutOrphans } from './access-lists.ts';
 import { settingsAfter } from '../databases/database-statements.ts';
 import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
-import { dependedOn } from '../dependencies.ts';
+import { dependedOn, ownersOf } from '../dependencies.ts';
 import { closePublic } from '../databases/schema-statements.ts';
 import { dropObjects } from '../drop-objects.ts';
-import { changeOwner, mustActFor, ownerNamed } from './owners.ts';
+import { changeOwner, mustActFor, mustSuitCode, ownerNamed } from './owners.ts';
 
 const { itemsOf, nodesAs } = sqlTree;
 
@@ -119,8 +119,9 @@ function attributesOf(options: readonly pg.Node[] | undefined, ddl: Ddl): Partia
         given.has(name) ? [[flag, isOn(given.get(name))]] : [],
       ),
     ),
-    ...(password && { password: passwordOf(password.arg), passwordEndsMs: undefined }),
+    ...(password && { password: passwordOf(password.arg) }),
     ...(end !== undefined && {
+      hasValidUntil: true,
       passwordEndsMs:
         end === 'infinity' ? undefined : (tryParseDate(`${end.replace(' ', 'T')}:00`) ?? 0),
     }),
@@ -204,7 +205,9 @@ export function alterRole({ role, options, action }: pg.AlterRoleStmt, ddl: Ddl)
     listed(options, 'rolemembers', ddl),
   ];
   edit(ddl, (roles) => {
-    roles.set(name, { ...mustRole(roles, name), ...attributes });
+    const next = { ...mustRole(roles, name), ...attributes };
+    const keepsExpiry = attributes.password === undefined || next.hasValidUntil === true;
+    roles.set(name, keepsExpiry ? next : { ...next, passwordEndsMs: undefined });
     setMembers(roles, name, members, action === 1);
   });
 }
@@ -295,9 +298,15 @@ export async function reassignOwned(
   ddl: Ddl,
 ): Promise<void> {
   const [names, owner] = [formerOwners(roles, ddl), ownerNamed(newrole!, ddl)];
-  for (const object of ddl.everyCollection)
-    if (names.includes(ddl.session.privileges.definerOf(object)))
-      await changeOwner(object, owner, ddl);
+  // A table takes its sequences with it. Schemas go first, because the new owner needs CREATE on them.
+  const owned = ddl.everyCollection
+    .filter((each) => names.includes(ddl.session.privileges.definerOf(each)))
+    .filter((each) => each.sql?.kind !== 'sequence' || ownersOf(each, ddl).length === 0)
+    .sort((a, b) => Number(b.sql?.kind === 'schema') - Number(a.sql?.kind === 'schema'));
+  for (const object of owned) {
+    mustSuitCode(newrole!, object);
+    await changeOwner(object, owner, ddl);
+  }
 }
 
 export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl): Promise<void> {

@@ -8,15 +8,21 @@ import {
   type ObjectAccess,
   bySchema,
 } from '@themisdb/catalog';
-import { backgroundWorker, grantsOf, mustBeAllowed, publicSchemaName } from '@themisdb/database';
+import {
+  actingAs,
+  backgroundWorker,
+  grantsOf,
+  mustBeAllowed,
+  publicSchemaName,
+} from '@themisdb/database';
 import { sqlTree } from '@themisdb/planner';
 import { quoteIdentifier, sqlError, sqlTokens, type ParsedStatement, type pg } from '@themisdb/sql';
 import { publicSchemaComment } from '../../system-catalog/tables/descriptions.ts';
 import { qualifiedNameOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownersOf } from '../dependencies.ts';
 import { dropObjects } from '../drop-objects.ts';
-import { creatorOf, ownership } from '../access/access-lists.ts';
-import { giveTo } from '../access/owners.ts';
+import { creatorOf, grantsOfNew, ownership } from '../access/access-lists.ts';
+import { giveTo, mustBeRealRole } from '../access/owners.ts';
 import { move } from '../rename.ts';
 import { moveExtensions } from './extension-statements.ts';
 
@@ -85,13 +91,29 @@ export async function createSchema(
   { schemaname, authrole, schemaElts, if_not_exists }: pg.CreateSchemaStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const name = schemaname ?? authrole!.rolename ?? ddl.names.userName;
-  if (await claimName(name, ddl, if_not_exists)) {
-    const schema = await schemaCollection(name, ddl);
-    if (name === 'public') await ddl.changeAccess(schema, { grants: [], ...claimed(schema, ddl) });
-    if (authrole !== undefined) await giveTo(authrole, ddl.current(schema)!, ddl);
+  const { scope, session } = ddl;
+  const name =
+    schemaname ?? scope.roles.written(authrole!, scope.setting('session_authorization')!);
+  // The grammar allows no elements with IF NOT EXISTS.
+  if (!(await claimName(name, ddl, if_not_exists))) return;
+  const schema = await schemaCollection(name, ddl);
+  if (name === 'public') await ddl.changeAccess(schema, { grants: [], ...claimed(schema, ddl) });
+  if (authrole !== undefined) await giveTo(authrole, ddl.current(schema)!, ddl);
+  const owner = authrole && ddl.current(schema)!.access?.owner;
+  if (owner !== undefined && name !== 'public')
+    await ddl.changeAccess(schema, { grants: grantsOfNew(schema, owner, session) });
+  if (schemaElts === undefined) return;
+  if (authrole !== undefined) {
+    mustBeRealRole(authrole, 'CREATE SCHEMA with elements');
+    // `giveTo` only warns of an unknown role.
+    ddl.role(authrole);
   }
-  if (schemaElts !== undefined) await createElements(name, ddl);
+  if (owner === undefined) return await createElements(name, ddl);
+  const { current } = scope.roles;
+  const definerIn = current.type === 'user' ? current.definerIn : undefined;
+  await scope.roles.as(actingAs(current, owner, definerIn, scope.temporarySchema), () =>
+    createElements(name, ddl),
+  );
 }
 
 const elementOrder = [

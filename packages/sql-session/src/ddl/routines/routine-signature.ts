@@ -7,7 +7,7 @@ import {
   signatureType,
   sqlTree,
   bindStatement,
-  castName,
+  literalCastName,
 } from '@themisdb/planner';
 import { qualifiedName, sqlError, sqlstateOf, userTypeOf, type pg } from '@themisdb/sql';
 import type {
@@ -56,11 +56,11 @@ function defaultOf(node: pg.Node, type: SqlTypeName, ddl: Ddl): StoredSql {
     return ddl.storeExpression(text, {}, (val, schema) =>
       bindStatement({ SelectStmt: { targetList: [{ ResTarget: { val } }] } }, schema, []),
     );
-  const declared = signatureType(type, ddl.names).type;
-  const column = columnOfType('default', { type: declared, typmod: -1 });
+  const declared = signatureType(type, ddl.names);
+  const column = columnOfType('default', { type: declared.type, typmod: -1 });
   const { sval, isnull } = nodeAs(node, 'A_Const') ?? {};
   return ddl.storeExpression(
-    (sval ?? isnull) ? `${text}::${castName(declared)}` : text,
+    (sval ?? isnull) ? `${text}::${literalCastName(declared)}` : text,
     {},
     (value, schema) =>
       compileRowExpression(
@@ -155,18 +155,24 @@ export function resultTypeOf(
 
 /** Finds the function that a statement names with its argument types. @throws 42883, 42725, 42809 */
 export function mustRoutine(node: pg.Node, objectType: pg.ObjectType, ddl: Ddl): CollectionInfo {
-  const { objname, objargs, args_unspecified = false } = nodeAs(node, 'ObjectWithArgs')!;
+  const { objname, objargs, objfuncargs, args_unspecified } = nodeAs(node, 'ObjectWithArgs')!;
   const [name, schema] = namesOf(objname).reverse() as [string, string?];
+  ddl.mustBeOwnDatabase(namesOf(objname).at(-3));
   const word = objectWord(objectType).toLowerCase();
   const wanted = nodesAs(objargs, 'TypeName').map((each) => typeNameOf(each, ddl));
   if (schema !== undefined) ddl.names.hasRoutines(schema);
+  // A list without modes can also include the output parameters of a procedure.
+  const mayListOutputs =
+    (word === 'procedure' || word === 'routine') &&
+    nodesAs(objfuncargs, 'FunctionParameter').every(({ mode }) => mode === 'FUNC_PARAM_DEFAULT');
   const found = ddl.names
     .routines(name, schema)
     .filter(
       ({ sql }) =>
-        args_unspecified ||
+        args_unspecified === true ||
         keyOfTypes(inputTypes(sql!.routine!)) === keyOfTypes(wanted) ||
-        (sql!.routine!.kind === 'procedure' &&
+        (mayListOutputs &&
+          sql!.routine!.kind === 'procedure' &&
           keyOfTypes(sql!.routine!.parameters.map(({ type }) => type)) === keyOfTypes(wanted)),
     );
   if (found.length === 0)
@@ -174,7 +180,8 @@ export function mustRoutine(node: pg.Node, objectType: pg.ObjectType, ddl: Ddl):
       '42883',
       `${word} ${namesOf(objname).join('.')}(${wanted.map((each) => ddl.names.typeName(ddl.names.oidOfType(each))).join(', ')}) does not exist`,
     );
-  if (args_unspecified && found.length > 1)
+  const signatures = new Set(found.map(({ sql }) => keyOfTypes(inputTypes(sql!.routine!))));
+  if ((args_unspecified === true ? found.length : signatures.size) > 1)
     throw sqlError('42725', `${word} name "${name}" is not unique`, {
       hint: `Specify the argument list to select the ${word} unambiguously.`,
     });

@@ -1,6 +1,7 @@
 // CREATE, ALTER and DROP of functions, procedures and aggregates. Each overload is an entry of the catalog.
 import { isThemisError } from '@themisdb/base';
 import {
+  bindingsOf,
   writtenText,
   oidOfCollection,
   isTemporary,
@@ -60,7 +61,7 @@ import {
   typeNameOf,
 } from './routine-signature.ts';
 import { takeAuthorship } from '../access/owners.ts';
-import { renameInCopies } from '../dependencies.ts';
+import { cannotAlter, renameInCopies } from '../dependencies.ts';
 import { recompileUsers, warnOfGeneratedValues } from '../recompile.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
@@ -93,10 +94,10 @@ function withClauses(
       throw unsupported(`the clause ${defname!.toUpperCase()}`, 'Leave it out.', location);
     if (set === undefined) continue;
     const value = set.kind === 'VAR_SET_CURRENT' ? ddl.scope.setting(set.name!) : assignedText(set);
-    if (value !== undefined)
-      settings.set(set.name!, settingValue(changeableSetting(set.name!), value));
-    else if (set.name === undefined) settings.clear();
-    else settings.delete(set.name);
+    const setting = set.name === undefined ? undefined : changeableSetting(set.name);
+    if (setting === undefined) settings.clear();
+    else if (value === undefined) settings.delete(setting.name);
+    else settings.set(setting.name, settingValue(setting, value));
   }
   const flag = (name: string, old: boolean | undefined): boolean | undefined =>
     given.has(name) ? isOn(given.get(name)) || undefined : old;
@@ -352,7 +353,19 @@ async function store(
   await replaceRoutine(entry, routine, ddl);
 }
 
+/** An aggregate has noted whether its transition function is strict. @throws 0A000 */
+function mustSuitAggregates(entry: CollectionInfo, routine: SqlRoutine, ddl: Ddl): void {
+  if ((entry.sql!.routine!.isStrict === true) === (routine.isStrict === true)) return;
+  const oid = oidOfCollection(entry);
+  for (const dependent of ddl.dependentsOf(entry)) {
+    const step = dependent.entry.sql?.routine?.aggregate?.step;
+    if (bindingsOf(step).some((each) => each.kind === 'routine' && each.oid === oid))
+      throw cannotAlter(`the strictness of function ${routine.name}`, dependent, ddl);
+  }
+}
+
 async function replaceRoutine(entry: CollectionInfo, routine: SqlRoutine, ddl: Ddl): Promise<void> {
+  mustSuitAggregates(entry, routine, ddl);
   await takeAuthorship(entry, ddl);
   const sql = { ...entry.sql, routine } as SqlDefinition;
   await ddl.session.schema.alterCollection(entry, { sql });
@@ -424,7 +437,7 @@ export function createAggregate(
   const final = given.has('finalfunc')
     ? supportFunction(option('finalfunc')!, [state], ddl)
     : undefined;
-  const initial = given.get('initcond');
+  const initial = given.get('initcond') ?? given.get('initcond1');
   if (step.type !== sampleOf(state, ddl))
     throw sqlError(
       '42804',

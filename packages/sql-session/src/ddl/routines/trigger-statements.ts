@@ -29,12 +29,49 @@ const { namesOf, nodesAs } = sqlTree;
 const triggersMax = 200;
 const timingBits = { before: 2, instead: 64 };
 
-/** Partitions have copies of the row triggers of their parent. */
+/** Partitions have copies of the row triggers of their parent. Each copy keeps its state, unless it is `replaced`. */
 export async function setTriggers(
   table: CollectionInfo,
   all: readonly SqlTrigger[],
   ddl: Ddl,
-): Promise<CollectionInfo> {
+  replaced?: string,
+): Promise<void> {
+  await storeTriggers(table, all, ddl);
+  for (const { table: partition } of partitionsOf(table, ddl.session.catalog)) {
+    const kept = partition.sql!.triggers?.filter(({ name }) => name !== replaced);
+    const copies = all
+      .filter(({ level }) => level === 'row')
+      .map((each) => kept?.find(({ name }) => name === each.name) ?? each);
+    await setTriggers(partition, [...ownTriggers(partition, table), ...copies], ddl, replaced);
+  }
+}
+
+/** Changes the named triggers of a table, and unless `isOnly` is set, their copies. */
+async function patchTriggers(
+  table: CollectionInfo,
+  names: readonly string[],
+  patch: Partial<SqlTrigger>,
+  isOnly: boolean,
+  ddl: Ddl,
+): Promise<void> {
+  if (names.length === 0) return;
+  const triggers = table.sql!.triggers ?? [];
+  await storeTriggers(
+    table,
+    triggers.map((each) => (names.includes(each.name) ? { ...each, ...patch } : each)),
+    ddl,
+  );
+  if (isOnly) return;
+  const copied = names.filter((name) => hasRowTrigger(table, name));
+  for (const { table: partition } of partitionsOf(table, ddl.session.schema.catalog()))
+    await patchTriggers(partition, copied, patch, false, ddl);
+}
+
+async function storeTriggers(
+  table: CollectionInfo,
+  all: readonly SqlTrigger[],
+  ddl: Ddl,
+): Promise<void> {
   const triggers = all.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const twice = triggers.find(({ name }, i) => name === triggers[i + 1]?.name);
   if (twice !== undefined)
@@ -44,22 +81,18 @@ export async function setTriggers(
     );
   if (triggers.length > triggersMax)
     throw sqlError('54000', `a table can have at most ${triggersMax} triggers`);
-  for (const { table: partition } of partitionsOf(table, ddl.session.catalog))
-    await setTriggers(
-      partition,
-      [...ownTriggers(partition, table), ...triggers.filter(({ level }) => level === 'row')],
-      ddl,
-    );
-  return await ddl.session.schema.alterCollection(table, {
+  await ddl.session.schema.alterCollection(table, {
     sql: { ...table.sql, triggers: triggers.length > 0 ? triggers : undefined },
   });
 }
 
 /** The triggers that a partition has not inherited. */
 export function ownTriggers({ sql }: CollectionInfo, parent: CollectionInfo): SqlTrigger[] {
-  return (sql!.triggers ?? []).filter(
-    ({ name }) => !parent.sql!.triggers?.some((each) => each.name === name && each.level === 'row'),
-  );
+  return (sql!.triggers ?? []).filter(({ name }) => !hasRowTrigger(parent, name));
+}
+
+function hasRowTrigger(table: CollectionInfo | undefined, name: string): boolean {
+  return table?.sql?.triggers?.some((each) => each.name === name && each.level === 'row') === true;
 }
 
 export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promise<void> {
@@ -117,15 +150,17 @@ export async function createTrigger(create: pg.CreateTrigStmt, ddl: Ddl): Promis
   }
   for (const transition of transitions) checkTransition(trigger, transition);
   const condition = whenClause && storedCondition(trigger, whenClause, table, ddl);
+  const isInherited = hasRowTrigger(parentOf(table, ddl.session.schema.catalog()), trigger.name);
   await setTriggers(
     table,
     [
       ...(table.sql?.triggers ?? []).filter(
-        (each) => !replace || each.name !== trigname || each.isConstraint,
+        (each) => !replace || each.name !== trigname || each.isConstraint === true || isInherited,
       ),
       { ...trigger, condition },
     ],
     ddl,
+    trigname,
   );
 }
 
@@ -217,11 +252,11 @@ export async function changeTrigger(
 ): Promise<void> {
   const table = ddl.target(relation, anyRelation)!;
   const before = ddl.session.schema.catalog();
-  await setTriggers(
-    table,
-    mustHaveTrigger(table, name).map((each) => (each.name === name ? { ...each, ...patch } : each)),
-    ddl,
-  );
+  mustHaveTrigger(table, name);
+  const isRenamed = patch.name !== undefined;
+  if (isRenamed && hasRowTrigger(parentOf(table, before), name))
+    throw unsupported('renaming an inherited trigger', 'Rename it on the partitioned table.');
+  await patchTriggers(table, [name], patch, !isRenamed, ddl);
   for (const each of partitionTree(table, before))
     await ddl.keepOid(each, ['trigger'], name, patch.name ?? name);
 }
@@ -236,7 +271,7 @@ export async function dropTrigger({ objects, missing_ok }: pg.DropStmt, ddl: Ddl
       `trigger "${name}" for relation "${parts.join('.')}" does not exist, skipping`,
     );
   const parent = parentOf(table, ddl.session.schema.catalog());
-  if (parent?.sql!.triggers?.some((each) => each.name === name && each.level === 'row'))
+  if (parent !== undefined && hasRowTrigger(parent, name))
     throw sqlError(
       '2BP01',
       `cannot drop trigger ${name} because it is inherited from table ${sqlNameOf(parent)}`,
@@ -252,17 +287,16 @@ export async function dropTrigger({ objects, missing_ok }: pg.DropStmt, ddl: Ddl
 export async function enableTriggers(
   table: CollectionInfo | undefined,
   commands: readonly pg.AlterTableCmd[],
+  isOnly: boolean,
   ddl: Ddl,
 ): Promise<void> {
   if (table === undefined) return;
-  let triggers = table.sql?.triggers;
+  const all = table.sql?.triggers?.map(({ name }) => name) ?? [];
   for (const { subtype, name } of commands.filter((each) => each.subtype!.includes('Trig'))) {
     const enabled = (/Disable|Always|Replica/.exec(subtype!)?.[0][0] ??
       'O') as SqlTrigger['enabled'];
     if (name !== undefined) mustHaveTrigger(table, name);
-    triggers = triggers?.map((each) =>
-      (name ?? each.name) === each.name ? { ...each, enabled } : each,
-    );
+    const names = name === undefined ? all : [name];
+    await patchTriggers(ddl.current(table)!, names, { enabled }, isOnly, ddl);
   }
-  if (triggers !== undefined) await setTriggers(table, triggers, ddl);
 }

@@ -1,14 +1,16 @@
-import { sqlError, typeByName, types, type pg, type SqlType } from '@themisdb/sql';
+import { sqlError, typeByName, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
 import type { SqlSequence } from '@themisdb/catalog';
 import { optionsOf } from '../ddl-context.ts';
 
-/** Applies the options of CREATE SEQUENCE, or those of ALTER SEQUENCE to `before`. @throws 22023 */
+/** Applies the options of CREATE SEQUENCE, or those of ALTER SEQUENCE except RESTART to `before`. @throws 22023 */
 export function defineSequence(
   nodes: readonly pg.Node[] | undefined,
   defaultType: SqlType = types.int8,
   before?: SqlSequence,
 ): SqlSequence {
   const options = optionsOf(nodes);
+  if ((options.get('restart') ?? 'true') !== 'true')
+    throw unsupported('RESTART WITH for a new sequence', 'Write START WITH instead.');
   const invalid = (message: string): Error => sqlError('22023', message);
   const type = typeByName(options.get('as') ?? before?.type ?? defaultType.name);
   if (type === undefined || !/^int\d$/.test(type.name))

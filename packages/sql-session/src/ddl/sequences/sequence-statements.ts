@@ -1,10 +1,11 @@
-import { sqlNameOf, sqlSchemaOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlNameOf, sqlSchemaOf, type CollectionInfo, type SqlSequence } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
 import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
 import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { optionsOf, qualifiedNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
 import { ownersOf, withSequenceRenamed } from '../dependencies.ts';
 import { defineSequence } from './sequence-options.ts';
+import { haveSameOwner } from '../access/owners.ts';
 import { draftOf } from '../tables/table-draft.ts';
 import { tuningOf } from '../tables/options.ts';
 
@@ -32,6 +33,8 @@ function ownership(
       option.location,
     );
   return async (sequence) => {
+    if (table !== undefined && !haveSameOwner(sequence, table, ddl))
+      throw sqlError('55000', 'sequence must have same owner as table it is linked to');
     for (const owner of ownersOf(sequence, ddl)) {
       ddl.mustManage(owner.name);
       await ddl.redefine(owner, withSequenceRenamed(owner, name.name, undefined));
@@ -67,19 +70,41 @@ export async function alterSequence(
   await setOwner(await changeSequence(old, options, ddl));
 }
 
+/** Whether the stored position stays valid. It includes one increment, and defaults to the start. */
+function keepsPosition(before: SqlSequence, after: SqlSequence): boolean {
+  return (
+    after.increment === before.increment &&
+    after.start === before.start &&
+    BigInt(after.min) <= BigInt(before.min) &&
+    BigInt(after.max) >= BigInt(before.max)
+  );
+}
+
 /** Applies the options of ALTER SEQUENCE, except OWNED BY. */
 export async function changeSequence(
   old: CollectionInfo,
   options: readonly pg.Node[] | undefined,
   ddl: Ddl,
 ): Promise<CollectionInfo> {
-  const definition = defineSequence(options, types.int8, old.sql!.sequence);
+  const before = old.sql!.sequence!;
+  const others = options?.filter((node) => sqlTree.nodeAs(node, 'DefElem')?.defname !== 'restart');
+  const definition = defineSequence(others, types.int8, before);
   const restart = optionsOf(options).get('restart');
   const { start } =
     restart === undefined || restart === 'true'
       ? definition
       : defineSequence(undefined, types.int8, { ...definition, start: restart });
   const changed = await ddl.redefine(old, { sql: { kind: 'sequence', sequence: definition } });
-  if (restart !== undefined) await ddl.scope.sequences.restart(changed, BigInt(start));
+  const { sequences } = ddl.scope;
+  if (restart !== undefined) sequences.restart(changed, BigInt(start));
+  else if (!keepsPosition(before, definition)) {
+    const { last, isCalled } = await sequences.takeOver(old);
+    const { min, max } = definition;
+    if (last < BigInt(min))
+      throw sqlError('22023', `RESTART value (${last}) cannot be less than MINVALUE (${min})`);
+    if (last > BigInt(max))
+      throw sqlError('22023', `RESTART value (${last}) cannot be greater than MAXVALUE (${max})`);
+    sequences.restart(changed, last, isCalled);
+  }
   return changed;
 }

@@ -31,3 +31,26 @@ test('CREATE INDEX CONCURRENTLY can directly follow a build that has failed', ()
     for (const how of ['', 'CONCURRENTLY'])
       expect(await a.query(`CREATE UNIQUE INDEX ${how} ON d (v)`)).toBe('ERROR 23505');
   }));
+
+test('a generated column gets no type in which its stored values differ from its expression', () =>
+  withAccounts({ shards: 2 }, async ({ a }) => {
+    await a.must('CREATE TABLE d (n numeric, g int GENERATED ALWAYS AS (n / 2) STORED)');
+    await a.must('INSERT INTO d VALUES (3)');
+    expect(await a.query('ALTER TABLE d ALTER g TYPE numeric(5, 2)')).toBe('ERROR 0A000');
+    expect(await a.query('SELECT g FROM d')).toBe('2');
+  }));
+
+test('a partition keeps to the foreign keys and triggers of its parent', () =>
+  withAccounts({ shards: 2 }, async ({ a }) => {
+    await a.must(`CREATE TABLE r (id int PRIMARY KEY);
+      CREATE TABLE p (k int CONSTRAINT fk REFERENCES r, v int) PARTITION BY LIST (k);
+      CREATE TABLE c PARTITION OF p (v REFERENCES r) DEFAULT;
+      CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+      CREATE TRIGGER g BEFORE INSERT ON p FOR EACH ROW EXECUTE FUNCTION f()`);
+    expect(await a.query('ALTER TRIGGER g ON c RENAME TO h')).toBe('ERROR 0A000');
+    expect(await a.query('ALTER TABLE c ALTER CONSTRAINT fk DEFERRABLE')).toBe('ERROR 42P16');
+    await a.must('ALTER TABLE p DISABLE TRIGGER ALL');
+    expect(await a.query('INSERT INTO p VALUES (NULL, 1)')).toBe('ERROR 23503');
+    await a.must('ALTER TABLE p ENABLE TRIGGER ALL; ALTER TABLE c DISABLE TRIGGER ALL');
+    expect(await a.query('ALTER TABLE p ADD w int REFERENCES r')).toBe('ERROR 55000');
+  }));

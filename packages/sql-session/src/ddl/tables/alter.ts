@@ -36,7 +36,13 @@ import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
 import { failBuild } from './failed-build.ts';
 import { changeOwner, tryOwner } from '../access/owners.ts';
-import { alterPartition, mustKeepPartitioning } from './partitions.ts';
+import { inheritedNames } from './partition-draft.ts';
+import {
+  alterPartition,
+  mustAllowOnly,
+  mustKeepPartitioning,
+  switchInheritedKeys,
+} from './partitions.ts';
 import { switchRowSecurity } from '../access/policies.ts';
 import { TableChange } from './table-change.ts';
 import { hasNoEffect } from './table-properties.ts';
@@ -74,13 +80,29 @@ function hasKeysToDisable(table: CollectionInfo | undefined, ddl: Ddl): boolean 
   return true;
 }
 
+/** PostgreSQL runs the commands of one statement in this order, and all others after them. */
+const passes: readonly RegExp[] = [
+  /^AT_Drop(?!Cluster)/,
+  /^AT_AlterColumnType$/,
+  /^AT_AddColumn$/,
+  /^AT_(SetNotNull|AddConstraint)$/,
+  /^AT_(ColumnDefault|AddIdentity)$/,
+];
+
+function passOf({ subtype, def }: pg.AlterTableCmd): number {
+  const dropsDefault = subtype === 'AT_ColumnDefault' && def === undefined;
+  const pass = dropsDefault ? 0 : passes.findIndex((pattern) => pattern.test(subtype!));
+  return pass < 0 ? passes.length : pass;
+}
+
 async function alterDefinition(
   { relation, cmds, missing_ok, objtype }: pg.AlterTableStmt,
   ddl: Ddl,
 ): Promise<void> {
   const given = nodesAs(cmds, 'AlterTableCmd');
+  const isOnly = relation!.inh !== true;
   if (given.some(({ subtype }) => subtype!.includes('Trig')))
-    await enableTriggers(ddl.target(relation!, ['table'], missing_ok), given, ddl);
+    await enableTriggers(ddl.target(relation!, ['table'], missing_ok), given, isOnly, ddl);
   const commands = given.filter(
     (command) =>
       !hasNoEffect(command) &&
@@ -117,10 +139,12 @@ async function alterDefinition(
     }));
   const partition = nodeAs(commands[0]!.def, 'PartitionCmd');
   if (partition !== undefined) return await alterPartition(table, partition, ddl);
+  const lastSwitch = commands.findLast(({ subtype }) => subtype!.endsWith('TrigAll'));
+  const skipsForeignKeys = lastSwitch?.subtype === 'AT_DisableTrigAll' || undefined;
+  if (lastSwitch !== undefined && !isOnly) await switchInheritedKeys(table, skipsForeignKeys, ddl);
   // Frameworks do this to all tables for each set of fixtures, so it bypasses the checks of a migration.
   if (commands.every(({ subtype }) => subtype!.endsWith('TrigAll'))) {
     if (table.columns === undefined) return;
-    const skipsForeignKeys = commands.at(-1)!.subtype === 'AT_DisableTrigAll' || undefined;
     if (table.sql !== undefined)
       return void (await ddl.session.schema.alterCollection(table, {
         sql: { ...table.sql, skipsForeignKeys },
@@ -129,11 +153,12 @@ async function alterDefinition(
   if (await tryAddProperties(table, commands, ddl)) return;
   if (commands.length === 1 && (await tryAlterModel(table, commands[0]!, ddl))) return;
   const change = new TableChange(table, ddl);
-  for (const command of commands) mustKeepPartitioning(change.draft, command);
-  // As in PostgreSQL, removals come first and constraints last.
-  const pass = ({ subtype }: pg.AlterTableCmd): number =>
-    subtype!.startsWith('AT_Drop') ? 0 : subtype === 'AT_AddConstraint' ? 2 : 1;
-  for (const command of commands.toSorted((a, b) => pass(a) - pass(b))) change.apply(command);
+  change.isOnly = isOnly;
+  for (const command of commands) {
+    mustKeepPartitioning(change.draft, command);
+    if (isOnly) mustAllowOnly(change.draft, command);
+  }
+  for (const command of commands.toSorted((a, b) => passOf(a) - passOf(b))) change.apply(command);
   await change.commit();
 }
 
@@ -217,6 +242,7 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const plain = isCollection ? plainIndex(create, table, ddl) : undefined;
   if (plain !== undefined) return buildIndex(table, plain, ddl);
   const change = new TableChange(table, ddl);
+  change.isOnly = relation!.inh !== true;
   addIndex(change.draft, create);
   if (concurrent !== true) return change.commit();
   // The online build lets writers continue, and the migration then finds the index ready.
@@ -507,6 +533,10 @@ export async function dropIndexes(
           hint: `You can drop constraint ${name} on table ${table.name} instead.`,
         },
       );
+    if (inheritedNames(table.collection, ddl).indexes.includes(name))
+      throw sqlError('2BP01', `cannot drop index ${name} because it is inherited`, {
+        hint: 'You can drop the index of the partitioned table instead.',
+      });
     const cascades = behavior === 'DROP_CASCADE';
     if (stored !== undefined) {
       const dependents = dependentsOfIndex(table.collection, name, ddl.session.schema.catalog());

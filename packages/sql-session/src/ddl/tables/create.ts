@@ -333,10 +333,16 @@ async function populate(
   skipData: boolean | undefined,
   ddl: Ddl,
 ): Promise<number | undefined> {
-  const { tuning } = empty.sql!;
+  const { tuning, view: old } = empty.sql!;
+  const isRefreshing = old !== undefined && old.isUnpopulated !== true;
   // While it is a table, it is an unlogged one, which no publication of all tables or of its schema has.
   const table = await ddl.redefine(empty, {
-    sql: { kind: undefined, view: undefined, tuning: { ...tuning, isUnlogged: true } },
+    sql: {
+      kind: undefined,
+      view: undefined,
+      isRefreshing,
+      tuning: { ...tuning, isUnlogged: true },
+    },
   });
   const columns = table.columns!.map(({ name }) => quoteIdentifier(name)).join(', ');
   const target = qualifiedName(sqlNameOf(table), sqlSchemaOf(table));
@@ -350,6 +356,7 @@ async function populate(
     sql: {
       kind: 'materialized view',
       view: { ...view, isUnpopulated: filled === undefined },
+      isRefreshing: undefined,
       tuning,
     },
   });

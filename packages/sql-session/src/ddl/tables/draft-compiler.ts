@@ -20,7 +20,11 @@ import {
 import { fieldOfColumn, indexOfSql, columnPairsOf, findColumn } from '@themisdb/storage';
 import { attributesOfField, encryptedIndex } from '@themisdb/database';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { invertedClassOf, isInverted } from '../../system-catalog/tables/operator-classes.ts';
+import {
+  invertedClassOf,
+  isInverted,
+  mustKeepEquality,
+} from '../../system-catalog/tables/operator-classes.ts';
 import type { DraftIndex, TableDraft } from './table-draft.ts';
 
 /** Compiles the default or the generation expression of a column. */
@@ -116,7 +120,9 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
       isEnforcing: false,
     };
   }
-  const fields = keys.map(({ column, text }) => {
+  const fields = keys.map(({ column, text, operatorClass }) => {
+    if (isUnique && operatorClass !== undefined)
+      mustKeepEquality(operatorClass, draft.compile(text, { kind: 'index expression' }).type);
     const type = column === undefined ? undefined : sqlColumnType(draft.column(column));
     if (type?.type.isComparable === false)
       throw sqlError(

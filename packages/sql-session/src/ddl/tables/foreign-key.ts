@@ -36,6 +36,12 @@ function isOwnName(
   return first === schema;
 }
 
+export function foreignKeysDisabled(): Error {
+  return sqlError('55000', 'cannot add a foreign key while those of either table are disabled', {
+    hint: 'Run ALTER TABLE … ENABLE TRIGGER ALL first.',
+  });
+}
+
 /** Checks a foreign key of a draft. `own` is the final definition of the draft, to which the key can refer. */
 export function foreignKeyOf(
   draft: TableDraft,
@@ -64,9 +70,7 @@ export function foreignKeyOf(
   };
   mustBeGranted([]);
   if (draft.properties.skipsForeignKeys === true || other?.sql?.skipsForeignKeys === true)
-    throw sqlError('55000', 'cannot add a foreign key while those of either table are disabled', {
-      hint: 'Run ALTER TABLE … ENABLE TRIGGER ALL first.',
-    });
+    throw foreignKeysDisabled();
   const target = other ?? own;
   if (target.sql?.partitioning !== undefined)
     throw unsupported(

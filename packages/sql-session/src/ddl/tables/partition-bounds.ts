@@ -12,8 +12,10 @@ import {
   type StoredSql,
   builtInCollation,
 } from '@themisdb/catalog';
+import { sqlColumnType } from '@themisdb/models';
 import { sqlTree, castName } from '@themisdb/planner';
 import {
+  formatType,
   quoteIdentifier,
   quoteLiteral,
   sqlError,
@@ -89,19 +91,26 @@ export async function boundOf(
     modulus = 0,
     remainder = 0,
   } = spec;
-  const { strategy: kind } = parent.sql!.partitioning!;
+  const { strategy: kind, keys } = parent.sql!.partitioning!;
   const keyTypes = keyTypesOf(parent, ddl);
   if (is_default === true ? kind === 'hash' : spec.strategy !== kind[0])
     throw sqlError('42P16', `invalid bound specification for a ${kind} partition`);
-  const valueOf = async (node: pg.Node, type: SqlType): Promise<string | null> => {
+  const valueOf = async (node: pg.Node, i: number): Promise<string | null> => {
     if (/"(ColumnRef|SubLink)"/.test(JSON.stringify(node)))
       throw sqlError(
         '0A000',
         'cannot use column reference or subquery in partition bound expression',
       );
+    const type = keyTypes[i]!;
+    const { column } = keys[i]!;
+    const spec = column === undefined ? undefined : findColumn(parent.columns!, column);
+    // Numbers and times are fitted to their column. A cast would cut a string short.
+    const cast =
+      spec !== undefined && 'NDT'.includes(type.category)
+        ? formatType(type, sqlColumnType(spec).typmod)
+        : castName(type);
     const value =
-      (await ddl.run(ddl.parse(`SELECT (${ddl.source.of(node)})::${castName(type)}`)))
-        .rows[0]?.[0] ?? null;
+      (await ddl.run(ddl.parse(`SELECT (${ddl.source.of(node)})::${cast}`))).rows[0]?.[0] ?? null;
     return value === null ? null : type.output(value, utcContext);
   };
   const limitOf = async (nodes: readonly pg.Node[]): Promise<Limit> => {
@@ -110,8 +119,7 @@ export async function boundOf(
     const limit: (string | number)[] = [];
     for (const [i, node] of nodes.entries()) {
       const word = namesOf(nodeAs(node, 'ColumnRef')?.fields).join();
-      const value =
-        word === 'minvalue' ? -1 : word === 'maxvalue' ? 1 : await valueOf(node, keyTypes[i]!);
+      const value = word === 'minvalue' ? -1 : word === 'maxvalue' ? 1 : await valueOf(node, i);
       if (value === null) throw sqlError('42P17', 'cannot specify NULL in range bound');
       if (typeof limit.at(-1) === 'number' && limit.at(-1) !== value)
         throw sqlError('42804', 'every bound following MINVALUE or MAXVALUE must be the same');
@@ -120,7 +128,7 @@ export async function boundOf(
     return limit;
   };
   const values = new Set<string | null>();
-  for (const node of listdatums) values.add(await valueOf(node, keyTypes[0]!));
+  for (const node of listdatums) values.add(await valueOf(node, 0));
   if (kind === 'hash' && remainder >= modulus)
     throw sqlError('42P16', 'remainder for hash partition must be less than modulus');
   const bound: PartitionBound =

@@ -13,18 +13,27 @@ import {
   type SqlPartitioning,
   keyOfStored,
   ownColumnsIn,
-  isSameCollation,
+  isSameColumnType,
+  referrersOf,
 } from '@themisdb/catalog';
+import { sqlTree } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
-import { isSameIndex } from '../../system-catalog/tables/partition-rows.ts';
 import type { Ddl } from '../ddl-context.ts';
 import { boundCheck, boundOf } from './partition-bounds.ts';
 import { TableChange } from './table-change.ts';
 import type { TableDraft } from './table-draft.ts';
 import { ownTriggers, setTriggers } from '../routines/trigger-statements.ts';
-import { inherit, current, setBound } from './partition-draft.ts';
+import {
+  inherit,
+  inheritedNames,
+  isSameExpression,
+  current,
+  onlyRefused,
+  setBound,
+} from './partition-draft.ts';
 
+const { nodeAs } = sqlTree;
 const depthMax = 8;
 
 export function mustBePartitioned(table: CollectionInfo): CollectionInfo {
@@ -93,19 +102,24 @@ function mustMatchParent(table: CollectionInfo, parent: CollectionInfo, ddl: Ddl
     );
   if (table.columns?.length !== parent.columns!.length)
     throw sqlError('42804', `table "${name}" must have the same columns as "${sqlNameOf(parent)}"`);
-  for (const { name: column, sql, notNull } of parent.columns!) {
+  for (const original of parent.columns!) {
+    const { name: column, sql, notNull, generated } = original;
     const own = table.columns.find((each) => each.name === column);
     if (own === undefined) throw sqlError('42804', `child table is missing column "${column}"`);
-    if (
-      own.sql?.type !== sql!.type ||
-      own.sql.typmod !== sql!.typmod ||
-      !isSameCollation(own.sql.collation, sql!.collation)
-    )
+    if (own.sql === undefined || !isSameColumnType(own, original))
       throw sqlError('42804', `child table "${name}" has different type for column "${column}"`);
     if (encryptionOf(parent, column) && !encryptionOf(table, column))
       throw sqlError('42804', `column "${column}" in child table must be encrypted`);
     if (notNull && !own.notNull)
       throw sqlError('42804', `column "${column}" in child table must be marked NOT NULL`);
+    if (generated === undefined) continue;
+    if (own.generated === undefined || own.sql.expression === undefined)
+      throw sqlError('42804', `column "${column}" in child table must be a generated column`);
+    if (!isSameExpression(own.sql.expression, sql!.expression!, parent, ddl))
+      throw sqlError(
+        '42804',
+        `column "${column}" in child table has a conflicting generation expression`,
+      );
   }
 }
 
@@ -177,8 +191,48 @@ export async function renameInPartitions(
     await ddl.redefine(table, { sql: { partitionOf: name } });
 }
 
+/**
+ * Passes ENABLE or DISABLE TRIGGER ALL on to the inherited foreign keys. A table has one switch for all its keys, so a
+ * partition that also takes part in others goes on checking them all.
+ */
+export async function switchInheritedKeys(
+  parent: CollectionInfo,
+  skipsForeignKeys: true | undefined,
+  ddl: Ddl,
+): Promise<void> {
+  const { schema } = ddl.session;
+  const count = parent.foreignKeys?.length ?? 0;
+  if (count === 0) return;
+  for (const table of partitionTree(parent, schema.catalog()).slice(1)) {
+    const hasOthers =
+      table.foreignKeys?.length !== count || referrersOf(schema.catalog(), table).length > 0;
+    if (skipsForeignKeys === undefined || !hasOthers)
+      await schema.alterCollection(table, { sql: { ...table.sql, skipsForeignKeys } });
+  }
+}
+
+/** Refuses the commands that ALTER TABLE ONLY cannot keep from the partitions. */
+export function mustAllowOnly(draft: TableDraft, { subtype, name, def }: pg.AlterTableCmd): void {
+  if (partitionsOf(draft.old!, draft.ddl.session.catalog).length === 0) return;
+  const added = nodeAs(def, 'Constraint')?.contype;
+  const check = draft.checks.find((each) => each.name === name);
+  if (added === 'CONSTR_FOREIGN') throw onlyRefused('42809');
+  if (subtype === 'AT_DropExpression') throw onlyRefused('0A000');
+  if (
+    added === 'CONSTR_CHECK' ||
+    (subtype === 'AT_DropConstraint' && check !== undefined) ||
+    (subtype === 'AT_ValidateConstraint' && check?.isNotValid === true) ||
+    (subtype === 'AT_AddColumn' && !draft.hasColumn(nodeAs(def, 'ColumnDef')!.colname!)) ||
+    (/^AT_(DropColumn|DropNotNull|AlterColumnType)$/.test(subtype!) && draft.hasColumn(name!))
+  )
+    throw onlyRefused();
+}
+
 /** Refuses the commands that would make a partition differ from its parent, or change a partition key. */
-export function mustKeepPartitioning(draft: TableDraft, { subtype, name }: pg.AlterTableCmd): void {
+export function mustKeepPartitioning(
+  draft: TableDraft,
+  { subtype, name, def }: pg.AlterTableCmd,
+): void {
   const parent = parentOf(draft.old!, draft.ddl.session.schema.catalog());
   const changesType = subtype === 'AT_DropColumn' || subtype === 'AT_AlterColumnType';
   if (parent !== undefined && subtype === 'AT_AddColumn')
@@ -187,23 +241,22 @@ export function mustKeepPartitioning(draft: TableDraft, { subtype, name }: pg.Al
     parent?.columns!.some(
       (each) =>
         columnOfAttribute(each.name) === name &&
-        (changesType || (subtype === 'AT_DropNotNull' && each.notNull)),
+        (changesType ||
+          subtype === 'AT_DropExpression' ||
+          (subtype === 'AT_DropNotNull' && each.notNull)),
     )
   )
     throw sqlError('42P16', `cannot alter inherited column "${name}"`);
-  if (parent !== undefined && subtype === 'AT_DropConstraint') {
-    const index = draft.indexes.find((each) => each.name === name);
-    if (
-      [...(parent.sql!.checks ?? []), ...(parent.foreignKeys ?? [])].some(
-        (each) => each.name === name,
-      ) ||
-      parent.sql!.indexes?.some((each) => index && isSameIndex(each, index))
-    )
-      throw sqlError(
-        '42P16',
-        `cannot drop inherited constraint "${name}" of relation "${draft.name}"`,
-      );
-  }
+  const isDrop = subtype === 'AT_DropConstraint';
+  const constraint = isDrop ? name : nodeAs(def, 'ATAlterConstraint')?.conname;
+  if (
+    constraint !== undefined &&
+    Object.values(inheritedNames(draft.old!, draft.ddl)).flat().includes(constraint)
+  )
+    throw sqlError(
+      '42P16',
+      `cannot ${isDrop ? 'drop' : 'alter'} inherited constraint "${constraint}" of relation "${draft.name}"`,
+    );
   const keys = changesType
     ? partitionTree(draft.old!, draft.ddl.session.catalog).flatMap(
         ({ sql }) => sql?.partitioning?.keys ?? [],

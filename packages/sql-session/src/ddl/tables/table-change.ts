@@ -1,4 +1,4 @@
-import type { Value, ValueObject } from '@themisdb/base';
+import { equalValues, type Value, type ValueObject } from '@themisdb/base';
 import { domainOf, sqlColumnType, storedFrom } from '@themisdb/models';
 import {
   sqlNameOf,
@@ -34,6 +34,8 @@ import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { optionsOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownedSequences, ownersOf, cannotAlter } from '../dependencies.ts';
 import { dropForeignKeys, dropOrphans } from '../drop.ts';
+import { adoptSequence } from '../access/owners.ts';
+import { compileColumn } from './draft-compiler.ts';
 import { failBuild } from './failed-build.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
 import { changeSequence } from '../sequences/sequence-statements.ts';
@@ -47,9 +49,16 @@ import { mustBeComparable } from './foreign-key.ts';
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
 /** Creates the sequences that the new columns of a draft need. */
-export async function createSequencesOf({ ddl, schema, sequences }: TableDraft): Promise<void> {
-  for (const [name, sequence] of sequences)
-    await ddl.create({ schema, name }, { sql: { kind: 'sequence', sequence } });
+export async function createSequencesOf({
+  ddl,
+  schema,
+  sequences,
+  old,
+}: TableDraft): Promise<void> {
+  for (const [name, sequence] of sequences) {
+    const created = await ddl.create({ schema, name }, { sql: { kind: 'sequence', sequence } });
+    if (old !== undefined) await adoptSequence(created, old, ddl);
+  }
 }
 
 /** Computes the new value of a column from the old row. */
@@ -68,6 +77,8 @@ export class TableChange {
   /** The options for the sequences of identity columns, by the name of the sequence. */
   readonly #sequenceOptions = new Map<string, readonly pg.Node[]>();
   renamed: Record<string, string> = {};
+  /** Whether the statement names the table with ONLY. */
+  isOnly: boolean = false;
   /** The old columns that go with CASCADE, which applies only to its own command. */
   readonly #cascadingColumns = new Set<string>();
   /** The indexes that go, each with whether that happens with CASCADE. */
@@ -298,6 +309,10 @@ export class TableChange {
   #setType(name: string, { typeName, collClause, raw_default: using }: pg.ColumnDef): void {
     const { draft } = this;
     const before = draft.column(name);
+    if (this.#redeclared.has(before.name))
+      throw sqlError('0A000', `cannot alter type of column "${name}" twice`);
+    if (before.generated !== undefined && using !== undefined)
+      throw sqlError('42611', 'cannot specify USING when altering type of generated column');
     const { precision, scale, type, sql } = columnOfType(
       name,
       sqlTree.resolveTypeName(typeName!, draft.ddl.names),
@@ -309,6 +324,10 @@ export class TableChange {
       if (reader !== undefined)
         throw cannotAlter(`the type of column "${name}"`, reader, draft.ddl);
       this.#redeclared.add(before.name);
+    } else if (!this.#isPlainCast(using, name)) {
+      const reader = this.#readersOf(name).find(({ part }) => part.kind === 'column');
+      if (reader !== undefined)
+        throw cannotAlter(`the type of column "${name}"`, reader, draft.ddl);
     }
     if (
       before.sql?.identity !== undefined &&
@@ -322,9 +341,13 @@ export class TableChange {
       ]);
     if (before.sql === undefined && before.default !== undefined)
       draft.change(name, { default: undefined });
-    if (before.generated !== undefined) return void this.#changed.add(before.name);
+    const isGenerated = before.generated !== undefined;
+    // A column that was declared over HTTP is computed again.
+    if (isGenerated && before.sql?.expression === undefined)
+      return void this.#changed.add(before.name);
     const old = this.#old.columns!;
-    const isKept = findColumn(old, name) !== undefined && !this.#conversions.has(before.name);
+    const isKept =
+      !isGenerated && findColumn(old, name) !== undefined && !this.#conversions.has(before.name);
     if (isKept && isWidening(before, draft.column(name)) && this.#isPlainCast(using, name)) return;
     const value = using ?? { ColumnRef: { fields: [{ String: { sval: name } }] } };
     const { text } = draft.compile(
@@ -337,9 +360,23 @@ export class TableChange {
         'a function of the session in USING',
         'Change the type first, and then update the rows.',
       );
-    this.#conversions.set(before.name, this.#evaluator(text));
+    const convert = this.#evaluator(text);
+    this.#conversions.set(before.name, isGenerated ? this.#asGenerated(name, convert) : convert);
     this.#changed.add(before.name);
     this.#retyped.add(before.name);
+  }
+
+  /** Any update computes a generated column again, so a converted value would not last unless it is the computed one. */
+  #asGenerated(name: string, convert: Conversion): Conversion {
+    const generate = this.#evaluator(compileColumn(this.draft, this.draft.column(name)).generated!);
+    return async (row) => {
+      const value = await convert(row);
+      if (equalValues(value, await generate(row))) return value;
+      throw unsupported(
+        `a type in which the stored values of the generated column "${name}" differ from its expression`,
+        'Drop the column, and add it again.',
+      );
+    };
   }
 
   /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
@@ -655,8 +692,8 @@ async function changePartitions(before: CollectionInfo, change: TableChange): Pr
         'Create a sequence, and use DEFAULT nextval(…).',
       );
     const own = new TableChange(table, ddl);
-    for (const command of forPartitions(change.commands)) own.apply(command);
-    inherit(own.draft, parent, before);
+    if (!change.isOnly) for (const command of forPartitions(change.commands)) own.apply(command);
+    inherit(own.draft, parent, before, change.isOnly);
     setBound(own.draft, boundCheck(bound, parent, ddl));
     await own.commit();
   }

@@ -8,7 +8,7 @@ import {
   type CompiledExpression,
   type ExpressionUse,
   storedExpression,
-  castName,
+  literalCastName,
   type CollationNames,
 } from '@themisdb/planner';
 import {
@@ -393,7 +393,8 @@ export class TableDraft {
         ? this.ddl.source.of(expression)
         : undefined;
     // A string keeps its type when that of the column changes.
-    const shown = text && (literal?.sval ?? literal?.isnull) ? `${text}::${castName(type)}` : text;
+    const cast = literalCastName({ type, typmod, domain: domainOf(column) });
+    const shown = text && (literal?.sval ?? literal?.isnull) ? `${text}::${cast}` : text;
     // The sequences of new columns do not exist before `finish`.
     const isEarly = [...this.sequences.keys()].some((sequence) => text?.includes(sequence));
     if (expression !== undefined && !isEarly)
@@ -572,6 +573,8 @@ export class TableDraft {
           '0A000',
           'unique constraint on partitioned table must include all partitioning columns',
         );
+    if (this.properties.partitioning && this.checks.some(({ isNoInherit }) => isNoInherit))
+      throw sqlError('42P16', `cannot add NO INHERIT constraint to partitioned table "${name}"`);
     const indexes = this.indexes.map((index) => compileIndex(this, index));
     const checks = this.checks.map((check) => {
       const { text } = this.compile(check.text, {

@@ -21,7 +21,15 @@ import {
 } from '@themisdb/catalog';
 import { sqlColumnType } from '@themisdb/models';
 import { sqlTree, typeEntryNamed, type RelationName } from '@themisdb/planner';
-import { enumOf, enumType, sqlError, type pg, type SqlType, utcContext } from '@themisdb/sql';
+import {
+  enumOf,
+  enumType,
+  sqlError,
+  sqlTokens,
+  type pg,
+  type SqlType,
+  utcContext,
+} from '@themisdb/sql';
 import { columnPairsOf } from '@themisdb/storage';
 import type { QualifiedName } from '../../system-catalog/names/stored-text.ts';
 import { objectNameOf, relationNameOf, type Ddl } from '../ddl-context.ts';
@@ -31,7 +39,7 @@ import { dropForeignKeys } from '../drop.ts';
 import { TableChange } from '../tables/table-change.ts';
 import { withBoundValues } from '../tables/partition-bounds.ts';
 
-const { namesOf, nodesAs } = sqlTree;
+const { namesOf, nodeAs, nodesAs } = sqlTree;
 
 const labelBytesMax = 63;
 /** The labels are part of each expression that orders or converts values of the type. */
@@ -39,10 +47,11 @@ const labelsMax = 1_000;
 
 /** Finds a type that the statement changes. Returns undefined, with a notice, if it may be missing and is. */
 export function targetType(
-  { schemaname, relname }: RelationName,
+  { catalogname, schemaname, relname }: RelationName,
   ddl: Ddl,
   mayBeMissing: boolean = false,
 ): CollectionInfo | undefined {
+  ddl.mustBeOwnDatabase(catalogname);
   const name = relname!;
   if (sqlTree.builtInType(name, schemaname) !== undefined)
     throw sqlError('42809', `${name} is not an enum`);
@@ -96,12 +105,19 @@ export async function createEnum({ typeName, vals }: pg.CreateEnumStmt, ddl: Ddl
 }
 
 export async function dropTypes(
-  { objects, behavior, missing_ok }: pg.DropStmt,
+  { objects, removeType, behavior, missing_ok }: pg.DropStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const given = objects!.flatMap(
-    (object) => targetType(objectNameOf(object), ddl, missing_ok) ?? [],
-  );
+  const given = objects!.flatMap((object) => {
+    const type = targetType(objectNameOf(object), ddl, missing_ok);
+    if (type === undefined) return [];
+    const name = sqlNameOf(type);
+    if (removeType === 'OBJECT_DOMAIN' && type.sql!.kind !== 'domain')
+      throw sqlError('42809', `"${name}" is not a domain`);
+    if (nodeAs(object, 'TypeName')?.arrayBounds !== undefined)
+      throw sqlError('2BP01', `cannot drop type ${name}[] because type ${name} requires it`);
+    return type;
+  });
   await dropObjects(given, behavior === 'DROP_CASCADE', ddl);
 }
 
@@ -110,17 +126,24 @@ export function moveType(old: CollectionInfo, to: QualifiedName, ddl: Ddl): Prom
   return changeType(old, { ...old.sql!.enum!, ...to }, ddl, (user) => withNewName(user, old, to));
 }
 
-export async function alterEnum(
-  {
+/** The syntax tree leaves out an empty label, so only the keywords tell that the statement has one. */
+function withEmptyLabels(statement: pg.AlterEnumStmt, text: string): pg.AlterEnumStmt {
+  const tokens = [...sqlTokens(text)];
+  const first = tokens.findIndex(({ kind }) => kind === 'string');
+  if (/^rename$/i.test(tokens[first - 2]!.text)) return { oldVal: '', ...statement };
+  const hasNeighbor = tokens.slice(first).some((token) => /^(before|after)$/i.test(token.text));
+  return hasNeighbor ? { newValNeighbor: '', ...statement } : statement;
+}
+
+export async function alterEnum(statement: pg.AlterEnumStmt, ddl: Ddl): Promise<void> {
+  const {
     typeName,
     oldVal,
     newVal = '',
     newValNeighbor,
     newValIsAfter,
     skipIfNewValExists,
-  }: pg.AlterEnumStmt,
-  ddl: Ddl,
-): Promise<void> {
+  } = withEmptyLabels(statement, ddl.statement.text);
   const old = targetType(relationNameOf(namesOf(typeName)), ddl)!;
   const type = old.sql!.enum;
   if (type === undefined) throw sqlError('42809', `${sqlNameOf(old)} is not an enum`);

@@ -5,16 +5,24 @@ import {
   sqlNameOf,
   sqlSchemaOf,
   byOid,
+  columnIdsOf,
   copiersOf,
   entryWithOid,
   isDeepEqual,
   isCompositeOrDomain,
+  isSameColumnType,
   storesRows,
   type CollectionInfo,
   type ColumnSpec,
   type Catalog,
 } from '@themisdb/catalog';
-import { sqlTree, typeDefinedBy, typeEntryNamed, type RelationName } from '@themisdb/planner';
+import {
+  defaultOfColumn,
+  sqlTree,
+  typeDefinedBy,
+  typeEntryNamed,
+  type RelationName,
+} from '@themisdb/planner';
 import {
   qualifiedName,
   quoteIdentifier,
@@ -102,6 +110,8 @@ export function createDomain(
   return createType(relationNameOf(namesOf(domainname)), 'domain', ddl, (draft) => {
     for (const constraint of draft.addColumn({ ...column, colname: 'value' }))
       addCheck(draft, constraint);
+    // A domain copies the default of its base, and does not follow later changes of it.
+    draft.change('value', {}, { expression: defaultOfColumn(draft.column('value')) });
   });
 }
 
@@ -190,6 +200,26 @@ function contains(type: SqlType, entry: CollectionInfo): boolean {
   );
 }
 
+/** Stored values have their fields by name, so a name must keep its column and its declaration. @throws 0A000 */
+function mustKeepStoredFields(old: CollectionInfo, now: CollectionInfo, ddl: Ddl): void {
+  if (copiersOf(now, ddl.session.schema.catalog()).length === 0) return;
+  const oldIds = columnIdsOf(old.layout);
+  const ids = columnIdsOf(now.layout);
+  const isKept = (before: ColumnSpec): boolean => {
+    const after = now.columns?.find(({ name }) => name === before.name);
+    return (
+      after !== undefined &&
+      ids.get(after.name) === oldIds.get(before.name) &&
+      isSameColumnType(before, after)
+    );
+  };
+  if ((old.columns ?? []).every(isKept)) return;
+  for (const table of ddl.everyCollection.filter(storesRows))
+    for (const column of table.columns ?? [])
+      if (contains(sqlColumnType(column).type, now))
+        throw inUse(sqlNameOf(now), table, column, ddl);
+}
+
 const copyKey = ({ sql }: ColumnSpec): string => JSON.stringify([sql!.composite, sql!.domain]);
 
 function refreshed(column: ColumnSpec, owner: CollectionInfo, ddl: Ddl): ColumnSpec {
@@ -263,6 +293,8 @@ export async function withTypesRefreshed<Result>(
     if (own !== namespace || !ddl.session.schemaTransaction.schema!.hasChanged(id)) continue;
     const old = entryWithOid(before, namespace, oid);
     const now = entryWithOid(catalog, namespace, oid);
+    if (old !== undefined && now !== undefined && 'AlterTableStmt' in ddl.statement.tree)
+      mustKeepStoredFields(old, now, ddl);
     if (old === undefined || old.name !== now?.name || now.sql?.kind === 'enum')
       named.push(...[old ?? [], now ?? []].flat());
     else if (!isDeepEqual(compiledPartsOf(old), compiledPartsOf(now))) redefined.push(now);

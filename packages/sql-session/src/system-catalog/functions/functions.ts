@@ -11,7 +11,7 @@ import {
 } from '@themisdb/catalog';
 import { fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { denial, withResolved } from '@themisdb/database';
-import { identityFunction } from '@themisdb/planner';
+import { identityFunction, sequenceStateFunction } from '@themisdb/planner';
 import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
@@ -23,7 +23,8 @@ import { estimatedRows } from '../tables/pg-class.ts';
 import { sizeOfCollection, sizeOfRelation, type RelationSize } from '../tables/pg-stat.ts';
 import { defineReplicationFunctions } from '../publications.ts';
 import type { Relation } from '../names/relations.ts';
-import type { SessionSequences } from './sequences.ts';
+import { seesValuesOf, type SessionSequences } from './sequences.ts';
+import { mustCtidBound } from '../row-ids.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
 import { defineCatalogFunctions } from './catalog-functions.ts';
@@ -70,9 +71,10 @@ define<[Value]>(
 define<[number, string]>('row_ctid', '(oid, text) → tid', (args, catalog) =>
   scopeOf(catalog).block.rowIds.ctidOf(...args),
 );
-define<[number, number]>('row_key', '(oid, tid) → text', (args, catalog) =>
-  scopeOf(catalog).block.rowIds.keyOf(...args),
+define<[number, number]>('row_version', '(oid, tid) → text', (args, catalog) =>
+  scopeOf(catalog).block.rowIds.versionOf(...args),
 );
+define<[number, number]>('row_bound', '(oid, tid) → tid', ([, ctid]) => mustCtidBound(ctid));
 define<[string, boolean]>('system_names', '(text, bool) → jsonb', ([pattern, isLike], catalog) =>
   namesMatching(pattern, isLike, catalog),
 );
@@ -427,6 +429,19 @@ function mustSequence(oid: number, { relations }: SessionCatalog): Relation {
   return relation;
 }
 
+function mustSeeValues(sequence: CollectionInfo, { session, whole }: SessionCatalog): void {
+  if (!seesValuesOf(sequence, session, whole))
+    throw sqlError('42501', `permission denied for sequence ${sqlNameOf(sequence)}`, {
+      hint: 'The role needs USAGE or SELECT on the sequence.',
+    });
+}
+
+function mustReadableSequence(oid: number, catalog: SessionCatalog): CollectionInfo {
+  const { collection } = mustSequence(oid, catalog);
+  mustSeeValues(collection, catalog);
+  return collection;
+}
+
 /** The permission to write a table includes its sequences, but INSERT or UPDATE on the table only covers the defaults of identity columns. */
 function mustWritableSequence(
   oid: number,
@@ -482,7 +497,8 @@ for (const name of ['nextval', identityFunction])
     async ([oid], catalog) => {
       const sequence = mustWritableSequence(oid, catalog, name);
       const value = await scopeOf(catalog).sequences.next(sequence);
-      drawnIn(catalog).byOid.set(sequence.oid, (drawnIn(catalog).last = value));
+      drawnIn(catalog).byOid.set(sequence.oid, value);
+      drawnIn(catalog).lastOid = sequence.oid;
       return value;
     },
     { needs: 'shipped state' },
@@ -506,17 +522,18 @@ defineAwaited<[number, Numeric, boolean?]>(
 );
 defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async ([oid], catalog) => {
   const { last, isCalled } = await scopeOf(catalog).sequences.state(
-    mustSequence(oid, catalog).collection,
+    mustReadableSequence(oid, catalog),
   );
   return isCalled ? fromInteger(last) : null;
 });
-// The row of a sequence: its last value, and 1 if that value was used.
+// The row of a sequence: its last value, and 1 if that value was used. The binder has checked the privilege.
 defineAwaited<[number]>(
-  'sequence_state',
+  sequenceStateFunction,
   '(oid) → int8[]',
   async ([oid], catalog) => {
     const { last, isCalled } = await scopeOf(catalog).sequences.state(
-      mustSequence(oid, catalog).collection,
+      entryWithOid(catalog.whole, catalog.session.namespace, oid) ??
+        mustSequence(oid, catalog).collection,
     );
     return [fromInteger(last), Number(isCalled)];
   },
@@ -526,12 +543,12 @@ define<[number]>(
   'currval',
   '(regclass) → int8',
   ([oid], catalog) => {
-    const relation = catalog.relations.relation(oid);
-    const value = relation && drawnIn(catalog).byOid.get(relation.collection.oid);
+    const sequence = mustReadableSequence(oid, catalog);
+    const value = drawnIn(catalog).byOid.get(sequence.oid);
     if (value === undefined)
       throw sqlError(
         '55000',
-        `currval of sequence "${relation?.name}" is not yet defined in this session`,
+        `currval of sequence "${sqlNameOf(sequence)}" is not yet defined in this session`,
       );
     return value;
   },
@@ -541,9 +558,12 @@ define(
   'lastval',
   '() → int8',
   (_, catalog) => {
-    if (drawnIn(catalog).last === undefined)
+    const { byOid, lastOid = 0 } = drawnIn(catalog);
+    const sequence = entryWithOid(catalog.whole, catalog.session.namespace, lastOid);
+    if (sequence === undefined || !byOid.has(lastOid))
       throw sqlError('55000', 'lastval is not yet defined in this session');
-    return drawnIn(catalog).last;
+    mustSeeValues(sequence, catalog);
+    return byOid.get(lastOid);
   },
   { volatility: 'volatile', needs: 'session' },
 );

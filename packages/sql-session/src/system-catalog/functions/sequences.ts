@@ -1,5 +1,5 @@
 import { assert, fromInteger, type Awaitable, type Numeric } from '@themisdb/base';
-import type { Session } from '@themisdb/database';
+import { withResolved, type Session } from '@themisdb/database';
 import {
   drawValues,
   incrementOf,
@@ -11,11 +11,27 @@ import {
   type SequenceWaiter,
   type Transaction,
 } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { ownersOfSequence, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 
-interface PrivateState extends SequenceState {
-  /** Identifies the restart from which the values stem, if any. */
-  readonly restart?: object | undefined;
+/** The state as `setval` takes it. Unlike the stored position, it does not depend on the increment. */
+interface LastValue {
+  readonly last: bigint;
+  readonly isCalled: boolean;
+}
+
+interface PrivateState extends LastValue {
+  /** The restart from which the values stem, if any, with the state that a rollback of it restores. */
+  readonly restart?: { readonly before: PrivateState | undefined } | undefined;
+}
+
+type Position = Omit<SequenceState, 'epoch'>;
+
+function lastValueAt(sequence: CollectionInfo, { next, isCalled }: Position): LastValue {
+  return { last: isCalled ? next - incrementOf(sequence) : next, isCalled };
+}
+
+function positionAfter(sequence: CollectionInfo, { last, isCalled }: LastValue): Position {
+  return { next: isCalled ? last + incrementOf(sequence) : last, isCalled };
 }
 
 /** The session on whose behalf a sequence is changed. */
@@ -26,10 +42,27 @@ export interface SequenceUser {
   lockWait(): LockWait;
 }
 
+/** Whether the present role may learn the values of a sequence. A permission on a table includes its sequences, but a privilege does not. */
+export function seesValuesOf(sequence: CollectionInfo, session: Session, whole: Catalog): boolean {
+  const { principal } = session.caller;
+  if (principal.type === 'unrestricted') return true;
+  const request = { permission: 'entity:read', namespace: session.namespace } as const;
+  return (
+    session.isAllowed(withResolved(principal, [sequence.oid]), {
+      ...request,
+      collection: sequence.name,
+      privilege: 'rU',
+    }) ||
+    ownersOfSequence(whole, sequence).some(({ name }) =>
+      session.privileges.hasRight(principal, { ...request, collection: name }),
+    )
+  );
+}
+
 /** Other sessions cannot see a sequence that a transaction has changed, so its state is kept here until the commit. */
 export class SessionSequences {
-  /** The results of `currval`, by the oid of the sequence, and of `lastval`. */
-  readonly drawn: { readonly byOid: Map<number, Numeric>; last?: Numeric } = { byOid: new Map() };
+  /** The results of `currval`, by the oid of the sequence, and the sequence of `lastval`. */
+  readonly drawn: { readonly byOid: Map<number, Numeric>; lastOid?: number } = { byOid: new Map() };
   /** Surrounds each draw of a statement that may be shipped, or has been. */
   aroundDraw:
     ((sequence: CollectionInfo, draw: () => Awaitable<Numeric>) => Awaitable<Numeric>) | undefined;
@@ -61,52 +94,61 @@ export class SessionSequences {
         this.#shared.next.bind(this.#shared, sequence, this.#waiter),
       ) ?? this.#shared.next(sequence, this.#waiter));
     }
-    const { first, after } = drawValues(sequence, await this.#privateState(sequence), 1n);
-    this.#private.set(sequence.id, { ...this.#private.get(sequence.id), ...after });
+    const position = positionAfter(sequence, await this.#privateState(sequence));
+    const { first } = drawValues(sequence, { ...position, epoch: 0 }, 1n);
+    await this.set(sequence, first, true);
     return fromInteger(first);
   }
 
-  /** Returns the state as `setval` takes it. The values that other processes have leased count as used. */
-  async state(
-    sequence: CollectionInfo,
-  ): Promise<{ readonly last: bigint; readonly isCalled: boolean }> {
-    const { next, isCalled } = await (this.#isPrivate(sequence)
-      ? this.#privateState(sequence)
-      : this.#shared.position(sequence));
-    return { last: isCalled ? next - incrementOf(sequence) : next, isCalled };
+  /** The values that other processes have leased count as used. */
+  async state(sequence: CollectionInfo): Promise<LastValue> {
+    return this.#isPrivate(sequence)
+      ? await this.#privateState(sequence)
+      : lastValueAt(sequence, await this.#shared.position(sequence));
   }
 
-  /** Makes `value` the next value, or with `isCalled` the previous one. */
-  async set(sequence: CollectionInfo, value: bigint, isCalled: boolean = false): Promise<void> {
-    const position = { next: isCalled ? value + incrementOf(sequence) : value, isCalled };
+  /** Returns the newest state of a sequence whose definition the statement has just changed from `old`. */
+  async takeOver(old: CollectionInfo): Promise<LastValue> {
+    const position = this.#private.has(old.id) ? undefined : await this.#shared.reclaim(old);
+    return position === undefined ? await this.#privateState(old) : lastValueAt(old, position);
+  }
+
+  /** Makes `last` the next value, or with `isCalled` the previous one. */
+  async set(sequence: CollectionInfo, last: bigint, isCalled: boolean): Promise<void> {
+    const { id } = sequence;
     if (this.#isPrivate(sequence))
-      this.#private.set(sequence.id, { ...position, epoch: 0, restart: {} });
-    else await this.#shared.set(sequence, position, this.#waiter);
+      this.#private.set(id, { last, isCalled, restart: this.#private.get(id)?.restart });
+    else
+      await this.#shared.set(sequence, positionAfter(sequence, { last, isCalled }), this.#waiter);
   }
 
-  /** Restarts a sequence whose definition the transaction has changed. */
-  restart(sequence: CollectionInfo, next: bigint): Promise<void> {
+  /** Like `set`, for a sequence whose definition the transaction has changed. A rollback undoes it. */
+  restart(sequence: CollectionInfo, last: bigint, isCalled: boolean = false): void {
     assert(this.#isPrivate(sequence), 'a restart comes with a new definition');
-    return this.set(sequence, next);
+    const before = this.#private.get(sequence.id);
+    this.#private.set(sequence.id, { last, isCalled, restart: { before } });
   }
 
   /** Writes the private states, just before the commit. */
   async publish(transaction: Transaction): Promise<void> {
     for (const [id, state] of this.#private) {
       const sequence = transaction.catalog.byId(id);
-      if (sequence !== undefined) await overwriteSequence(transaction, sequence, state);
+      if (sequence !== undefined)
+        await overwriteSequence(transaction, sequence, positionAfter(sequence, state));
     }
   }
 
-  /** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, drawn values stay used. */
+  /** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, `nextval` and `setval` stay in effect. */
   mark(): () => void {
     const marked = new Map(this.#private);
     return () => {
-      for (const [id, { restart }] of this.#private) {
-        const earlier = marked.get(id);
-        if (earlier !== undefined) {
-          if (restart !== earlier.restart) this.#private.set(id, earlier);
-        } else if (restart !== undefined || !this.#isPrivate({ id })) this.#private.delete(id);
+      for (const id of this.#private.keys()) {
+        let state = this.#private.get(id);
+        while (state?.restart !== undefined && state.restart !== marked.get(id)?.restart)
+          state = state.restart.before;
+        if (state !== undefined && (marked.has(id) || this.#isPrivate({ id })))
+          this.#private.set(id, state);
+        else this.#private.delete(id);
       }
     };
   }
@@ -119,10 +161,10 @@ export class SessionSequences {
     return this.#user.session.schemaTransaction?.schema!.excludesWriters(id) === true;
   }
 
-  async #privateState(sequence: CollectionInfo): Promise<SequenceState> {
+  async #privateState(sequence: CollectionInfo): Promise<LastValue> {
     return (
       this.#private.get(sequence.id) ??
-      (await readSequence(this.#user.session.schemaTransaction!, sequence))
+      lastValueAt(sequence, await readSequence(this.#user.session.schemaTransaction!, sequence))
     );
   }
 }

@@ -192,6 +192,15 @@ export function checkedOperatorClass(
   throw sqlError('42804', `operator class "${name}" does not accept data type ${type.displayName}`);
 }
 
+/** An index compares its keys as their type does, so a unique one cannot have a class with another equality. @throws 0A000 */
+export function mustKeepEquality(name: string, type: SqlType): void {
+  if ([types.bpchar, types.citext].some((each) => name.startsWith(each.name) !== (type === each)))
+    throw unsupported(
+      `a unique index with the operator class "${name}" on the type ${type.displayName}`,
+      'Leave the class out, or cast the key to the type of the class.',
+    );
+}
+
 /** Numbers the repeated names among those of the columns of an index. */
 export function distinctNames(names: readonly string[]): string[] {
   const seen = new Set<string>();

@@ -8,6 +8,7 @@ import {
   type SqlIndex,
   oidOfCollection,
   keyOfStored,
+  isDeepEqual,
 } from '@themisdb/catalog';
 import { quoteLiteral, quoteIdentifier } from '@themisdb/sql';
 import { define } from '../functions/define-function.ts';
@@ -16,17 +17,18 @@ import { columnNumber, type Constraint, type Index, type Relation } from '../nam
 import type { SessionCatalog } from '../session-catalog.ts';
 import { perRelation, type RowSource } from './system-row.ts';
 
-type IndexShape = Pick<SqlIndex, 'keys' | 'predicate' | 'isUnique' | 'method'>;
+type IndexShape = Omit<SqlIndex, 'fields' | 'isEnforcing'>;
 
 export function isSameIndex(a: IndexShape, b: IndexShape): boolean {
-  const shapeOf = ({ keys, predicate, isUnique, method }: IndexShape): string =>
-    JSON.stringify([
-      keys.map(({ text, isDescending }) => [keyOfStored(text), isDescending]),
-      keyOfStored(predicate),
-      isUnique,
-      method,
-    ]);
-  return shapeOf(a) === shapeOf(b);
+  const shapeOf = (index: IndexShape): unknown => [
+    index.keys.map((key) => [keyOfStored(key.text), key.isDescending, key.operatorClass]),
+    keyOfStored(index.predicate),
+    index.isUnique,
+    index.nullsNotDistinct === true,
+    index.method,
+    index.included,
+  ];
+  return isDeepEqual(shapeOf(a), shapeOf(b));
 }
 
 export function parentRelation(

@@ -1,7 +1,6 @@
 // The rows of the system tables about types.
 
 import { domainOf } from '@themisdb/models';
-import { defaultOfColumn } from '@themisdb/planner';
 import { allTypes, listedCasts, typeByOid, types, type SqlType } from '@themisdb/sql';
 import type { CollationRef } from '@themisdb/catalog';
 import { aclOf, ownerOidOf } from './access-rows.ts';
@@ -84,7 +83,7 @@ function typeRow(listed: ListedType, relations?: Relations): SystemRow {
 
 function domainFacts({ columns: [column] }: Relation, catalog: SessionCatalog): SystemRow {
   const { type, typmod, isNotNull, spec } = column!;
-  const [domain, preset] = [domainOf(spec), defaultOfColumn(spec!)];
+  const [domain, preset] = [domainOf(spec), spec!.sql!.expression];
   return {
     typrelid: 0,
     typnotnull: isNotNull,

@@ -58,7 +58,14 @@ export function valueTaken(
   const other = holder === undefined ? 'another one' : `the one with the key ${show(holder)}`;
   return themisError('UNIQUE_VIOLATION', {
     message: `the entity with the key ${show(key)} cannot have ${shown}: ${other} has it already, and index "${name}" is unique`,
-    details: { index: name, fields, key, ...(holder === undefined ? {} : { holder }) },
+    details: {
+      index: name,
+      fields,
+      key,
+      ...(holder === undefined ? {} : { holder }),
+      // The statement may have named only the partitioned table.
+      ...(collection.sql?.partitionOf && { collection: collection.name }),
+    },
   });
 }
 

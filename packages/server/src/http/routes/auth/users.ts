@@ -23,7 +23,7 @@ const user = z
     password_expires: z
       .string()
       .optional()
-      .meta({ description: 'For a generated password; see `limits.firstPasswordMs`.' }),
+      .meta({ description: 'Set by VALID UNTIL, or by `limits.firstPasswordMs`.' }),
     grants: z.array(grant),
     created: z.string(),
   })

@@ -226,16 +226,17 @@ export class Cluster {
     return leader !== undefined && (isMember || this.nodes.peerOf(leader)?.state === 'up');
   }
 
+  get isRemoved(): boolean {
+    return this.leadership.isMember
+      ? this.#peers.isExcluded
+      : this.#manager?.state?.leaving.includes(this.nodes.nodeId) === true;
+  }
+
   /** @throws NO_LEADER, which sends clients to another node, if this node was removed from the cluster. */
   mustNotBeRemoved(): void {
-    const { nodeId } = this.nodes;
-    const { isMember } = this.leadership;
-    const isRemoved = isMember
-      ? this.#peers.isExcluded
-      : this.#manager?.state?.leaving.includes(nodeId) === true;
-    if (!isRemoved) return;
+    if (!this.isRemoved) return;
     throw themisError('NO_LEADER', {
-      message: `node ${nodeId} was removed from the cluster: ask another node`,
+      message: `node ${this.nodes.nodeId} was removed from the cluster: ask another node`,
     });
   }
 

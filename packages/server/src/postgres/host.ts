@@ -41,6 +41,8 @@ export interface PostgresHost<Own extends SqlServices = SqlServices> {
   > & {
     readonly routing: Pick<NonNullable<SqlSessionOptions['connection']>, 'forward' | 'ship'>;
   };
+  /** Calls the listener when the node has been removed from its cluster. */
+  onRemoval?(listener: () => void): void;
   recordDenial?(who: string, address: string): void;
   cancelOnOtherNodes?(key: CancelKey): Promise<unknown>;
   /** @param isCounted Whether the rate limit has already been applied to the statement. */

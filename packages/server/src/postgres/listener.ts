@@ -37,6 +37,13 @@ export class PostgresListener {
       for (const connection of this.#connections) connection.terminateIfIdle(shuttingDown());
     });
     services.stopNow.addEventListener('abort', () => this.#terminateAll());
+    // The node deletes its catalog next, so a running statement would find no tables.
+    host.onRemoval?.(() => {
+      for (const connection of this.#connections)
+        connection.terminate(
+          sqlError('57P01', 'this node was removed from the cluster; connect to another one'),
+        );
+    });
   }
 
   /** Serves a client until its connection ends. Never rejects. */

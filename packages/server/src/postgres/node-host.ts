@@ -34,6 +34,10 @@ export function nodeHost(services: Services): PostgresHost<Services> {
       beforeStatement: observeStatements(batch),
       monitor: monitorOf(batch),
     }),
+    onRemoval: (listener) =>
+      cluster.leadership.onChange(() => {
+        if (cluster.isRemoved) listener();
+      }),
     recordDenial: (who, address) => audit.count('ACCESS_DENIED', { who, address, method }),
     cancelOnOtherNodes(key) {
       const { nodes } = cluster;

@@ -112,6 +112,15 @@ test('a generated column that follows the formats of its last writer warns', () 
     expect(sql.notices).toEqual([expect.stringContaining('bytea_output')]);
   }));
 
+test('a domain over an interval with fields warns of bare numbers', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE DOMAIN span AS interval');
+    expect(sql.notices).toEqual([]);
+    await sql.must('CREATE DOMAIN days AS interval day');
+    expect(sql.notices).toEqual([expect.stringContaining('write the unit')]);
+  }));
+
 test('regular expressions know only the letters of ASCII under the collation C', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);

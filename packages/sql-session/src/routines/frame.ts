@@ -94,11 +94,20 @@ export class Frame implements Slots {
       return this.#store(slot, yield* this.execution.withPart(target, datum, this));
     if (datum.type.fields === undefined && datum.value !== null)
       throw sqlError('42804', 'cannot assign non-composite value to a record variable');
-    this.#recordFields[slot] = columns ?? datum.type.fields;
+    this.#recordFields[slot] = columns ?? this.#fieldsOf(datum);
     this.define(
       slot,
       datum.type.fields === undefined ? { value: null, type: types.record } : datum,
     );
+  }
+
+  /** The copy of a `record` has the same fields as its original. */
+  #fieldsOf({ value, type }: Datum): readonly RecordField[] | undefined {
+    const original = this.#recordFields.find(
+      (fields, slot) =>
+        fields !== undefined && this.values[slot] === value && this.types[slot]!.type === type,
+    );
+    return original ?? type.fields;
   }
 
   /** Assigns a row to one composite variable, or its fields to a list of variables. Without a row, they become null. */

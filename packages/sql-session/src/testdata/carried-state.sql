@@ -12,6 +12,11 @@ select changed(1.255);
 --> ["(1.26,1.3)"]
 select changed(-1);
 --> ERROR 23514: value for domain tenths violates check constraint "tenths_check"
+create function copied(x numeric) returns text language plpgsql as $$declare r record; c record; begin select * into r from amounts; c := r; c.n := x; c.d := x; return c; end$$;
+--> CREATE FUNCTION
+select copied(1.255);
+--> SELECT 1 (copied 25)
+--> ["(1.26,1.3)"]
 do $$begin set transaction read only; commit and chain; delete from amounts; end$$;
 --> ERROR 25006
 select count(*) from amounts;

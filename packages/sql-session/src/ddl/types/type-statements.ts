@@ -26,6 +26,7 @@ import {
 import {
   qualifiedName,
   quoteIdentifier,
+  readsWithModifier,
   sqlError,
   type DomainDefinition,
   type pg,
@@ -112,6 +113,10 @@ export function createDomain(
       addCheck(draft, constraint);
     // A domain copies the default of its base, and does not follow later changes of it.
     draft.change('value', {}, { expression: defaultOfColumn(draft.column('value')) });
+    if (readsWithModifier(sqlColumnType(draft.column('value'))))
+      ddl.scope.context.warn?.(
+        "the fields of an interval domain give a bare number its unit only in literals and COPY; elsewhere, as in parameters, write the unit, such as '3 days'",
+      );
   });
 }
 

@@ -2,12 +2,12 @@ import { hashOfText } from '@themisdb/sharding';
 import { unsupported } from '@themisdb/sql';
 import type { SessionMemory } from '../settings/session-memory.ts';
 
-/** As in PostgreSQL, offsets start at 1. */
-const offsetsPerBlock = 65_535;
+/** As in PostgreSQL, offsets start at 1. Clients such as DuckDB read the offset and the block as signed integers. */
+const offsetsPerBlock = 2 ** 15 - 1;
 /** No row has a lower block, so that a page number which a client has computed can be recognized. */
 const firstBlock = 2 ** 28;
-/** The last block is left out too, because clients use it as an upper bound. */
-const slots = (2 ** 32 - 1 - firstBlock) * offsetsPerBlock;
+/** The highest block is left out too, because clients use it as an upper bound. */
+const slots = (2 ** 31 - 1 - firstBlock) * offsetsPerBlock;
 
 /**
  * The values of `ctid`. Rows have no address, so the value is a hash of the row's version: its `_rev` and `_key`.
@@ -25,7 +25,8 @@ export class RowIds {
   ctidOf(tableOid: number, version: string): number {
     const hash = Number(hashOfText(`${tableOid} ${version}`) % BigInt(slots));
     for (let slot = hash; ; slot = (slot + 1) % slots) {
-      const ctid = firstBlock * 2 ** 16 + slot + 1 + Math.floor(slot / offsetsPerBlock);
+      const block = firstBlock + Math.floor(slot / offsetsPerBlock);
+      const ctid = block * 2 ** 16 + (slot % offsetsPerBlock) + 1;
       const row = this.#rows.get(ctid);
       if (row?.tableOid === tableOid && row.version === version) return ctid;
       if (row !== undefined) continue;

@@ -42,3 +42,9 @@ SELECT v FROM t ORDER BY v;
 --> SELECT 2 (v 23)
 --> ["0"]
 --> ["1"]
+-- Clients read the block and the offset as signed integers.
+CREATE TABLE blocks AS SELECT generate_series(1, 40) AS n;
+--> SELECT 40
+SELECT count(substring(ctid::text, '[0-9]+')::int) FROM blocks WHERE substring(ctid::text, ',([0-9]+)')::int2 > 0;
+--> SELECT 1 (count 20)
+--> ["40"]

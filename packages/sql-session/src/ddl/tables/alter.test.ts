@@ -53,4 +53,6 @@ test('a partition keeps to the foreign keys and triggers of its parent', () =>
     expect(await a.query('INSERT INTO p VALUES (NULL, 1)')).toBe('ERROR 23503');
     await a.must('ALTER TABLE p ENABLE TRIGGER ALL; ALTER TABLE c DISABLE TRIGGER ALL');
     expect(await a.query('ALTER TABLE p ADD w int REFERENCES r')).toBe('ERROR 55000');
+    await a.must('ALTER TABLE p ENABLE TRIGGER ALL');
+    expect(a.notices).toEqual([expect.stringContaining('"c" are enabled again')]);
   }));

@@ -206,6 +206,12 @@ export async function switchInheritedKeys(
   for (const table of partitionTree(parent, schema.catalog()).slice(1)) {
     const hasOthers =
       table.foreignKeys?.length !== count || referrersOf(schema.catalog(), table).length > 0;
+    if (hasOthers && skipsForeignKeys === undefined && table.sql!.skipsForeignKeys === true)
+      ddl.scope.notice(
+        'WARNING',
+        '01000',
+        `all foreign keys of the partition "${sqlNameOf(table)}" are enabled again, not only the inherited ones`,
+      );
     if (skipsForeignKeys === undefined || !hasOthers)
       await schema.alterCollection(table, { sql: { ...table.sql, skipsForeignKeys } });
   }

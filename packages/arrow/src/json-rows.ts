@@ -13,9 +13,11 @@ import {
   calendar,
   columnStorage,
   decimals,
+  documentStorage,
   jsonTextMark,
   types,
   utcContext,
+  type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
 import { damaged, integerAt, rangeOf, textOf, viewOf } from './flatbuffer.ts';
@@ -31,6 +33,8 @@ interface Target {
   readonly type?: SqlType | undefined;
   /** The column, if SQL has declared it. */
   readonly column?: Column | undefined;
+  /** Set within a jsonb column of SQL. It receives the warning about dropped zeros. */
+  readonly jsonb?: SqlContext | undefined;
   /** Counts towards the length of the row, which dictionaries and lists of nulls can make far longer than the batch. */
   readonly spend: (length: number) => void;
 }
@@ -43,11 +47,13 @@ const valueLengthMin = 8;
  * function throws if the batch is damaged.
  *
  * @param declared The columns of the collection that receives the rows.
+ * @param warn Is told when jsonb drops trailing zeros. Without it, such a row is refused.
  */
 export function jsonRows(
   batch: RecordBatch,
   declared: readonly (Column | ColumnBody)[] | undefined,
   lengthMax: number,
+  warn?: (message: string) => void,
 ): (row: number) => string | Error {
   let left = 0;
   const spend = (length: number): void => {
@@ -61,8 +67,19 @@ export function jsonRows(
       batch.columns.map(({ field }) => field.name),
     );
     const column = byName.get(name);
+    const type = column && sqlColumnType(column).type;
+    const isJsonb = column?.sql !== undefined && (type?.element ?? type) === types.jsonb;
+    const report = (): void => {
+      const problem = 'jsonb cannot keep the trailing zeros of a number';
+      if (warn === undefined)
+        throw invalid(
+          `${problem}; remove them, or use themisdb import, which drops them with a warning`,
+        );
+      warn(`${columnLabel(name)}: ${problem}, so they were dropped`);
+    };
     const cell = cellOf(array, {
-      type: column && sqlColumnType(column).type,
+      type,
+      jsonb: isJsonb ? { ...utcContext, warn: report } : undefined,
       column: column?.sql && column,
       spend,
     });
@@ -127,7 +144,7 @@ function integers(values: Uint8Array, { kind, width }: ArrowType): (position: nu
 
 function valueCell(array: ArrowArray, target: Target): Cell {
   const { field, values, children } = array;
-  const { type, spend } = target;
+  const { type, jsonb, spend } = target;
   const { width, scale = 0 } = field;
   const integer = integers(values, field);
   switch (field.kind) {
@@ -151,7 +168,8 @@ function valueCell(array: ArrowArray, target: Target): Cell {
       return (i) => {
         const units = integer(i);
         const text = decimalText(units, scale);
-        if (String(units < 0n ? -units : units).length <= field.precision!) return text;
+        if (String(units < 0n ? -units : units).length <= field.precision!)
+          return reportingZeros(text, target);
         throw invalid(
           `${text} has more than the ${field.precision} digits that the file declares; write the file again with a wider type`,
         );
@@ -180,7 +198,7 @@ function valueCell(array: ArrowArray, target: Target): Cell {
       return (i) => `[${itemsAt(array, i, item).join(',')}]`;
     }
     case 'map': {
-      const [key, value] = children[0]!.children.map((child) => cellOf(child, { spend }));
+      const [key, value] = children[0]!.children.map((child) => cellOf(child, { jsonb, spend }));
       return (i) => {
         const names = itemsAt(array, i, key!).map((text) =>
           text.startsWith('"') ? text : JSON.stringify(text),
@@ -193,7 +211,7 @@ function valueCell(array: ArrowArray, target: Target): Cell {
     }
     case 'struct': {
       const labels = children.map((child) => `${JSON.stringify(child.field.name)}:`);
-      const cells = children.map((child) => cellOf(child, { spend }));
+      const cells = children.map((child) => cellOf(child, { jsonb, spend }));
       const { length } = labels.join('');
       return (i) => {
         spend(length);
@@ -263,9 +281,19 @@ function floatJson(value: number, { type, column }: Target): string {
 const storeJsonb = columnStorage(types.jsonb, -1).store!;
 
 /** The jsonb of SQL keeps trailing zeros, and tells a JSON null from NULL. */
-function embeddedJson(text: string, { type, column }: Target): string {
-  const isJsonb = column !== undefined && type === types.jsonb;
-  return stringifyLosslessly(isJsonb ? storeJsonb(type.input(text, utcContext)) : parseJson(text));
+function embeddedJson(text: string, target: Target): string {
+  const { type, jsonb } = target;
+  return stringifyLosslessly(
+    jsonb !== undefined && type === types.jsonb
+      ? storeJsonb(type.input(text, utcContext), jsonb)
+      : parseJson(reportingZeros(text, target)),
+  );
+}
+
+/** Returns a text that will be read as plain JSON, and reports the zeros that a jsonb column loses by that. */
+function reportingZeros(text: string, { jsonb }: Target): string {
+  if (jsonb !== undefined) documentStorage.store!(types.jsonb.input(text, utcContext), jsonb);
+  return text;
 }
 
 function decimalText(units: bigint, scale: number): string {

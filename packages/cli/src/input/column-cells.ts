@@ -6,7 +6,10 @@ import { parseJson, stringifyJson, type ColumnBody } from '@themisdb/protocol';
  * Returns the conversion of cells for a declared column. A cell that is not in the notation of ThemisDB's own exports
  * is read as SQL reads the column's type, so that the files of PostgreSQL's COPY load.
  */
-export function cellReaderOf(body: ColumnBody): (text: string, json: string) => string {
+export function cellReaderOf(
+  body: ColumnBody,
+  warn: (message: string) => void,
+): (text: string, json: string) => string {
   const column = body as Parameters<typeof storedFromText>[1];
   // The text of json is kept as it is.
   if (column.sql?.type === 'json') return (text) => stringifyJson(storedFromText(text, column));
@@ -24,7 +27,9 @@ export function cellReaderOf(body: ColumnBody): (text: string, json: string) => 
     // The server describes an invalid value, and a time such as "now" has no meaning in a file.
     if (/^(now|today|tomorrow|yesterday)/i.test(text.trim())) return json;
     try {
-      const stored = storedFromText(text, column);
+      const stored = storedFromText(text, column, (message) =>
+        warn(`column ${column.name}: ${message}`),
+      );
       return stringifyJson(
         encodingOf(column) === 'float' ? externalValue(stored, 'float') : stored,
       );

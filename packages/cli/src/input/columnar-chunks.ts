@@ -18,6 +18,7 @@ export function columnarChunks(
   path: string,
   { format, chunkBytes }: { readonly format: string; readonly chunkBytes: number },
   { columns }: CollectionBody,
+  warn: (message: string) => void,
 ): { source: { fractionAt(rows: number): number }; read(start: Place): AsyncIterable<Chunk> } {
   let rowsEstimate = Infinity;
   async function* read(start: Place): AsyncIterable<Chunk> {
@@ -36,7 +37,7 @@ export function columnarChunks(
     for await (const [batch, fraction, { partition }] of batchesOf(path, format)) {
       rowsEstimate = (rows + batch.length) / fraction;
       const members = partitionMembers(partition, batch, columns);
-      const rowAt = jsonRows(batch, columns, rowLengthMax);
+      const rowAt = jsonRows(batch, columns, rowLengthMax, warn);
       for (let i = Math.max(0, start.bytes - rows); i < batch.length; i++) {
         const [row, line] = [rowAt(i), rows + i + 1];
         if (typeof row === 'string')

@@ -240,3 +240,22 @@ test('a FeatureCollection gets a hint', async () => {
   const { notes } = await read('places.json', '{\n"type": "FeatureCollection", "features": []}');
   expect(notes).toEqual([expect.stringContaining('one document per feature')]);
 });
+
+test.each([
+  ['csv', 'n,j\n1,[1.50]\n2,2.0\n', 'column j: the zeros'],
+  ['jsonl', '{"j": {"a": 1.50}}\n{"j": 2.0}\n', 'trailing zeros'],
+] as const)(
+  'warns once that a jsonb column drops the zeros of %s',
+  async (format, text, warning) => {
+    const path = join(folder, `zeros.${format}`);
+    writeFileSync(path, text);
+    const columns = [{ name: 'j', type: 'json', sql: { type: 'jsonb' } }];
+    const choices: ReadOptions = { format, nulls: [], strings: false, chunkBytes: 1 << 20 };
+    const file = await openRecords(path, choices, {
+      name: 'c',
+      columns,
+    } as unknown as CollectionBody);
+    await readChunks(file.read(file.first));
+    expect(file.warnings()).toEqual([expect.stringContaining(warning)]);
+  },
+);

@@ -72,18 +72,37 @@ export async function openRecords(
   if (isColumnar(choices.format)) {
     const { columnarChunks } = await import('./columnar-chunks.ts');
     const first = { bytes: 0, line: 1 };
+    const warnings = new Set<string>();
     return {
-      ...columnarChunks(file, choices, collection),
+      ...columnarChunks(file, choices, collection, (message) => void warnings.add(message)),
       first,
       notes: [],
-      warnings: () => [],
+      warnings: () => [...warnings],
       keyFrom: choices.key,
     };
   }
   const source = await openText(file, choices.encoding);
   return choices.format === 'csv'
     ? openCsv(source, choices, collection)
-    : openJson(source, choices);
+    : warningOfZeros(await openJson(source, choices), collection);
+}
+
+/** The server reads JSON with its own numbers, whereas a jsonb column would keep the zero of `19.90` from SQL. */
+function warningOfZeros(file: RecordFile, { columns = [] }: CollectionBody): RecordFile {
+  if (!columns.some(({ sql }) => sql?.type === 'jsonb')) return file;
+  const warning =
+    'numbers such as 19.90 lose their trailing zeros in jsonb columns; to keep them, import CSV or use COPY';
+  let hasZeros = false;
+  return {
+    ...file,
+    warnings: () => [...file.warnings(), ...(hasZeros ? [warning] : [])],
+    async *read(start) {
+      for await (const chunk of file.read(start)) {
+        hasZeros ||= /\d\.\d*0\s*[,\]}]/.test(new TextDecoder().decode(chunk.ndjson));
+        yield chunk;
+      }
+    },
+  };
 }
 
 async function openJson(source: TextSource, choices: ReadOptions): Promise<RecordFile> {
@@ -170,23 +189,28 @@ async function openCsv(
   }
   const nulls = new Set([...(strings ? [] : ['']), ...choices.nulls]);
   const cells = new CellWarnings(columns);
-  const layout = { columns, delimiter, quotedIsText, readers: await readersOf(collection) };
+  const warnings = new Set<string>();
+  const readers = await readersOf(collection, (message) => void warnings.add(message));
+  const layout = { columns, delimiter, quotedIsText, readers };
   const options = { ...layout, keyColumn: key, types, nulls, strings, warnings: cells };
   return {
     source,
     first,
     notes,
-    warnings: () => cells.warnings(),
+    warnings: () => [...cells.warnings(), ...warnings],
     keyFrom: undefined,
     read: (start) => csvChunks(source, { ...options, start, chunkBytes }),
   };
 }
 
-async function readersOf({ columns }: CollectionBody): Promise<CsvOptions['readers']> {
+async function readersOf(
+  { columns }: CollectionBody,
+  warn: (message: string) => void,
+): Promise<CsvOptions['readers']> {
   if (columns === undefined) return new Map();
   // Only the import into a table needs the types of SQL, which take time to load.
   const { cellReaderOf } = await import('./column-cells.ts');
-  return new Map(columns.map((column) => [column.name, cellReaderOf(column)]));
+  return new Map(columns.map((column) => [column.name, cellReaderOf(column, warn)]));
 }
 
 function checkKey(path: string, columns: readonly string[], key: string | undefined): void {

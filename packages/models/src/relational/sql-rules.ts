@@ -19,6 +19,7 @@ import {
   type ColumnType,
   type CompositeDefinition,
   type DomainDefinition,
+  type SqlContext,
   type SqlErrorFacts,
   type SqlType,
 } from '@themisdb/sql';
@@ -276,16 +277,16 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
  *
  * @throws A ThemisError with a SQLSTATE if the text is not a value of the column's type.
  */
-export function storedFromText(text: string, column: ColumnSpec): Value {
+export function storedFromText(text: string, column: ColumnSpec, warn?: SqlContext['warn']): Value {
   const { type, typmod } = sqlColumnType(column);
-  return storedFrom(type.input(text, utcContext, typmod), column);
+  return storedFrom(type.input(text, utcContext, typmod), column, warn && { ...utcContext, warn });
 }
 
 /** Fits a value of a column's type to its modifier, as an assignment does, and returns its stored form. */
-export function storedFrom(value: Value, column: ColumnSpec): Value {
+export function storedFrom(value: Value, column: ColumnSpec, context?: SqlContext): Value {
   const { type, typmod, store } = sqlColumnType(column);
   const fitted = typmod === -1 ? value : (type.applyModifier?.(value, typmod, false) ?? value);
-  return store === undefined ? fitted : store(fitted);
+  return store === undefined ? fitted : store(fitted, context);
 }
 
 /** Checks the nesting of arrays and objects, which the text form of a value would hide. @throws SCHEMA_VIOLATION */

@@ -146,3 +146,16 @@ test('an import numbers its failed rows, and reports a truncated stream', async 
     'not an Arrow IPC stream',
   );
 });
+
+test.each([`'[1.50]'::jsonb`, '1.5::numeric(4,2)', `array['{"a": 1.50}'::jsonb]`])(
+  'an import into jsonb refuses to drop the zero of %s',
+  async (value) => {
+    await sql('create table if not exists prices (v jsonb)');
+    const { json, text } = await load(
+      'prices',
+      await streamOf('sql', { query: `select ${value} v` }),
+    );
+    expect(json).toMatchObject({ created: 0, failed: 1 });
+    expect(text).toContain('trailing zeros');
+  },
+);

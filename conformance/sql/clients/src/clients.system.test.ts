@@ -102,9 +102,11 @@ test('a dump of PostgreSQL loads, and its dump from ThemisDB loads into PostgreS
   await run(`${psql} -f schema.sql -f dump.sql -f code.sql $DATABASE_URL`, original);
   await run(`pg_dump ${original} | ${psql} $DATABASE_URL`, middle);
   await run(
-    `d=$(mktemp -d) && pg_dump -Fd -j 3 -f $d ${middle} && pg_restore --no-owner -f - $d | ${psql} $DATABASE_URL && rm -r $d`,
+    `d=$(mktemp -d) && pg_dump -Fd -j 3 -f $d ${middle} && pg_restore -f - $d | ${psql} $DATABASE_URL && rm -r $d`,
     copy,
   );
+  // A dump of ThemisDB names a role as the owner of `public`, where PostgreSQL has `pg_database_owner`.
+  await run(`${psql} -c 'ALTER SCHEMA public OWNER TO CURRENT_USER' $DATABASE_URL`, original);
   // The order of the rows can differ, and each dump has a random key.
   const [expected, found] = await Promise.all(
     [original, copy].map(async (url) =>
@@ -197,7 +199,7 @@ test.for(seedsByEffort(1, 1, 6))(
     expect(rows).not.toBe('');
     for (const target of [postgres!, server]) {
       const copy = await createDatabase(target, `random_copy_${seed}`);
-      await run(`pg_dump --no-owner ${url} | ${psql} $DATABASE_URL`, copy);
+      await run(`pg_dump ${url} | ${psql} $DATABASE_URL`, copy);
       expect(await rowsIn(copy)).toBe(rows);
     }
   },

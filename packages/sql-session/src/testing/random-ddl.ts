@@ -118,6 +118,10 @@ export function randomDdl(prng: Prng, count: number): string[] {
     if (prng.chance(0.3)) return `${alter} ADD ${newColumn(columns)}`;
     if (type in invertedKeys && prng.chance(0.4))
       return `CREATE INDEX ON ${table} USING ${either(invertedKeys[type]!).replace('#', column)}`;
+    const createIndex = (unique: string): string => {
+      const family = type === 'citext' && unique !== '' ? type : 'varchar';
+      return `CREATE ${unique} INDEX ON ${table} (${column} ${either(`; DESC; NULLS FIRST; ${family}_pattern_ops`)}) ${either(`; INCLUDE (id); WITH (fillfactor = 50); WHERE ${condition}`)}`;
+    };
     return prng.pick([
       `${alter} ADD CHECK (${condition}) ${either('; NOT VALID; NO INHERIT')}`,
       `${alter} ADD FOREIGN KEY (id) REFERENCES parent ${either('; MATCH FULL; ON DELETE CASCADE; ON UPDATE RESTRICT')} ${deferrable()} ${either('; NOT VALID')}`,
@@ -125,7 +129,7 @@ export function randomDdl(prng: Prng, count: number): string[] {
       `${alter} ADD g${++n} numeric GENERATED ALWAYS AS (id * 1.5) STORED`,
       `${alter} ALTER ${column} ${either('SET NOT NULL; DROP DEFAULT; SET STATISTICS 50; SET STORAGE PLAIN; SET (n_distinct = 3)')}`,
       `${alter} ${either(`DROP ${column} CASCADE; REPLICA IDENTITY FULL; SET (autovacuum_enabled = false); RESET (fillfactor)`)}`,
-      `CREATE ${either('; UNIQUE')} INDEX ON ${table} (${column} ${either(`; DESC; NULLS FIRST; ${type === 'citext' ? type : 'varchar'}_pattern_ops`)}) ${either(`; INCLUDE (id); WITH (fillfactor = 50); WHERE ${condition}`)}`,
+      createIndex(either('; UNIQUE')),
       `CREATE INDEX ON ${table} ${either(`USING hash (id); ((${condition})); (abs(id), (id + 1), (id - 1))`)}`,
       `CREATE TABLE l${n} (LIKE ${table} ${either('; INCLUDING ALL')})`,
       `CREATE VIEW v${n} AS ${query}`,

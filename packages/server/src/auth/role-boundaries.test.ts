@@ -37,6 +37,20 @@ test('pg_database_owner can have neither code nor default privileges', async () 
     await expect(root.sql(text), text).rejects.toMatchObject({ code: '0A000' });
 });
 
+test("pg_database_owner cannot receive another role's objects", async () => {
+  await root.sql(`CREATE ROLE giver; CREATE TABLE given (); CREATE TYPE hue AS ENUM ();
+    CREATE SCHEMA plot; CREATE SEQUENCE tally`);
+  for (const object of ['TABLE given', 'TYPE hue', 'SCHEMA plot', 'SEQUENCE tally']) {
+    const text = `ALTER ${object} OWNER TO pg_database_owner`;
+    await root.sql(text);
+    await root.sql(`ALTER ${object} OWNER TO giver`);
+    await expect(root.sql(text), text).rejects.toMatchObject({ code: '0A000' });
+  }
+  await expect(root.sql('REASSIGN OWNED BY giver TO pg_database_owner')).rejects.toMatchObject({
+    code: '0A000',
+  });
+});
+
 test('a password that is set over HTTP keeps VALID UNTIL', async () => {
   await root.sql("CREATE USER intern PASSWORD 'an earlier secret' VALID UNTIL '2001-01-01'");
   const { text } = await root.http('PATCH /api/admin/users/intern', { password: 'correct horse' });

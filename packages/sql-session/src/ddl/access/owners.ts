@@ -1,4 +1,5 @@
 import {
+  bootstrapRole,
   databaseOwner,
   everyCollection,
   mustBeAllowed,
@@ -15,7 +16,7 @@ import {
   type ObjectAccess,
 } from '@themisdb/catalog';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
-import { creatorOf, grantsOfNew, mayCreateIn, ownership } from './access-lists.ts';
+import { creatorOf, currentRoleOf, grantsOfNew, mayCreateIn, ownership } from './access-lists.ts';
 import type { Ddl } from '../ddl-context.ts';
 import { ownedSequences, ownersOf } from '../dependencies.ts';
 
@@ -55,7 +56,7 @@ export function mustBeRealRole({ rolename }: pg.RoleSpec, what: string): void {
 }
 
 /** Checks the new owner of an object that can lend its owner's rights. @throws 0A000 */
-export function mustSuitCode(spec: pg.RoleSpec, { sql }: CollectionInfo): void {
+function mustSuitCode(spec: pg.RoleSpec, { sql }: CollectionInfo): void {
   if (sql?.kind === 'function' || sql?.view !== undefined)
     mustBeRealRole(spec, 'ownership of a function or a view');
 }
@@ -87,8 +88,9 @@ export async function tryOwner(
 
 /** Gives an object to the role that a statement names. With `pg_database_owner`, the schema `public` goes with the database again. */
 export async function giveTo(spec: pg.RoleSpec, object: CollectionInfo, ddl: Ddl): Promise<void> {
-  if (object.name !== publicSchemaName || spec.rolename !== databaseOwner)
+  if (spec.rolename !== databaseOwner)
     return await changeOwner(object, await tryOwner(spec, ddl, object), ddl);
+  if (object.name !== publicSchemaName) return await disown(spec, object, ddl);
   ddl.mustManage(object.name);
   if (!ddl.session.privileges.ownsDatabaseEntry(ddl.session.caller)) mustGiveTo(databaseOwner, ddl);
   mustOwn(object, ddl);
@@ -96,11 +98,29 @@ export async function giveTo(spec: pg.RoleSpec, object: CollectionInfo, ddl: Ddl
   await ddl.changeAccess(object, { owner: undefined, creator: undefined, grants });
 }
 
-/** A table takes its sequences with it. */
+/**
+ * Gives an object to `pg_database_owner`, as some dumps of ThemisDB do. The triggers of a table can then run with all rights in the
+ * namespace, so the object must not come from another role. @throws 0A000
+ */
+async function disown(spec: pg.RoleSpec, object: CollectionInfo, ddl: Ddl): Promise<void> {
+  const { session } = ddl;
+  mustSuitCode(spec, object);
+  mustGiveTo(databaseOwner, ddl);
+  const former = session.privileges.definerOf(object);
+  if (![currentRoleOf(session), bootstrapRole, databaseOwner].includes(former))
+    mustBeRealRole(spec, "ownership of another role's object");
+  await changeOwner(object, databaseOwner, ddl, { owner: undefined, creator: databaseOwner });
+  ddl.scope.context.warn?.(
+    `code that runs as ${databaseOwner}, such as the triggers of a cascade, has all rights in this database; name another owner to limit them`,
+  );
+}
+
+/** A table takes its sequences with it. `stored` replaces the usual stored form of the role. */
 export async function changeOwner(
   object: CollectionInfo,
   role: string | undefined,
   ddl: Ddl,
+  stored?: ObjectAccess,
 ): Promise<void> {
   if (role === undefined || role === object.access?.owner) return;
   const { caller, privileges } = ddl.session;
@@ -124,7 +144,7 @@ export async function changeOwner(
   else if (!privileges.ownsDatabase(caller)) mustHaveCreate(role, object, ddl);
   for (const each of [object, ...ownedSequences(object, ddl)])
     await ddl.changeAccess(each, {
-      ...ownership(each, role, ddl.session),
+      ...(stored ?? ownership(each, role, ddl.session)),
       grants: grantsUnder(role, each),
     });
 }

@@ -30,7 +30,7 @@ import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
 import { dependedOn, ownersOf } from '../dependencies.ts';
 import { closePublic } from '../databases/schema-statements.ts';
 import { dropObjects } from '../drop-objects.ts';
-import { changeOwner, mustActFor, mustSuitCode, ownerNamed } from './owners.ts';
+import { changeOwner, mustActFor, mustBeRealRole, ownerNamed } from './owners.ts';
 
 const { itemsOf, nodesAs } = sqlTree;
 
@@ -298,15 +298,13 @@ export async function reassignOwned(
   ddl: Ddl,
 ): Promise<void> {
   const [names, owner] = [formerOwners(roles, ddl), ownerNamed(newrole!, ddl)];
+  mustBeRealRole(newrole!, 'REASSIGN OWNED');
   // A table takes its sequences with it. Schemas go first, because the new owner needs CREATE on them.
   const owned = ddl.everyCollection
     .filter((each) => names.includes(ddl.session.privileges.definerOf(each)))
     .filter((each) => each.sql?.kind !== 'sequence' || ownersOf(each, ddl).length === 0)
     .sort((a, b) => Number(b.sql?.kind === 'schema') - Number(a.sql?.kind === 'schema'));
-  for (const object of owned) {
-    mustSuitCode(newrole!, object);
-    await changeOwner(object, owner, ddl);
-  }
+  for (const object of owned) await changeOwner(object, owner, ddl);
 }
 
 export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl): Promise<void> {

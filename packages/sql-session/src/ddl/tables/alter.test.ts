@@ -54,5 +54,8 @@ test('a partition keeps to the foreign keys and triggers of its parent', () =>
     await a.must('ALTER TABLE p ENABLE TRIGGER ALL; ALTER TABLE c DISABLE TRIGGER ALL');
     expect(await a.query('ALTER TABLE p ADD w int REFERENCES r')).toBe('ERROR 55000');
     await a.must('ALTER TABLE p ENABLE TRIGGER ALL');
-    expect(a.notices).toEqual([expect.stringContaining('"c" are enabled again')]);
+    expect(a.notices).toEqual([
+      expect.stringContaining('"c" stay enabled'),
+      expect.stringContaining('"c" are enabled again'),
+    ]);
   }));

@@ -35,7 +35,7 @@ import {
 import { addIndex } from './draft-indexes.ts';
 import { checkedOptions, mustBeDefaultStorage, tuningOf, type OptionOwner } from './options.ts';
 import { failBuild } from './failed-build.ts';
-import { changeOwner, tryOwner } from '../access/owners.ts';
+import { giveTo } from '../access/owners.ts';
 import { inheritedNames } from './partition-draft.ts';
 import {
   alterPartition,
@@ -65,7 +65,7 @@ export async function alterTable(statement: pg.AlterTableStmt, ddl: Ddl): Promis
     const table = findRelation(statement.relation!, ddl.schema);
     if (table === undefined) return;
     if (command.newowner === undefined) await switchRowSecurity(table, command, ddl);
-    else await changeOwner(table, await tryOwner(command.newowner, ddl, table), ddl);
+    else await giveTo(command.newowner, table, ddl);
   }
 }
 

@@ -193,7 +193,8 @@ export async function renameInPartitions(
 
 /**
  * Passes ENABLE or DISABLE TRIGGER ALL on to the inherited foreign keys. A table has one switch for all its keys, so a
- * partition that also takes part in others goes on checking them all.
+ * partition that also takes part in others goes on checking them all. That is only a warning, because frameworks switch
+ * all tables one after another, in any order.
  */
 export async function switchInheritedKeys(
   parent: CollectionInfo,
@@ -211,6 +212,12 @@ export async function switchInheritedKeys(
         'WARNING',
         '01000',
         `all foreign keys of the partition "${sqlNameOf(table)}" are enabled again, not only the inherited ones`,
+      );
+    if (hasOthers && skipsForeignKeys === true && table.sql!.skipsForeignKeys !== true)
+      ddl.scope.notice(
+        'WARNING',
+        '01000',
+        `the inherited foreign keys of the partition "${sqlNameOf(table)}" stay enabled, because it takes part in others; disable its triggers too`,
       );
     if (skipsForeignKeys === undefined || !hasOthers)
       await schema.alterCollection(table, { sql: { ...table.sql, skipsForeignKeys } });

@@ -38,6 +38,36 @@ test('a new sequence refuses RESTART WITH', () =>
       expect(await sql.query(`CREATE ${object}`)).toBe('ERROR 0A000');
   }));
 
+test('a ctid warns if its own transaction may have written the row again', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE t AS SELECT 0 AS n');
+    const ctid = await sql.must('BEGIN; UPDATE t SET n = 1; SELECT ctid FROM t');
+    await sql.must(`UPDATE t SET n = 2 WHERE ctid = '${ctid}'`);
+    expect(sql.notices).toEqual([]);
+    await sql.must(`UPDATE t SET n = 3 WHERE ctid = '${ctid}'; COMMIT`);
+    expect(sql.notices).toEqual([expect.stringContaining('keeps its ctid')]);
+  }));
+
+test.each([
+  'DELETE FROM t USING t b WHERE t.ctid > b.ctid',
+  'DELETE FROM t WHERE ctid NOT IN (SELECT min(ctid) FROM t)',
+  'DELETE FROM t WHERE ctid > ANY (SELECT ctid FROM t)',
+  'DELETE FROM t WHERE EXISTS (SELECT FROM t b WHERE b.ctid < t.ctid)',
+  'SELECT row_number() OVER (ORDER BY c) FROM (SELECT ctid AS c FROM t) s',
+])('%s warns that ctid has no order of age', (text) =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE t AS SELECT 0 AS n');
+    await sql.must("SELECT ctid FROM t WHERE ctid BETWEEN '(0,0)' AND '(4294967295,0)'");
+    expect(sql.notices).toEqual([]);
+    for (const each of [sql, new TestConnection(open)]) {
+      await each.must(text);
+      expect(each.notices).toEqual([expect.stringContaining('the age of rows')]);
+    }
+  }),
+);
+
 test('a ctid does not match a row that another transaction has updated since', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
@@ -86,39 +116,57 @@ test.each([
 test.each([
   ['sql', 'SELECT n * #'],
   ['plpgsql', 'BEGIN RETURN n * #; END'],
-])('replacing the function of a generated column warns, in %s', (language, body) =>
+])('a generated value outlasts its function until an input is set, in %s', (language, body) =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
     const times = (factor: string): string =>
       `CREATE OR REPLACE FUNCTION f(n int) RETURNS int IMMUTABLE LANGUAGE ${language} AS '${body.replace('#', factor)}'`;
     await sql.must(`${times('2')};
       CREATE TABLE t (a int, b int, g int GENERATED ALWAYS AS (f(a)) STORED); INSERT INTO t VALUES (1, 1)`);
-    await sql.must(times('2'));
-    expect(sql.notices).toEqual([]);
     await sql.must(times('3'));
-    expect(sql.notices).toEqual([expect.stringContaining('change with any update of their row')]);
-    expect(await sql.must('UPDATE t SET b = 2 RETURNING g')).toBe('3');
+    expect(await sql.must('UPDATE t SET b = 2 RETURNING g')).toBe('2');
+    expect(await sql.must('UPDATE t SET a = a RETURNING g')).toBe('3');
   }),
 );
 
-test('a generated column that follows the formats of its last writer warns', () =>
+test('a row whose generated value differs from its expression cannot change partitions', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
-    await sql.must(
-      "CREATE TABLE t (b bytea, f float8, g text GENERATED ALWAYS AS (encode(b, 'hex') || f::numeric::text) STORED)",
-    );
-    expect(sql.notices).toEqual([]);
-    await sql.must('ALTER TABLE t ADD h text GENERATED ALWAYS AS (b::text) STORED');
-    expect(sql.notices).toEqual([expect.stringContaining('bytea_output')]);
+    await sql.must(`CREATE TABLE p (k int, b bytea, g text GENERATED ALWAYS AS (b::text) STORED) PARTITION BY LIST (k);
+      CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1); CREATE TABLE p2 PARTITION OF p DEFAULT;
+      INSERT INTO p VALUES (1, 'abc'); UPDATE p SET k = 2`);
+    await sql.must('SET bytea_output = escape');
+    expect(await sql.query('UPDATE p SET k = 1')).toBe('ERROR 0A000');
+    expect(await sql.must('UPDATE p SET k = 1, b = b RETURNING g')).toBe('abc');
   }));
 
-test('a domain over an interval with fields warns of bare numbers', () =>
+test('a field of a record is not assigned silently if its modifier is unknown', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
-    await sql.must('CREATE DOMAIN span AS interval');
+    const run = (code: string) =>
+      sql.query(`DO $$DECLARE r record; c record; BEGIN ${code}; END$$`);
+    await sql.must(`CREATE TABLE t (n numeric(4,1));
+      CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n := 1.26; PERFORM FROM t; RETURN NEW; END';
+      CREATE TRIGGER f BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f(); INSERT INTO t VALUES (1)`);
+    expect(await run('r := ROW(1::numeric(4,1)); r.f1 := 1.26')).toBe('ERROR 0A000');
+    expect(await run('r := ROW(1); r.f1 := 2')).toBe('DO');
+    expect(await run('SELECT * INTO r FROM t; c := r; c.n := 1.26; ASSERT c.n = 1.3')).toBe('DO');
     expect(sql.notices).toEqual([]);
-    await sql.must('CREATE DOMAIN days AS interval day');
-    expect(sql.notices).toEqual([expect.stringContaining('write the unit')]);
+    expect(await run('r := (SELECT s FROM (TABLE t) s); r.n := 1.26')).toBe('DO');
+    expect(sql.notices).toEqual([expect.stringContaining('"r.n"')]);
+  }));
+
+test('a domain is refused if its interval fields change the units of a text', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    for (const rest of ['', '(2)', 'second', 'day to second'])
+      await sql.must(`CREATE DOMAIN span AS interval ${rest}; DROP DOMAIN span`);
+    expect(sql.notices).toEqual([]);
+    for (const rest of ['day', 'day[]', 'year to month', 'minute to second'])
+      expect(await sql.query(`CREATE DOMAIN span AS interval ${rest}`)).toBe('ERROR 0A000');
+    expect(await sql.query(`SELECT * FROM json_to_record('{"a": 3}') x (a interval day)`)).toBe(
+      'ERROR 0A000',
+    );
   }));
 
 test('regular expressions know only the letters of ASCII under the collation C', () =>

@@ -37,6 +37,7 @@ export {
   listedCasts,
   readsWithModifier,
 } from './types/casts.ts';
+export { changesIntervalUnits } from './types/interval.ts';
 export { decodeText } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';

@@ -7,8 +7,15 @@ import {
   type Value,
   type ValueObject,
 } from '@themisdb/base';
-import { columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
-import { encryptionOf, type CollectionInfo, type ColumnSpec, writtenText } from '@themisdb/catalog';
+import { attributeOfColumn, columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
+import {
+  encryptionOf,
+  ownColumnsIn,
+  type CollectionInfo,
+  type ColumnSpec,
+  writtenText,
+} from '@themisdb/catalog';
+import { unsupported } from '@themisdb/sql';
 import type { Rule } from '@themisdb/storage';
 import type {
   CompileRowExpression,
@@ -112,14 +119,33 @@ export function columnRules(
       return row;
     },
   };
+  const causes = generated.map((column) => causesOfGeneration(collection, column));
+  const isKept = (i: number, assigned: readonly string[] | undefined): boolean =>
+    assigned !== undefined && causes[i]?.some((name) => assigned.includes(name)) === false;
   const generation: Rule = {
     kind: 'generated columns',
-    prepare(completed, { before, origin }, document) {
+    // In PostgreSQL, the plan decides whether a moved row keeps its values.
+    mustBeMovable(row, { before, assigned, origin }) {
+      const spent: RowExpenses = { units: 0, bytes: 0 };
+      for (const [i, column] of generated.entries()) {
+        if (!isKept(i, assigned)) continue;
+        const value = stored(collection, column, computed.get(column)!(row, spent, origin));
+        if (!equalValues(value, attribute(before, column.name)))
+          throw unsupported(
+            `moving a row whose generated column "${column.name}" differs from its expression to another partition`,
+            'Also set an input of that column, as in SET a = a, or delete the row and insert it again.',
+          );
+      }
+    },
+    prepare(completed, { before, assigned, origin }, document) {
       const row = completed as Record<string, Value>;
       const spent: RowExpenses = { units: 0, bytes: 0 };
       for (let i = 0; i < generated.length; i++) {
         const column = generated[i]!;
-        row[column.name] = stored(collection, column, computed.get(column)!(row, spent, origin));
+        const value = isKept(i, assigned)
+          ? attribute(before, column.name)
+          : computed.get(column)!(row, spent, origin);
+        row[column.name] = stored(collection, column, value);
         mustNotOverride(collection, column, document, [row, before]);
       }
       return row;
@@ -130,6 +156,20 @@ export function columnRules(
     ...(generated.length > 0 ? [generation] : []),
     ...(collection.sql ? sqlRules(collection, compile) : []),
   ];
+}
+
+/**
+ * The attributes of which an update must set one to compute a generated column again, as in PostgreSQL. The result can
+ * differ for the same inputs, after a function is replaced or under other formats. Undefined if every update computes it.
+ */
+function causesOfGeneration({ sql }: CollectionInfo, column: ColumnSpec): string[] | undefined {
+  const expression = column.sql?.expression;
+  const hasBeforeTrigger = sql?.triggers?.some(
+    ({ timing, level, events }) =>
+      timing === 'before' && level === 'row' && events.includes('update'),
+  );
+  if (expression === undefined || hasBeforeTrigger === true) return undefined;
+  return ownColumnsIn(expression).map((name) => attributeOfColumn(name));
 }
 
 function sessionDefault(collection: CollectionInfo, column: ColumnSpec): Error {

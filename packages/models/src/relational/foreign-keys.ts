@@ -378,7 +378,7 @@ async function releaseTarget(
   const isSet = (_: unknown, i: number): boolean =>
     after !== undefined || spec.deleteSets?.includes(i) !== false;
   const isRemoval = action === 'cascade' && after === undefined;
-  const options = { mergeObjects: false, isCascaded: true, root: key.root };
+  const options = { mergeObjects: false, isCascaded: true, keepsGenerated: true, root: key.root };
   if (action !== 'restrict' && runsCode(key.root))
     await transaction.code.announce({
       collection: key.root,

@@ -86,6 +86,8 @@ export interface BoundStatement extends BoundPlan {
   readonly named: readonly CollectionInfo[];
   /** Whether the statement has a clause such as FOR UPDATE. */
   readonly locksRows: boolean;
+  /** Whether it sorts rows by `ctid`, or compares two of them by order. */
+  readonly ordersByCtid: boolean;
   /** The names of the functions of `SqlSchema.functions` that it calls, and of the system tables that it reads. */
   readonly sessionCalls: ReadonlySet<string>;
   /** The functions of users that it calls, except for those that are inlined. */
@@ -180,6 +182,7 @@ export function bindStatement(
     })),
     named: [...named],
     locksRows: context.locksRows,
+    ordersByCtid: context.ordersByCtid,
     sessionCalls: context.sessionCalls,
     routines: [...context.routines],
     procedure: context.procedure,
@@ -346,11 +349,6 @@ export function compileRowExpression(
   context.isRowExpression = true;
   const isBound = use.kind === 'check constraint' && use.isBound === true;
   context.followsFormats = use.kind !== 'index expression' && !isBound;
-  if (use.kind === 'column generation expression')
-    context.onWriterFormats = () =>
-      schema.context.warn?.(
-        `the generated column "${use.column.name}" converts a value to text, so any update of a row can change it if writers differ in bytea_output or extra_float_digits; use encode(), or cast to numeric first`,
-      );
   const read = new Set<string>();
   const isDefault = use.kind === 'DEFAULT expression';
   const columns = mentionedColumns([node, 'predicate' in use && use.predicate], table.columns).map(

@@ -296,6 +296,7 @@ export class BindContext {
   foldedUnits = 0;
   /** Whether the statement has a clause such as FOR UPDATE. */
   locksRows = false;
+  ordersByCtid = false;
   /** The number of views that are being expanded. */
   viewDepth = 0;
   /** Set for an expression that is stored in the catalog, and evaluated outside any query. */
@@ -305,8 +306,6 @@ export class BindContext {
    * for one setting of these, and the keys of an index always have the default formats.
    */
   followsFormats: boolean;
-  /** Called for each part of a row expression that follows the formats of its writer. */
-  onWriterFormats: (() => void) | undefined;
   /** In the body of a `Program`: the argument that holds the clock. */
   programClock: Expression | undefined;
   /** In the body of a `Program`: the context of its call, against whose limits the body counts. */

@@ -81,19 +81,6 @@ function tablesContaining(objects: readonly CollectionInfo[], ddl: Ddl): Set<num
   return tables;
 }
 
-/** Call this when a function gets another body. PostgreSQL keeps more of the old values than ThemisDB does. */
-export function warnOfGeneratedValues(routine: CollectionInfo, ddl: Ddl): void {
-  for (const oid of tablesContaining([routine], ddl)) {
-    const table = ddl.lookup(byOid, oid)[0]!;
-    if (table.columns?.some(({ generated }) => generated !== undefined) === true)
-      ddl.scope.notice(
-        'WARNING',
-        '01000',
-        `generated values of "${sqlNameOf(table)}" that use this function change with any update of their row; update all rows to compute them now`,
-      );
-  }
-}
-
 /** A new name in another schema leaves compiled bodies as they are, while PostgreSQL would let some writers find it. */
 function warnOfNamesake(object: CollectionInfo, ddl: Ddl): void {
   const kind = sqlKindOf(object);

@@ -1,6 +1,13 @@
 import type { Task, Value } from '@themisdb/base';
 import { collationFor, type sqlTree } from '@themisdb/planner';
-import { recordType, sqlError, types, type RecordField, type SqlType } from '@themisdb/sql';
+import {
+  recordType,
+  sqlError,
+  types,
+  unsupported,
+  type RecordField,
+  type SqlType,
+} from '@themisdb/sql';
 import type { CollationRef } from '@themisdb/catalog';
 import type { Sql, Target, Variable } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';
@@ -134,9 +141,29 @@ export class Frame implements Slots {
 
   #put({ slot, field }: Target, value: Value): void {
     if (field === undefined) return this.#store(slot, value);
+    const { type, position } = this.#field(slot, field);
+    if (type.applyModifier !== undefined) this.#checkModifierKnown(slot, field, position);
     const row =
       (this.values[slot] as SqlRow | null) ?? this.types[slot]!.type.fields!.map(() => null);
-    this.#store(slot, row.with(this.#field(slot, field).position, value));
+    this.#store(slot, row.with(position, value));
+  }
+
+  /**
+   * An anonymous row from an expression has lost the modifiers to which PostgreSQL fits an assigned value. A field with
+   * a name of its own only gets a warning, because it usually comes from a function's result, which has none. @throws 0A000
+   */
+  #checkModifierKnown(slot: number, field: string, position: number): void {
+    const { composite, fields } = this.types[slot]!.type;
+    if (composite !== undefined || (this.#recordFields[slot] ?? fields) !== fields) return;
+    const name = `"${this.variables[slot]!.name}.${field}"`;
+    if (field === `f${position + 1}`)
+      throw unsupported(
+        `assigning to ${name}, whose length or precision ROW(…) has not kept,`,
+        'Fill the record with SELECT … INTO, or declare it with a composite type.',
+      );
+    this.execution.context.warn?.(
+      `values assigned to ${name} are not fitted to a length or precision; if it has one, fill the record with SELECT … INTO`,
+    );
   }
 
   #store(slot: number, value: Value): void {

@@ -1,6 +1,6 @@
 // Calls a function, procedure or aggregate in any language.
 import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
-import { isInput, isPolymorphic, type RoutineCall } from '@themisdb/planner';
+import { isInput, isOutput, isPolymorphic, type RoutineCall } from '@themisdb/planner';
 import { describedRecord, types } from '@themisdb/sql';
 import type { CollectionInfo, SqlRoutine, StoredSql } from '@themisdb/catalog';
 import type { Transaction } from '@themisdb/storage';
@@ -131,19 +131,38 @@ function* runSql(
   const isColumn = returnsColumn(routine, last?.columns, result.type);
   const { columns, rows, bytes } = last!;
   const values: Value[] = [];
+  const outputs = parameters.filter((_, i) => isOutput(routine.parameters[i]!));
+  const hasOutputDomain =
+    (outputs.length > 1 || routine.kind === 'procedure') &&
+    outputs.some(({ domain }) => domain !== undefined);
   execution.charge(bytes);
   for (const row of rows) {
     yield* awaited(execution.step());
     const datum = isColumn
       ? opened(row[0]!, columns![0]!.type)
       : { value: row, type: rowTypeWith(columns!) };
-    values.push(
+    const value =
       result.type === types.record && datum.value !== null
         ? describedRecord(datum.type, datum.value)
-        : yield* execution.convert(datum, result),
+        : yield* execution.convert(datum, result);
+    values.push(
+      hasOutputDomain ? yield* inDomains(value as SqlRow | null, outputs, execution) : value,
     );
   }
   return returnsSet ? values : (values[0] ?? null);
+}
+
+/** Converts a row to the domains of the output parameters, which its own type lacks. */
+function* inDomains(
+  row: SqlRow | null,
+  outputs: RoutineCall['parameters'],
+  execution: Execution,
+): Task<Value> {
+  if (row === null) return null;
+  const fields: Value[] = [];
+  for (const [i, output] of outputs.entries())
+    fields.push(yield* execution.convert({ value: row[i]!, type: output.type }, output));
+  return fields;
 }
 
 function* runAggregate(

@@ -21,7 +21,7 @@ export interface AdHocStatement extends ParsedStatement {
 /** The facts about a query that hold for one search path and list of declared types. */
 export interface Description extends Pick<
   BoundStatement,
-  'parameterTypes' | 'unlikeLiterals' | 'columns' | 'locksRows' | 'procedure'
+  'parameterTypes' | 'unlikeLiterals' | 'columns' | 'locksRows' | 'ordersByCtid' | 'procedure'
 > {
   readonly reads: CatalogReads;
   readonly modifies: boolean;

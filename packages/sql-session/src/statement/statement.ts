@@ -372,6 +372,7 @@ function describe(
     unlikeLiterals: bound.unlikeLiterals,
     columns,
     // A notification is a row that the session's transaction inserts.
+    ordersByCtid: bound.ordersByCtid,
     locksRows: locksRows || sessionCalls.has('pg_notify'),
     modifies: sessionCalls.has('pg_notify') || plan.modifies,
     procedure,
@@ -479,6 +480,11 @@ class Query implements PreparedStatement {
     const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement =>
       this.#bind(running, catalog, context, { values: params, joinsSubqueries });
     const description = this.#description;
+    // PostgreSQL promises no order either, but in a table that has only grown, it is that of insertion.
+    if (description.ordersByCtid)
+      scope.context.warn?.(
+        'the order of ctid says nothing about the age of rows; to choose the oldest or the newest, use a serial or timestamp column',
+      );
     const settings = settingsKey(context);
     if (description.kept?.settings !== settings)
       description.kept = { settings, variant: `${settings} ${description.signature}` };

@@ -1,5 +1,6 @@
 import { hashOfText } from '@themisdb/sharding';
 import { unsupported } from '@themisdb/sql';
+import { formatTimestamp, type Transaction } from '@themisdb/storage';
 import type { SessionMemory } from '../settings/session-memory.ts';
 
 /** As in PostgreSQL, offsets start at 1. Clients such as DuckDB read the offset and the block as signed integers. */
@@ -9,20 +10,27 @@ const firstBlock = 2 ** 28;
 /** The highest block is left out too, because clients use it as an upper bound. */
 const slots = (2 ** 31 - 1 - firstBlock) * offsetsPerBlock;
 
+interface RowVersion {
+  readonly tableOid: number;
+  readonly version: string;
+  /** The number of writes that the transaction had made when it first read the `ctid`. */
+  readonly writes: number;
+}
+
 /**
  * The values of `ctid`. Rows have no address, so the value is a hash of the row's version: its `_rev` and `_key`.
  * A transaction remembers the values that it has computed, to keep them distinct and to find their rows.
  */
 export class RowIds {
   readonly #memory: SessionMemory;
-  readonly #rows = new Map<number, { readonly tableOid: number; readonly version: string }>();
+  readonly #rows = new Map<number, RowVersion>();
   #bytes = 0;
 
   constructor(memory: SessionMemory) {
     this.#memory = memory;
   }
 
-  ctidOf(tableOid: number, version: string): number {
+  ctidOf(tableOid: number, version: string, writes: number): number {
     const hash = Number(hashOfText(`${tableOid} ${version}`) % BigInt(slots));
     for (let slot = hash; ; slot = (slot + 1) % slots) {
       const block = firstBlock + Math.floor(slot / offsetsPerBlock);
@@ -33,7 +41,7 @@ export class RowIds {
       const bytes = 80 + 2 * version.length;
       this.#memory.charge(bytes, 'the values of ctid');
       this.#bytes += bytes;
-      this.#rows.set(ctid, { tableOid, version });
+      this.#rows.set(ctid, { tableOid, version, writes });
       return ctid;
     }
   }
@@ -47,6 +55,16 @@ export class RowIds {
         'Read and use it in one transaction, or identify the row by its primary key or by _key.',
       );
     return row?.tableOid === tableOid ? row.version : '';
+  }
+
+  /** Whether the row may have changed under the same `ctid`, because all writes of a transaction have one `_rev`. */
+  mayBeStale(ctid: number, transaction: Transaction): boolean {
+    const row = this.#rows.get(ctid);
+    return (
+      row !== undefined &&
+      row.writes !== transaction.writes &&
+      row.version.startsWith(formatTimestamp(transaction.provisionalVersion))
+    );
   }
 
   release(): void {

@@ -78,6 +78,13 @@ export function intervalFields(typmod: number): string[] {
   return fieldBits.filter(([, bit]) => ((typmod >> 16) & bit) !== 0).map(([field]) => field);
 }
 
+/** Whether a modifier gives other units to a text such as `'3'` or `'1:2'`. */
+export function changesIntervalUnits(type: SqlType, typmod: number): boolean {
+  if ((type.element ?? type) !== interval) return false;
+  const fields = intervalFields(typmod);
+  return fields.at(-1) !== 'second' || fields[0] === 'minute';
+}
+
 /** Adds up the fields of a text. Fractions spill into the next smaller part, as in PostgreSQL. */
 class IntervalSum {
   /** The part of `months` that was given in years. */

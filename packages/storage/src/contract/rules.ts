@@ -45,6 +45,8 @@ export type RuleKind = (typeof ruleKinds)[number];
 export interface PrepareContext {
   readonly operation: 'insert' | 'replace' | 'update';
   readonly before?: ValueObject | undefined;
+  /** The attributes that an update sets, if it has `WriteOptions.keepsGenerated`. */
+  readonly assigned?: readonly string[] | undefined;
   /** Whether the values have their columns' SQL types already. Such a write may also change the primary key. */
   readonly isTyped?: boolean | undefined;
   /**
@@ -66,6 +68,8 @@ export interface WrittenRow {
 interface RuleSteps {
   /** Returns the partition for a row that has all its columns. @throws 23514 if there is none. */
   route?(row: ValueObject): CollectionInfo;
+  /** Checks a row that an update is about to move to another partition. @throws 0A000 */
+  mustBeMovable?(row: ValueObject, context: PrepareContext): void;
   /** Lists the omitted columns whose defaults must be awaited. Without a sequence, a session computes the value. */
   awaitedDefaults?(
     document: ValueObject,

@@ -239,6 +239,8 @@ export interface WriteOptions extends InsertOptions {
   readonly isCascaded?: boolean | undefined;
   /** update: the attributes that count as set, for `UPDATE OF` triggers. Default: those of the patch. */
   readonly columns?: readonly string[] | undefined;
+  /** update: whether a generated column of SQL keeps its value unless the patch sets one of its inputs. */
+  readonly keepsGenerated?: boolean | undefined;
   /** The `_key` by which the caller addressed the entity, for error messages. */
   readonly key?: string | undefined;
   /** If set, the write fails with PRECONDITION_FAILED unless the entity currently has this version. */

@@ -63,7 +63,6 @@ export function invoke(
   const volatility = readsCatalog ? 'session' : isFormatted ? 'stable' : declared;
   // A generated column may follow the formats of its writer, but must not read the time.
   const isOfWriter = isFormatted && context.isRowExpression;
-  if (isOfWriter) context.onWriterFormats?.();
   if (
     routine.kind === 'scalar' &&
     volatility === 'immutable' &&

@@ -60,8 +60,14 @@ export function sortKey(value: Typed, context: BindContext): Typed {
   return converted(sortKeyRoutine(value.type), value, value.type, context);
 }
 
+/** Call this with values that are sorted, or compared with each other by order. */
+export function noteOrdering(values: readonly Typed[], context: BindContext): void {
+  context.ordersByCtid ||= values.every((value) => value.type === types.tid && !isFixed(value));
+}
+
 /** Like `sortKey`, for comparing a value only with its own values in other rows. @throws 42883 */
 export function ownKey(value: Typed, need: 'ordering' | 'equality', context: BindContext): Typed {
+  if (need === 'ordering') noteOrdering([value], context);
   if (need === 'ordering' && value.collation !== undefined)
     return collatedKey(ownKey(value, 'equality', context), localeOf([value]));
   if (value.stored !== undefined)
@@ -127,17 +133,19 @@ function comparedKeys(
     location,
   ).parameterTypes;
   const [a, b] = [coerce(left, leftType!, context), coerce(right, rightType!, context)];
-  const locale = name === '=' || name === '<>' ? undefined : localeOf([a, b]);
+  const isEquality = name === '=' || name === '<>';
+  if (!isEquality) noteOrdering([a, b], context);
+  const locale = isEquality ? undefined : localeOf([a, b]);
   if (locale !== undefined)
     return [collatedKey(sortKey(a, context), locale), collatedKey(sortKey(b, context), locale)];
   // A statement sees one version of each row, so the keys suffice.
-  if ((name === '=' || name === '<>') && a.row && b.row && a.row.tableOid === b.row.tableOid)
+  if (isEquality && a.row && b.row && a.row.tableOid === b.row.tableOid)
     return [
       typed(a.row.key, types.text, [], { isNullable: a.isNullable }),
       typed(b.row.key, types.text, [], { isNullable: b.isNullable }),
     ];
   const isSwapped = (a.stored ?? a.row) === undefined && (b.stored ?? b.row) !== undefined;
-  const [key, keyOfOther] = keysFor(isSwapped ? b : a, context, name === '=' || name === '<>');
+  const [key, keyOfOther] = keysFor(isSwapped ? b : a, context, isEquality);
   return isSwapped ? [keyOfOther(a), key] : [key, keyOfOther(b)];
 }
 

@@ -1,6 +1,16 @@
 // Functions in FROM.
 
-import { recordType, sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
+import {
+  changesIntervalUnits,
+  formatType,
+  recordType,
+  sqlError,
+  types,
+  unsupported,
+  type DomainDefinition,
+  type pg,
+  type SqlType,
+} from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
 import { bindAqlFunction } from './bind-aql.ts';
@@ -20,8 +30,17 @@ import {
   type ModifiedType,
   locationOf,
 } from '../tree.ts';
-import { constant, element, literal, typed, variable, type Typed } from '../expressions/typed.ts';
-import { typeEntryNamed } from '../user-types.ts';
+import {
+  constant,
+  element,
+  form,
+  isNull,
+  literal,
+  typed,
+  variable,
+  type Typed,
+} from '../expressions/typed.ts';
+import { inDomain, typeEntryNamed } from '../user-types.ts';
 
 interface Item {
   readonly node: pg.Node;
@@ -100,7 +119,9 @@ export function bindFunctions(
           declared: field.domain,
         });
         const fitted = tryFit(column, item.definitions[i] ?? column, 'assignment', context)!;
-        return { name: field.name, get: () => fitted };
+        const domain = item.definitions[i]?.domain;
+        const checked = domain && fieldInDomain(held, fitted, domain, site);
+        return { name: field.name, get: () => checked ?? fitted };
       }) ?? [{ name: scalarName, get: () => held }]
     );
   });
@@ -124,6 +145,13 @@ export function bindFunctions(
   if (calls.length > 0)
     nodes.push({ type: 'derived', id: context.id(), variable: row, bodies: [body] });
   return { nodes, table: { name, columns, isScalar }, rowTypes };
+}
+
+/** The fields of a row that is itself null are null in spite of their domains. */
+function fieldInDomain(row: Typed, field: Typed, domain: DomainDefinition, site: Site): Typed {
+  const checked = inDomain(field, domain, { ...site, nodes: undefined });
+  const expression = form('case', [isNull(row.expression), literal(null), checked.expression]);
+  return { ...checked, expression };
 }
 
 /** Records the composite types from which the columns come. `rowTypes` has the type of each function's rows. */
@@ -177,6 +205,13 @@ function bindItem({ node, definitions }: Item, site: Site): BoundItem {
         'a column definition list is only allowed for functions returning "record"',
         { location },
       );
+    for (const { type, typmod } of definitions)
+      if (changesIntervalUnits(type, typmod))
+        throw unsupported(
+          `reading JSON as ${formatType(type, typmod)}`,
+          'Declare the column as interval, and write the units in the JSON text.',
+          location,
+        );
     const type = recordType(definitions.map(({ name, type }) => ({ name, type })));
     const given = bindArguments(call, site);
     const base =

@@ -22,7 +22,7 @@ import { mustBe, resolved, unified } from '../expressions/coerce.ts';
 import { domainOfResult } from '../expressions/domains.ts';
 import { localeOf } from '../expressions/collations.ts';
 import { bind, shared, type BindContext, type Scope, type Site } from '../context.ts';
-import { ownKey } from '../expressions/operators.ts';
+import { noteOrdering, ownKey } from '../expressions/operators.ts';
 import type { Column, Grouped, Table } from '../scope.ts';
 import { namesOf, nodesAs, unqualified } from '../tree.ts';
 import {
@@ -205,6 +205,7 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
       : expression;
     return { name: name.toUpperCase(), argument, type: untyped, isNullable: true };
   }
+  if (name === 'min' || name === 'max') noteOrdering(given, context);
   const isCollated = (name === 'min' || name === 'max') && localeOf(given) !== undefined;
   const routine = isCollated
     ? resolveFunction(`${name}:by`, [named.resultType, types.jsonb])

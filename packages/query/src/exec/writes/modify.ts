@@ -391,6 +391,8 @@ function writeFound(
     key: target.key,
     root,
     columns: options.actions?.find((each) => each.operation === operation)?.columns,
+    // In PostgreSQL 15, MERGE and ON CONFLICT compute all generated columns.
+    keepsGenerated: options.isStatement === true && options.actions === undefined,
   };
   return operation === 'update' || operation === 'replace'
     ? writeChange(operation, target, changesOf(document, clause, deps), writeOptions, deps, run)

@@ -62,7 +62,7 @@ import {
 } from './routine-signature.ts';
 import { takeAuthorship } from '../access/owners.ts';
 import { cannotAlter, renameInCopies } from '../dependencies.ts';
-import { recompileUsers, warnOfGeneratedValues } from '../recompile.ts';
+import { recompileUsers } from '../recompile.ts';
 
 const { itemsOf, namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -347,9 +347,6 @@ async function store(
     if (before.default !== undefined && after.default === undefined)
       throw refuse('remove parameter defaults');
   }
-  const bodyOf = ({ body, statements }: SqlRoutine): string => JSON.stringify([body, statements]);
-  if (old.volatility === 'immutable' && bodyOf(old) !== bodyOf(routine))
-    warnOfGeneratedValues(entry, ddl);
   await replaceRoutine(entry, routine, ddl);
 }
 

@@ -366,7 +366,7 @@ export class TableChange {
     this.#retyped.add(before.name);
   }
 
-  /** Any update computes a generated column again, so a converted value would not last unless it is the computed one. */
+  /** Many writes compute a generated column again, so a converted value would not last unless it is the computed one. */
   #asGenerated(name: string, convert: Conversion): Conversion {
     const generate = this.#evaluator(compileColumn(this.draft, this.draft.column(name)).generated!);
     return async (row) => {

@@ -26,8 +26,10 @@ import {
 import {
   qualifiedName,
   quoteIdentifier,
-  readsWithModifier,
   sqlError,
+  changesIntervalUnits,
+  formatType,
+  unsupported,
   type DomainDefinition,
   type pg,
   type SqlType,
@@ -113,9 +115,12 @@ export function createDomain(
       addCheck(draft, constraint);
     // A domain copies the default of its base, and does not follow later changes of it.
     draft.change('value', {}, { expression: defaultOfColumn(draft.column('value')) });
-    if (readsWithModifier(sqlColumnType(draft.column('value'))))
-      ddl.scope.context.warn?.(
-        "the fields of an interval domain give a bare number its unit only in literals and COPY; elsewhere, as in parameters, write the unit, such as '3 days'",
+    // PostgreSQL reads a parameter with the modifier of its domain, whereas ours has only the base type.
+    const { type, typmod } = sqlColumnType(draft.column('value'));
+    if (changesIntervalUnits(type, typmod))
+      throw unsupported(
+        `a domain over ${formatType(type, typmod)}`,
+        'Define the domain over interval without fields, or use this type directly for the column.',
       );
   });
 }

@@ -69,11 +69,17 @@ define<[Value]>(
 
 // The system column ctid.
 define<[number, string]>('row_ctid', '(oid, text) → tid', (args, catalog) =>
-  scopeOf(catalog).block.rowIds.ctidOf(...args),
+  scopeOf(catalog).block.rowIds.ctidOf(...args, catalog.statement?.transaction?.writes ?? 0),
 );
-define<[number, number]>('row_version', '(oid, tid) → text', (args, catalog) =>
-  scopeOf(catalog).block.rowIds.versionOf(...args),
-);
+define<[number, number]>('row_version', '(oid, tid) → text', ([tableOid, ctid], catalog) => {
+  const { block, context } = scopeOf(catalog);
+  const transaction = catalog.statement?.transaction;
+  if (transaction !== undefined && block.rowIds.mayBeStale(ctid, transaction))
+    context.warn?.(
+      'a row keeps its ctid when one transaction writes it again; to notice such a change, compare its columns',
+    );
+  return block.rowIds.versionOf(tableOid, ctid);
+});
 define<[number, number]>('row_bound', '(oid, tid) → tid', ([, ctid]) => mustCtidBound(ctid));
 define<[string, boolean]>('system_names', '(text, bool) → jsonb', ([pattern, isLike], catalog) =>
   namesMatching(pattern, isLike, catalog),

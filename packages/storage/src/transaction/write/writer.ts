@@ -238,10 +238,14 @@ export class TransactionWriter {
     };
   }
 
-  #contextOf(operation: PrepareContext['operation'], before?: ValueObject): PrepareContext {
+  #contextOf(
+    operation: PrepareContext['operation'],
+    before?: ValueObject,
+    assigned?: readonly string[],
+  ): PrepareContext {
     const { origin } = this.#state;
     const statement = this.#state.statements.writing;
-    return { operation, before, isTyped: statement?.isTyped, origin };
+    return { operation, before, assigned, isTyped: statement?.isTyped, origin };
   }
 
   /** Runs the write of one row where it can queue actions: in the running statement, or else as one of its own. */
@@ -538,13 +542,16 @@ export class TransactionWriter {
     const old = storedDocument(collection, before);
     const known = rules?.decrypt?.(old, uuid) ?? old;
     const wanted = change?.(known);
+    const assigned = options.keepsGenerated === true ? patch && Object.keys(patch) : undefined;
     const { admit, isCascaded, root = collection } = options;
     const mayMove = root.id !== collection.id && this.#state.statements.writing?.isTyped === true;
     if (wanted === undefined || (rules?.runsCode !== true && !mayMove))
-      return this.#replaceRow(operation, found, rules, admit, old, known, wanted);
+      return this.#replaceRow(operation, found, rules, admit, old, known, wanted, assigned);
     const completed = rules!.complete(wanted, this.#contextOf(operation, known));
     const apply = (row: ValueObject, current: AnyRecord = before): Awaitable<WriteResult> => {
       const partition = mayMove ? this.#state.rulesOf(root)!.route!(row) : collection;
+      if (partition.id !== collection.id)
+        rules!.mustBeMovable?.(row, this.#contextOf(operation, known, assigned));
       return partition.id === collection.id
         ? this.#replaceRow(
             operation,
@@ -554,6 +561,7 @@ export class TransactionWriter {
             old,
             known,
             row,
+            assigned,
             current,
           )
         : this.#moveTo(partition, { collection, uuid, before: current }, row, options);
@@ -598,9 +606,10 @@ export class TransactionWriter {
     old: ValueObject,
     known: ValueObject,
     wanted: ValueObject | undefined,
+    assigned: readonly string[] | undefined,
     before = found,
   ): Awaitable<WriteResult> {
-    const context = this.#contextOf(operation, known);
+    const context = this.#contextOf(operation, known, assigned);
     const prepared = (wanted && rules?.prepare(wanted, context)) ?? wanted ?? known;
     mustKeepShardKey(collection, known, prepared);
     const key = old['_key'] as string;
@@ -628,7 +637,14 @@ export class TransactionWriter {
     const parts = { uuid, key: before.key, before, old: storedDocument(collection, before) };
     const removal = await this.#draft('remove', collection, { ...parts, document: undefined });
     this.#bufferRecord(removal, await this.#readStored([removal]));
-    const insertion = await this.#draftInsert(collection, rules, document, {});
+    // The rules have run already, and would compute the generated columns that the update has kept.
+    const stored = storedFormOf(this.#state, collection, undefined, document, true);
+    const insertion = await this.#draft('insert', collection, {
+      ...stored,
+      document: rules.encrypt?.(stored.document, stored.uuid) ?? stored.document,
+      before: undefined,
+      old: undefined,
+    });
     const { after } = this.#bufferRecord(insertion, await this.#readStored([insertion]));
     recordEvent(this.#state, collection, before, after);
     const result = { uuid: insertion.uuid, key: insertion.key, before, after };

@@ -14,7 +14,10 @@ const warmUpCount = 300;
 
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');
-  (runInNewContext('gc') as () => void)();
+  const collect = runInNewContext('gc') as () => void;
+  collect();
+  // V8 frees dead array buffers on another thread, for which only the next collection waits.
+  collect();
   const { heapUsed, arrayBuffers } = process.memoryUsage();
   return heapUsed + arrayBuffers;
 }

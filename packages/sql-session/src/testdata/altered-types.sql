@@ -82,3 +82,12 @@ CREATE AGGREGATE from_ten(numeric) (sfunc = numeric_add, stype = numeric, initco
 SELECT from_ten(1);
 --> SELECT 1 (from_ten 1700)
 --> ["11"]
+SELECT from_ten(n) FILTER (WHERE n > 1) FROM generate_series(1, 3) n;
+--> SELECT 1 (from_ten 1700)
+--> ["15"]
+SELECT (json_populate_record(NULL::loan, '{"rate": 1.256}')).rate;
+--> SELECT 1 (rate 1700)
+--> ["1.26"]
+SELECT from_ten(1) WHERE false;
+--> SELECT 1 (from_ten 1700)
+--> ["10"]

@@ -156,6 +156,30 @@ test('a field of a record is not assigned silently if its modifier is unknown', 
     expect(sql.notices).toEqual([expect.stringContaining('"r.n"')]);
   }));
 
+test('an anonymous row is not filled from JSON or an hstore, because its modifiers are lost', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(
+      'CREATE EXTENSION hstore; CREATE TABLE t (n numeric(4,1)); INSERT INTO t VALUES (1)',
+    );
+    for (const filled of [
+      `jsonb_populate_record(r, '{"n": 1.26}')`,
+      `(SELECT json_populate_recordset(r, '[{"n": 1.26}]'))`,
+      `(SELECT x FROM json_populate_recordset(r, '[{"n": 1.26}]') x)`,
+      "populate_record(r, 'n=>1.26')",
+      "r #= 'n=>1.26'",
+    ]) {
+      const run = (type: string) =>
+        sql.query(
+          `DO $$DECLARE r ${type}; BEGIN SELECT * INTO r FROM t; r := ${filled}; ASSERT r.n = 1.3; END$$`,
+        );
+      expect([await run('record'), await run('t%ROWTYPE')], filled).toEqual(['ERROR 0A000', 'DO']);
+    }
+    expect(
+      await sql.query("SELECT x.* FROM t, json_populate_record(ROW(n), '{}') x (f1 numeric)"),
+    ).toBe('ERROR 0A000');
+  }));
+
 test('a domain is refused if its interval fields change the units of a text', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);

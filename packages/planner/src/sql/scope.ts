@@ -1,5 +1,5 @@
 import { suggest } from '@themisdb/base';
-import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, types, unsupported, type pg, type SqlType } from '@themisdb/sql';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { element, typed, type Typed } from './expressions/typed.ts';
 import type { SourcedColumn, SourcedTable, Resolutions } from './resolutions.ts';
@@ -22,6 +22,8 @@ export interface Table extends SourcedTable {
   readonly collection?: CollectionInfo | undefined;
   /** Set for a view, which gives the whole row its type. */
   readonly view?: CollectionInfo | undefined;
+  /** Set for a function that returns a composite type, which the whole row then has. */
+  readonly rowType?: SqlType | undefined;
   /** Whether the item is a subquery, a view or a WITH query. */
   readonly isDerived?: boolean | undefined;
   /** The positions of the columns that determine all others. */

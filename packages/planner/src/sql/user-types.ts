@@ -129,12 +129,16 @@ export function inDomain(given: Typed, domain: DomainDefinition | undefined, sit
   if (!hasDomain({ type, domain }))
     return given.declared ? { ...given, declared: undefined } : given;
   const value = shared(given, site);
-  return typedForm('first', type, [value, ...checksOf(value, domain, site)], {
-    typmod,
-    isNullable,
-    declared: domain,
-    collation: domain?.collation ? { name: domain.collation, isExplicit: false } : collation,
-  });
+  const operands = [value, ...checksOf(value, domain, site)];
+  return declaredAs(typedForm('first', type, operands, { typmod, isNullable, collation }), domain);
+}
+
+/** Gives a value that has been checked its domain, and the collation of that. */
+export function declaredAs(value: Typed, domain: DomainDefinition | undefined): Typed {
+  const collation = domain?.collation
+    ? { name: domain.collation, isExplicit: false }
+    : value.collation;
+  return { ...value, declared: domain, collation };
 }
 
 /** @param shown The domain that an error names. */

@@ -29,6 +29,7 @@ import type { Scope as NameScope } from '../scope.ts';
 import { bindSearchCall } from './text-search.ts';
 import { arrayOf, constant, form, heldBy, literal, typed, variable, type Typed } from './typed.ts';
 import { attributeAs, overloadFor } from './attributes.ts';
+import { checkedRow, populatesRow } from './populated-rows.ts';
 import { bindSpatialCall } from './spatial.ts';
 import { typeEntryNamed } from '../user-types.ts';
 
@@ -95,7 +96,10 @@ function finishCall(
   if (call.isOfSession && context.schema.lacksSession === true)
     return callInSession(name, call.operands, call.routine.resultType, site);
   const result = invokeCall(call, context);
-  if (call.routine.kind === 'set') return placeSet(result, site, location);
+  const isSet = call.routine.kind === 'set';
+  if (populatesRow(result))
+    return checkedRow(isSet ? placeSet(result, site, location) : result, site, location);
+  if (isSet) return placeSet(result, site, location);
   const hasEffect = context.schema.orderedFunctions.has(name);
   if (!context.schema.awaitedFunctions.has(name) && !(hasEffect && site.nodes !== undefined))
     return result;

@@ -38,6 +38,7 @@ import {
   quantified,
   sortKey,
 } from './operators.ts';
+import { checkedRow, populatesRow } from './populated-rows.ts';
 import { callsRoutine, routinesFor } from '../routines/routine-overloads.ts';
 import { fieldsOf, valueOf, type Scope, type Table } from '../scope.ts';
 import { bindSubscripts } from './subscripts.ts';
@@ -204,7 +205,7 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
   if (whole.table.isScalar === true) return outputs[0]!.value;
   const { collection = whole.table.view } = whole.table;
   const row = { ...rowOf(outputs, site.context) };
-  const named = collection?.sql && rowTypeOf(collection);
+  const named = whole.table.rowType ?? (collection?.sql && rowTypeOf(collection));
   if (named?.fields!.length === outputs.length) row.type = named;
   const match = whole.scope.grouped === undefined ? whole.table.match?.() : undefined;
   return match === undefined
@@ -306,7 +307,10 @@ function bindOperation(operation: pg.A_Expr, site: Site): Typed {
   const right = bindExpression(rexpr!, site);
   if (kind === 'AEXPR_OP_ANY' || kind === 'AEXPR_OP_ALL')
     return quantified(name, kind === 'AEXPR_OP_ALL', left!, right, site, location);
-  if (kind !== 'AEXPR_NULLIF') return applyOperator(name, left, right, context, location);
+  if (kind !== 'AEXPR_NULLIF') {
+    const result = applyOperator(name, left, right, context, location);
+    return populatesRow(result) ? checkedRow(result, site, location) : result;
+  }
   const type = nullIfType(left!, right);
   const value = shared(coerce(left!, type, context), site);
   const operands = [compare('=', value, right, context, location), constant(null, type), value];

@@ -7,7 +7,6 @@ import {
   sqlError,
   types,
   unsupported,
-  type DomainDefinition,
   type pg,
   type SqlType,
 } from '@themisdb/sql';
@@ -17,6 +16,12 @@ import { bindAqlFunction } from './bind-aql.ts';
 import { bindArguments, bindFuncCall, invokeCall, resolveCall } from '../expressions/bind-call.ts';
 import { bindRoutineArguments, invokeRoutine, resolveRoutine } from '../routines/bind-routine.ts';
 import { coerce, resolved, tryFit } from '../expressions/coerce.ts';
+import {
+  checkedRow,
+  mustHaveRowType,
+  populatesRow,
+  unlessNull,
+} from '../expressions/populated-rows.ts';
 import { bind, type BindContext, type Scope, type Site, type SqlSchema } from '../context.ts';
 import { isOutput, routinesFor } from '../routines/routine-overloads.ts';
 import type { Column, Table } from '../scope.ts';
@@ -34,13 +39,12 @@ import {
   constant,
   element,
   form,
-  isNull,
   literal,
   typed,
   variable,
   type Typed,
 } from '../expressions/typed.ts';
-import { inDomain, typeEntryNamed } from '../user-types.ts';
+import { declaredAs, hasDomain, inDomain, typeEntryNamed } from '../user-types.ts';
 
 interface Item {
   readonly node: pg.Node;
@@ -93,13 +97,22 @@ export function bindFunctions(
   const [inner, row] = [context.variable(), context.variable(alias?.aliasname)];
   const calls: Expression[] = [];
   const rowTypes: SqlType[] = [];
+  const checks: PlanNode[] = [];
   const columns = items.flatMap((item): Column[] => {
     const { volatileCalls } = context;
     const { value, columnName, isSet } = bindItem(item, site);
     rowTypes.push(value.type);
+    const given = typed(element(variable(inner), calls.length), value.type);
+    const own = checksOfItem(item, value, given, { ...site, nodes: checks });
+    if (own.length > 0)
+      checks.push(
+        context.filter(form('first', [literal(true), ...own.map((each) => each.expression)])),
+      );
+    // A scan computes its row, and so checks it, even if no column is read.
+    const isChecked = own.length > 0 || hasDomain(value);
     const call = isSet
       ? value
-      : items.length > 1 || context.volatileCalls > volatileCalls
+      : items.length > 1 || isChecked || context.volatileCalls > volatileCalls
         ? invokeCall(resolveCall('single_row', [value], context), context)
         : undefined;
     const held = call
@@ -115,13 +128,8 @@ export function bindFunctions(
       '?column?';
     return (
       value.type.fields?.map((field, i) => {
-        const column = typed(element(held.expression, i), field.type, [], {
-          declared: field.domain,
-        });
-        const fitted = tryFit(column, item.definitions[i] ?? column, 'assignment', context)!;
-        const domain = item.definitions[i]?.domain;
-        const checked = domain && fieldInDomain(held, fitted, domain, site);
-        return { name: field.name, get: () => checked ?? fitted };
+        const column = columnOf(held, i, item.definitions[i], context);
+        return { name: field.name, get: () => column };
       }) ?? [{ name: scalarName, get: () => held }]
     );
   });
@@ -140,18 +148,39 @@ export function bindFunctions(
   const body: PlanNode[] = [
     ...(calls.length > 0 ? nodes.splice(0) : []),
     { type: 'function-scan', id: context.id(), variable: inner, calls },
+    ...checks,
     context.return(variable(inner)),
   ];
   if (calls.length > 0)
     nodes.push({ type: 'derived', id: context.id(), variable: row, bodies: [body] });
-  return { nodes, table: { name, columns, isScalar }, rowTypes };
+  const rowType =
+    items.length === 1 && ordinality !== true && rowTypes[0]!.composite ? rowTypes[0] : undefined;
+  return { nodes, table: { name, columns, isScalar, rowType }, rowTypes };
 }
 
-/** The fields of a row that is itself null are null in spite of their domains. */
-function fieldInDomain(row: Typed, field: Typed, domain: DomainDefinition, site: Site): Typed {
-  const checked = inDomain(field, domain, { ...site, nodes: undefined });
-  const expression = form('case', [isNull(row.expression), literal(null), checked.expression]);
-  return { ...checked, expression };
+/** What PostgreSQL checks in each `row` of a call, even in the columns that the query does not read. */
+function checksOfItem({ node, definitions }: Item, call: Typed, row: Typed, site: Site): Typed[] {
+  if (definitions.length > 0)
+    return definitions.flatMap((each, i) =>
+      each.typmod >= 0 || hasDomain(each)
+        ? [unlessNull(row, inDomain(columnOf(row, i, each, site.context), each.domain, site))]
+        : [],
+    );
+  if (!populatesRow(call)) return [];
+  const checked = checkedRow({ ...row, declared: call.declared }, site, locationOf(node));
+  return hasDomain({ type: call.type, domain: call.declared }) ? [checked] : [];
+}
+
+function columnOf(
+  row: Typed,
+  i: number,
+  definition: ModifiedType | undefined,
+  context: BindContext,
+): Typed {
+  const { type, domain } = row.type.fields![i]!;
+  const field = typed(element(row.expression, i), type, [], { declared: domain });
+  if (definition === undefined) return field;
+  return declaredAs(tryFit(field, definition, 'assignment', context)!, definition.domain);
 }
 
 /** Records the composite types from which the columns come. `rowTypes` has the type of each function's rows. */
@@ -214,10 +243,9 @@ function bindItem({ node, definitions }: Item, site: Site): BoundItem {
         );
     const type = recordType(definitions.map(({ name, type }) => ({ name, type })));
     const given = bindArguments(call, site);
-    const base =
-      action === 'to' || given[0]?.constant === null
-        ? constant(null, type)
-        : coerce(given[0]!, type, context);
+    const old = action === 'to' || given[0]?.constant === null ? undefined : given[0];
+    if (old !== undefined) mustHaveRowType(old, location);
+    const base = old === undefined ? constant(null, type) : coerce(old, type, context);
     const found = resolveCall(
       `${format}_populate_${suffix}`,
       [base, ...given.slice(Number(action !== 'to'))],

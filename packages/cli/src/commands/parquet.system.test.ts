@@ -122,6 +122,15 @@ describe(
       ]);
     });
 
+    test('a decimal that loses its zeros in a jsonb column gives a warning', async () => {
+      await python('pq.write_table(pa.table({"price": [Decimal("19.90")]}), "zeros.parquet")');
+      await client.sql('CREATE TABLE zeros (price jsonb)');
+      expect(await cli.run(['import', pathOf('zeros.parquet'), '-c', 'zeros'])).toMatchObject({
+        code: 0,
+        err: expect.stringContaining('trailing zeros'),
+      });
+    });
+
     test("a table returns DuckDB's file unchanged", async () => {
       await client.sql('create schema shop');
       await client.sql(

@@ -51,6 +51,16 @@ test("pg_database_owner cannot receive another role's objects", async () => {
   });
 });
 
+test("giving one's own table to pg_database_owner warns of that role's rights", async () => {
+  const notices: unknown[] = [];
+  // A connection gets each warning only once.
+  const fresh = await connect('root');
+  fresh.client.once('notice', (notice: unknown) => void notices.push(notice));
+  await fresh.sql('CREATE TABLE ceded (); ALTER TABLE ceded OWNER TO pg_database_owner');
+  expect(notices).toMatchObject([{ severity: 'WARNING' }]);
+  expect(notices[0]).toHaveProperty('message', expect.stringContaining('has all rights'));
+});
+
 test('a password that is set over HTTP keeps VALID UNTIL', async () => {
   await root.sql("CREATE USER intern PASSWORD 'an earlier secret' VALID UNTIL '2001-01-01'");
   const { text } = await root.http('PATCH /api/admin/users/intern', { password: 'correct horse' });

@@ -73,7 +73,8 @@ export class LiveQuery implements Rerun {
   #state: 'watched' | 'due' | 'running' | 'outdated' | 'closed' = 'watched';
   #description: string | undefined;
   #runs = 0;
-  #failures = 0;
+  /** The transient errors since the last result. */
+  #failures: unknown[] = [];
   #lastRunMs = 0;
   #notBeforeMs = 0;
   #token: Timestamp = 0n;
@@ -166,9 +167,10 @@ export class LiveQuery implements Rerun {
       this.costMs = Math.min(runMs, this.#lastRunMs);
       this.#lastRunMs = runMs;
       this.#notBeforeMs = clock.monotonicMs() + this.costMs * (this.costMs > cheapMsMax ? 3 : 1);
-      this.#failures = 0;
+      this.#failures = [];
     } catch (error) {
-      this.#recover(cancellation.aborted ? cancellation.reason : error);
+      // A run that has waited in vain for a shard was not too slow.
+      this.#recover(cancellation.aborted && !isOutage(error) ? cancellation.reason : error);
     }
     const elapsedMs = clock.monotonicMs() - startMs;
     stats.runMs += elapsedMs;
@@ -192,12 +194,16 @@ export class LiveQuery implements Rerun {
 
   #recover(error: unknown): void {
     const { clock, random } = this.#host.database.env;
-    // A query that has been fast enough may have timed out because of an outage.
+    const outage = this.#failures.findLast(isOutage);
+    // A timeout may be due to an outage if the query has met one, or has been fast enough before. A token shows that it
+    // was on another node.
     const isTransient = hasCode(error, 'QUERY_TIMEOUT')
-      ? this.#result !== undefined
+      ? outage !== undefined || this.#result !== undefined || this.#token > 0n
       : isThemisError(error) && error.retryable;
-    if (!isTransient || ++this.#failures === failuresMax) return this.fail(error);
-    this.#notBeforeMs = clock.monotonicMs() + 50 * (1 + random.float()) * 2 ** this.#failures;
+    if (!isTransient) return this.fail(error);
+    const count = this.#failures.push(error);
+    if (count === failuresMax) return this.fail(outage ?? error);
+    this.#notBeforeMs = clock.monotonicMs() + 50 * (1 + random.float()) * 2 ** count;
     this.invalidate();
   }
 
@@ -260,6 +266,10 @@ export class LiveQuery implements Rerun {
     if (more <= 0) this.#memory.add(more);
     else if (!this.#memory.tryAdd(more)) throw memoryExhausted(this.#memory);
   }
+}
+
+function isOutage(error: unknown): boolean {
+  return isThemisError(error) && error.kind === 'unavailable';
 }
 
 function timedOut(ms: number): Error {

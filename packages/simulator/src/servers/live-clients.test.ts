@@ -77,6 +77,36 @@ test('a subscriber of a node that is cut off moves to another one', () =>
     await client.close();
   }));
 
+test.each(
+  [8000, 25_000, 40_000].flatMap((ms) => [
+    [ms, 1],
+    [ms, 3],
+  ]),
+)('a first run that times out in an outage of %i ms on %i shards is repeated', (outageMs, shards) =>
+  withSqlCluster(
+    { shards, settings: { 'limits.liveTimeoutMs': 2000 } },
+    async ({ cluster, leader, followers }) => {
+      const client = cluster.client({ urls: [urlOf(followers[0]!.id)] });
+      await client.sql('UPDATE t SET n = 5');
+      const majority = [leader, followers[1]!];
+      for (const server of majority) server.stop('kill');
+      const firsts = [
+        'SELECT max(n) AS n FROM t',
+        'FOR r IN t FILTER r.id == 1 RETURN { n: r.n }',
+      ].map((query) =>
+        client
+          .live(query, undefined, { retryTimeoutMs: Infinity })
+          .next()
+          .then(({ value }): unknown => value, String),
+      );
+      await cluster.sleep(outageMs);
+      for (const server of majority) server.start();
+      expect(await Promise.all(firsts)).toEqual([[{ n: 5 }], [{ n: 5 }]]);
+      await client.close();
+    },
+  ),
+);
+
 test('a revoked permission and an expired token end a subscription on a follower', () =>
   withSqlCluster({ settings: { 'limits.passwordCost': 10 } }, async ({ cluster, followers }) => {
     hashPasswordsAtOnce();

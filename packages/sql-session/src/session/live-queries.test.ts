@@ -203,6 +203,27 @@ test('an expensive query runs less often, and one that takes a minute is ended',
     ]);
   }));
 
+test.each([
+  [1, { result: { lines: '1' } }],
+  [Infinity, { error: { code: 'QUERY_TIMEOUT' } }],
+])('a resumed subscription is tried again, but not forever: %d slow runs', (slowRuns, event) =>
+  withLive(1, async ({ env, live }) => {
+    const stream = new LiveStream(live, { namespace: 'default', principal: unrestricted });
+    let runs = 0;
+    const run = async (): Promise<string[]> => {
+      if (runs++ < slowRuns) await env.timers.sleep(11_000);
+      return ['1'];
+    };
+    stream.subscribe(
+      '1',
+      () => ({ key: '', describe: () => '', run }),
+      live.database.store.lastCommit,
+    );
+    await env.timers.sleep(70_000);
+    expect(stream.take()).toMatchObject(event);
+  }),
+);
+
 test('unsuitable queries and a dropped table end with typed errors', () =>
   withLive(1, async ({ db, live }) => {
     for (const [code, queries] of Object.entries({

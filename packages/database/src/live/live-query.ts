@@ -195,8 +195,8 @@ export class LiveQuery implements Rerun {
   #recover(error: unknown): void {
     const { clock, random } = this.#host.database.env;
     const outage = this.#failures.findLast(isOutage);
-    // A timeout may be due to an outage if the query has met one, or has been fast enough before. A token shows that it
-    // was on another node.
+    // A timeout may be due to an outage if the query has met one, or has been fast enough before. A resumed
+    // subscription brings the token of its last result.
     const isTransient = hasCode(error, 'QUERY_TIMEOUT')
       ? outage !== undefined || this.#result !== undefined || this.#token > 0n
       : isThemisError(error) && error.retryable;

@@ -221,6 +221,7 @@ test.each([
     );
     await env.timers.sleep(70_000);
     expect(stream.take()).toMatchObject(event);
+    expect(runs).toBe(Math.min(slowRuns + 1, 5));
   }),
 );
 

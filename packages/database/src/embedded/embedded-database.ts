@@ -5,7 +5,7 @@ import { retryOnConflict, validatedError, type Transaction } from '@themisdb/sto
 import type { CollectionSpec } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
 import { actingAs, unrestricted } from '../access/principal.ts';
-import { embeddedCaller } from '../access/caller.ts';
+import { embeddedCaller, unlessAborted } from '../access/caller.ts';
 import { followChanges } from '../changes/changes.ts';
 import { Collections, type CreateOptions } from '../collections/collections.ts';
 import { Graphs } from '../graphs/graphs.ts';
@@ -99,6 +99,7 @@ export function makeDatabase(
         };
         const inside = new Session(open, caller, begin(options), client);
         try {
+          // The callback can wait for anything, and must not keep its locks once the signal has aborted.
           const result = await unlessAborted(work(operationsIn(inside, runSql)), signal);
           await inside.inTurn((transaction, { sql }) => {
             check();
@@ -210,20 +211,6 @@ async function startSql(
   const params = given.map((value, i) => toValue(value, `$${i + 1}`));
   const response = await runSql.run(session, text, params);
   return { ...response, rows: sqlObjects(response) as never[] };
-}
-
-/** The callback of a transaction can wait for anything, and must not keep its locks once the signal has aborted. */
-function unlessAborted<Result>(
-  work: Promise<Result>,
-  signal: AbortSignal | undefined,
-): Promise<Result> {
-  if (signal === undefined) return work;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason as Error);
-    signal.addEventListener('abort', abort);
-    if (signal.aborted) abort();
-    void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }
 
 function textOf(

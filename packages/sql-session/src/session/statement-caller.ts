@@ -1,5 +1,11 @@
 import { Cancellation, throwIfAborted } from '@themisdb/base';
-import type { Caller, PolicyRunner, Principal, Privileges } from '@themisdb/database';
+import {
+  unlessAborted,
+  type Caller,
+  type PolicyRunner,
+  type Principal,
+  type Privileges,
+} from '@themisdb/database';
 import type { Consistency } from '@themisdb/storage';
 import { runPolicy } from '../statement/policy-query.ts';
 import type { StatementScope } from '../statement/statement.ts';
@@ -48,14 +54,6 @@ export class StatementCaller implements Caller {
   }
 
   wait<Result>(turn: Promise<Result>): Promise<Result> {
-    const { cancellation } = this;
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(cancellation.reason as Error);
-      cancellation.addEventListener('abort', giveUp);
-      if (cancellation.aborted) giveUp();
-      void turn
-        .then(resolve, reject)
-        .finally(() => cancellation.removeEventListener('abort', giveUp));
-    });
+    return unlessAborted(turn, this.cancellation);
   }
 }

@@ -16,6 +16,7 @@ import {
   systemNamespace,
   holderOf,
   takeSlot,
+  unlessAborted,
   type Authorizer,
   type Caller,
   type IdempotencyKey,
@@ -274,13 +275,7 @@ export class RequestContext implements Caller, ClientRequest {
    * @throws REQUEST_TIMEOUT if the deadline passes first.
    */
   wait<Result>(turn: Promise<Result>): Promise<Result> {
-    const { signal } = this;
-    return new Promise((resolve, reject) => {
-      const giveUp = (): void => reject(signal.reason as Error);
-      if (signal.aborted) return giveUp();
-      signal.addEventListener('abort', giveUp, { once: true });
-      void turn.then(resolve, reject).finally(() => signal.removeEventListener('abort', giveUp));
-    });
+    return unlessAborted(turn, this.signal);
   }
 
   /** After a bug in a callback, it ends the request as if the client had left, because a commit may be in progress. */

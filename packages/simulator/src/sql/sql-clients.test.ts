@@ -33,14 +33,22 @@ const important = [
   'error 57014',
 ];
 
-test('all kinds of SQL session keep their guarantees under faults', async () => {
-  const reached = new Set<string>();
-  const unreached = (): string[] =>
-    seeds === 1 ? [] : important.filter((mark) => !reached.has(`SQL: ${mark}`));
-  for (let seed = 1; seed <= seeds || (seed <= 6 && unreached().length > 0); seed++) {
-    const { failure, marks } = await runSeed(drawSettings(seed, fixed));
-    expect(failure?.text, `seed ${seed} with ${JSON.stringify(fixed)}`).toBeUndefined();
-    for (const mark of marks) reached.add(mark);
-  }
-  expect(unreached()).toEqual([]);
-});
+const reached = new Set<string>();
+
+async function run(seed: number): Promise<void> {
+  const { failure, marks } = await runSeed(drawSettings(seed, fixed));
+  expect(failure?.text, `seed ${seed} with ${JSON.stringify(fixed)}`).toBeUndefined();
+  for (const mark of marks) reached.add(mark);
+}
+
+test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
+  'all kinds of SQL session keep their guarantees under faults: seed %i',
+  (seed) => run(seed),
+);
+
+if (seeds > 1)
+  test('those seeds have reached the important paths', async () => {
+    const unreached = (): string[] => important.filter((mark) => !reached.has(`SQL: ${mark}`));
+    for (let seed = seeds + 1; seed <= 6 && unreached().length > 0; seed++) await run(seed);
+    expect(unreached()).toEqual([]);
+  });

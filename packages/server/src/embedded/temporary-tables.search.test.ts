@@ -32,12 +32,14 @@ test(`${count} temporary tables leave less than 10 MiB behind`, async () => {
     rmSync(folder, { recursive: true, force: true });
   });
   await client.connect();
+  // The log's index is on the heap until a checkpoint, which otherwise comes on a timer.
+  const settledBytes = (): Promise<number> => db.checkpoint().then(heapBytes);
   let before = 0;
   for (let n = 0; n < warmUpCount + count; n++) {
-    if (n === warmUpCount) before = heapBytes();
+    if (n === warmUpCount) before = await settledBytes();
     const [create, fill] = [`CREATE TEMP TABLE w${n} (a int)`, `INSERT INTO w${n} VALUES (1)`];
     if (n % 2 === 0) await client.query(`BEGIN; ${create} ON COMMIT DROP; ${fill}; COMMIT`);
     else for (const text of [create, fill, `DROP TABLE w${n}`]) await client.query(text);
   }
-  expect(heapBytes() - before).toBeLessThan(10 * 2 ** 20);
+  expect((await settledBytes()) - before).toBeLessThan(10 * 2 ** 20);
 });

@@ -25,13 +25,17 @@ const timeoutMs = 600_000;
 let server: ServerProcess;
 
 beforeAll(async () => {
-  server = await startServerProcess(folder, { 'limits.stallMs': '10000' }, [
-    '--max-old-space-size=256',
-  ]);
+  const settings = {
+    'limits.stallMs': '10000',
+    // The defaults would cap the timeouts that the requests ask for.
+    'limits.requestTimeoutMs': String(timeoutMs),
+    'query.runtimeMsMax': String(timeoutMs),
+  };
+  server = await startServerProcess(folder, settings, ['--max-old-space-size=256']);
   for (const name of ['victim', 'bystander'])
     await server.send('POST', '/collections', { json: { name } });
   await server.aql('INSERT {_key: "k", n: 1} INTO bystander');
-}, timeoutMs);
+});
 
 afterAll(async () => {
   server.kill('SIGKILL');
@@ -83,82 +87,66 @@ function sendSample(groups: readonly (readonly HostileRequest[])[]): Promise<voi
   });
 }
 
-test(
-  'every route',
-  () => sendSample(routes.map((route) => [...hostileRequestsOf(route)])),
-  timeoutMs,
-);
+test('every route', () => sendSample(routes.map((route) => [...hostileRequestsOf(route)])));
 
-test('every AQL function', () => sendSample(hostileCalls()), timeoutMs);
+test('every AQL function', () => sendSample(hostileCalls()));
 
-test('operators and clauses', () => sendSample(hostileClauses()), timeoutMs);
+test('operators and clauses', () => sendSample(hostileClauses()));
 
-test(
-  'large bodies at once',
-  () =>
-    withBystander(async () => {
-      const body = `[${'[[]],'.repeat(3_300_000)}0]`;
-      const paths = ['/auth/login', '/query/aql', '/batch/put'].flatMap((path) => [path, path]);
-      // The server may close the connection before the client has sent the rest of a refused body.
-      const sent = paths.map((path) => server.send('POST', path, { body }).catch(() => undefined));
-      for (const response of await Promise.all(sent))
-        if (response !== undefined) expect([413, 429]).toContain(response.status);
-    }),
-  timeoutMs,
-);
+test('large bodies at once', () =>
+  withBystander(async () => {
+    const body = `[${'[[]],'.repeat(3_300_000)}0]`;
+    const paths = ['/auth/login', '/query/aql', '/batch/put'].flatMap((path) => [path, path]);
+    // The server may close the connection before the client has sent the rest of a refused body.
+    const sent = paths.map((path) => server.send('POST', path, { body }).catch(() => undefined));
+    for (const response of await Promise.all(sent))
+      if (response !== undefined) expect([413, 429]).toContain(response.status);
+  }));
 
-test(
-  'large statements stage their writes, and leave no memory charged',
-  () =>
-    withBystander(async () => {
-      const run = (query: string): Promise<string> => send(hostileQuery(query, query, 600));
-      await server.send('POST', '/collections', { json: { name: 'rows' } });
-      const insert = (rows: number): Promise<string> =>
-        run(`FOR i IN 1..${rows} INSERT {n: i} INTO rows`);
-      expect(await insert(byEffort(60_000, 60_000, 900_000))).toBe('200');
-      for (let i = 0; i < 3; i++) expect(await insert(20_000)).toBe('200');
-      for (const write of [
-        'UPDATE d WITH {m: 1} IN rows',
-        'REMOVE d IN rows OPTIONS {ignoreErrors: true}',
-      ])
-        expect(await run(`FOR d IN rows ${write}`)).toBe('200');
-      expect(await insert(20_000)).toBe('200');
-      expect((await server.aql('RETURN LENGTH(rows)')).json.results).toEqual([20_000]);
-    }),
-  timeoutMs,
-);
+test('large statements stage their writes, and leave no memory charged', () =>
+  withBystander(async () => {
+    const run = (query: string): Promise<string> => send(hostileQuery(query, query, 600));
+    await server.send('POST', '/collections', { json: { name: 'rows' } });
+    const insert = (rows: number): Promise<string> =>
+      run(`FOR i IN 1..${rows} INSERT {n: i} INTO rows`);
+    expect(await insert(byEffort(60_000, 60_000, 900_000))).toBe('200');
+    for (let i = 0; i < 3; i++) expect(await insert(20_000)).toBe('200');
+    for (const write of [
+      'UPDATE d WITH {m: 1} IN rows',
+      'REMOVE d IN rows OPTIONS {ignoreErrors: true}',
+    ])
+      expect(await run(`FOR d IN rows ${write}`)).toBe('200');
+    expect(await insert(20_000)).toBe('200');
+    expect((await server.aql('RETURN LENGTH(rows)')).json.results).toEqual([20_000]);
+  }));
 
-test(
-  'reads of many large documents',
-  () =>
-    withBystander(async () => {
-      await server.send('POST', '/collections', { json: { name: 'large' } });
-      for (let i = 0; i < 36; i++)
-        await server.aql(`INSERT {_key: "${i}", text: REPEAT("x", 8000000)} INTO large`);
-      const body = JSON.stringify({ items: Array.from({ length: 1000 }, () => 'large/1') });
-      expect(await send({ name: 'batch', method: 'POST', path: '/batch/get', body })).toBe(
-        'LIMIT_EXCEEDED',
-      );
-      const backup = await server.open('GET', '/api/admin/backup');
-      await finished(backup.resume());
-      const index = await server.send('POST', '/collections/large/indexes', {
-        json: { fields: ['n'] },
-      });
-      expect([backup.statusCode, index.status]).toEqual([200, 201]);
-      const feed = await server.send('GET', '/changefeed?collection=large');
-      expect(feed.json).toMatchObject({ has_more: true });
-      const [scan, lookup] = [
-        'FOR d IN large RETURN d',
-        'FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))',
-      ];
-      const inOneBatch = JSON.stringify({
-        query: scan,
-        options: { batchSize: 1000, maxRuntime: 600 },
-      });
-      expect(await send({ ...hostileQuery(scan, scan), body: inOneBatch })).toBe('QUERY_MEMORY');
-      expect(await send(hostileQuery(lookup, lookup, 600))).toBe('QUERY_MEMORY');
-      // By default, a batch of large documents ends early.
-      expect(await send(hostileQuery(scan, scan, 600))).toBe('200');
-    }),
-  timeoutMs,
-);
+test('reads of many large documents', () =>
+  withBystander(async () => {
+    await server.send('POST', '/collections', { json: { name: 'large' } });
+    for (let i = 0; i < 36; i++)
+      await server.aql(`INSERT {_key: "${i}", text: REPEAT("x", 8000000)} INTO large`);
+    const body = JSON.stringify({ items: Array.from({ length: 1000 }, () => 'large/1') });
+    expect(await send({ name: 'batch', method: 'POST', path: '/batch/get', body })).toBe(
+      'LIMIT_EXCEEDED',
+    );
+    const backup = await server.open('GET', '/api/admin/backup');
+    await finished(backup.resume());
+    const index = await server.send('POST', '/collections/large/indexes', {
+      json: { fields: ['n'] },
+    });
+    expect([backup.statusCode, index.status]).toEqual([200, 201]);
+    const feed = await server.send('GET', '/changefeed?collection=large');
+    expect(feed.json).toMatchObject({ has_more: true });
+    const [scan, lookup] = [
+      'FOR d IN large RETURN d',
+      'FOR i IN 0..35 RETURN DOCUMENT("large", TO_STRING(i))',
+    ];
+    const inOneBatch = JSON.stringify({
+      query: scan,
+      options: { batchSize: 1000, maxRuntime: 600 },
+    });
+    expect(await send({ ...hostileQuery(scan, scan), body: inOneBatch })).toBe('QUERY_MEMORY');
+    expect(await send(hostileQuery(lookup, lookup, 600))).toBe('QUERY_MEMORY');
+    // By default, a batch of large documents ends early.
+    expect(await send(hostileQuery(scan, scan, 600))).toBe('200');
+  }));

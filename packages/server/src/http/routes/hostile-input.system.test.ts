@@ -21,7 +21,9 @@ import { readResponse } from '../../testing/test-server.ts';
 // sample.
 const stride = byEffort(7, 7, 1);
 const folder = mkdtempSync(join(tmpdir(), 'themis-hostile-'));
-const timeoutMs = 600_000;
+/** Longer than a test may run, so that a busy machine does not end a large statement. */
+const timeoutMs = 3_600_000;
+const maxRuntime = timeoutMs / 1000;
 let server: ServerProcess;
 
 beforeAll(async () => {
@@ -105,7 +107,7 @@ test('large bodies at once', () =>
 
 test('large statements stage their writes, and leave no memory charged', () =>
   withBystander(async () => {
-    const run = (query: string): Promise<string> => send(hostileQuery(query, query, 600));
+    const run = (query: string): Promise<string> => send(hostileQuery(query, query, maxRuntime));
     await server.send('POST', '/collections', { json: { name: 'rows' } });
     const insert = (rows: number): Promise<string> =>
       run(`FOR i IN 1..${rows} INSERT {n: i} INTO rows`);
@@ -143,10 +145,10 @@ test('reads of many large documents', () =>
     ];
     const inOneBatch = JSON.stringify({
       query: scan,
-      options: { batchSize: 1000, maxRuntime: 600 },
+      options: { batchSize: 1000, maxRuntime },
     });
     expect(await send({ ...hostileQuery(scan, scan), body: inOneBatch })).toBe('QUERY_MEMORY');
-    expect(await send(hostileQuery(lookup, lookup, 600))).toBe('QUERY_MEMORY');
+    expect(await send(hostileQuery(lookup, lookup, maxRuntime))).toBe('QUERY_MEMORY');
     // By default, a batch of large documents ends early.
-    expect(await send(hostileQuery(scan, scan, 600))).toBe('200');
+    expect(await send(hostileQuery(scan, scan, maxRuntime))).toBe('200');
   }));

@@ -1,8 +1,16 @@
 import { spawnSync } from 'node:child_process';
-import { appendFileSync, mkdtempSync, rmdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  mkdtempSync,
+  rmdirSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
 import { startServerProcess, type ServerProcess } from './testing/server-process.ts';
 import type { TestResponse } from './testing/test-server.ts';
@@ -10,8 +18,12 @@ import { open } from './embedded/open.ts';
 
 // Runs a real server on a 128 MiB file system that fills up. Requires permission to mount it.
 
+const MiB = 2 ** 20;
+const diskBytes = 128 * MiB;
+const documentBytes = 200_000;
+
 const root = mkdtempSync(join(tmpdir(), 'themis-full-'));
-const mounting = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', root]);
+const mounting = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${diskBytes}`, 'tmpfs', root]);
 const isMounted = mounting.status === 0;
 if (!isMounted) {
   rmdirSync(root);
@@ -32,14 +44,44 @@ const freeBytes = (): number => {
 };
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Writes sequentially until a write is rejected, and returns the successful ones. */
+beforeEach(() => {
+  for (const path of [data, ballast]) rmSync(path, { recursive: true, force: true });
+});
+
+/** Starts a server that ends with the test, so that its open files take no space from the next one. */
+async function startServer(): Promise<ServerProcess> {
+  const server = await startServerProcess(data);
+  onTestFinished(async () => {
+    server.kill('SIGKILL');
+    await server.ended;
+  });
+  return server;
+}
+
+/**
+ * Leaves the server no more than its data, its own ballast file and its reserve. The free space is no guide to that,
+ * because flushes and compactions take a part of it and give it back.
+ */
+async function takeSpareRoom(dataBytes: number): Promise<void> {
+  const reserveBytes = diskBytes / 8 + dataBytes;
+  const leftBytes = dataBytes + statSync(join(data, 'ballast')).size + reserveBytes;
+  const spareBytes = (): number => diskBytes - leftBytes - statSync(ballast).size;
+  const takeSome = (): number => {
+    const bytes = Math.min(spareBytes(), freeBytes() - 4 * MiB);
+    if (bytes > 0) appendFileSync(ballast, Buffer.alloc(bytes));
+    return spareBytes();
+  };
+  await expect.poll(takeSome, { timeout: 60_000 }).toBeLessThanOrEqual(0);
+}
+
+/** Writes one document after another, adds their keys to `acknowledged`, and returns the first refusal. */
 async function writeUntilRefused(
   server: ServerProcess,
   acknowledged: Set<string>,
 ): Promise<TestResponse> {
   for (let n = 0; n < 1000; n++) {
     const key = `k${acknowledged.size}`;
-    const json = { n: acknowledged.size, pad: 'x'.repeat(200_000) };
+    const json = { n: acknowledged.size, pad: 'x'.repeat(documentBytes) };
     const response = await server.send('PUT', `/entity/docs/${key}`, { json });
     if (response.status !== 201) return response;
     acknowledged.add(key);
@@ -56,8 +98,8 @@ test(
   'writes are refused, reads go on, writes resume with room, and a restart has what was acknowledged',
   needs('the right to mount a tmpfs', isMounted),
   async () => {
-    writeFileSync(ballast, Buffer.alloc(64 * 1024 * 1024));
-    const server = await startServerProcess(data);
+    writeFileSync(ballast, Buffer.alloc(64 * MiB));
+    const server = await startServer();
     await server.send('POST', '/collections', { json: { name: 'docs' } });
     const acknowledged = new Set<string>();
 
@@ -66,8 +108,11 @@ test(
     expect(refusal.json.retryable).toBe(true);
     expect(acknowledged.size).toBeGreaterThan(10);
 
-    // The server may free a little space in the background, which must not decide this test.
-    appendFileSync(ballast, Buffer.alloc(8 * 1024 * 1024));
+    await takeSpareRoom(acknowledged.size * documentBytes);
+    // The server measures the disk periodically.
+    await expect
+      .poll(async () => (await server.send('GET', '/readyz')).json, { timeout: 30_000 })
+      .toMatchObject({ disk_full: true });
 
     // Every kind of write is refused, for as long as there is no room.
     const refused: TestResponse[] = [
@@ -119,11 +164,8 @@ test(
 test(
   'on a full disk, the server starts, reads and drops a collection, which frees its space',
   needs('the right to mount a tmpfs', isMounted),
-  async ({ onTestFinished }) => {
-    rmSync(data, { recursive: true, force: true });
-    let server = await startServerProcess(data);
-    onTestFinished(() => server.kill('SIGKILL'));
-
+  async () => {
+    let server = await startServer();
     for (const name of ['docs', 'other'])
       await server.send('POST', '/collections', { json: { name } });
     const acknowledged = new Set<string>();
@@ -136,10 +178,10 @@ test(
     server.kill('SIGKILL');
     await server.ended;
     expect(() => appendFileSync(ballast, Buffer.alloc(freeBytes() + 8192))).toThrow('ENOSPC');
-    server = await startServerProcess(data);
+    server = await startServer();
     // The start can free more than the server's ballast file, such as the output of an interrupted compaction.
     const readiness = async (): Promise<unknown> => {
-      appendFileSync(ballast, Buffer.alloc(Math.max(0, freeBytes() - 15 * 1024 * 1024)));
+      appendFileSync(ballast, Buffer.alloc(Math.max(0, freeBytes() - 15 * MiB)));
       return (await server.send('GET', '/readyz')).json;
     };
     await expect.poll(readiness, { timeout: 30_000 }).toMatchObject({ disk_full: true });
@@ -152,7 +194,7 @@ test(
 
     server.kill('SIGKILL');
     await server.ended;
-    server = await startServerProcess(data);
+    server = await startServer();
     await expect.poll(statusOf('PUT', '/entity/other/a'), { timeout: 30_000 }).toBe(201);
   },
 );

@@ -68,3 +68,12 @@ test('a connection that pipelines without end is closed, and others can still pi
   const received = await sendAtOnce(put(3) + get().repeat(100) + get('connection: close\r\n'));
   expect(received.match(/"n":3/g)).toHaveLength(101);
 });
+
+test('many reads that wait for one write cause no warning about a leak', async (context) => {
+  const warnings: string[] = [];
+  const record = ({ name }: Error): void => void warnings.push(name);
+  process.on('warning', record);
+  context.onTestFinished(() => void process.off('warning', record));
+  await sendAtOnce(put(4) + get().repeat(20) + get('connection: close\r\n'));
+  expect(warnings).not.toContain('MaxListenersExceededWarning');
+});

@@ -53,8 +53,9 @@ export class Pipelines {
     const waitsFor = before?.isSafe === true && isSafe ? before.waitsFor : before?.response;
     this.#last.set(socket, { response, isSafe, waitsFor });
     const isFree = waitsFor === undefined || waitsFor.writableFinished || waitsFor.destroyed;
-    if (isFree) run();
-    else waitsFor.once('close', run);
+    if (isFree) return run();
+    // `admit` limits the waiting requests. Node would report a leak at the eleventh listener.
+    waitsFor.setMaxListeners(Infinity).once('close', run);
   }
 
   /** Whether a response has been partly sent on the socket. */

@@ -185,8 +185,8 @@ test(
       return (await server.send('GET', '/readyz')).json;
     };
     await expect.poll(readiness, { timeout: 30_000 }).toMatchObject({ disk_full: true });
-    expect(await keysOf(server)).toHaveLength(acknowledged.size - 1);
     expect(await statusOf('PUT', '/entity/other/a')()).toBe(507);
+    expect(await keysOf(server)).toHaveLength(acknowledged.size - 1);
     // A compaction can take the last space for a while, and DISK_FULL is retryable.
     await expect
       .poll(statusOf('DELETE', '/collections/docs'), { timeout: 60_000 })

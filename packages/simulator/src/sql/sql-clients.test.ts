@@ -34,11 +34,13 @@ const important = [
 ];
 
 const reached = new Set<string>();
+const passedSeeds = new Set<number>();
 
 async function run(seed: number): Promise<void> {
   const { failure, marks } = await runSeed(drawSettings(seed, fixed));
   expect(failure?.text, `seed ${seed} with ${JSON.stringify(fixed)}`).toBeUndefined();
   for (const mark of marks) reached.add(mark);
+  passedSeeds.add(seed);
 }
 
 test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
@@ -49,6 +51,7 @@ test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
 if (seeds > 1)
   test('those seeds have reached the important paths', async () => {
     const unreached = (): string[] => important.filter((mark) => !reached.has(`SQL: ${mark}`));
-    for (let seed = seeds + 1; seed <= 6 && unreached().length > 0; seed++) await run(seed);
+    for (let seed = 1; seed <= 6 && unreached().length > 0; seed++)
+      if (!passedSeeds.has(seed)) await run(seed);
     expect(unreached()).toEqual([]);
   });

@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
-import { once } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { toHex } from '@themisdb/base';
 import { embeddedCaller, Session, unrestricted } from '@themisdb/database';
@@ -43,6 +43,7 @@ export class Connections {
     const { transactionIdleMs } = database.limits;
     this.#sql = sql;
     this.#lifetime = lifetime;
+    setMaxListeners(0, this.#stopping.signal);
 
     this.#listener = new PostgresListener({
       services: {

@@ -310,3 +310,13 @@ test('a write during close() either succeeds, or is refused and leaves nothing',
   expect(rows.map(({ n }) => n)).toEqual(acknowledged.sort((a, b) => a - b));
   await db.close();
 });
+
+// Node.js 20 allows a signal ten listeners by default.
+test('many readers of the change feed cause no warning about a leak', async () => {
+  const warn = vi.spyOn(process, 'emitWarning');
+  onTestFinished(() => warn.mockRestore());
+  const db = closing(await openInMemory());
+  await db.sql('CREATE TABLE t (n int); INSERT INTO t VALUES (1)');
+  await Promise.all(Array.from({ length: 20 }, () => db.changes().next()));
+  expect(warn).not.toHaveBeenCalled();
+});

@@ -579,6 +579,7 @@ function makeServices(
       change: (...change) => users.changeRoles(...change),
     },
   });
+  setMaxListeners(0, database.closing);
   const access = new AuthState({
     loginIdleMs: limits.loginIdleMs,
     staleMs: limits.stalePermissionsMs,

@@ -1,5 +1,6 @@
 import { regions } from '@themisdb/storage/internal';
 import { firstReplicaOf } from '@themisdb/cluster';
+import { setMaxListeners } from 'node:events';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { MemoryBudget, type Env, type Log } from '@themisdb/base';
@@ -134,12 +135,14 @@ export interface OpenDataOptions extends OpenOptions {
 /** Wraps node data as an embedded database. */
 export function embedded(data: NodeData, options: Partial<DatabaseOptions> = {}): OpenDatabase {
   const { log, random } = data.env;
-  return new OpenDatabase(data, {
+  const database = new OpenDatabase(data, {
     limits: embeddedLimits,
     makeId: () => Buffer.from(random.bytes(12)).toString('base64url'),
     onFailure: (error) => log.write('error', 'a cursor could not be closed', { error }),
     ...options,
   });
+  setMaxListeners(0, database.closing);
+  return database;
 }
 
 /** An embedded database has no server-side cursors, and only memory limits its transactions. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs the Debian packages that tests and benchmarks use alongside ThemisDB: etcd, PostgreSQL and the
 # fault injection tools. Always exits with 0: without root, apt or a network, the tests that need these
-# programs are skipped and say why. With --deploy, it also installs the programs for `npm run test:deploy`.
+# programs are skipped and say why. With --deploy, it also installs the programs for `npm run suite -- deploy`.
 set -uo pipefail
 
 say() { echo "test servers: $*"; }

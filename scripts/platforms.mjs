@@ -1,4 +1,4 @@
-// `npm run test:platforms [-- PLATFORM …]`: runs platform-trial.mjs with the package of `npm run pack` on emulated platforms.
+// `npm run suite -- platforms [PLATFORM …]`: runs platform-trial.mjs with the package of `npm run pack` on emulated platforms.
 // Record the results in docs/install.md. On Debian for x64, it needs:
 //   apt-get install wine wine64 qemu-user-static libstdc++6-arm64-cross libatomic1-arm64-cross
 import assert from 'node:assert/strict';

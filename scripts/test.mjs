@@ -1,4 +1,4 @@
-// `npm test` and `npm run test:TIER`: builds, and runs one of the tiers that CONTRIBUTING.md describes.
+// `npm test` and `npm run test:TIER`: builds, and runs one of the tiers that docs/internals/testing.md describes.
 // `--effort NAME` overrides the effort of the tier. Other arguments, such as paths, go to vitest.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
@@ -26,7 +26,7 @@ async function node(name, command, variables = {}) {
 
 function npm(script, ...rest) {
   const code = run('npm', ['run', script, '--', ...rest]);
-  if (code !== 0) failures.push(`Failed: ${script} (exit code ${code}).`);
+  if (code !== 0) failures.push(`Failed: ${[script, ...rest].join(' ')} (exit code ${code}).`);
 }
 
 function vitest(projects, effort, workers = Math.min(4, availableParallelism())) {
@@ -60,10 +60,6 @@ const tiers = {
   system: () => vitest(['system'], 'standard', 3),
   search: () => (minutes === undefined ? vitest(['search'], 'standard') : searchNewSeeds()),
   browser: () => vitest(['browser'], 'standard', 2),
-  async clients() {
-    npm('test:sdks');
-    await tiers.browser();
-  },
   deploy: () => vitest(['deploy'], 'full', 1),
   operations: () => vitest(['operations'], 'full', 1),
   async full() {
@@ -73,15 +69,8 @@ const tiers = {
     await vitest(['unit', 'search', 'system', 'browser'], 'full', 2);
     if (args.length > 0) return;
     npm('lint:all', 'types', 'oxlint');
-    for (const script of [
-      'test:sdks',
-      'conformance:raft',
-      'test:faults',
-      'test:scale',
-      'test:deploy',
-      'test:operations',
-    ])
-      npm(script);
+    npm('test:sdks');
+    for (const name of ['raft', 'faults', 'scale', 'deploy', 'operations']) npm('suite', name);
     npm('sim:bugs', '--workers', processors);
   },
 };

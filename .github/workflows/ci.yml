@@ -54,14 +54,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        script: ['test:system', 'test:search', 'test:browser', 'conformance:raft']
+        script: ['test:system', 'test:search', 'test:browser', 'suite -- raft']
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
-      - if: matrix.script == 'conformance:raft'
+      - if: matrix.script == 'suite -- raft'
         uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
       - run: sudo bash scripts/install-test-servers.sh

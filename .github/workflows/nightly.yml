@@ -36,7 +36,7 @@ jobs:
       - run: npm ci
       - run: npm run build
       # Network partitions and power cuts need root, for network namespaces and disk images.
-      - run: sudo env "PATH=$PATH" npm run test:faults -- --shards ${{ matrix.shards }}
+      - run: sudo env "PATH=$PATH" npm run suite -- faults --shards ${{ matrix.shards }}
 
   operations:
     runs-on: ubuntu-latest
@@ -47,7 +47,7 @@ jobs:
         with: { node-version: 24, cache: npm }
       - run: sudo bash scripts/install-test-servers.sh
       - run: npm ci
-      - run: sudo env "PATH=$PATH" npm run test:operations
+      - run: sudo env "PATH=$PATH" npm run suite -- operations
 
   audit:
     runs-on: ubuntu-latest

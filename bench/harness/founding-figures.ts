@@ -198,7 +198,7 @@ function operationRows(): Row[] {
     [
       'More than ten nodes, added without downtime',
       'Twelve, with certificates',
-      'npm run test:scale',
+      'npm run suite -- scale',
     ],
     [
       'The sizes of shards deviate by under 5 %',

@@ -1,4 +1,4 @@
-// `npm run conformance:raft` runs the gates, which check that packages/raft behaves exactly like etcd's
+// `npm run suite -- raft` runs the gates, which check that packages/raft behaves exactly like etcd's
 // library. They require Go. Without it, they are skipped and the exit code is 0.
 //
 //   --scenarios N    scenarios of G3 (default 2,000)

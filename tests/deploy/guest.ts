@@ -1,4 +1,4 @@
-// `npm run test:guest`: boots Debian 13 in QEMU, and runs guest.sh under its Docker engine and its systemd.
+// `npm run suite -- guest`: boots Debian 13 in QEMU, and runs guest.sh under its Docker engine and its systemd.
 // It needs root, but no KVM. On Debian for x64: apt-get install buildah debootstrap mmdebstrap qemu-system-x86
 import { spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';

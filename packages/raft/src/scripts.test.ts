@@ -5,7 +5,7 @@ import { Interaction, runInteraction } from '@themisdb/testing/raft';
 import { beforeAll, expect, test } from 'vitest';
 
 /**
- * Runs this project's own test scripts; etcd's scripts are run by `npm run conformance:raft`.
+ * Runs this project's own test scripts; etcd's scripts are run by `npm run suite -- raft`.
  * `THEMIS_REWRITE=1` updates the expected output; review the diff before committing it.
  */
 const FOLDER = new URL('./testdata/', import.meta.url);

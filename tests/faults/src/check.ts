@@ -7,7 +7,7 @@ export interface Verdict {
 }
 
 /**
- * Runs the simulator's checkers on the histories. `npm run check-history` can check the files again
+ * Runs the simulator's checkers on the histories. `npm run suite -- check-history` can check the files again
  * later.
  */
 export function checkHistories(

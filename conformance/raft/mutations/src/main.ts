@@ -7,7 +7,7 @@ import { runPlanted } from './table.ts';
 import { ROOT } from './workspace.ts';
 
 /**
- * `npm run conformance:raft-mutations` plants known bugs in a copy of the Raft core and shows which gate
+ * `npm run suite -- raft-mutations` plants known bugs in a copy of the Raft core and shows which gate
  * catches each. With `-- --score`, it measures the mutation score of the consensus files instead. In
  * that mode, `--only FILE` tries only the surviving mutants listed in the output of an earlier run,
  * `--file NAME` mutates only matching files, `--no-tests` skips the unit tests, and `--tests-only` skips

@@ -28,7 +28,7 @@ const usualTasks: Tasks = {
   JDBC: [`java -XX:TieredStopAtLevel=1 -cp ${driver} Jdbc.java $DATABASE_URL`, driver],
 };
 
-/** `npm run conformance:sql-clients` installs and runs these too. */
+/** `npm run suite -- sql-clients` installs and runs these too. */
 const runsAll = effort === 'full';
 const moreTasks: Tasks = {
   'psql with Ctrl-C': ['sh interrupt.sh $DATABASE_URL'],

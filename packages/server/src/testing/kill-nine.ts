@@ -1,4 +1,4 @@
-// `npm run kill-nine [-- --rounds 200 --seed 1]`: kills a writing process again and again.
+// `npm run suite -- kill-nine [--rounds 200 --seed 1]`: kills a writing process again and again.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// `npm run check-history -- FILE ... [--level strict-serializable] [--steps-max N]`: checks recorded
+// `npm run suite -- check-history FILE ... [--level strict-serializable] [--steps-max N]`: checks recorded
 // histories for violations. The files are parts of one recording, and `-` is standard input. Exit status:
 // 0 for a correct history, 1 for a violation, 2 for unreadable input, 3 if the check is inconclusive.
 import { readFileSync } from 'node:fs';

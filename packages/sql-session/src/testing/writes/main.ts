@@ -1,4 +1,4 @@
-// `npm run conformance:writes [-- --statements 10000 --from SEED --shrink 5]`: compares random programs of writes with
+// `npm run suite -- writes [--statements 10000 --from SEED --shrink 5]`: compares random programs of writes with
 // PostgreSQL, from a new seed on. It continues after a difference, and shrinks the first few. `--seed N` runs one program.
 import console from 'node:console';
 import { randomInt } from 'node:crypto';

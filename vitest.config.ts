@@ -1,4 +1,4 @@
-// CONTRIBUTING.md describes the test tiers, and scripts/test.mjs selects the projects of each.
+// docs/internals/testing.md describes the test tiers, and scripts/test.mjs selects the projects of each.
 import { resolve } from 'node:path';
 import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
 import { effort } from './packages/testing/src/effort.ts';

@@ -9,7 +9,7 @@ export interface Thresholds {
   readonly stagedShare: number;
   /** Once a transaction has staged, it does so again at this many buffered items. */
   readonly stagedItems: number;
-  /** A statement that is its own transaction stages its writes at this many rows. See `spill.ts` for the conditions. */
+  /** A statement that is its own transaction stages its writes at this many rows. See `stage-writes.ts` for the conditions. */
   readonly stagedRowsMin: number;
   /** An update or a removal decodes all columns of a larger row. */
   readonly partialRowBytesMax: number;

@@ -2,6 +2,7 @@ import { assert, hasCode, type Env } from '@themisdb/base';
 import type { MetadataStore } from '@themisdb/metadata';
 import { themisError, type DiskSpace } from '@themisdb/protocol';
 import type { MemberChange, Replica } from '@themisdb/replication';
+import { catalogShardId } from '@themisdb/sharding';
 import { EmbeddedMetadata } from './directory/embedded-metadata.ts';
 import { LeaderLookup } from './directory/leader-lookup.ts';
 import { LogFollower } from './directory/log-follower.ts';
@@ -71,7 +72,7 @@ export class Cluster {
     this.nodes = nodes;
     this.shards = shards;
     this.#startedMs = env.clock.monotonicMs();
-    this.leadership = this.shards.get(1)!;
+    this.leadership = this.shards.get(catalogShardId)!;
     this.ids = new OwnedIds(nodes.nodeId, run);
     this.leaderWaitMs = leaderWaitMs;
     this.requests = new RequestRouter({
@@ -93,7 +94,7 @@ export class Cluster {
     const leadership = this.shards.get(shard)!;
     this.#changes++;
     leadership.onChange(() => this.#changes++);
-    if (shard !== 1) this.#leaders.track(shard, leadership);
+    if (shard !== catalogShardId) this.#leaders.track(shard, leadership);
   }
 
   /** Changes whenever the role, leader or members of any shard change, as seen by this node. */

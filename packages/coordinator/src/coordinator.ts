@@ -1,6 +1,6 @@
 import { retry, type Env, type ValueObject } from '@themisdb/base';
 
-import { ShardMap } from '@themisdb/sharding';
+import { catalogShardId, ShardMap } from '@themisdb/sharding';
 import {
   type AdvisoryLocks,
   afterConflict,
@@ -149,7 +149,7 @@ export class Coordinator implements Store, ChangeFeed {
   constructor(options: CoordinatorOptions) {
     const { env, map } = options;
     const shards = (this.#shards = new Map(options.shards));
-    const first = (this.#first = options.stores.get(1)!);
+    const first = (this.#first = options.stores.get(catalogShardId)!);
     const snapshots = (this.#snapshots = new SnapshotProvider({ env, shards, map }));
     const placement = (): Placement | undefined => this.placement;
     const twoPhaseCommit = new TwoPhaseCommit({ env, shards, placement });
@@ -425,10 +425,13 @@ export class Coordinator implements Store, ChangeFeed {
 
   loadSizes(collection: CollectionInfo): ReturnType<Store['loadSizes']> {
     const { model, indexes } = collection;
-    const { limits, home } = this.#context;
-    if (!allowsLoads(home.rulesOf(collection))) return undefined;
+    const { limits, catalogShard } = this.#context;
+    if (!allowsLoads(catalogShard.rulesOf(collection))) return undefined;
     // A text or vector index would start over after each load.
-    if (model === 'timeseries' || indexes.some((index) => home.indexKinds.isSearched(index)))
+    if (
+      model === 'timeseries' ||
+      indexes.some((index) => catalogShard.indexKinds.isSearched(index))
+    )
       return undefined;
     return {
       min: limits.bulkBytesMin,
@@ -546,8 +549,8 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   #makeContext(committer: TransactionCommitter): TransactionContext {
-    const home = this.#first.context;
-    const { env, keys, limits, clock, retryPriority, keyMaker, arena, indexKinds } = home;
+    const catalogShard = this.#first.context;
+    const { env, keys, limits, clock, retryPriority, keyMaker, arena, indexKinds } = catalogShard;
     return {
       env,
       keys,
@@ -558,7 +561,7 @@ export class Coordinator implements Store, ChangeFeed {
       retryPriority,
       keyMaker,
       arena,
-      home,
+      catalogShard,
       engine: new DistributedEngine(),
       indexReader: new DistributedReader({ indexKinds, keys }),
       views: {
@@ -575,9 +578,9 @@ export class Coordinator implements Store, ChangeFeed {
       },
       // Each shard applies its own key filters.
       keyFilters: new KeyFilters(),
-      encoderOf: (index) => home.encoderOf(index),
-      rulesOf: (collection, catalog) => home.rulesOf(collection, catalog),
-      mustBeAlive: () => home.mustBeAlive(),
+      encoderOf: (index) => catalogShard.encoderOf(index),
+      rulesOf: (collection, catalog) => catalogShard.rulesOf(collection, catalog),
+      mustBeAlive: () => catalogShard.mustBeAlive(),
       visibleUpTo: () => undefined,
       runOnShards,
       collectionVersion,

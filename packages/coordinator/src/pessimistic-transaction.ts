@@ -44,6 +44,7 @@ import {
   type TransactionContext,
   type TransactionState,
 } from '@themisdb/storage/internal';
+import { catalogShardId } from '@themisdb/sharding';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';
 import { awaitRemovals } from './locks/await-removals.ts';
@@ -181,7 +182,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       lockKey: async (key, mode) => {
         this.#rows.essential.add(1);
         await this.#holder.acquire(1, [{ key, modes: lockModes[mode] }], this.#rows.wait);
-        return this.#holder.grants.get(1)!;
+        return this.#holder.grants.get(catalogShardId)!;
       },
       settle: async () => this.#settle(),
       refresh: () => this.#refresh(),

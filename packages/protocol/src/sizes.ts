@@ -1,6 +1,6 @@
 /** The response of GET /api/admin/sizes. Rows are exact counts, and bytes are the storage engine's estimates. */
 export interface SizesBody {
-  /** Largest first. The figures are those of one replica. */
+  /** Largest first. The statistics are those of one replica. */
   readonly collections: readonly CollectionSize[];
   readonly shards: readonly ShardSize[];
   readonly nodes: readonly NodeSize[];

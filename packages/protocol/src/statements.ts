@@ -67,9 +67,9 @@ export interface UnusedIndex {
 /** The response of GET /api/admin/statements. */
 export interface StatementsBody {
   readonly statements: readonly StatementBody[];
-  /** Absent if the statistics are turned off, or if a node's figures are missing. */
+  /** Absent if the statistics are turned off, or if a node's statistics are missing. */
   readonly unused_indexes?: readonly UnusedIndex[] | undefined;
-  /** The nodes whose figures are missing. */
+  /** The nodes whose statistics are missing. */
   readonly unreachable: readonly number[];
 }
 

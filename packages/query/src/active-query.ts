@@ -27,11 +27,11 @@ import { isSingleRow, openColumns, openResults, singleResult, streamOf } from '.
 import { codeCallerOf } from './exec/let.ts';
 import { HeldMemory } from './exec/memory.ts';
 import { profileOf, Profiler } from './exec/profile.ts';
-import { Execution, asQueryError, killed } from './exec/run.ts';
+import { QueryExecution, asQueryError, killed } from './exec/run.ts';
 import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import { finalRevisions } from './final-revisions.ts';
-import type { Prepared } from './planner.ts';
+import type { Prepared } from './plan-cache.ts';
 import type { Row } from './exec/operator.ts';
 import { type ActiveQueryDeps, type QueryHost } from './query-host.ts';
 import { QueryRestarts } from './query-restarts.ts';
@@ -49,7 +49,7 @@ export class ActiveQuery implements QueryRun {
   readonly #link: ReturnType<QueryHost['running']['add']> | undefined;
   readonly #startedWallMs: number;
   readonly #onAbort: () => void = this.kill.bind(this);
-  #execution: Execution | undefined;
+  #execution: QueryExecution | undefined;
   #transaction: Transaction | undefined;
   #stream: AsyncIterableIterator<Value[]> | undefined;
   /** The whole result, if it is not streamed. */
@@ -340,7 +340,7 @@ export class ActiveQuery implements QueryRun {
     return (this.#endMs ?? settings.env.clock.monotonicMs()) - startMs;
   }
 
-  #newExecution(begin?: Store['begin']): Execution {
+  #newExecution(begin?: Store['begin']): QueryExecution {
     const { settings, request } = this.#deps;
     const prepared = this.prepared;
     const transaction = this.#host.begin(request, prepared, begin);
@@ -358,7 +358,7 @@ export class ActiveQuery implements QueryRun {
       !transaction.readOnly &&
       transaction.snapshot === undefined &&
       (effects.runsCode || !isSingleRow(chain, { profiler: this.#profiler }));
-    const execution = new Execution(settings, {
+    const execution = new QueryExecution(settings, {
       snapshot: needsSnapshot ? transaction.openSnapshot() : undefined,
       isRowByRow: effects.isRowByRow,
       transaction: this.#deps.cached?.watch(transaction) ?? transaction,
@@ -381,7 +381,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Streams the result values in the batches that the operators produce. */
-  #values(execution: Execution): AsyncIterableIterator<Value[]> {
+  #values(execution: QueryExecution): AsyncIterableIterator<Value[]> {
     return openResults(this.prepared.program.chain, this.#firstRow(), execution);
   }
 
@@ -396,20 +396,20 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Computes the whole result, and charges its memory. */
-  #allValues(execution: Execution): Awaitable<Value[]> {
+  #allValues(execution: QueryExecution): Awaitable<Value[]> {
     const { chain } = this.prepared.program;
     if (!isSingleRow(chain, execution)) return this.#collect(execution);
     return andThen(singleResult(this.#firstRow(), chain, execution), charged, execution);
   }
 
-  #write(execution: Execution): Awaitable<Value[]> {
+  #write(execution: QueryExecution): Awaitable<Value[]> {
     const { statement } = this.prepared.program;
     if (statement === undefined) return this.#allValues(execution);
     const work = this.#allValues.bind(this, execution);
     return execution.transaction.statement(Object.assign(codeCallerOf(execution), statement), work);
   }
 
-  async #collect(execution: Execution): Promise<Value[]> {
+  async #collect(execution: QueryExecution): Promise<Value[]> {
     const values: Value[] = [];
     for await (const batch of this.#values(execution)) {
       for (const value of batch) values.push(value);
@@ -472,7 +472,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Runs a read-only query. A conflict restarts the query, unless a batch has already been delivered. */
-  async *#deliver(first: Execution): AsyncIterableIterator<Value[]> {
+  async *#deliver(first: QueryExecution): AsyncIterableIterator<Value[]> {
     const { request, settings } = this.#deps;
     const batchSize = request.isLazy === true && first.isRowByRow ? 1 : settings.batchSize;
     // Unless the caller has chosen their size, batches of large rows end early.
@@ -538,7 +538,7 @@ export class ActiveQuery implements QueryRun {
    */
   #withheld(
     results: AsyncIterable<Value[]>,
-    execution: Execution,
+    execution: QueryExecution,
     isStrict: boolean,
   ): AsyncIterable<Value[]> {
     const { plan, program } = this.prepared;
@@ -573,7 +573,7 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Returns a new execution of a read-only query, or throws if the query must not start again. */
-  async #restartAfter(thrown: unknown): Promise<Execution> {
+  async #restartAfter(thrown: unknown): Promise<QueryExecution> {
     const hasDelivered = this.#rows > 0;
     const begin = await this.#restarts.afterFailedRead(thrown, this.#transaction!, hasDelivered);
     return this.#newExecution(begin);
@@ -680,7 +680,7 @@ function bytesOf(values: readonly Value[]): number {
   return bytes;
 }
 
-function charged(values: Value[], execution: Execution): Value[] {
+function charged(values: Value[], execution: QueryExecution): Value[] {
   if (values.length > 0) execution.memory.charge(bytesOf(values));
   return values;
 }

@@ -1,7 +1,7 @@
 import { isThemisError, type Clock, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { QueryRequest, QueryRun, QueryStats } from './contract/query-engine.ts';
-import type { StepRequest } from './planner.ts';
+import type { StepRequest } from './plan-cache.ts';
 
 interface BatchedWriteDeps {
   readonly clock: Clock;

@@ -27,7 +27,7 @@ import { pastDeadline, asQueryError } from './exec/run.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
 import { SpillFolder } from './exec/spill/spill-folder.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
-import { Planner, type Prepared, type StepRequest } from './planner.ts';
+import { PlanCache, type Prepared, type StepRequest } from './plan-cache.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
 import type {
   ParsedQuery,
@@ -94,7 +94,7 @@ class Engine implements QueryEngine {
   readonly #options: QueryEngineOptions;
   readonly #limits: QueryLimits;
   readonly #trees: SyntaxTreeCache;
-  readonly #planner: Planner;
+  readonly #plans: PlanCache;
   readonly #running = new InFlightList<ListedQuery>();
   readonly #scheduler: QueryScheduler;
   readonly memory: Quota;
@@ -119,7 +119,7 @@ class Engine implements QueryEngine {
       Math.min(this.#limits.resultCacheBytes, Math.ceil(this.memory.max / 4)),
     );
     this.#trees = new SyntaxTreeCache(this.#limits.textLengthMax);
-    this.#planner = new Planner(
+    this.#plans = new PlanCache(
       options.store,
       this.#limits,
       this.#trees,
@@ -131,8 +131,8 @@ class Engine implements QueryEngine {
       running: this.#running,
       results: this.#results,
       spools: this.#spools.byNumber,
-      statistics: this.#planner.statistics,
-      advise: (prepared, rowsRead) => this.#planner.advise(prepared, rowsRead),
+      statistics: this.#plans.statistics,
+      advise: (prepared, rowsRead) => this.#plans.advise(prepared, rowsRead),
       onFinish: options.onFinish,
       begin: this.#begin.bind(this),
       prepare: this.#prepareAtOnce.bind(this),
@@ -153,7 +153,7 @@ class Engine implements QueryEngine {
       pool: this.memory,
       spill: this.spill,
       name: { id: String(++this.#lastId), namespace, text },
-      indexKinds: this.#planner.indexKinds,
+      indexKinds: this.#plans.indexKinds,
       memoryBytesMax: this.#limits.memoryBytesMax,
     });
   }
@@ -170,7 +170,7 @@ class Engine implements QueryEngine {
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
     return this.#launchIfCurrent(
-      this.#planner.findCached(request),
+      this.#plans.findCached(request),
       { request, settings, startMs, cachedRunOf },
       0,
     );
@@ -183,7 +183,7 @@ class Engine implements QueryEngine {
     attempt: number,
   ): Awaitable<QueryRun> => {
     const { request, settings } = launch;
-    if (prepared !== undefined && this.#planner.isCurrent(prepared, request))
+    if (prepared !== undefined && this.#plans.isCurrent(prepared, request))
       return this.#launch(prepared, launch);
     const planning =
       attempt < slicedPlansMax ? this.#prepare(request, settings) : this.#prepareAtOnce(request);
@@ -221,15 +221,15 @@ class Engine implements QueryEngine {
   }
 
   explain(request: QueryRequest): Explanation {
-    return explainPlan(this.#prepareAtOnce(request), this.#planner.statistics);
+    return explainPlan(this.#prepareAtOnce(request), this.#plans.statistics);
   }
 
   async plan(request: QueryRequest): Promise<Explanation> {
     const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
-    const prepared = this.#planner.findCached(request) ?? (await this.#prepare(request, settings));
+    const prepared = this.#plans.findCached(request) ?? (await this.#prepare(request, settings));
     this.#scheduler.end();
     if (request.sql !== undefined) this.#mustBeAllowed(request, prepared);
-    return explainPlan(prepared, this.#planner.statistics);
+    return explainPlan(prepared, this.#plans.statistics);
   }
 
   /** As in PostgreSQL, EXPLAIN needs the privileges of its statement. */
@@ -261,7 +261,7 @@ class Engine implements QueryEngine {
   }
 
   forgetStatistics(): void {
-    this.#planner.clear();
+    this.#plans.clear();
   }
 
   running(): readonly RunningQuery[] {
@@ -277,7 +277,7 @@ class Engine implements QueryEngine {
   }
 
   get plansMade(): number {
-    return this.#planner.plansMade;
+    return this.#plans.plansMade;
   }
 
   get resultCache(): ResultCacheStats {
@@ -302,9 +302,9 @@ class Engine implements QueryEngine {
 
   #prepareAtOnce(request: StepRequest): Prepared {
     try {
-      const known = this.#planner.findCached(request);
+      const known = this.#plans.findCached(request);
       if (known !== undefined) return known;
-      const planning = this.#planner.prepare(request);
+      const planning = this.#plans.prepare(request);
       for (;;) {
         const next = planning.next();
         if (next.done === true) return next.value;
@@ -327,7 +327,7 @@ class Engine implements QueryEngine {
         ? undefined
         : this.#scheduler.next().then(() => void (sliceEndMs = clock.monotonicMs() + planSliceMs));
     try {
-      const loading = this.#planner.loadParserFor(
+      const loading = this.#plans.loadParserFor(
         request,
         this.#options.loadSqlParser ?? loadSqlParser,
       );
@@ -335,7 +335,7 @@ class Engine implements QueryEngine {
       const loaded: Sample[] = [];
       for (let round = 0; ; round++) {
         const prepared = await this.#withPauses(
-          this.#planner.prepare(request, loaded),
+          this.#plans.prepare(request, loaded),
           settings.name,
           check,
         );
@@ -343,7 +343,7 @@ class Engine implements QueryEngine {
         if (unsampled.length === 0 || round === samplingRoundsMax) return prepared;
         this.#scheduler.end();
         for (const [collection, scope] of unsampled) {
-          loaded.push(await this.#planner.samples.load(collection, scope, pause));
+          loaded.push(await this.#plans.samples.load(collection, scope, pause));
           check();
         }
       }

@@ -3,7 +3,7 @@ export { isBatchedInTransaction } from './batched-write.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
 export { guardedBy } from './exec/scans/search-filter.ts';
 export { removeSpillFiles } from './exec/spill/spill-folder.ts';
-export { planBytesPerCharacter } from './planner.ts';
+export { planBytesPerCharacter } from './plan-cache.ts';
 export {
   indexKindsWithExpressions,
   rowExpressionCompiler,

@@ -115,7 +115,7 @@ interface KeptPlan {
 }
 
 /** Compiles query text to executable programs, and caches the plans. */
-export class Planner {
+export class PlanCache {
   readonly statistics: Statistics;
   readonly indexKinds: readonly PlannedIndexKind[];
   readonly samples: Samples;

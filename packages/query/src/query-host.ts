@@ -10,7 +10,7 @@ import type {
 } from './contract/query-engine.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
-import type { Prepared, StepRequest } from './planner.ts';
+import type { Prepared, StepRequest } from './plan-cache.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import type { ResultCache } from './results/result-cache.ts';
 import type { Spool } from './exec/spill/spool.ts';
@@ -49,7 +49,7 @@ export interface QueryHost {
   /** See `SharedSpools`. */
   readonly spools: ReadonlyMap<number, Spool>;
   readonly statistics: Statistics;
-  /** See `Planner.advise`. */
+  /** See `PlanCache.advise`. */
   advise(prepared: Prepared, rowsRead: number): QueryAdvice[];
   readonly onFinish: ((query: FinishedQuery) => void) | undefined;
   /** Joins the request's transaction, or begins a new one (with `begin`, if given). */

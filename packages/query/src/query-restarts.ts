@@ -8,7 +8,7 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { SubqueryTooLarge } from './exec/subquery.ts';
-import type { Prepared } from './planner.ts';
+import type { Prepared } from './plan-cache.ts';
 import type { ActiveQueryDeps, QueryHost } from './query-host.ts';
 
 /** The part of an `ActiveQuery` that its restarts use. */

@@ -2,7 +2,7 @@ import { visit, type Query } from '@themisdb/aql';
 import { stringifyJson } from '@themisdb/protocol';
 import { isReadByQuery } from '@themisdb/catalog';
 import { findFunction } from '@themisdb/expression';
-import { planKey, type Prepared } from './planner.ts';
+import { planKey, type Prepared } from './plan-cache.ts';
 import type { QueryRequest } from './contract/query-engine.ts';
 
 /** Builds the result cache key from everything in the request that affects the result. Undefined if not cacheable. */

@@ -2,6 +2,9 @@ import { assert } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { spreadBit, tokenText } from './token.ts';
 
+/** The id of the catalog shard, which holds the definitions and the cluster's own state beside its share of the data. */
+export const catalogShardId = 1;
+
 /** The size of the token ring, and the exclusive end of the last range. */
 export const tokensEnd: bigint = 2n ** 64n;
 

@@ -140,3 +140,14 @@ export * from './contract/rules.ts';
 
 export type { IdCounter } from './contract/id-source.ts';
 export { rowLockModes } from './commit/lock-modes.ts';
+
+// For the services that read a shard's data as it is stored: backups, schema jobs and logical replication.
+export { CatalogView } from './catalog/catalog.ts';
+export { definitionAt } from './catalog/layout-history.ts';
+export {
+  asPublished,
+  EventReader,
+  type PublishedTable,
+  type RowEvent as LoggedRowEvent,
+} from './changes/row-events.ts';
+export { regions } from './format/regions.ts';

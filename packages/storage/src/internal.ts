@@ -1,5 +1,5 @@
 // The parts of a shard that `@themisdb/coordinator` reuses to run a transaction over many shards.
-// No other package imports this entry point.
+// Apart from tests, no other package may import this entry point.
 export {
   followsCatalog,
   moved,
@@ -140,7 +140,7 @@ export type { ColumnRows } from './mvcc/columns/column-rows.ts';
 export type { ColumnSource } from './mvcc/columns/decode-columns.ts';
 export { holdState } from './log/held-state.ts';
 export { collectionsAhead, maskOf, type CollectionMask } from './participant/shared-commits.ts';
-export { rangesOfTable } from './transaction/bulk/spill.ts';
+export { rangesOfTable } from './transaction/bulk/stage-writes.ts';
 export {
   asPublished,
   EventReader,

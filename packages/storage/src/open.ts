@@ -155,13 +155,13 @@ function makeContext(
   // The pipeline and the sealer need the context themselves, so they are added to it afterwards.
   const context: Omit<
     StoreContext,
-    'pipeline' | 'sealer' | 'splits' | 'staging' | 'home' | 'indexReader'
+    'pipeline' | 'sealer' | 'splits' | 'staging' | 'catalogShard' | 'indexReader'
   > & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;
     staging?: StagingAreas;
     splits?: ShardSplits;
-    home?: StoreContext;
+    catalogShard?: StoreContext;
     indexReader?: IndexReader;
   } = {
     env,
@@ -230,7 +230,7 @@ function makeContext(
     rulesOf: cachedRules(options.rules, views),
   };
   const whole = context as StoreContext;
-  context.home = whole;
+  context.catalogShard = whole;
   context.indexReader = new ShardIndexReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);

@@ -11,6 +11,7 @@ import {
   manifest,
   packageNames,
   packageOf,
+  read,
   readJson,
 } from './workspace.ts';
 
@@ -46,6 +47,8 @@ function fault(name: string, path: string, specifier: string): string | undefine
   const otherRule = floors[other];
   if (otherRule === undefined) return `unknown package ${other}: add it to floors.ts`;
   if (isTest(path) || rule.testOnly || other === name) return undefined;
+  if (specifier === '@themisdb/storage/internal' && name !== 'coordinator')
+    return 'only coordinator may import the internals of storage; export the name from its index';
   if (otherRule.testOnly)
     return otherRule.usedBy?.includes(name) ? undefined : `${other} is for tests only`;
   if (rule.only && !rule.only.includes(other))
@@ -116,5 +119,25 @@ describe.each(packageNames())('%s', (name) => {
       d.startsWith('@themisdb/'),
     );
     expect(references.sort()).toEqual(needed.sort());
+  });
+});
+
+describe('the map in packages/README.md', () => {
+  const listed = [...read('packages/README.md').matchAll(/^\| \[([a-z-]+)\]/gm)].map(
+    (match) => match[1]!,
+  );
+
+  test('lists every package once', () => {
+    expect(listed.toSorted()).toEqual(packageNames().toSorted());
+  });
+
+  test('lists each package after those that it imports', () => {
+    const later = listed.flatMap((name, position) =>
+      Object.keys(manifest(name).dependencies ?? {})
+        .map((dependency) => dependency.replace('@themisdb/', ''))
+        .filter((other) => listed.indexOf(other) > position && !floors[other]!.testOnly)
+        .map((other) => `${name} imports ${other}`),
+    );
+    expect(later).toEqual([]);
   });
 });

@@ -7,7 +7,7 @@
 import { crc32 } from 'node:zlib';
 import { partialStandbyWarning, type CollectionInfo } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
-import { mayHold, type ShardMap, type TokenRange } from '@themisdb/sharding';
+import { catalogShardId, mayHold, type ShardMap, type TokenRange } from '@themisdb/sharding';
 import type { ResumeToken, Store, Transaction } from '@themisdb/storage';
 import type { Omission } from '../format/format.ts';
 
@@ -34,7 +34,7 @@ export class BackupScope {
     this.map = map;
     this.outages = outages;
     this.shards = map.shards.filter((shard) => !outages.has(shard));
-    if (outages.has(1)) throw outages.get(1)!;
+    if (outages.has(catalogShardId)) throw outages.get(catalogShardId)!;
     const shards = map.shards.filter((shard) => outages.has(shard));
     const unavailable = collections.filter((each) =>
       shards.some((shard) => mayHold(map, shard, each)),

@@ -22,7 +22,6 @@
 // B4. A part omits indexes that are still being built, because such a build may yet fail.
 // B5. A part includes hidden collections, so that a rewrite is restored like any other writes.
 
-import { CatalogView, definitionAt } from '@themisdb/storage/internal';
 import {
   indexSpecOf,
   inSmallBatches,
@@ -58,6 +57,8 @@ import {
   type Transaction,
   tryTimestamp,
   writeRecordJson,
+  CatalogView,
+  definitionAt,
 } from '@themisdb/storage';
 import {
   backupFormat,

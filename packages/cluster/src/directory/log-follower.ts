@@ -1,6 +1,7 @@
 import { failShared } from '@themisdb/base/shared-state';
 import { hasCode, isThemisError, Serial, type Env, type TimerHandle } from '@themisdb/base';
 import { metadataOf, type MetadataRecords, type Timestamp } from '@themisdb/storage';
+import { catalogShardId } from '@themisdb/sharding';
 import type { Leadership } from '../leadership/leadership.ts';
 import { tryClusterState } from '../state/cluster-state.ts';
 import { provesRemoval, recordName, type ShardDirectory } from '../state/shard-directory.ts';
@@ -40,7 +41,7 @@ export class LogFollower {
 
   constructor(deps: LogFollowerDeps) {
     this.#deps = deps;
-    this.#first = deps.shards.get(1)!;
+    this.#first = deps.shards.get(catalogShardId)!;
     this.#records = metadataOf(this.#first.replica.store);
     this.#schedule(0);
   }
@@ -117,7 +118,7 @@ export class LogFollower {
     this.#deps.onDirectory(directory);
     for (const [shard, { localReplica: replica }] of this.#deps.shards) {
       const entry = directory[shard];
-      if (shard === 1 || entry === undefined || replica === undefined) continue;
+      if (shard === catalogShardId || entry === undefined || replica === undefined) continue;
       const { nodeId, replicaId } = replica.status();
       if (provesRemoval(entry, { nodeId, replicaId }))
         await replica.discard({ replicaId, nextReplica: entry.nextReplica });

@@ -1,6 +1,7 @@
 import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import type { MemberStatus } from '@themisdb/replication';
+import { catalogShardId } from '@themisdb/sharding';
 import type { Leadership } from './leadership.ts';
 
 /** The leadership of a shard, as seen by the local replica. */
@@ -221,10 +222,10 @@ function leaderOf(
   return {
     shard,
     leader,
-    candidates: shard === 1 ? [] : memberHints.filter((node) => !isAway(shard, node)),
+    candidates: shard === catalogShardId ? [] : memberHints.filter((node) => !isAway(shard, node)),
     get successors() {
       // Shard 1 is never transferred: its leader is the manager, whose work would be interrupted.
-      if (shard === 1 || !isLeading) return [];
+      if (shard === catalogShardId || !isLeading) return [];
       return localReplica!
         .status()
         .members.filter(

@@ -1,6 +1,6 @@
 import { hasCode, isThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { shardName } from '@themisdb/sharding';
+import { catalogShardId, shardName } from '@themisdb/sharding';
 import type { NodeAddress } from '../state/node-address.ts';
 import { statusOfNode, type NodeStatus } from '../nodes/topology.ts';
 import { initialVotersOf } from '../placement/next-move.ts';
@@ -69,7 +69,7 @@ export async function greet(
   { nodes, shards }: ManagerContext,
   id: number,
 ): Promise<NodeStatus | undefined> {
-  const { members } = shards.get(1)!.replica.status();
+  const { members } = shards.get(catalogShardId)!.replica.status();
   try {
     if (id !== nodes.nodeId)
       await nodes.introduce(
@@ -129,7 +129,7 @@ export async function addShard(
       throw moveRefused(
         `node ${absent} has not opened ${shardName(before.shards)} yet, of which it is an initial voter: start it, or remove it with themisdb node remove ${absent}`,
       );
-    const foundedBefore = shards.get(1)!.replica.status().nextReplica;
+    const foundedBefore = shards.get(catalogShardId)!.replica.status().nextReplica;
     const { voters, learners } = seen.lastPlacementOf(near ?? 1);
     const holders = [...voters, ...learners];
     const placement = {
@@ -226,7 +226,7 @@ function whyUnfit({ shards, copy }: ManagerContext, status: NodeStatus): string 
   const { id, members, state } = status;
   const isAlone = members.length === 1 && members[0]!.id === id;
   const isMember = shards
-    .get(1)!
+    .get(catalogShardId)!
     .replica.status()
     .members.some(({ nodeId }) => nodeId === id);
   if ((isAlone && !isMember) || (state?.uuid ?? copy.state?.uuid) !== copy.state?.uuid)

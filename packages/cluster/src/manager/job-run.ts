@@ -1,4 +1,4 @@
-import { sizeOf } from '@themisdb/sharding';
+import { catalogShardId, sizeOf } from '@themisdb/sharding';
 import type { MoveStep, RangeMove } from '@themisdb/coordinator';
 import { movesOfRange } from '../placement/range-moves.ts';
 import { moveOf, runningJob, storedMap, withJob, type Job } from '../state/cluster-state.ts';
@@ -144,7 +144,7 @@ export class JobRun {
 
   async #report(target: number): Promise<void> {
     const { env, survey, shards, ranges } = this.#context;
-    const first = shards.get(1)!;
+    const first = shards.get(catalogShardId)!;
     if (!first.isLeading) throw first.notLeader();
     if (env.clock.monotonicMs() - this.#reportedMs < reportMs) return;
     const [nodes] = await Promise.all([survey(), this.#store({}), ranges.refreshMap()]);

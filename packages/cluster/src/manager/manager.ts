@@ -1,6 +1,6 @@
 import { canLead } from '../nodes/topology.ts';
 import { isThemisError } from '@themisdb/base';
-import { sizeOf } from '@themisdb/sharding';
+import { catalogShardId, sizeOf } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import { themisError } from '@themisdb/protocol';
 import type { NodeAddress } from '../state/node-address.ts';
@@ -60,7 +60,7 @@ export class Manager {
   #measuredSince = '';
 
   constructor({ metadata, everyMs, follower, ...parts }: ManagerOptions) {
-    const first = parts.shards.get(1)!;
+    const first = parts.shards.get(catalogShardId)!;
     const mustManage = (): ClusterState['manager'] => {
       if (!first.isLeading) throw first.notLeader();
       return { node: parts.nodes.nodeId, term: first.replica.status().term };
@@ -226,7 +226,7 @@ export class Manager {
   async #handOver({ statuses }: Survey): Promise<boolean> {
     const { nodes, shards } = this.#context;
     if (hasRole(statuses.get(nodes.nodeId), 'manager')) return false;
-    const { replica } = shards.get(1)!;
+    const { replica } = shards.get(catalogShardId)!;
     const successor = replica.status().members.find(({ nodeId, isVoter }) => {
       const status = statuses.get(nodeId);
       return isVoter && canLead(status) && hasRole(status, 'manager');

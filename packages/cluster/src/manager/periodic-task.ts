@@ -1,5 +1,6 @@
 import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type TimerHandle } from '@themisdb/base';
+import { catalogShardId } from '@themisdb/sharding';
 import type { ManagerContext } from './context.ts';
 
 /**
@@ -53,7 +54,7 @@ export class PeriodicTask {
     const { env, shards } = this.#context;
     const { signal } = (this.#running = new AbortController());
     try {
-      if (shards.get(1)!.isLeading) await this.#work(signal);
+      if (shards.get(catalogShardId)!.isLeading) await this.#work(signal);
       this.problem = undefined;
     } catch (error) {
       if (!isThemisError(error) && error !== signal.reason && !this.#isClosed) throw error;

@@ -1,7 +1,7 @@
 import { hasCode, Serial } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange } from '@themisdb/replication';
-import { shardName } from '@themisdb/sharding';
+import { catalogShardId, shardName } from '@themisdb/sharding';
 import { changeAtLeader } from '../members/change-members.ts';
 import { nodeChangeOf } from '../state/node-change.ts';
 import { canSpare, movesFrom, type Move, type Placement } from '../placement/next-move.ts';
@@ -84,7 +84,7 @@ export class Placer {
 
   /** The members of the cluster, which are the nodes that have a replica of shard 1. */
   get members(): readonly number[] {
-    const { members } = this.#context.shards.get(1)!.replica.status();
+    const { members } = this.#context.shards.get(catalogShardId)!.replica.status();
     return members.map(({ nodeId }) => nodeId);
   }
 
@@ -187,7 +187,7 @@ export class Placer {
    * @throws NOT_LEADER once another node has taken over. Returns normally if no voter takes over.
    */
   async #handOver(): Promise<void> {
-    const first = this.#context.shards.get(1)!;
+    const first = this.#context.shards.get(catalogShardId)!;
     try {
       await first.replica.transferLeadership();
     } catch (error) {
@@ -497,7 +497,7 @@ function certificateLimitWarning({ nodes, shards }: Placement): string | undefin
     const barred = holders.find(({ limits = {} }) => !mayHold(limits, shard, owned));
     if (barred === undefined || owned.length === 0) continue;
     const hint =
-      shard === 1
+      shard === catalogShardId
         ? 'every node holds that shard, so empty it with themisdb rebalance'
         : 'add a node that may take it';
     return `the certificate of node ${barred.id} does not allow it the data of ${shardName(shard)}: ${hint}`;

@@ -2,6 +2,7 @@ import { emptyBytes, hasCode, utf8Decode, utf8Encode, type Clock } from '@themis
 import type { CallContext } from '@themisdb/channel';
 import { themisError } from '@themisdb/protocol';
 import type { MemberChange, MemberStatus, Replica } from '@themisdb/replication';
+import { catalogShardId } from '@themisdb/sharding';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
 import type { ShardGuard } from './shard-guard.ts';
@@ -74,7 +75,7 @@ export async function handleMemberChange(
     throw themisError('MEMBER_CHANGE_REFUSED', { message: `this node has no shard ${shard}` });
   }
   const { nodeId } = context.peer;
-  if (nodeId !== shards.get(1)!.leader) {
+  if (nodeId !== shards.get(catalogShardId)!.leader) {
     const message = `only the manager changes members, and node ${nodeId} is not known here as the manager`;
     throw themisError('MEMBER_CHANGE_REFUSED', { message });
   }

@@ -1,6 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import type { MemberChange, Replica } from '@themisdb/replication';
-import { shardName, type TokenRange } from '@themisdb/sharding';
+import { catalogShardId, shardName, type TokenRange } from '@themisdb/sharding';
 import type { Coordinator, RangeMove } from '@themisdb/coordinator';
 import { withoutRange, type OwnershipChange } from '@themisdb/storage';
 import { moveOf, runningJob, type Job } from '../state/cluster-state.ts';
@@ -79,7 +79,7 @@ export class ShardGuard {
     const { comes } = nodeChangeOf(change);
     const gainsNothing = type === 'add-learner' && this.#holders(shard).includes(nodeId);
     if (comes !== undefined && !gainsNothing) await this.checkAdmitted(shard, comes);
-    if (shard === 1) return;
+    if (shard === catalogShardId) return;
     if (type === 'demote') throw memberRefused(`${shardName(shard)} keeps no learners`);
     if (members.some((id) => nodes.limitsOf(id).tokens)) await ranges.refreshMap();
     const owned = ranges.shardMap.rangesOf(shard);

@@ -1,7 +1,7 @@
 import { clusterVersions, isThemisError, utf8Decode, utf8Encode } from '@themisdb/base';
 import type { DiskSpace } from '@themisdb/protocol';
 import type { Replica, ReplicaStatus } from '@themisdb/replication';
-import { shardName } from '@themisdb/sharding';
+import { catalogShardId, shardName } from '@themisdb/sharding';
 import { formatTimestamp, tryTimestamp, type Store } from '@themisdb/storage';
 import type { Locality } from '../state/locality.ts';
 import type { ClusterNodes, StatusRequest } from './cluster-nodes.ts';
@@ -167,7 +167,7 @@ export function nodeStatus({
     knownShardsVersion === anyVersion ||
     (shardsVersion !== undefined && shardsVersion === knownShardsVersion);
   const statuses = isKnown ? [] : [...replicas.values()].map((replica) => replica.status());
-  const status = replicas.get(1)!.status();
+  const status = replicas.get(catalogShardId)!.status();
   const failure = statuses.find((each) => each.failure !== undefined)?.failure;
   return {
     id: status.nodeId,

@@ -1,4 +1,11 @@
-import { shardName, sizeOf, tokensEnd, tokensPerBlock, type ShardMap } from '@themisdb/sharding';
+import {
+  catalogShardId,
+  shardName,
+  sizeOf,
+  tokensEnd,
+  tokensPerBlock,
+  type ShardMap,
+} from '@themisdb/sharding';
 import type { ClusterState } from '../state/cluster-state.ts';
 
 export interface Suggestion {
@@ -102,7 +109,7 @@ export function splitForSize({
   const isSpread = nodes > replicas;
   if (
     isSpread &&
-    (bytes.get(1) ?? 0) >= shardBytesMax * spreadShare &&
+    (bytes.get(catalogShardId) ?? 0) >= shardBytesMax * spreadShare &&
     tokensOf(1) >= largeTokensMin
   ) {
     const reason = `all ${nodes} nodes store the data of ${shardName(1)}`;

@@ -1,3 +1,4 @@
+import { catalogShardId } from '@themisdb/sharding';
 import { nodeChangeOf } from '../state/node-change.ts';
 import { afterMove, nextMove, type Move, type Placement } from './next-move.ts';
 
@@ -11,11 +12,11 @@ export const receivesMax = 8;
  * that have not started, because they may depend on it.
  */
 export function movesToStart(placement: Placement, running: readonly Move[]): readonly Move[] {
-  if (running.some(({ shard }) => shard === 1)) return [];
+  if (running.some(({ shard }) => shard === catalogShardId)) return [];
   // Plan shard 1 from the actual placement, ignoring running moves, so that a leaving node remains a
   // member until its last replica has moved.
   const first = nextMove(placement);
-  if (first?.shard === 1) return [first];
+  if (first?.shard === catalogShardId) return [first];
   const leaders = new Map(placement.shards.map(({ shard, leader }) => [shard, leader]));
   const moves = [...running];
   const count = (matches: (move: Move) => boolean): number => moves.filter(matches).length;

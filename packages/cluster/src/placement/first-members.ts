@@ -1,3 +1,4 @@
+import { catalogShardId } from '@themisdb/sharding';
 /**
  * The maximum number of voters in shard 1. More would slow down every commit, so the remaining nodes are
  * learners.
@@ -20,6 +21,6 @@ export function firstMembers(
   replicas: number,
 ): readonly number[] {
   const sorted = [...nodes].sort((a, b) => a - b);
-  if (shard === 1 || sorted.length <= replicas) return sorted;
+  if (shard === catalogShardId || sorted.length <= replicas) return sorted;
   return Array.from({ length: replicas }, (_, n) => sorted[(shard - 1 + n) % sorted.length]!);
 }

@@ -1,5 +1,5 @@
 import type { MemberChange } from '@themisdb/replication';
-import type { TokenRange } from '@themisdb/sharding';
+import { catalogShardId, type TokenRange } from '@themisdb/sharding';
 import { awayPenalty, sharedDomainPenalty, domainsOf, type Locality } from '../state/locality.ts';
 import { mayHold, type NodeLimits } from '../state/node-limits.ts';
 import { systemVotersMax } from './first-members.ts';
@@ -62,10 +62,10 @@ export interface Move {
 export function nextMove(placement: Placement): Move | undefined {
   const nodes = new Candidates(placement);
   const led = placement.shards.filter(({ isLeaderless }) => isLeaderless !== true);
-  const first = led.find(({ shard }) => shard === 1);
+  const first = led.find(({ shard }) => shard === catalogShardId);
   const change = first && placeSystemShard(nodes, first, systemVotersMaxOf(placement));
   if (change !== undefined) return { shard: 1, change };
-  const others = led.filter(({ shard }) => shard !== 1);
+  const others = led.filter(({ shard }) => shard !== catalogShardId);
   const degraded = others.filter(({ voters }) => voters.some((id) => nodes.isDown(id)));
   for (const shards of [degraded, others])
     for (const repair of [addMissing, leave, dropSurplus, addReadReplica, spreadOut, evenOut])
@@ -177,7 +177,7 @@ class Candidates {
       .filter((node) => canReceive(node) && !this.mustGiveUp(node.id))
       .map(({ id }) => id);
     for (const { shard, voters, learners } of shards)
-      if (shard !== 1)
+      if (shard !== catalogShardId)
         for (const id of [...voters, ...learners]) this.#loads.set(id, this.load(id) + 1);
   }
 

@@ -1,5 +1,6 @@
 import type { RangeMove } from '@themisdb/coordinator';
 import {
+  catalogShardId,
   ringRangeOfPrefix,
   prefixOfValue,
   shardName,
@@ -67,7 +68,7 @@ export function partsOf(state: Policies, policy: Policy, map: ShardMap): OwnedPa
 
 /** Whether a shard may own the tokens of a policy. Every node stores shard 1, so it meets no rule. */
 export function mayOwn(state: Policies, policy: Policy, shard: number): boolean {
-  if (shard === 1) return (policy.rule ?? defaultRuleOf(state)) === undefined;
+  if (shard === catalogShardId) return (policy.rule ?? defaultRuleOf(state)) === undefined;
   return isSameRule(state.shardRules?.[shard], dedicationOf(policy));
 }
 

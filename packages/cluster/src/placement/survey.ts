@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import { shardName } from '@themisdb/sharding';
+import { catalogShardId, shardName } from '@themisdb/sharding';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
 import { statusOfNode, type NodeStatus, type Role, type ShardBody } from '../nodes/topology.ts';
 import { roomPerByte, type PlacedNode, type PlacedShard } from './next-move.ts';
@@ -153,7 +153,8 @@ export class Survey {
       .filter(([node, { role }]) => role === 'leader' && isCredible(node))
       .sort(([, a], [, b]) => b.term - a.term);
     // The manager is the leader of shard 1, so for that shard it trusts its own report.
-    const claim = claims.find(([node]) => shard === 1 && node === this.#nodes.nodeId) ?? claims[0];
+    const claim =
+      claims.find(([node]) => shard === catalogShardId && node === this.#nodes.nodeId) ?? claims[0];
     if (claim === undefined) return undefined;
     const [leader, { members, term, next_replica: nextReplica }] = claim;
     const ids = (isVoter: boolean): number[] =>

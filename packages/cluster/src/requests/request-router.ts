@@ -1,6 +1,7 @@
 import { assert, hasCode, isThemisError, type Awaitable, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, revealsState } from '@themisdb/storage';
+import { catalogShardId } from '@themisdb/sharding';
 import type { Leadership } from '../leadership/leadership.ts';
 import {
   inconclusiveCodes,
@@ -79,7 +80,7 @@ export class RequestRouter {
   async atLeader<Response extends ClusterResponse>(
     request: ClusterRequest<Response>,
   ): Promise<Response> {
-    const leadership = this.#options.shards.get(1)!;
+    const leadership = this.#options.shards.get(catalogShardId)!;
     const run = (): Promise<Response> => this.#asLeader(request);
     if (request.forwardedBy === undefined) return await this.#routed(request, { leadership, run });
     if (!leadership.isLeading) throw leadership.notLeader();
@@ -144,7 +145,7 @@ export class RequestRouter {
     before: Attempts,
   ): Promise<Response> {
     const { clock, shards, leaderWaitMs } = this.#options;
-    const first = shards.get(1)!;
+    const first = shards.get(catalogShardId)!;
     const { nodeId } = first.replica;
     const endMs = clock.monotonicMs() + Math.min(request.remainingMs(), leaderWaitMs);
     for (;;) {
@@ -197,7 +198,7 @@ export class RequestRouter {
     request: ClusterRequest<Response>,
   ): Promise<Response> {
     const { shards, leaderWaitMs } = this.#options;
-    const leadership = shards.get(1)!;
+    const leadership = shards.get(catalogShardId)!;
     if (leadership.replica.isAlone) return await request.run();
     const term = await leadership.begin(readOptionsOf(request, leaderWaitMs));
     const confirm = (): Awaitable<void> =>

@@ -1,4 +1,3 @@
-import { keyText } from '@themisdb/storage/internal';
 import { andThen, hasCode, merge, orElse, rejecting, type Awaitable } from '@themisdb/base';
 import type { ReadOptions } from '@themisdb/replication';
 import {
@@ -22,6 +21,7 @@ import {
   type ShardSample,
   type WaitReport,
   type IdCounter,
+  keyText,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { pinLost } from './remote-state.ts';

@@ -1,6 +1,7 @@
 import type { Env } from '@themisdb/base';
 import type { Replica } from '@themisdb/replication';
 import { type Shard } from '@themisdb/storage';
+import { catalogShardId } from '@themisdb/sharding';
 import { Leadership } from '../leadership/leadership.ts';
 import type { ShardGuard } from '../members/shard-guard.ts';
 import type { ShardCalls } from '../nodes/shard-calls.ts';
@@ -67,7 +68,7 @@ export class ShardAccess {
   addShard(): void {
     const { env, replicas, leaderWaitMs } = this.#options;
     const shard = this.#shards.size + 1;
-    const leadership = new Leadership({ shard, nodeId: replicas.get(1)!.nodeId }, env);
+    const leadership = new Leadership({ shard, nodeId: replicas.get(catalogShardId)!.nodeId }, env);
     const { calls, server: lender } = this;
     this.#leaderships.set(shard, leadership);
     this.#shards.set(

@@ -1,4 +1,4 @@
-import { tokenText, type OwnedRange, type TokenRange } from '@themisdb/sharding';
+import { catalogShardId, tokenText, type OwnedRange, type TokenRange } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import type { NodeAddress } from './node-address.ts';
 import type { PlacementRule } from './placement-rule.ts';
@@ -88,7 +88,7 @@ export function ruleOfShard(
   state: ClusterState | undefined,
   shard: number,
 ): PlacementRule | undefined {
-  if (state === undefined || shard === 1) return undefined;
+  if (state === undefined || shard === catalogShardId) return undefined;
   return state.shardRules?.[shard] ?? defaultRuleOf(state);
 }
 

@@ -25,7 +25,7 @@ import {
   type TransactionContext,
   eventsCollectionId,
 } from '@themisdb/storage/internal';
-import { mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
+import { catalogShardId, mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
 import { hasCode } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
 import {
@@ -125,7 +125,7 @@ export async function readDistributedChanges(
     if (found.length >= limit || looked++ >= changesExaminedMax) return false;
     // The log of one shard can reach back further than the entries of shard 1.
     if (only !== undefined && view.catalog.forgotten.has(record.collectionId)) {
-      const { trimmedVersion } = context.home.retained.current;
+      const { trimmedVersion } = context.catalogShard.retained.current;
       if (current.version <= trimmedVersion) startOf(request, end, trimmedVersion);
     }
     next = current;
@@ -173,7 +173,7 @@ export async function readDistributedChanges(
       else if (record.operation === 'load' && record.collectionId === eventsCollectionId)
         into.push(stagedEvents(withView, shard, current.version, record));
       else if (record.operation === 'define') {
-        if (shard !== 1) continue;
+        if (shard !== catalogShardId) continue;
         const definition = definitionsOf(record.detail!, current.version);
         definitions.push(definition);
         // The log lacks the writes that a transaction has made before it replaced their table.
@@ -214,7 +214,7 @@ export async function readDistributedChanges(
         }
         // When a collection is dropped or truncated, every shard logs the change. Report only the entry of
         // shard 1, to avoid duplicates.
-        if (record.uuid === undefined && shard !== 1) continue;
+        if (record.uuid === undefined && shard !== catalogShardId) continue;
         if (record.operation === 'define') {
           const isRead = version === after.version && after.n === Infinity;
           if (request.isForBackup && !isRead)

@@ -2,6 +2,7 @@ import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
 import type { Shard } from '@themisdb/storage';
 import type { Decision, Prepared, ShardStore } from '@themisdb/storage/internal';
+import { catalogShardId } from '@themisdb/sharding';
 
 export interface ResolverOptions {
   readonly env: Pick<Env, 'timers' | 'log'>;
@@ -70,7 +71,7 @@ export class Resolver {
       for (const [id, decision] of prepared.decisions)
         visit(`${shard} decided ${id}`, () => this.#complete(shard, id, decision));
     }
-    if (this.#options.stores.get(1)?.context.pipeline.isLeading === true)
+    if (this.#options.stores.get(catalogShardId)?.context.pipeline.isLeading === true)
       this.#attempt('schema', () => this.#options.recoverSchema()).catch(failShared);
     this.#seenBefore = seen;
   }

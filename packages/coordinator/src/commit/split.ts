@@ -1,4 +1,4 @@
-import type { ShardMap } from '@themisdb/sharding';
+import { catalogShardId, type ShardMap } from '@themisdb/sharding';
 import {
   idempotencyToken,
   type Placement,
@@ -160,7 +160,7 @@ export function splitByShard(
       draft.locking = {
         isPessimistic: extras?.isPessimistic ?? false,
         grant: extras?.grants.get(shard),
-        advisoryGrant: shard === 1 ? extras?.advisoryGrant : undefined,
+        advisoryGrant: shard === catalogShardId ? extras?.advisoryGrant : undefined,
       };
   return drafts;
 }
@@ -201,7 +201,7 @@ function addReads(
   }
   const { fixed } = view;
   if (fixed === undefined) {
-    // Each shard was read at a different moment, so reads from several shards need not be consistent with
+    // Each shard was read at a different timestamp, so reads from several shards need not be consistent with
     // each other. They must be validated at commit, whatever the isolation level.
     if (state.reads !== undefined || view.reads.size > 1)
       for (const [shard, reads] of view.reads) at(shard).reads = listsOf(reads);

@@ -1,5 +1,6 @@
 import type { AdvisoryLocks } from '@themisdb/storage';
 import { lockModes, type KeyText } from '@themisdb/storage/internal';
+import { catalogShardId } from '@themisdb/sharding';
 import { isLockError, LockHolder, namedKey, type LockHolderDeps } from './lock-holder.ts';
 
 /** Implements `Store.openAdvisoryLocks`. */
@@ -12,7 +13,7 @@ export function openAdvisoryLocks(
   const keyOf = (name: string): KeyText => namedKey(`advisory ${name}`);
   return {
     get grant() {
-      return holder.grants.get(1);
+      return holder.grants.get(catalogShardId);
     },
     async acquire(name, mode, wait) {
       const { mark } = holder;

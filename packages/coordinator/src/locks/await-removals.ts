@@ -1,4 +1,4 @@
-// Implements the wait of `Transaction.noteObstacle`. No guarantee depends on it: a statement that does not wait is
+// Implements the wait of `Transaction.noteConflictingRow`. No guarantee depends on it: a statement that does not wait is
 // ordered before the open transaction.
 
 import type { LockWait } from '@themisdb/storage';

@@ -37,6 +37,7 @@ import {
   type LockModes,
   type TextRange,
 } from '@themisdb/storage/internal';
+import { catalogShardId } from '@themisdb/sharding';
 
 export interface LockHolderDeps {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
@@ -366,7 +367,7 @@ export class LockHolder {
     if (all.size === 0) this.#isVictim = false;
     const { mark } = this;
     this.#deps.shards
-      .get(1)!
+      .get(catalogShardId)!
       .reportWait({ session: this.#session, rank: this.#id, blockers: [...all] })
       .then(
         (isVictim) =>

@@ -80,7 +80,7 @@ export function lockedKeyOf(error: unknown): KeyText | undefined {
  * How long a transaction that holds some of its locks waits for the others, before it releases all and starts again.
  * The deadlock detector would keep SQL transactions waiting for a second.
  */
-const firstPatienceMs = 50;
+const firstTimeoutMs = 50;
 
 /**
  * Makes an optimistic transaction wait for the lock that refused its commit. It queues for that lock and for the
@@ -111,7 +111,7 @@ export async function queueForLocks(
     groups.unshift({ shard, locks: [{ key: lockedKey, modes }], tables: [] });
   }
   const how = { ...wait, onWait: options.onLockWait };
-  for (let timeoutMs = firstPatienceMs; ; timeoutMs *= 2) {
+  for (let timeoutMs = firstTimeoutMs; ; timeoutMs *= 2) {
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
       for (const id of tables) await excludeWriters(holder, id, how);

@@ -35,7 +35,7 @@ import {
   type TextRange,
   type WriteBufferMark,
 } from '@themisdb/storage/internal';
-import type { ShardMap } from '@themisdb/sharding';
+import { catalogShardId, type ShardMap } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import { HeldRows } from './held-rows.ts';
@@ -127,7 +127,7 @@ export class StatementLocks implements TableLocks {
   /** Sets the running statement aside, after `lockAll`. Returns the function that resumes it. */
   suspend(): () => void {
     const state = this.#owner.transactionState;
-    const { lockedRow, obstacles } = state.statements;
+    const { lockedRow, conflictingRows } = state.statements;
     const [wait, skipped] = [this.wait, this.#skipped];
     const nested = (this.nested ??= { keys: new Set(), depth: 0, hasReturned: false });
     const hasRemoval = this.#hasRemoval;
@@ -138,7 +138,7 @@ export class StatementLocks implements TableLocks {
       nested.hasReturned = true;
       this.#hasRemoval = hasRemoval;
       [this.wait, this.#skipped, this.#settled] = [wait, skipped, undefined];
-      Object.assign(state.statements, { lockedRow, obstacles });
+      Object.assign(state.statements, { lockedRow, conflictingRows });
       this.beginAttempt();
     };
   }
@@ -151,7 +151,7 @@ export class StatementLocks implements TableLocks {
     const state = this.#owner.transactionState;
     this.#unlocked =
       state.statements.lockedRow =
-      state.statements.obstacles =
+      state.statements.conflictingRows =
       this.#seenLocked =
         undefined;
     if (this.nested?.depth === 0) this.nested = undefined;
@@ -277,7 +277,7 @@ export class StatementLocks implements TableLocks {
     this.#hasAwaitedTable = true;
     await this.#holder.acquire(shard, [{ key, modes: lockModes.intent }], this.wait);
     // Table locks begin on shard 1. Anywhere else, a second intent lock could deadlock with them (invariant P3).
-    if (shard !== 1) this.#holder.releaseTo(mark);
+    if (shard !== catalogShardId) this.#holder.releaseTo(mark);
     if (this.#owner.transactionState.options.isolation === 'read committed')
       throw restart('row changed');
   }

@@ -23,7 +23,7 @@ async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
 }
 
 test.each(seedsByEffort(1, 3, 5))(
-  'a search over several shards sees what a scan sees: old moments, own writes, writers and moves beside it, seed %i',
+  'a search over several shards sees what a scan sees: old snapshots, own writes, writers and moves beside it, seed %i',
   async (seed) => {
     const body = async ({
       store,

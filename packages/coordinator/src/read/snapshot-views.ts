@@ -1,5 +1,5 @@
 import { hasCode } from '@themisdb/base';
-import { ringRangeOfPrefix } from '@themisdb/sharding';
+import { catalogShardId, ringRangeOfPrefix } from '@themisdb/sharding';
 import type { Timestamp, TransactionOptions, Transaction } from '@themisdb/storage';
 import type { CatalogView, ShardStore, StoreTransaction } from '@themisdb/storage/internal';
 import { themisError } from '@themisdb/protocol';
@@ -104,7 +104,7 @@ export class SnapshotViews {
    * That is safe, because each shard checks the versions of the definitions used.
    */
   async catalogAt(snapshot: ShardStates): Promise<CatalogView> {
-    const state = snapshot.states.get(1);
+    const state = snapshot.states.get(catalogShardId);
     if (state === undefined) return this.#deps.catalog();
     if (this.#first.lastCommit < state.timestamp) await this.#catchUp(state.timestamp);
     return this.#first.context.catalogs.at(state.index) ?? this.#deps.catalog();

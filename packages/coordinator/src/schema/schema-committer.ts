@@ -10,6 +10,7 @@ import {
   type SchemaStep,
   type ShardStore,
 } from '@themisdb/storage/internal';
+import { catalogShardId } from '@themisdb/sharding';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
@@ -110,7 +111,10 @@ export class SchemaCommitter {
       isSent = false;
       const writeSets = this.#writeSets(step, first.context.views.current.catalog);
       if (grant !== undefined)
-        writeSets.set(1, { ...writeSets.get(1)!, locking: { isPessimistic: false, grant } });
+        writeSets.set(catalogShardId, {
+          ...writeSets.get(catalogShardId)!,
+          locking: { isPessimistic: false, grant },
+        });
       await this.mustBeAvailable(writeSets.keys());
       mustBeCurrent();
       isSent = true;

@@ -45,6 +45,7 @@ import {
   type TransactionState,
   recordTableEvent,
 } from '@themisdb/storage/internal';
+import { catalogShardId } from '@themisdb/sharding';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../locks/lock-holder.ts';
 import { restart } from '../locks/restart.ts';
@@ -391,7 +392,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   get #editor(): SchemaChanges {
     return (this.#editorMade ??= new SchemaChanges({
-      indexKinds: this.#deps.context.home.indexKinds,
+      indexKinds: this.#deps.context.catalogShard.indexKinds,
       ids: { take: (of, count) => this.#takeIds(of, count) },
       catalog: () => this.catalog(),
       isInTransaction: true,
@@ -404,7 +405,7 @@ export class SchemaTransaction implements TransactionSchema {
         await this.#apply(step);
       },
       checkInsert: (collection, document) =>
-        checkInsert(this.#deps.context.home, collection, document),
+        checkInsert(this.#deps.context.catalogShard, collection, document),
       fillIndex: (index) => this.#fill(index),
       indexLoaded: async (index) => {
         if (this.#staged.has(index.collectionId)) await this.#deps.indexLoaded(index);
@@ -414,7 +415,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   async #takeIds(of: IdCounter, count: number): Promise<number> {
     await this.#host.lockKey(namedKey('ids'), 'key share');
-    return await this.#deps.shards.get(1)!.takeIds(of, count);
+    return await this.#deps.shards.get(catalogShardId)!.takeIds(of, count);
   }
 
   /** Applies a step to the private catalog, and stages it if it is going to need the existing rows. */

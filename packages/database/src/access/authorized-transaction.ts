@@ -506,8 +506,8 @@ export class AuthorizedTransaction
     return loader;
   }
 
-  spill(collection: CollectionInfo): Promise<void> | undefined {
-    return this.#redacted(collection, () => this.inner.spill(this.#checked(collection, '?')));
+  makeRoom(collection: CollectionInfo): Promise<void> | undefined {
+    return this.#redacted(collection, () => this.inner.makeRoom(this.#checked(collection, '?')));
   }
 
   scanRuns(
@@ -612,8 +612,8 @@ export class AuthorizedTransaction
     return this.inner.isSkipped(this.#checked(collection, 'w', noItems), uuid, mode);
   }
 
-  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
-    this.inner.noteObstacle(this.#checked(collection, '?'), uuid, document);
+  noteConflictingRow(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
+    this.inner.noteConflictingRow(this.#checked(collection, '?'), uuid, document);
   }
 
   lockByKey(collection: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void> {

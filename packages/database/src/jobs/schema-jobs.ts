@@ -9,8 +9,7 @@ import {
   type IndexInfo,
   withUnfinishedIndexes,
 } from '@themisdb/catalog';
-import type { Store } from '@themisdb/storage';
-import type { CatalogView } from '@themisdb/storage/internal';
+import type { Store, CatalogView } from '@themisdb/storage';
 import type { JobType } from './job-registry.ts';
 
 interface SchemaJobDeps {

@@ -1,8 +1,8 @@
 import { compareBytes } from '@themisdb/base';
 import { SortedMap } from '../sorted-map.ts';
-import type { Run } from './run.ts';
+import type { CachedRange } from './cached-range.ts';
 
-/** A key range without runs. */
+/** A key range of which nothing is cached. */
 interface Uncached {
   readonly gte: Uint8Array | undefined;
   readonly lt: Uint8Array | undefined;
@@ -14,18 +14,18 @@ const uncachedMax = 4;
 const searchesPerUncached = 32;
 
 /**
- * The cached key ranges (runs), ordered by key and never overlapping. When their size exceeds `bytesMax`,
- * runs are evicted with the SIEVE algorithm (Zhang et al., NSDI 2024), which is cheap and keeps one large
+ * The cached key ranges, ordered by key and never overlapping. When their size exceeds `bytesMax`,
+ * ranges are evicted with the SIEVE algorithm (Zhang et al., NSDI 2024), which is cheap and keeps one large
  * scan from evicting the working set.
  */
-export class RunMap {
+export class CachedRangeMap {
   readonly #bytesMax: number;
-  readonly #runs = new SortedMap<Run>();
+  readonly #ranges = new SortedMap<CachedRange>();
   #bytes = 0;
-  #newest: Run | undefined;
-  #oldest: Run | undefined;
-  #hand: Run | undefined;
-  /** Ranges without runs that were recently written. Further writes to them need no search. */
+  #newest: CachedRange | undefined;
+  #oldest: CachedRange | undefined;
+  #hand: CachedRange | undefined;
+  /** Uncached ranges that were recently written. Further writes to them need no search. */
   readonly #uncached: Uncached[] = [];
   #searchesInVain = 0;
   evictions = 0;
@@ -46,51 +46,51 @@ export class RunMap {
     return this.#newest === undefined;
   }
 
-  /** Returns the run whose range contains `key`. */
-  covering(key: Uint8Array): Run | undefined {
-    const run = this.#runs.floor(key);
-    if (run === undefined || !run.endsAbove(key)) return undefined;
-    run.isVisited = true;
-    return run;
+  /** Returns the range that contains `key`. */
+  covering(key: Uint8Array): CachedRange | undefined {
+    const range = this.#ranges.floor(key);
+    if (range === undefined || !range.endsAbove(key)) return undefined;
+    range.isVisited = true;
+    return range;
   }
 
-  /** Returns the last run that starts at or below `key`. It may also end below `key`. */
-  floor(key: Uint8Array): Run | undefined {
-    return this.#runs.floor(key);
+  /** Returns the last range that starts at or below `key`. It may also end below `key`. */
+  floor(key: Uint8Array): CachedRange | undefined {
+    return this.#ranges.floor(key);
   }
 
-  /** Returns the run that covers the keys directly below `bound`, or the end of the key space. */
-  coveringBelow(bound: Uint8Array | undefined): Run | undefined {
-    const run = this.#runs.below(bound);
-    if (run === undefined) return undefined;
+  /** Returns the range that covers the keys directly below `bound`, or the end of the key space. */
+  coveringBelow(bound: Uint8Array | undefined): CachedRange | undefined {
+    const range = this.#ranges.below(bound);
+    if (range === undefined) return undefined;
     const reaches =
-      run.to === undefined || (bound !== undefined && compareBytes(run.to, bound) >= 0);
+      range.to === undefined || (bound !== undefined && compareBytes(range.to, bound) >= 0);
     if (!reaches) return undefined;
-    run.isVisited = true;
-    return run;
+    range.isVisited = true;
+    return range;
   }
 
-  /** Returns the runs in [gte, lt) that are nearest to `gte`, or nearest to `lt` if `reverse` is set. */
+  /** Returns the ranges in [gte, lt) that are nearest to `gte`, or nearest to `lt` if `reverse` is set. */
   near(
     gte: Uint8Array | undefined,
     lt: Uint8Array | undefined,
     count: number,
     reverse: boolean,
-  ): Run[] {
-    return this.#runs.read(gte, lt, count, reverse).map(({ value }) => value);
+  ): CachedRange[] {
+    return this.#ranges.read(gte, lt, count, reverse).map(({ value }) => value);
   }
 
-  /** Adds a run, dropping any runs that it overlaps. */
-  add(run: Run): void {
-    if (run.bytes > this.#bytesMax / 4) return;
-    this.dropRange(run.from, run.to);
+  /** Adds a range, dropping any ranges that it overlaps. */
+  add(range: CachedRange): void {
+    if (range.bytes > this.#bytesMax / 4) return;
+    this.dropRange(range.from, range.to);
     this.#uncached.length = 0;
-    this.#runs.put(run.from, run);
-    this.#bytes += run.bytes;
-    run.older = this.#newest;
-    if (this.#newest !== undefined) this.#newest.newer = run;
-    this.#newest = run;
-    this.#oldest ??= run;
+    this.#ranges.put(range.from, range);
+    this.#bytes += range.bytes;
+    range.older = this.#newest;
+    if (this.#newest !== undefined) this.#newest.newer = range;
+    this.#newest = range;
+    this.#oldest ??= range;
     while (this.#bytes > this.#bytesMax) this.#evict();
   }
 
@@ -99,18 +99,21 @@ export class RunMap {
       const isBelowEnd = lt === undefined || compareBytes(key, lt) < 0;
       if (isBelowEnd && (gte === undefined || compareBytes(key, gte) >= 0)) return;
     }
-    const run = this.#runs.floor(key);
-    if (run?.endsAbove(key)) return this.#remove(run);
+    const range = this.#ranges.floor(key);
+    if (range?.endsAbove(key)) return this.#remove(range);
     if (++this.#searchesInVain % searchesPerUncached !== 0) return;
-    this.#uncached.unshift({ gte: run?.to, lt: this.#runs.read(key, undefined, 1, false)[0]?.key });
+    this.#uncached.unshift({
+      gte: range?.to,
+      lt: this.#ranges.read(key, undefined, 1, false)[0]?.key,
+    });
     if (this.#uncached.length > uncachedMax) this.#uncached.pop();
   }
 
-  /** Drops every run that overlaps [gte, lt). */
+  /** Drops every range that overlaps [gte, lt). */
   dropRange(gte: Uint8Array, lt: Uint8Array | undefined): void {
     if (this.isEmpty) return;
     this.dropKey(gte);
-    for (const { value } of this.#runs.read(gte, lt, Infinity, false)) this.#remove(value);
+    for (const { value } of this.#ranges.read(gte, lt, Infinity, false)) this.#remove(value);
   }
 
   clear(): void {
@@ -118,23 +121,23 @@ export class RunMap {
   }
 
   #evict(): void {
-    let run = this.#hand ?? this.#oldest!;
-    while (run.isVisited) {
-      run.isVisited = false;
-      run = run.newer ?? this.#oldest!;
+    let range = this.#hand ?? this.#oldest!;
+    while (range.isVisited) {
+      range.isVisited = false;
+      range = range.newer ?? this.#oldest!;
     }
-    this.#hand = run;
+    this.#hand = range;
     this.evictions++;
-    this.#remove(run);
+    this.#remove(range);
   }
 
-  #remove(run: Run): void {
-    if (this.#hand === run) this.#hand = run.newer;
-    if (run.newer === undefined) this.#newest = run.older;
-    else run.newer.older = run.older;
-    if (run.older === undefined) this.#oldest = run.newer;
-    else run.older.newer = run.newer;
-    this.#runs.delete(run.from);
-    this.#bytes -= run.bytes;
+  #remove(range: CachedRange): void {
+    if (this.#hand === range) this.#hand = range.newer;
+    if (range.newer === undefined) this.#newest = range.older;
+    else range.newer.older = range.older;
+    if (range.older === undefined) this.#oldest = range.newer;
+    else range.older.newer = range.newer;
+    this.#ranges.delete(range.from);
+    this.#bytes -= range.bytes;
   }
 }

@@ -5,15 +5,15 @@ const bookkeepingBytes = 300;
 
 /**
  * A cached key range: [from, to) contains exactly these entries. Keys and values are packed into one
- * block, so the garbage collector sees one object per run instead of two per entry. Views are created on
+ * block, so the garbage collector sees one object per range instead of two per entry. Views are created on
  * access.
  */
-export class Run {
+export class CachedRange {
   readonly from: Uint8Array;
-  /** Undefined if the run extends to the end of the key space. */
+  /** Undefined if the range extends to the end of the key space. */
   readonly to: Uint8Array | undefined;
   readonly count: number;
-  /** The number of the last write that the run reflects. No later write has touched it. */
+  /** The number of the last write that the range reflects. No later write has touched it. */
   readonly validFrom: number;
   readonly bytes: number;
   readonly #buffer: ArrayBuffer;
@@ -27,8 +27,8 @@ export class Run {
 
   // State of the eviction queue.
   isVisited = false;
-  newer: Run | undefined = undefined;
-  older: Run | undefined = undefined;
+  newer: CachedRange | undefined = undefined;
+  older: CachedRange | undefined = undefined;
 
   constructor(
     from: Uint8Array,

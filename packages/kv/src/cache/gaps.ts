@@ -28,7 +28,7 @@ const extentsMax = 16;
 /**
  * Remembers key ranges that deletions have emptied, so that scans can start behind them. An LSM tree keeps a
  * tombstone for each deleted key until it is compacted, and a scan steps over them one by one. Reading the head of a
- * queue would therefore take longer with every job. Unlike a cached run, a gap survives writes: a put only
+ * queue would therefore take longer with every job. Unlike a cached range, a gap survives writes: a put only
  * shortens it.
  *
  * Invariant: no snapshot that includes write `validFrom` has a key in [from, to). Every put must therefore be reported

@@ -4,7 +4,7 @@ export interface Point {
   readonly key: Uint8Array;
   /** Undefined if the key is known to be absent. */
   readonly value: Uint8Array | undefined;
-  /** The sequence number of the last write that this entry reflects; see `Run`. */
+  /** The sequence number of the last write that this entry reflects; see `CachedRange`. */
   readonly validFrom: number;
   readonly bytes: number;
 }

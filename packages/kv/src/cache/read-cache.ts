@@ -14,9 +14,9 @@ import { putCount, putKey } from '../puts.ts';
 import { Gaps } from './gaps.ts';
 import { hashKey, PointMap } from './point-map.ts';
 import { Prewarmer } from './prewarmer.ts';
-import { Remainder, type RunSource, type View } from './remainder.ts';
-import { Run } from './run.ts';
-import { RunMap } from './run-map.ts';
+import { Remainder, type RangeSource, type View } from './remainder.ts';
+import { CachedRange } from './cached-range.ts';
+import { CachedRangeMap } from './cached-range-map.ts';
 import { ScanFiller } from './scan-filler.ts';
 import { WriteLog } from './write-log.ts';
 
@@ -35,18 +35,18 @@ export interface ReadCacheOptions {
 }
 
 /**
- * Wraps an engine in a read cache. The cache holds runs, which are key ranges with all their entries, so
+ * Wraps an engine in a read cache. The cache holds key ranges with all their entries, so
  * it can serve scans and lookups of absent keys too. All reads and writes must go through the returned
  * engine.
  *
  * Writes are numbered in call order. These rules keep the cache coherent:
- * 1. A write invalidates every run that it touches when it is called, before the engine sees it. Once it
+ * 1. A write invalidates every range that it touches when it is called, before the engine sees it. Once it
  *    has completed, its rows are cached, unless a later write has been called.
  * 2. The result of a read is cached only if no write that was pending when the read began, and no later
- *    write, touched its keys. Each run is therefore valid from the write numbered `validFrom` until now.
- * 3. A snapshot may use a run if the snapshot includes write `validFrom`. An older snapshot may use the run
- *    if none of the writes that the snapshot lacks touched the run's keys.
- * 4. A multiGet or scan that combines runs with engine reads takes a snapshot in the same event loop turn as
+ *    write, touched its keys. Each range is therefore valid from the write numbered `validFrom` until now.
+ * 3. A snapshot may use a range if the snapshot includes write `validFrom`. An older snapshot may use the range
+ *    if none of the writes that the snapshot lacks touched the range's keys.
+ * 4. A multiGet or scan that combines ranges with engine reads takes a snapshot in the same event loop turn as
  *    its first cache lookup, so it never sees part of a batch.
  *
  * @example
@@ -82,13 +82,13 @@ const pointsShare = 0.4;
  * entries.
  */
 const resumeEntriesMin = 32;
-const resumeRunsTried = 4;
+const resumeRangesTried = 4;
 const pauseEntries = 4096;
 
 class CachedEngine implements KvEngine {
   readonly #engine: KvEngine;
   readonly #options: ReadCacheOptions;
-  readonly #runs: RunMap;
+  readonly #ranges: CachedRangeMap;
   readonly #points: PointMap;
   readonly #prewarmer: Prewarmer | undefined;
   readonly #gaps: Gaps | undefined;
@@ -97,8 +97,8 @@ class CachedEngine implements KvEngine {
   #writesResolved = 0;
   /** After a close or failure, every call goes to the underlying engine, which usually throws. */
   #isOff = false;
-  /** Whether a run served the last lookup. The next one then tries the runs before the single keys. */
-  #wasInRun = false;
+  /** Whether a range served the last lookup. The next one then tries the ranges before the single keys. */
+  #wasInRange = false;
   #gets = 0;
   #scans = 0;
   #hits = 0;
@@ -108,10 +108,10 @@ class CachedEngine implements KvEngine {
   constructor(engine: KvEngine, options: ReadCacheOptions) {
     this.#engine = engine;
     this.#options = options;
-    this.#runs = new RunMap(options.bytesMax * (1 - pointsShare));
+    this.#ranges = new CachedRangeMap(options.bytesMax * (1 - pointsShare));
     this.#points = new PointMap(options.bytesMax * pointsShare);
     const { regionPrefixBytes: prefixBytes, pause } = options;
-    const freeBytes = (): number => (this.#isOff ? 0 : this.#runs.freeBytes);
+    const freeBytes = (): number => (this.#isOff ? 0 : this.#ranges.freeBytes);
     if (prefixBytes === undefined) return;
     this.#gaps = new Gaps(prefixBytes);
     this.#prewarmer = new Prewarmer({ engine: this, prefixBytes, freeBytes, pause });
@@ -255,8 +255,8 @@ class CachedEngine implements KvEngine {
         hits: this.#hits,
         negativeHits: this.#negativeHits,
         misses: this.#misses,
-        evictions: this.#runs.evictions + this.#points.evictions,
-        bytes: this.#runs.bytes + this.#points.bytes,
+        evictions: this.#ranges.evictions + this.#points.evictions,
+        bytes: this.#ranges.bytes + this.#points.bytes,
       },
     };
   }
@@ -268,7 +268,7 @@ class CachedEngine implements KvEngine {
 
   #switchOff(): void {
     this.#isOff = true;
-    this.#runs.clear();
+    this.#ranges.clear();
     this.#points.clear();
   }
 
@@ -281,33 +281,33 @@ class CachedEngine implements KvEngine {
     return snapshot;
   }
 
-  #source(view: View): RunSource {
+  #source(view: View): RangeSource {
     return {
       covering: (key) => this.#covering(key, view),
-      coveringBelow: (bound) => this.#fitting(this.#runs.coveringBelow(bound), view),
+      coveringBelow: (bound) => this.#fitting(this.#ranges.coveringBelow(bound), view),
     };
   }
 
   /** Returns the cached value, undefined for an absent key, or `unknown` on a cache miss. */
   #lookUp(key: Uint8Array, view: View): Uint8Array | undefined | typeof unknown {
-    const triesRunsFirst = this.#wasInRun;
-    const cached = triesRunsFirst ? this.#lookUpInRuns(key, view) : unknown;
+    const triesRangesFirst = this.#wasInRange;
+    const cached = triesRangesFirst ? this.#lookUpInRanges(key, view) : unknown;
     if (cached !== unknown) return cached;
     const point = this.#points.bytes === 0 ? undefined : this.#points.find(key, hashKey(key));
     if (point !== undefined && this.#holds(point.validFrom, key, view)) return point.value;
-    return triesRunsFirst ? unknown : this.#lookUpInRuns(key, view);
+    return triesRangesFirst ? unknown : this.#lookUpInRanges(key, view);
   }
 
-  #lookUpInRuns(key: Uint8Array, view: View): Uint8Array | undefined | typeof unknown {
-    const run = this.#runs.floor(key);
-    const value = run?.get(key);
-    // A key that was found is within the run. Reading the run's bound would cost further CPU cache misses.
-    this.#wasInRun =
-      run !== undefined &&
-      (value !== undefined || run.endsAbove(key)) &&
-      this.#fitting(run, view) !== undefined;
-    if (!this.#wasInRun) return unknown;
-    run!.isVisited = true;
+  #lookUpInRanges(key: Uint8Array, view: View): Uint8Array | undefined | typeof unknown {
+    const range = this.#ranges.floor(key);
+    const value = range?.get(key);
+    // A key that was found is within the range. Reading the range's bound would cost further CPU cache misses.
+    this.#wasInRange =
+      range !== undefined &&
+      (value !== undefined || range.endsAbove(key)) &&
+      this.#fitting(range, view) !== undefined;
+    if (!this.#wasInRange) return unknown;
+    range!.isVisited = true;
     return value;
   }
 
@@ -315,14 +315,14 @@ class CachedEngine implements KvEngine {
     return snapshot === undefined || validFrom <= since || !this.#log.keyTouchedSince(since, key);
   }
 
-  #covering(key: Uint8Array, view: View): Run | undefined {
-    return this.#fitting(this.#runs.covering(key), view);
+  #covering(key: Uint8Array, view: View): CachedRange | undefined {
+    return this.#fitting(this.#ranges.covering(key), view);
   }
 
-  #fitting(run: Run | undefined, view: View): Run | undefined {
-    if (run === undefined || view.snapshot === undefined) return run;
-    if (run.validFrom <= view.since) return run;
-    return this.#log.touchedSince(view.since, run.from, run.to) ? undefined : run;
+  #fitting(range: CachedRange | undefined, view: View): CachedRange | undefined {
+    if (range === undefined || view.snapshot === undefined) return range;
+    if (range.validFrom <= view.since) return range;
+    return this.#log.touchedSince(view.since, range.from, range.to) ? undefined : range;
   }
 
   #readMissing(
@@ -389,17 +389,17 @@ class CachedEngine implements KvEngine {
 
   /** Finds the first key after a gap from which enough consecutive entries are cached. */
   #resumePoint(rest: Remainder, view: View): Uint8Array | undefined {
-    const runs = this.#runs.near(rest.lo, rest.hi, resumeRunsTried, rest.reverse);
-    const run = runs.find(
+    const ranges = this.#ranges.near(rest.lo, rest.hi, resumeRangesTried, rest.reverse);
+    const range = ranges.find(
       (each) => each.count >= resumeEntriesMin && this.#fitting(each, view) !== undefined,
     );
-    return rest.reverse ? run?.to : run?.from;
+    return rest.reverse ? range?.to : range?.from;
   }
 
   #drop(batch: KvBatch, number: number): void {
     for (const operation of batch) {
       if (operation.type === 'deleteRange') {
-        this.#runs.dropRange(operation.gte, operation.lt);
+        this.#ranges.dropRange(operation.gte, operation.lt);
         this.#points.dropRange(operation.gte, operation.lt, number);
       } else if (operation.type === 'delete') {
         this.#gaps?.noteDelete(operation.key);
@@ -407,7 +407,7 @@ class CachedEngine implements KvEngine {
       } else if (operation.type === 'put') this.#notePut(operation.key);
       else if (
         operation.type === 'puts' &&
-        (!this.#runs.isEmpty || this.#points.bytes > 0 || this.#gaps?.isEmpty === false)
+        (!this.#ranges.isEmpty || this.#points.bytes > 0 || this.#gaps?.isEmpty === false)
       )
         for (let i = 0; i < putCount(operation); i++) this.#notePut(putKey(operation, i));
     }
@@ -420,7 +420,7 @@ class CachedEngine implements KvEngine {
 
   #dropKey(key: Uint8Array): void {
     this.#prewarmer?.written(key);
-    if (!this.#runs.isEmpty) this.#runs.dropKey(key);
+    if (!this.#ranges.isEmpty) this.#ranges.dropKey(key);
     if (this.#points.bytes > 0) this.#points.drop(key, hashKey(key));
   }
 
@@ -459,6 +459,6 @@ class CachedEngine implements KvEngine {
     since: number,
   ): void {
     if (this.#isOff || this.#log.touchedSince(since, from, to)) return;
-    this.#runs.add(new Run(from, to, entries, since));
+    this.#ranges.add(new CachedRange(from, to, entries, since));
   }
 }

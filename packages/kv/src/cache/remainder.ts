@@ -1,6 +1,6 @@
 import { compareBytes } from '@themisdb/base';
 import type { KvEntry, KvRange, KvSnapshot } from '../engine.ts';
-import type { Run } from './run.ts';
+import type { CachedRange } from './cached-range.ts';
 
 /** The state being read: the live one, or a snapshot of the underlying engine. */
 export interface View {
@@ -9,10 +9,10 @@ export interface View {
   readonly since: number;
 }
 
-/** Finds the cached key ranges (runs) that are valid for the state being read. */
-export interface RunSource {
-  covering(key: Uint8Array): Run | undefined;
-  coveringBelow(bound: Uint8Array | undefined): Run | undefined;
+/** Finds the cached key ranges that are valid for the state being read. */
+export interface RangeSource {
+  covering(key: Uint8Array): CachedRange | undefined;
+  coveringBelow(bound: Uint8Array | undefined): CachedRange | undefined;
 }
 
 /** The part of a range that is still to be scanned. */
@@ -46,39 +46,39 @@ export class Remainder {
   }
 
   /** Takes up to `count` entries from adjacent cached ranges, stopping at the first gap in the cache. */
-  take(runs: RunSource, count: number): KvEntry[] {
+  take(ranges: RangeSource, count: number): KvEntry[] {
     const out: KvEntry[] = [];
     const most = Math.min(count, this.left);
     while (out.length < most && !this.isDone) {
-      const run = this.reverse ? runs.coveringBelow(this.hi) : runs.covering(this.lo);
-      if (run === undefined) break;
-      if (this.reverse) this.#takeDown(run, most, out);
-      else this.#takeUp(run, most, out);
+      const range = this.reverse ? ranges.coveringBelow(this.hi) : ranges.covering(this.lo);
+      if (range === undefined) break;
+      if (this.reverse) this.#takeDown(range, most, out);
+      else this.#takeUp(range, most, out);
     }
     this.left -= out.length;
     return out;
   }
 
-  #takeUp(run: Run, most: number, out: KvEntry[]): void {
-    const isLastRun =
-      run.to === undefined || (this.hi !== undefined && compareBytes(run.to, this.hi) >= 0);
-    const first = run.lowerBound(this.lo);
-    const end = isLastRun && this.hi !== undefined ? run.lowerBound(this.hi) : run.count;
+  #takeUp(range: CachedRange, most: number, out: KvEntry[]): void {
+    const isLastRange =
+      range.to === undefined || (this.hi !== undefined && compareBytes(range.to, this.hi) >= 0);
+    const first = range.lowerBound(this.lo);
+    const end = isLastRange && this.hi !== undefined ? range.lowerBound(this.hi) : range.count;
     const stop = Math.min(end, first + most - out.length);
-    for (let i = first; i < stop; i++) out.push(run.entryAt(i, this.keysOnly));
-    if (stop < end) this.lo = run.keyAt(stop);
-    else if (isLastRun) this.finish();
-    else this.lo = run.to!;
+    for (let i = first; i < stop; i++) out.push(range.entryAt(i, this.keysOnly));
+    if (stop < end) this.lo = range.keyAt(stop);
+    else if (isLastRange) this.finish();
+    else this.lo = range.to!;
   }
 
-  #takeDown(run: Run, most: number, out: KvEntry[]): void {
-    const isLastRun = compareBytes(run.from, this.lo) <= 0;
-    const end = this.hi === undefined ? run.count : run.lowerBound(this.hi);
-    const first = isLastRun ? run.lowerBound(this.lo) : 0;
+  #takeDown(range: CachedRange, most: number, out: KvEntry[]): void {
+    const isLastRange = compareBytes(range.from, this.lo) <= 0;
+    const end = this.hi === undefined ? range.count : range.lowerBound(this.hi);
+    const first = isLastRange ? range.lowerBound(this.lo) : 0;
     const stop = Math.max(first, end - (most - out.length));
-    for (let i = end - 1; i >= stop; i--) out.push(run.entryAt(i, this.keysOnly));
-    if (stop > first) this.hi = run.keyAt(stop);
-    else if (isLastRun) this.finish();
-    else this.hi = run.from;
+    for (let i = end - 1; i >= stop; i--) out.push(range.entryAt(i, this.keysOnly));
+    if (stop > first) this.hi = range.keyAt(stop);
+    else if (isLastRange) this.finish();
+    else this.hi = range.from;
   }
 }

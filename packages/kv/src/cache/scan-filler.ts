@@ -1,7 +1,7 @@
 import type { KvEntry } from '../engine.ts';
-import { contentBytes } from './run.ts';
+import { contentBytes } from './cached-range.ts';
 
-/** The target size of one cached key range (run). A write invalidates the whole run that contains its key. */
+/** The target size of one cached key range. A write invalidates the whole range that contains its key. */
 const runBytes = 16_384;
 
 /** Tells the cache that [from, to) contains exactly `entries`, in ascending order. */
@@ -12,8 +12,8 @@ export type Admit = (
 ) => void;
 
 /**
- * Fills the cache from a scan of [lo, hi), by turning the scan's batches into adjacent cached ranges (runs).
- * The latest batch is held back, because only the next batch or the end of the scan shows where its run ends.
+ * Fills the cache from a scan of [lo, hi), by turning the scan's batches into adjacent cached ranges.
+ * The latest batch is held back, because only the next batch or the end of the scan shows where its range ends.
  *
  * At most `bytesMax` bytes are cached per scan. A larger scan would otherwise evict its own beginning, and
  * would find nothing in the cache when repeated.

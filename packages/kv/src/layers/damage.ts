@@ -11,7 +11,7 @@
 import { compareBytes, concatBytes } from '@themisdb/base';
 import type { Edit } from './edit.ts';
 import type { Span } from './inner-keys.ts';
-import { clipped, Delta, overlapping, Run, type Extent, type Layer } from './manifest.ts';
+import { clipped, Delta, overlapping, SortedRun, type Extent, type Layer } from './manifest.ts';
 import type { RunFile } from './run-files.ts';
 
 export function damagedSpansOf(extent: Extent): Span[] {
@@ -24,7 +24,9 @@ export function damagedSpansOf(extent: Extent): Span[] {
 }
 
 export function isDamaged(layer: Layer): boolean {
-  return layer instanceof Run && layer.extents.some((extent) => damagedSpansOf(extent).length > 0);
+  return (
+    layer instanceof SortedRun && layer.extents.some((extent) => damagedSpansOf(extent).length > 0)
+  );
 }
 
 /** Replaces a span of a damaged extent by the entries of a file. */
@@ -38,7 +40,7 @@ export function replaceDamaged(
   for (;;) {
     const region = edit.manifest.regionOf(prefix, prefix.length);
     const remainderIn = (layer: Layer): Extent | undefined =>
-      layer instanceof Run
+      layer instanceof SortedRun
         ? overlapping(layer.extents, span).find((extent) => extent.placed === placed)
         : undefined;
     const depth = region?.layers.findIndex(remainderIn) ?? -1;
@@ -59,8 +61,8 @@ export function replaceDamaged(
         (run, other) => edit.without(run, other),
         edit.runOf(prefix, replacement),
       );
-      const { id, extents } = layers[depth] as Run;
-      layers[depth] = new Run(
+      const { id, extents } = layers[depth] as SortedRun;
+      layers[depth] = new SortedRun(
         id,
         [...extents, ...added.extents].sort((a, b) => compareBytes(a.gte, b.gte)),
       );

@@ -10,7 +10,7 @@ import {
   Delta,
   Manifest,
   overlapping,
-  Run,
+  SortedRun,
   runsOf,
   shareOf,
   type Extent,
@@ -71,12 +71,12 @@ export class Edit {
     this.deleted.push(span);
     this.setLayers(
       prefix,
-      layers.map((layer) => (layer instanceof Run ? this.without(layer, span) : layer)),
+      layers.map((layer) => (layer instanceof SortedRun ? this.without(layer, span) : layer)),
     );
   }
 
   /** Narrows the extents of a run. */
-  without(run: Run, span: Span): Run {
+  without(run: SortedRun, span: Span): SortedRun {
     const touched = new Set(overlapping(run.extents, span));
     const restOf = (extent: Extent): Extent[] =>
       [
@@ -87,14 +87,14 @@ export class Edit {
         .map((part) => ({ ...extent, ...part, id: this.#nextId(), share: shareOf(extent, part) }));
     return touched.size === 0
       ? run
-      : new Run(
+      : new SortedRun(
           run.id,
           run.extents.flatMap((extent) => (touched.has(extent) ? restOf(extent) : extent)),
         );
   }
 
   /** Returns a run that consists of one file. */
-  runOf(prefix: Uint8Array, file: RunFile, header?: Uint8Array): Run {
+  runOf(prefix: Uint8Array, file: RunFile, header?: Uint8Array): SortedRun {
     const { first, last } = file.summary;
     const placed = {
       file,
@@ -109,15 +109,15 @@ export class Edit {
       lt: keyAfter(concatBytes(prefix, last)),
       share: 1,
     };
-    return new Run(this.#nextId(), [extent]);
+    return new SortedRun(this.#nextId(), [extent]);
   }
 
   /** Returns the runs of the region `from` as they appear in another. See `KvBulkWrite`. */
-  linked(from: Uint8Array, to: Uint8Array, header: Uint8Array = emptyBytes): Run[] {
+  linked(from: Uint8Array, to: Uint8Array, header: Uint8Array = emptyBytes): SortedRun[] {
     const source = this.manifest.regionOf(from, from.length);
     if (source === undefined) return [];
     assert(
-      source.layers.every((layer) => layer instanceof Run || layer.keys === 0),
+      source.layers.every((layer) => layer instanceof SortedRun || layer.keys === 0),
       'only ingested entries are linked',
     );
     const placement = { prefix: Uint8Array.from(to), header: Uint8Array.from(header) };
@@ -128,7 +128,7 @@ export class Edit {
       lt: concatBytes(to, lt.subarray(from.length)),
       share,
     });
-    return runsOf(source).map(({ extents }) => new Run(this.#nextId(), extents.map(moved)));
+    return runsOf(source).map(({ extents }) => new SortedRun(this.#nextId(), extents.map(moved)));
   }
 
   /**
@@ -137,8 +137,8 @@ export class Edit {
    */
   async addRuns(
     prefix: Uint8Array,
-    runs: readonly Run[],
-    mayGrow?: (run: Run) => boolean,
+    runs: readonly SortedRun[],
+    mayGrow?: (run: SortedRun) => boolean,
   ): Promise<void> {
     const layers = [
       ...(this.manifest.regionOf(prefix, prefix.length)?.layers ??
@@ -151,11 +151,11 @@ export class Edit {
     for (const run of runs.toReversed()) {
       const [next] = layers;
       if (
-        next instanceof Run &&
+        next instanceof SortedRun &&
         mayGrow?.(next) === true &&
         compareBytes(next.extents.at(-1)!.lt, run.extents[0]!.gte) <= 0
       )
-        layers[0] = new Run(next.id, [...next.extents, ...run.extents]);
+        layers[0] = new SortedRun(next.id, [...next.extents, ...run.extents]);
       else layers.unshift(run);
     }
     this.setLayers(prefix, [top, ...layers]);
@@ -178,7 +178,7 @@ export class Edit {
     for (const extent of gone) this.#store(extent, undefined);
   }
 
-  #store(extent: Extent, run: Run | undefined): void {
+  #store(extent: Extent, run: SortedRun | undefined): void {
     const { file } = extent.placed;
     this.references.set(file, (this.references.get(file) ?? 0) + (run === undefined ? -1 : 1));
     this.writes.push(extentWrite(extent, run));
@@ -193,8 +193,10 @@ export class Edit {
   }
 }
 
-function runsOnlyIn(layers: readonly Layer[] = [], others: readonly Layer[] = []): Run[] {
-  return layers.filter((layer) => layer instanceof Run).filter((run) => !others.includes(run));
+function runsOnlyIn(layers: readonly Layer[] = [], others: readonly Layer[] = []): SortedRun[] {
+  return layers
+    .filter((layer) => layer instanceof SortedRun)
+    .filter((run) => !others.includes(run));
 }
 
 /** Decides without reading from disk. */

@@ -8,7 +8,7 @@ import { RunWriter } from '../runs/run-format.ts';
 import type { Edit } from './edit.ts';
 import { deltaSpan, keyOfInner, spanOf, type Span } from './inner-keys.ts';
 import type { LayerStore, View } from './layer-store.ts';
-import { Delta, prefixHash, Run, runsOf, type Layer, type Region } from './manifest.ts';
+import { Delta, prefixHash, SortedRun, runsOf, type Layer, type Region } from './manifest.ts';
 import { chooseAbove, chooseInputs, isSealDue, runsMax } from './merge-policy.ts';
 import { sourcesOf } from './read.ts';
 import type { RunFile } from './run-files.ts';
@@ -274,7 +274,10 @@ export class Maintenance {
       this.#jobs.push({
         prefix,
         inputs: new Set(inputs.map(({ id }) => id)),
-        bytes: inputs.reduce((sum, layer) => sum + (layer instanceof Run ? layer.bytes : 0), 0),
+        bytes: inputs.reduce(
+          (sum, layer) => sum + (layer instanceof SortedRun ? layer.bytes : 0),
+          0,
+        ),
         output: undefined,
         from: prefix,
         deleted: [],
@@ -421,13 +424,13 @@ function replaceInputs(edit: Edit, job: Job, span: Span, file: RunFile | undefin
   if (depth < 0) return;
   const layers = region.layers.flatMap((layer): Layer[] => {
     if (!inputs.has(layer.id)) return [layer];
-    if (layer instanceof Run) return [edit.without(layer, span)];
+    if (layer instanceof SortedRun) return [edit.without(layer, span)];
     edit.clearDelta(layer, { gte: prefix, lt: span.lt });
     return equalBytes(span.lt, region.lt) ? [] : [layer];
   });
   const above = layers[depth - 1];
-  if (above instanceof Run && above.id === job.output)
-    layers[depth - 1] = new Run(above.id, [...above.extents, ...(added?.extents ?? [])]);
+  if (above instanceof SortedRun && above.id === job.output)
+    layers[depth - 1] = new SortedRun(above.id, [...above.extents, ...(added?.extents ?? [])]);
   else if (added !== undefined) {
     layers.splice(depth, 0, added);
     job.output = added.id;

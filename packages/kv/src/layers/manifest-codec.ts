@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter, compareBytes, concatBytes, utf8Encode } from '@
 import type { KvEngine, KvEntry, KvOperation } from '../engine.ts';
 import { readSummary, writeSummary } from '../runs/run-format.ts';
 import { deltaSpan, extentsPrefix, regionsPrefix, spanOf, type Span } from './inner-keys.ts';
-import { Delta, Manifest, Run, type Extent, type Layer, type Region } from './manifest.ts';
+import { Delta, Manifest, SortedRun, type Extent, type Layer, type Region } from './manifest.ts';
 import { RunFile, type RunFiles } from './run-files.ts';
 
 /** Stores the layers of a region, or removes them. */
@@ -10,14 +10,14 @@ export function regionWrite(prefix: Uint8Array, layers: readonly Layer[] | undef
   const key = concatBytes(regionsPrefix, prefix);
   if (layers === undefined) return { type: 'delete', key };
   const out = new ByteWriter(64);
-  for (const layer of layers) out.varint(2 * layer.id + (layer instanceof Run ? 1 : 0));
+  for (const layer of layers) out.varint(2 * layer.id + (layer instanceof SortedRun ? 1 : 0));
   return { type: 'put', key, value: out.subarray() };
 }
 
 /** Stores an extent of a run, or removes it. */
 export function extentWrite(
   { id, gte, lt, share, placed }: Extent,
-  run: Run | undefined,
+  run: SortedRun | undefined,
 ): KvOperation {
   const key = concatBytes(extentsPrefix, utf8Encode(String(id)));
   if (run === undefined) return { type: 'delete', key };
@@ -77,7 +77,7 @@ export async function readManifest(
       if (code % 2 === 0) layers.push(new Delta(id, await isEmpty(engine, deltaSpan(id, span))));
       else
         layers.push(
-          new Run(
+          new SortedRun(
             id,
             byRun.get(id)!.sort((a, b) => compareBytes(a.gte, b.gte)),
           ),

@@ -44,7 +44,7 @@ export interface Extent extends Span {
 }
 
 /** An immutable layer in files. Its sizes are estimates. */
-export class Run {
+export class SortedRun {
   readonly id: number;
   /** Sorted and disjoint. */
   readonly extents: readonly Extent[];
@@ -69,7 +69,7 @@ export class Run {
   }
 }
 
-export type Layer = Delta | Run;
+export type Layer = Delta | SortedRun;
 
 /** A region that has layers. `gte` is its prefix. */
 export interface Region extends Span {
@@ -77,8 +77,8 @@ export interface Region extends Span {
   readonly layers: readonly [Delta, ...Layer[]];
 }
 
-export function runsOf({ layers }: Region): Run[] {
-  return layers.filter((layer) => layer instanceof Run);
+export function runsOf({ layers }: Region): SortedRun[] {
+  return layers.filter((layer) => layer instanceof SortedRun);
 }
 
 function firstEndingAbove(spans: readonly Span[], key: Uint8Array): number {

@@ -1,11 +1,11 @@
-import { Delta, runsOf, type Layer, type Region, type Run } from './manifest.ts';
+import { Delta, runsOf, type Layer, type Region, type SortedRun } from './manifest.ts';
 
 /** Loads slow down while their region has more runs. */
 export const runsMax = 12;
 const mergedMin = 4;
 const mergedMax = 16;
 
-function sum(runs: readonly Run[], of: 'bytes' | 'entries' | 'tombstones'): number {
+function sum(runs: readonly SortedRun[], of: 'bytes' | 'entries' | 'tombstones'): number {
   return runs.reduce((total, run) => total + run[of], 0);
 }
 
@@ -36,14 +36,14 @@ export function chooseInputs(region: Region): readonly Layer[] {
 export function chooseAbove(layers: readonly Layer[], bytes: number): readonly Layer[] {
   const sealed = layers.findLast((layer) => layer instanceof Delta);
   return sealed === undefined
-    ? balancedIn(layers as readonly Run[], bytes / 4)
+    ? balancedIn(layers as readonly SortedRun[], bytes / 4)
     : bytes > 0
       ? [sealed]
       : [];
 }
 
 /** A merge at least doubles the run of every entry, which bounds how often it is rewritten. */
-function balancedIn(runs: readonly Run[], bytesMax: number): readonly Run[] {
+function balancedIn(runs: readonly SortedRun[], bytesMax: number): readonly SortedRun[] {
   for (let length = Math.min(mergedMax, runs.length); length >= mergedMin; length--)
     for (const group of groupsOf(runs, length)) {
       const total = sum(group, 'bytes');
@@ -53,11 +53,11 @@ function balancedIn(runs: readonly Run[], bytesMax: number): readonly Run[] {
   return [];
 }
 
-function groupsOf(runs: readonly Run[], length: number): Run[][] {
+function groupsOf(runs: readonly SortedRun[], length: number): SortedRun[][] {
   return runs.slice(length - 1).map((_, first) => runs.slice(first, first + length));
 }
 
-function isMostlyDeleted({ extents, bytes }: Run): boolean {
+function isMostlyDeleted({ extents, bytes }: SortedRun): boolean {
   let stored = 0;
   for (const { summary } of new Set(extents.map(({ placed }) => placed.file)))
     stored += summary.summaryAt;

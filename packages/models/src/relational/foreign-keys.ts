@@ -405,7 +405,7 @@ async function releaseTarget(
     const own = new Map(columnsAt(key, 'to').map((name, i) => [name, values[i]!]));
     if (declared !== 'restrict' && (await targetExists(transaction, key, own))) return;
     if (declared === undefined && tryDefer(transaction, key, 'to', before)) return;
-    transaction.noteObstacle(from, referring[0]!);
+    transaction.noteConflictingRow(from, referring[0]!);
     if (spec.name !== undefined) throw namedViolation(key, 'to', before.document());
     throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
   }
@@ -418,7 +418,7 @@ async function releaseTarget(
     await (isRemoval
       ? transaction.remove(from, uuid, options)
       : transaction.update(from, uuid, patch, options));
-    await transaction.spill(from);
+    await transaction.makeRoom(from);
   }
 }
 
@@ -460,7 +460,7 @@ export async function removeMatching(
   )) {
     if ((await transaction.get(collection, uuid)) !== undefined)
       await transaction.remove(collection, uuid, { isCascaded: true });
-    await transaction.spill(collection);
+    await transaction.makeRoom(collection);
   }
 }
 

@@ -309,7 +309,7 @@ export interface EnumerateNode extends NodeBase {
   readonly type: 'enumerate';
   readonly variable: string;
   readonly list: Expression;
-  /** Set if `list` can give the number of a spool instead of an array. See `Run.spools`. */
+  /** Set if `list` can give the number of a spool instead of an array. See `Execution.spools`. */
   readonly isSpooled?: boolean | undefined;
 }
 

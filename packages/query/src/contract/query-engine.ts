@@ -261,7 +261,7 @@ export interface SqlSource {
   readonly context: SqlContext;
   /** The statement is not restarted with another plan once this count has changed. */
   readonly session?: { readonly volatileCalls: number };
-  /** Whether the query evaluates a policy for another one. Its figures count hidden rows, so they are not reported. */
+  /** Whether the query evaluates a policy for another one. Its statistics count hidden rows, so they are not reported. */
   readonly isPolicy?: true;
 }
 

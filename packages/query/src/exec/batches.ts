@@ -1,6 +1,6 @@
 import { thresholds, type Value } from '@themisdb/base';
 import { Columns, Numbers } from '@themisdb/columnar';
-import type { AnyBatch, AnyBatches, Batch, Batches, Row, Run } from './operator.ts';
+import type { AnyBatch, AnyBatches, Batch, Batches, Row, Execution } from './operator.ts';
 import { estimateBatchBytes, type HeldMemory } from './memory.ts';
 
 export function asColumns(batch: AnyBatch): Columns {
@@ -8,14 +8,14 @@ export function asColumns(batch: AnyBatch): Columns {
 }
 
 /** Yields a batch as rows, in parts of the usual size and of about 1 MiB at most. */
-export function* rowsOf(batch: AnyBatch, run: Run): Generator<Batch, void> {
+export function* rowsOf(batch: AnyBatch, run: Execution): Generator<Batch, void> {
   if (!(batch instanceof Columns)) return yield batch;
   const step = Math.min(run.batchRows, Math.ceil(2 ** 20 / (1 + batch.rowBytes)));
   for (let start = 0; start < batch.length; start += step)
     yield batch.rows(start, Math.min(batch.length, start + step));
 }
 
-export async function* asRows(input: AnyBatches, run: Run): Batches {
+export async function* asRows(input: AnyBatches, run: Execution): Batches {
   for await (const batch of input) {
     if (!(batch instanceof Columns)) yield batch;
     else
@@ -53,7 +53,7 @@ export class LikeInput {
     this.#hasColumns ||= input instanceof Columns;
   }
 
-  emit(output: Columns, run: Run): Iterable<AnyBatch> {
+  emit(output: Columns, run: Execution): Iterable<AnyBatch> {
     return this.#hasColumns && output.length > 1 ? [output] : rowsOf(output, run);
   }
 }

@@ -1,6 +1,14 @@
 import { andThen, thenReturn, type Awaitable, type Value } from '@themisdb/base';
 
-import type { AnyBatches, AnyOperator, Batches, Origin, Row, Run, Operator } from './operator.ts';
+import type {
+  AnyBatches,
+  AnyOperator,
+  Batches,
+  Origin,
+  Row,
+  Execution,
+  Operator,
+} from './operator.ts';
 import { asRows } from './batches.ts';
 
 /** The operators of one (sub)query, and the register its RETURN fills. */
@@ -11,12 +19,12 @@ export interface Chain {
 }
 
 /** Runs a chain of operators on one input row, and takes ownership of that row. */
-export function openChain(chain: Chain, row: Row, run: Run): Batches {
+export function openChain(chain: Chain, row: Row, run: Execution): Batches {
   return openChainOn(chain, [row], run, { row });
 }
 
 /** Runs a chain of operators on a batch of input rows, and takes ownership of them. */
-export function openChainOn(chain: Chain, rows: Row[], run: Run, origin: Origin): Batches {
+export function openChainOn(chain: Chain, rows: Row[], run: Execution, origin: Origin): Batches {
   return openChainOver(chain, streamOf(rows), run, origin);
 }
 
@@ -28,14 +36,19 @@ export function streamOf(rows: Row[]): Batches {
 export function openOperator(
   operator: AnyOperator,
   rows: Row[],
-  run: Run,
+  run: Execution,
   origin: Origin,
 ): AnyBatches {
   return operator.open(streamOf(rows), run, origin);
 }
 
 /** Runs a chain of operators on a stream. */
-export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Origin): Batches {
+export function openChainOver(
+  chain: Chain,
+  input: Batches,
+  run: Execution,
+  origin: Origin,
+): Batches {
   const stream = openColumns(chain, input, run, origin, false);
   return chain.operators.reduce(emitsColumns, false) ? asRows(stream, run) : (stream as Batches);
 }
@@ -44,7 +57,7 @@ export function openChainOver(chain: Chain, input: Batches, run: Run, origin: Or
 export function openColumns(
   chain: Chain,
   input: AnyBatches,
-  run: Run,
+  run: Execution,
   origin: Origin,
   hasColumns: boolean,
 ): AnyBatches {
@@ -70,14 +83,18 @@ function emitsColumns(receivesThem: boolean, operator: AnyOperator): boolean {
 }
 
 /** Whether a chain turns one row into at most one, so that `singleResult` can run it. */
-export function isSingleRow(chain: Chain, run: Pick<Run, 'profiler'>): boolean {
+export function isSingleRow(chain: Chain, run: Pick<Execution, 'profiler'>): boolean {
   return run.profiler === undefined && chain.operators.every(mapsRow);
 }
 
 const mapsRow = ({ mapRow }: AnyOperator): boolean => mapRow !== undefined;
 
 /** Streams the result values of a chain. */
-export function openResults(chain: Chain, row: Row, run: Run): AsyncIterableIterator<Value[]> {
+export function openResults(
+  chain: Chain,
+  row: Row,
+  run: Execution,
+): AsyncIterableIterator<Value[]> {
   if (!isSingleRow(chain, run)) return streamResults(chain, row, run);
   return new SingleBatch(async () => {
     const value = await singleResult(row, chain, run);
@@ -85,7 +102,11 @@ export function openResults(chain: Chain, row: Row, run: Run): AsyncIterableIter
   });
 }
 
-async function* streamResults(chain: Chain, row: Row, run: Run): AsyncGenerator<Value[], void> {
+async function* streamResults(
+  chain: Chain,
+  row: Row,
+  run: Execution,
+): AsyncGenerator<Value[], void> {
   const { result } = chain;
   for await (const batch of openChain(chain, row, run))
     if (result !== undefined) yield batch.map((inner) => inner[result]!);
@@ -95,7 +116,7 @@ async function* streamResults(chain: Chain, row: Row, run: Run): AsyncGenerator<
 export function singleResult(
   first: Row | undefined,
   chain: Chain,
-  run: Run,
+  run: Execution,
   from = 0,
 ): Awaitable<Value[]> {
   const { operators, result } = chain;
@@ -137,7 +158,7 @@ class SingleBatch<Item> implements AsyncIterableIterator<Item[]> {
 /** Splits items into batches of the run's batch size. */
 export function* rebatch<T>(
   items: readonly T[],
-  run: Pick<Run, 'batchRows'>,
+  run: Pick<Execution, 'batchRows'>,
 ): Generator<T[], void> {
   for (let i = 0; i < items.length; i += run.batchRows) yield items.slice(i, i + run.batchRows);
 }

@@ -10,7 +10,7 @@ import {
 import { openColumns, openResults, rebatch, streamOf, type Chain } from './chain.ts';
 import { mapRows } from './map-rows.ts';
 import { HeldMemory } from './memory.ts';
-import type { AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
+import type { AnyBatches, ColumnOperator, Row, Execution } from './operator.ts';
 import type { Reader, Source } from './scans/scan.ts';
 import { asColumns, asRows, LikeInput, rowsOf } from './batches.ts';
 
@@ -85,7 +85,7 @@ export function recursiveSource(recursion: Recursion): Source<Value> {
 async function* rounds(
   { nodeId, initial, step, working, register, key }: Recursion,
   outer: Row,
-  run: Run,
+  run: Execution,
 ): AsyncGenerator<Value[], void> {
   const held = new HeldMemory(run.memory);
   const seen = new KeySet();
@@ -142,7 +142,7 @@ async function* functionRows(
   input: AnyBatches,
   register: number,
   calls: readonly SetCall[],
-  run: Run,
+  run: Execution,
 ): AnyBatches {
   const { memory, pausable } = run;
   const form = new LikeInput();

@@ -4,7 +4,7 @@ import { themisError } from '@themisdb/protocol';
 import { integersBetween, type Evaluate, type EvaluationContext } from '@themisdb/expression';
 import { rowsOf } from './batches.ts';
 import { HeldMemory } from './memory.ts';
-import type { AnyBatches, Batch, ColumnOperator, Row, Run } from './operator.ts';
+import type { AnyBatches, Batch, ColumnOperator, Row, Execution } from './operator.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
 /**
@@ -61,7 +61,7 @@ async function* enumerateRows(
   input: AnyBatches,
   register: number,
   items: (row: Row, context: EvaluationContext) => Items,
-  run: Run,
+  run: Execution,
   column?: Calculation,
 ): AnyBatches {
   const held = new HeldMemory(run.memory);

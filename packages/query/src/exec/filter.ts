@@ -1,7 +1,7 @@
 import { andThen, type Value } from '@themisdb/base';
 import { Columns, type Vector } from '@themisdb/columnar';
 import { type EvaluationContext, truthy } from '@themisdb/expression';
-import type { AnyBatch, AnyBatches, ColumnOperator, Row, Run } from './operator.ts';
+import type { AnyBatch, AnyBatches, ColumnOperator, Row, Execution } from './operator.ts';
 import { positionsWhere } from './vectors/apply-closure.ts';
 import { rowsOf } from './batches.ts';
 import type { Calculation } from './vectors/calculation.ts';
@@ -34,14 +34,18 @@ export function makeFilter(nodeId: number, conditions: Conditions): ColumnOperat
   };
 }
 
-function keptIf(passes: Value, row: Row, run: Run): Row | undefined {
+function keptIf(passes: Value, row: Row, run: Execution): Row | undefined {
   if (passes === true) return row;
   run.counters.filtered++;
   return undefined;
 }
 
 /** Yields the rows of a batch that pass. */
-export async function* filterBatch(given: AnyBatch, conditions: Conditions, run: Run): AnyBatches {
+export async function* filterBatch(
+  given: AnyBatch,
+  conditions: Conditions,
+  run: Execution,
+): AnyBatches {
   let batch = given;
   let done = 0;
   for (; batch instanceof Columns && done < conditions.length; done++) {

@@ -6,7 +6,7 @@ import { asColumns, asRows } from './batches.ts';
 import { openColumns, streamOf } from './chain.ts';
 import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';
 import type { Layout, ProjectedAttribute } from './layout.ts';
-import type { AnyBatches, Batches, ColumnOperator, Origin, Row, Run } from './operator.ts';
+import type { AnyBatches, Batches, ColumnOperator, Origin, Row, Execution } from './operator.ts';
 
 export interface GatherDeps extends Pick<
   Fragment,
@@ -65,7 +65,7 @@ async function* gatherRows(
   input: Batches,
   nodeId: number,
   deps: GatherDeps,
-  run: Run,
+  run: Execution,
   { wantedKeys }: Origin,
 ): AnyBatches {
   const { collection, reads, registers } = deps;
@@ -89,7 +89,7 @@ async function* gatherRows(
     }
 }
 
-async function* runLocally(outer: Row, deps: GatherDeps, run: Run): Outputs {
+async function* runLocally(outer: Row, deps: GatherDeps, run: Execution): Outputs {
   const { chain, firstRow, outputs } = deps.lowerLocally();
   const row = firstRow(deps.inputs.map(({ read }) => read(outer)));
   for await (const batch of openColumns(chain, streamOf([row]), run, { row }, false))
@@ -100,7 +100,7 @@ async function* fromNodes(
   nodes: readonly NodeRows[],
   nodeId: number,
   { isInScanOrder }: GatherDeps,
-  run: Run,
+  run: Execution,
 ): Outputs {
   const readers = nodes.map((node) => new NodeReader(node));
   try {
@@ -118,7 +118,7 @@ async function* fromNodes(
   }
 }
 
-function fragmentFor(outer: Row, deps: GatherDeps, run: Run, wantedKeys: Value): Value {
+function fragmentFor(outer: Row, deps: GatherDeps, run: Execution, wantedKeys: Value): Value {
   const { body, position, variables, projections } = deps;
   const inputs = deps.inputs.map(({ name, read }) => [name, read(outer)]);
   const { namespace, user, nowMs } = run.context;
@@ -145,14 +145,14 @@ function fragmentFor(outer: Row, deps: GatherDeps, run: Run, wantedKeys: Value):
 }
 
 /** The nodes report the same warnings, so duplicates are removed. */
-function warn(readers: readonly NodeReader[], { context }: Run): void {
+function warn(readers: readonly NodeReader[], { context }: Execution): void {
   const warnings = readers.flatMap(({ summary }) => summary?.warnings ?? []);
   for (const [message, code] of new Map(warnings.map((each) => [each.message, each.code])))
     context.warn(code, message);
 }
 
 /** Adds the nodes' statistics to the query's. */
-function note(readers: readonly NodeReader[], nodeId: number, run: Run): void {
+function note(readers: readonly NodeReader[], nodeId: number, run: Execution): void {
   const { counters, profiler } = run;
   // A node sends no summary if its shards have never stored an entity of the collection.
   const summaries = readers.flatMap(({ summary }) => summary ?? []);

@@ -4,7 +4,7 @@ import type { CodeCaller } from '@themisdb/storage';
 import type { PlanNode } from '@themisdb/planner';
 import { type Evaluate, valueBytes } from '@themisdb/expression';
 import { HeldMemory } from './memory.ts';
-import type { AnyBatches, ColumnOperator, Operator, Row, Run } from './operator.ts';
+import type { AnyBatches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 import { rowsOf } from './batches.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
@@ -32,7 +32,7 @@ async function* computeRows(
   input: AnyBatches,
   register: number,
   calculation: Calculation,
-  run: Run,
+  run: Execution,
 ): AnyBatches {
   // The computed values stay charged until the next operator has consumed their batch. An operator that keeps them
   // longer must charge for them itself.
@@ -63,7 +63,7 @@ async function computeSome(
   register: number,
   value: Evaluate,
   held: HeldMemory,
-  run: Run,
+  run: Execution,
 ): Promise<number> {
   const { pausable } = run;
   for (let i = 0; i < rows.length; i++) {
@@ -112,7 +112,7 @@ export function makeAwaitingLet(
 }
 
 /** The query as stored code sees it. */
-export function codeCallerOf(run: Run): CodeCaller {
+export function codeCallerOf(run: Execution): CodeCaller {
   return {
     session: run.pausable.session,
     check: () => void run.checkpoint(),

@@ -1,7 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import { isNumber, type Value } from '@themisdb/base';
 import type { Evaluate } from '@themisdb/expression';
-import type { AnyBatches, ColumnOperator, Origin, Run } from './operator.ts';
+import type { AnyBatches, ColumnOperator, Origin, Execution } from './operator.ts';
 
 export interface LimitDeps {
   readonly offset: Evaluate | undefined;
@@ -25,7 +25,7 @@ export function makeLimit(nodeId: number, deps: LimitDeps): ColumnOperator {
 async function* limitRows(
   input: AnyBatches,
   deps: LimitDeps,
-  run: Run,
+  run: Execution,
   origin: Origin,
 ): AnyBatches {
   const offset = deps.offset === undefined ? 0 : await limitValue(deps.offset, origin, run);
@@ -45,7 +45,11 @@ async function* limitRows(
   if (deps.fullCount) run.counters.fullCount = position;
 }
 
-export async function limitValue(value: Evaluate, { row }: Origin, run: Run): Promise<number> {
+export async function limitValue(
+  value: Evaluate,
+  { row }: Origin,
+  run: Execution,
+): Promise<number> {
   return asLimit(await run.evaluate((context) => value(row, context)));
 }
 

@@ -1,10 +1,10 @@
 import type { EvaluationContext } from '@themisdb/expression';
-import type { Run } from './operator.ts';
+import type { Execution } from './operator.ts';
 
-/** Maps items in time slices. `compute` may be called again for the same item (see `Run.advance`). */
+/** Maps items in time slices. `compute` may be called again for the same item (see `Execution.advance`). */
 export async function mapRows<T, R>(
   items: readonly T[],
-  run: Run,
+  run: Execution,
   compute: (item: T, context: EvaluationContext, index: number) => R,
 ): Promise<R[]> {
   const { pausable } = run;

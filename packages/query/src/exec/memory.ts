@@ -14,7 +14,7 @@ export class Meter implements MemoryMeter {
   readonly #spillThreshold: number | undefined;
   #held = 0;
   /**
-   * The bytes that expressions have allocated since the last call of `Run.checkpoint`. The count is
+   * The bytes that expressions have allocated since the last call of `Execution.checkpoint`. The count is
    * reset at each call. By then, each value is either garbage or kept by an operator, which charges for
    * it separately.
    */

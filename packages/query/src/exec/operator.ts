@@ -31,14 +31,14 @@ import type { GraphReads, ShardWork } from '../contract/query-engine.ts';
 export interface Operator {
   /** The id of the plan node this operator runs, for statistics. */
   readonly nodeId: number;
-  open(input: Batches, run: Run, origin: Origin): Batches;
+  open(input: Batches, run: Execution, origin: Origin): Batches;
   /**
    * Present if the operator emits at most one row for each input row. Processes a single row without the cost of
    * streams, which dominates a lookup by key.
    */
-  readonly mapRow?: ((row: Row, run: Run) => Awaitable<Row | undefined>) | undefined;
+  readonly mapRow?: ((row: Row, run: Execution) => Awaitable<Row | undefined>) | undefined;
   /** Present for joins. Whether the inner side has spilled, so that few large streams are cheaper than many small ones. */
-  readonly isOnDisk?: (run: Run) => boolean;
+  readonly isOnDisk?: (run: Execution) => boolean;
 }
 
 /**
@@ -55,7 +55,7 @@ export interface Origin {
 export interface ColumnOperator extends Omit<Operator, 'open'> {
   /** Whether it can emit columns in any case, only if it receives them, or never. */
   readonly columns: 'makes' | 'passes' | 'takes';
-  open(input: AnyBatches, run: Run, origin: Origin): AnyBatches;
+  open(input: AnyBatches, run: Execution, origin: Origin): AnyBatches;
 }
 
 export type AnyOperator = Operator | ColumnOperator;
@@ -65,7 +65,7 @@ export type Batch = Row[];
 export type Batches = AsyncIterableIterator<Batch>;
 
 /** One execution of a query, as seen by its operators. */
-export interface Run {
+export interface Execution {
   readonly transaction: Transaction;
   /**
    * The context in which expressions are evaluated. It provides warnings, random numbers and the query's
@@ -183,7 +183,7 @@ export interface MemoryMeter {
   release(bytes: number): void;
   /**
    * Returns the bytes that expressions have allocated since the last call of this method or of
-   * `Run.checkpoint`. An operator that keeps the computed values must charge that amount, and release it
+   * `Execution.checkpoint`. An operator that keeps the computed values must charge that amount, and release it
    * later.
    */
   takeTransient(): number;

@@ -1,7 +1,7 @@
 import { Columns } from '@themisdb/columnar';
 import { LikeInput, numbered } from './batches.ts';
 import { HeldMemory } from './memory.ts';
-import { type ColumnOperator, type Run } from './operator.ts';
+import { type ColumnOperator, type Execution } from './operator.ts';
 import { DistinctRows } from './spill/distinct-rows.ts';
 import { inOrderOf } from './spill/sorter.ts';
 import { evaluated, type Calculation } from './vectors/calculation.ts';
@@ -31,7 +31,7 @@ export function makeDistinct(nodeId: number, register: number, value: Calculatio
 async function* firstOccurrences(
   input: AsyncIterable<Columns>,
   register: number,
-  run: Run,
+  run: Execution,
   nodeId: number,
 ): AsyncIterable<Columns> {
   const distinct = new DistinctRows([register], run, nodeId);

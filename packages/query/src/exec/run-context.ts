@@ -2,7 +2,7 @@ import type { Env } from '@themisdb/base';
 import type { EvaluationContext, ReplayLog } from '@themisdb/expression';
 
 /** The services that a context delegates to its execution. */
-export interface RunServices extends Pick<
+export interface ExecutionServices extends Pick<
   EvaluationContext,
   'warn' | 'nextTimeSlice' | 'listIndexes' | 'invariants'
 > {
@@ -25,14 +25,14 @@ export class RunContext implements EvaluationContext {
   readonly session: EvaluationContext['session'];
   readonly canPause: boolean;
   replayLog: ReplayLog | undefined = undefined;
-  /** Set when a row loop must call `Run.advance` before it continues. */
+  /** Set when a row loop must call `Execution.advance` before it continues. */
   mustPause = false;
-  readonly #services: RunServices;
+  readonly #services: ExecutionServices;
   #unitsLeft = sliceUnits;
   #uncharged = 0;
 
   constructor(
-    services: RunServices,
+    services: ExecutionServices,
     caller: Pick<EvaluationContext, 'namespace' | 'user' | 'session'>,
     nowMs: number,
     canPause: boolean,

@@ -11,9 +11,9 @@ import {
   pipelineOf,
 } from './fragment.ts';
 import { lowerFragment } from './lower.ts';
-import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Run } from './operator.ts';
+import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Execution } from './operator.ts';
 import { Profiler } from './profile.ts';
-import { Execution, type ExecutionSettings } from './run.ts';
+import { QueryExecution, type ExecutionSettings } from './run.ts';
 import { BloomFilter } from './vectors/bloom-filter.ts';
 
 export interface FragmentServices extends Pick<
@@ -53,7 +53,7 @@ export async function* runFragment(
     (inner) => ({
       nodeId: inner.nodeId,
       columns: 'makes',
-      async *open(_input: AnyBatches, run: Run, origin: Origin) {
+      async *open(_input: AnyBatches, run: Execution, origin: Origin) {
         for (const part of parts)
           yield* openOperator(
             inner,
@@ -74,7 +74,7 @@ export async function* runFragment(
     failOnWarning: false,
     maxWarningCount: warningsMax,
   };
-  const execution = new Execution(settings, {
+  const execution = new QueryExecution(settings, {
     transaction,
     namespace: fragment.namespace,
     user: fragment.user,
@@ -152,7 +152,7 @@ async function* outputsOf(
   input: AnyBatches,
   { keys, outputs }: FragmentProgram,
   { wantedKeys }: Fragment,
-  run: Run,
+  run: Execution,
 ): AsyncIterableIterator<Columns> {
   const filter = wantedKeys === null ? undefined : BloomFilter.from(wantedKeys);
   for await (const batch of input) {
@@ -220,7 +220,7 @@ function onEachPart(
 }
 
 /** Returns the same execution, with the same budget and counters, that reads through another transaction. */
-function readingFrom(run: Run, transaction: Transaction): Run {
+function readingFrom(run: Execution, transaction: Transaction): Execution {
   return new Proxy(run, {
     get(target, name) {
       const member: unknown = name === 'transaction' ? transaction : Reflect.get(target, name);

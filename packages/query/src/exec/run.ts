@@ -23,9 +23,9 @@ import {
 import type { QueryWarning } from '@themisdb/planner';
 import type { QueryIdentity } from '../contract/query-engine.ts';
 import { Meter } from './memory.ts';
-import type { Counters, Run, ValueSpools } from './operator.ts';
+import type { Counters, Execution, ValueSpools } from './operator.ts';
 import type { Profiler } from './profile.ts';
-import { RunContext, type RunServices } from './run-context.ts';
+import { RunContext, type ExecutionServices } from './run-context.ts';
 import type { QueryScheduler } from './query-scheduler.ts';
 import type { QueryFiles, SpillFolder, TemporaryFile } from './spill/spill-folder.ts';
 import { RunSpools, type Spool } from './spill/spool.ts';
@@ -75,7 +75,7 @@ const sliceMs = 5;
 const sleepMsMax = 50;
 
 /** One attempt at running a query. */
-export class Execution implements Run, RunServices, HeapConsumer {
+export class QueryExecution implements Execution, ExecutionServices, HeapConsumer {
   ringRanges: readonly TokenRange[] | undefined;
   transaction: Transaction;
   readonly isRowByRow: boolean;
@@ -103,8 +103,8 @@ export class Execution implements Run, RunServices, HeapConsumer {
   #sliceStartMs: number;
   #sliceEndMs: number;
   #work: LongWork | undefined;
-  #listIndexes: RunServices['listIndexes'] | undefined;
-  #invariants: RunServices['invariants'] | undefined;
+  #listIndexes: ExecutionServices['listIndexes'] | undefined;
+  #invariants: ExecutionServices['invariants'] | undefined;
   #context: EvaluationContext | undefined;
 
   #failure: Error | undefined;
@@ -134,13 +134,13 @@ export class Execution implements Run, RunServices, HeapConsumer {
     this.pausable = new RunContext(this, options, options.nowMs ?? env.clock.nowMs(), true);
   }
 
-  get listIndexes(): RunServices['listIndexes'] {
+  get listIndexes(): ExecutionServices['listIndexes'] {
     return (this.#listIndexes ??= new QueryLocalCache<readonly Value[], KeyTable<number>>(
       this.memory,
     ));
   }
 
-  get invariants(): RunServices['invariants'] {
+  get invariants(): ExecutionServices['invariants'] {
     return (this.#invariants ??= new QueryLocalCache<object, InvariantValue>(this.memory));
   }
 
@@ -286,7 +286,7 @@ export class Execution implements Run, RunServices, HeapConsumer {
     this.progress = progress;
   }
 
-  allowance(): ReturnType<Run['allowance']> {
+  allowance(): ReturnType<Execution['allowance']> {
     const { name, memoryLimit, deadlineMs, env } = this.#settings;
     const runtimeMs = Math.max(1, deadlineMs - env.clock.monotonicMs());
     return { text: name.text, runtimeMs, memoryBytes: memoryLimit };

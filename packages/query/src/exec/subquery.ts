@@ -4,7 +4,7 @@ import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
 import { HeldMemory } from './memory.ts';
-import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Run } from './operator.ts';
+import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 
 export interface SubqueryDeps {
   readonly nodeId: number;
@@ -42,13 +42,13 @@ export function makeSubquery(deps: SubqueryDeps): Operator | ColumnOperator {
     ? {
         nodeId,
         columns: 'passes',
-        open: (input: AnyBatches, run: Run) => withConstant(input, deps, run),
+        open: (input: AnyBatches, run: Execution) => withConstant(input, deps, run),
       }
-    : { nodeId, open: (input: Batches, run: Run) => subqueryRows(input, deps, run) };
+    : { nodeId, open: (input: Batches, run: Execution) => subqueryRows(input, deps, run) };
 }
 
 /** The result goes into the row beneath the vectors, so that it is neither copied nor spilled with them. */
-async function* withConstant(input: AnyBatches, deps: SubqueryDeps, run: Run): AnyBatches {
+async function* withConstant(input: AnyBatches, deps: SubqueryDeps, run: Execution): AnyBatches {
   let [given, extended]: (readonly Value[] | undefined)[] = [];
   for await (const batch of input) {
     if (batch.length === 0) continue;
@@ -70,7 +70,7 @@ async function* withConstant(input: AnyBatches, deps: SubqueryDeps, run: Run): A
   }
 }
 
-function resultOnce(deps: SubqueryDeps, row: Row, run: Run): Promise<Value> {
+function resultOnce(deps: SubqueryDeps, row: Row, run: Execution): Promise<Value> {
   return run.shared<Promise<Value>>(deps.nodeId, () =>
     deps.isSpooled === true
       ? spoolValues(deps, row.slice(), run)
@@ -83,7 +83,7 @@ function resultOnce(deps: SubqueryDeps, row: Row, run: Run): Promise<Value> {
   );
 }
 
-async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batches {
+async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution): Batches {
   const { register, when, chain } = deps;
   for await (const batch of input) {
     const held = new HeldMemory(run.memory);
@@ -119,7 +119,7 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Run): Batc
 async function runForGroups(
   groups: readonly Row[][],
   deps: SubqueryDeps,
-  run: Run,
+  run: Execution,
   held: HeldMemory,
 ): Promise<void> {
   const {
@@ -175,7 +175,11 @@ function keyOf(values: readonly Value[]): string | undefined {
   return values.every(isPlain) ? JSON.stringify(values) : undefined;
 }
 
-async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run): Promise<number> {
+async function spoolValues(
+  { chain, nodeId }: SubqueryDeps,
+  row: Row,
+  run: Execution,
+): Promise<number> {
   const spool = run.spools.create(nodeId);
   for await (const values of openResults(chain, row, run)) await run.spools.add(spool, values);
   await run.spools.finish(spool);
@@ -185,7 +189,7 @@ async function spoolValues({ chain, nodeId }: SubqueryDeps, row: Row, run: Run):
 async function collectValues(
   { chain, isJoinable }: SubqueryDeps,
   results: Batches,
-  run: Run,
+  run: Execution,
   held: HeldMemory,
 ): Promise<readonly Value[]> {
   const values: Value[] = [];

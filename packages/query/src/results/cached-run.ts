@@ -3,7 +3,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { Transaction, CommandSnapshot } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
 import { HeldMemory } from '../exec/memory.ts';
-import type { Execution } from '../exec/run.ts';
+import type { QueryExecution } from '../exec/run.ts';
 import type { ResultCacheUse } from '../contract/query-engine.ts';
 import type { CachedResult, CollectionVersions, ResultCache } from './result-cache.ts';
 import { catalogKey } from './catalog-key.ts';
@@ -66,7 +66,7 @@ export class CachedRun {
 
   /** Streams the cached result, or `computed` on a miss. `waitFor` bounds a wait by the query's deadline. */
   async *batches(
-    execution: Execution,
+    execution: QueryExecution,
     computed: Batches,
     waitFor: (flight: Promise<void>) => Promise<void>,
   ): Batches {
@@ -102,7 +102,10 @@ export class CachedRun {
       : undefined;
   }
 
-  async *#replay(execution: Execution, { values, warnings, fullCount }: CachedResult): Batches {
+  async *#replay(
+    execution: QueryExecution,
+    { values, warnings, fullCount }: CachedResult,
+  ): Batches {
     this.use = 'hit';
     execution.warnings.splice(0, Infinity, ...warnings);
     execution.counters.fullCount = fullCount;
@@ -112,7 +115,7 @@ export class CachedRun {
     }
   }
 
-  async *#compute(execution: Execution, computed: Batches, flightKey: string): Batches {
+  async *#compute(execution: QueryExecution, computed: Batches, flightKey: string): Batches {
     const { flights } = this.#deps.cache;
     const held = new HeldMemory(execution.memory);
     let land!: () => void;
@@ -136,7 +139,7 @@ export class CachedRun {
    * No batch is delivered in the meantime. Identical queries may be waiting for this result, and a slow
    * client must not delay them.
    */
-  async #fill(execution: Execution, computed: Batches, held: HeldMemory): Promise<Value[][]> {
+  async #fill(execution: QueryExecution, computed: Batches, held: HeldMemory): Promise<Value[][]> {
     const { cache, memoryLimit } = this.#deps;
     const bytesMax = Math.min(cache.resultBytesMax, memoryLimit / 4);
     const batches: Value[][] = [];

@@ -6,7 +6,7 @@ import type { OutgoingSnapshots } from '../snapshots/outgoing-snapshots.ts';
 import { SentSnapshots } from './sent-snapshots.ts';
 import { defaultTiming } from '../contract/timing.ts';
 
-const patienceMs = 2000;
+const timeoutMs = 2000;
 
 /** Runs a test with one peer, node 2, as seen by the leader and the snapshot sender. */
 async function withPeer(
@@ -26,7 +26,7 @@ async function withPeer(
   } as unknown as RawNode;
   const sent = new SentSnapshots({
     env,
-    timing: { ...defaultTiming, electionMs: patienceMs / 2 },
+    timing: { ...defaultTiming, electionMs: timeoutMs / 2 },
     outgoing: { isRead: (index) => peer.isReading && index === 7 } as OutgoingSnapshots,
     state: { leading: { term: 1, index: 1, isReady: true } } as CoreState,
     core,
@@ -38,7 +38,7 @@ async function withPeer(
 test('a snapshot that the peer does not start reading is retried', () =>
   withPeer(async ({ env, sent, failed }) => {
     sent.sent(2, { index: 7 });
-    await env.timers.sleep(patienceMs - 1);
+    await env.timers.sleep(timeoutMs - 1);
     expect(failed).toEqual([]);
     await env.timers.sleep(2);
     expect(failed).toEqual([2]);
@@ -48,10 +48,10 @@ test('a snapshot has not failed for as long as the peer reads', () =>
   withPeer(async ({ env, sent, failed, peer }) => {
     sent.sent(2, { index: 7 });
     peer.isReading = true;
-    await env.timers.sleep(20 * patienceMs + 1);
+    await env.timers.sleep(20 * timeoutMs + 1);
     expect(failed).toEqual([]);
     peer.isReading = false;
-    await env.timers.sleep(patienceMs);
+    await env.timers.sleep(timeoutMs);
     expect(failed).toEqual([2]);
   }));
 
@@ -59,18 +59,18 @@ test('a peer that is done has not failed', () =>
   withPeer(async ({ env, sent, failed, peer }) => {
     sent.sent(2, { index: 7 });
     peer.state = 'replicate';
-    await env.timers.sleep(patienceMs + 1);
+    await env.timers.sleep(timeoutMs + 1);
     expect(failed).toEqual([]);
   }));
 
 test('a newer snapshot is not abandoned with the older one', () =>
   withPeer(async ({ env, sent, failed, peer }) => {
     sent.sent(2, { index: 7 });
-    await env.timers.sleep(patienceMs / 2);
+    await env.timers.sleep(timeoutMs / 2);
     peer.pendingSnapshot = 9;
     sent.sent(2, { index: 9 });
-    await env.timers.sleep(patienceMs / 2 + 1);
+    await env.timers.sleep(timeoutMs / 2 + 1);
     expect(failed).toEqual([]);
-    await env.timers.sleep(patienceMs / 2);
+    await env.timers.sleep(timeoutMs / 2);
     expect(failed).toEqual([2]);
   }));

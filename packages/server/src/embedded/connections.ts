@@ -167,12 +167,12 @@ export function localMonitor(own: SqlSession): Monitor {
   return {
     collect: async () => ({
       sessions: visible().map((each) => each.describe()),
-      locks: lockRows(own.engine.sessions, own.session.namespace),
+      locks: lockRows(own.engine.sessions, own.access.namespace),
       unreachable: [],
     }),
     pidsIn: async (namespace) =>
       [...own.engine.sessions]
-        .filter(({ session }) => session.namespace === namespace)
+        .filter(({ access }) => access.namespace === namespace)
         .map(({ backendPid }) => backendPid),
     async signal(pid, signal) {
       const session = visible().find(({ backendPid }) => backendPid === pid);

@@ -146,7 +146,7 @@ export class Connection implements Batch<SqlServices> {
     wire.takeTurn = async (bytes) => {
       try {
         return (
-          (await session.work(() => host.takeTurn?.(this, bytes, session.session.caller))) ?? noTurn
+          (await session.work(() => host.takeTurn?.(this, bytes, session.access.caller))) ?? noTurn
         );
       } catch (error) {
         if (!this.#isSkipping) this.#refusal = error as Error;
@@ -169,7 +169,7 @@ export class Connection implements Batch<SqlServices> {
   }
 
   wait<Result>(turn: Promise<Result>): Promise<Result> {
-    return this.session.session.caller.wait(turn);
+    return this.session.access.caller.wait(turn);
   }
 
   /** Resolves when the connection has ended. It rejects with an error that must end it. */

@@ -157,7 +157,7 @@ const reports: {
     Array.from(sql.sessions, (each) => ({
       body: each.describe(),
       id: each.lockSession,
-      holder: holderOf(each.session.caller.principal),
+      holder: holderOf(each.access.caller.principal),
     })),
   liveQueries: ({ live, cluster }, { namespace }) =>
     live

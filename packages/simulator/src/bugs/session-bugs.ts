@@ -1,7 +1,7 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
 
 const connection = 'server/src/postgres/connection.ts';
-const executor = 'sql-session/src/statement/executor.ts';
+const runner = 'sql-session/src/statement/statement-runner.ts';
 const admission = 'server/src/postgres/admission.int.test.ts';
 const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';
 const scripts = 'sql-session/src/scripts.test.ts';
@@ -24,12 +24,12 @@ export const sessionBugs: readonly PlantedBug[] = [
     '',
   ]),
   sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
-    executor,
+    runner,
     'andThen(this.materialize(usesTransaction)',
     'andThen(undefined',
   ]),
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
-    executor,
+    runner,
     'transaction.pin()',
     'undefined',
   ]),
@@ -47,7 +47,7 @@ export const sessionBugs: readonly PlantedBug[] = [
     'sql-session/src/copy/large-statements.test.ts',
     'a statement trusts the staged layer of a nested one',
     [
-      'storage/src/transaction/bulk/spill.ts',
+      'storage/src/transaction/bulk/stage-writes.ts',
       'layer.checkedFor !== state.view',
       'known === undefined',
     ],

@@ -54,7 +54,7 @@ export const sqlBugs: readonly PlantedBug[] = [
     ...under(
       { sqlLists: 4, sqlMigrations: 2, slowSlicePercent: 30 },
       'a plan runs on a table that a migration has replaced',
-      ['query/src/engine.ts', 'this.#planner.isCurrent(prepared, request)', 'true'],
+      ['query/src/engine.ts', 'this.#plans.isCurrent(prepared, request)', 'true'],
     ),
     test: 'sql-session/src/statement/definitions.test.ts',
   },
@@ -65,7 +65,7 @@ export const sqlBugs: readonly PlantedBug[] = [
       ['storage/src/participant/lock-table.ts', 'advisoryLeaseMs + 1000', '0'],
       [
         'coordinator/src/locks/advisory-locks.ts',
-        'return holder.grants.get(1);',
+        'return holder.grants.get(catalogShardId);',
         'return undefined;',
       ],
     ),

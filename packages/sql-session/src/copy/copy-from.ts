@@ -160,7 +160,7 @@ export class CopyFrom {
           ),
           `line ${lines[i]}`,
         );
-    await transaction.spill(collection);
+    await transaction.makeRoom(collection);
     return results.filter((result) => !('isSkipped' in result)).length;
   }
 

@@ -20,7 +20,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { Executor } from '../statement/executor.ts';
+import type { StatementRunner } from '../statement/statement-runner.ts';
 import type { SqlRow, StatementScope } from '../statement/statement.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { binaryHeader, binaryRow, binaryTrailer } from './copy-binary.ts';
@@ -55,7 +55,7 @@ export interface CopyTarget extends StatementScope {
     parsed: ParsedStatement,
     declared: readonly (SqlType | undefined)[],
   ): Awaitable<SessionStatement>;
-  readonly executor: Executor;
+  readonly runner: StatementRunner;
 }
 
 type FormatFor = (columns: readonly { readonly name: string }[]) => CopyFormat;
@@ -147,8 +147,8 @@ export async function copy(
   const { namespace, shardKey, colocatedIn } = collection;
   const isAtHome =
     (shardKey ?? colocatedIn) !== undefined &&
-    target.session.database.store.placement?.homeRange(namespace) !== undefined;
-  await target.executor.beginWrite(parsed);
+    target.access.database.store.placement?.homeRange(namespace) !== undefined;
+  await target.runner.beginWrite(parsed);
   const copying = new CopyFrom({
     block,
     print: (text) => target.catalog.print(text),
@@ -171,19 +171,19 @@ export async function copy(
 
 /** The definition of a table that is going to be written stays as it is until the transaction ends. */
 async function findTable(
-  { session, block, catalog, executor }: CopyTarget,
+  { access, block, catalog, runner }: CopyTarget,
   relation: pg.RangeVar,
   isWritten: boolean,
 ): Promise<CollectionInfo> {
   const find = (): CollectionInfo =>
     mustRelation(relation, {
-      catalog: session.catalog,
-      namespace: session.namespace,
+      catalog: access.catalog,
+      namespace: access.namespace,
       ...catalog.path,
     });
   const table = await currentRelation(catalog, relation);
   if (!isWritten) return table;
-  if (!block.hasBegun) await block.begin(executor.isAlone);
+  if (!block.hasBegun) await block.begin(runner.isAlone);
   return await block.run(async () => {
     await block.locks?.lockTable(find(), 'key share');
     return find();
@@ -202,7 +202,7 @@ async function* batchesOf(
   const cancel = (): void => portal.cancellation.abort(signal.reason);
   signal.addEventListener('abort', cancel);
   try {
-    for (let rows; (rows = await target.executor.fetch(portal, batchRowsMax)) !== undefined;)
+    for (let rows; (rows = await target.runner.fetch(portal, batchRowsMax)) !== undefined;)
       yield rows;
   } finally {
     signal.removeEventListener('abort', cancel);

@@ -112,7 +112,7 @@ export class Ddl {
   ) {
     this.cascades = cascades;
     this.statement = statement;
-    this.session = running.scope.session;
+    this.session = running.scope.access;
     this.collections = new Collections(this.session, { handlesDependents: false });
     this.run = run;
     this.#running = running;

@@ -33,14 +33,12 @@ import {
   type StoredRecord,
   type EventSource,
   type DefinitionChange,
-} from '@themisdb/storage';
-import {
   asPublished,
   type CatalogView,
   EventReader,
   type PublishedTable,
-  type RowEvent,
-} from '@themisdb/storage/internal';
+  type LoggedRowEvent,
+} from '@themisdb/storage';
 import {
   mustReplicate,
   rowLsnSpan,
@@ -87,12 +85,12 @@ export class Decoder {
   #open: { readonly version: Timestamp; lsn?: Lsn } = { version: 0n };
 
   constructor(
-    { session, context }: { readonly session: Session; readonly context: SqlContext },
+    { access, context }: { readonly access: Session; readonly context: SqlContext },
     publications: readonly string[],
     after: Timestamp,
     sink: MessageSink,
   ) {
-    this.#session = session;
+    this.#session = access;
     this.#context = context;
     this.#names = publications;
     this.version = after;
@@ -233,7 +231,7 @@ export class Decoder {
   async #row(
     table: Table,
     type: 'insert' | 'update' | 'delete',
-    rows: Omit<RowEvent, 'operation'>,
+    rows: Omit<LoggedRowEvent, 'operation'>,
   ): Promise<void> {
     const { oid, identity, columns } = table.relation;
     const isFull = identity === 'f';

@@ -73,7 +73,7 @@ export class WalSender {
   tryRun(text: string): Promise<CommandResult> | undefined {
     if (!commands.test(text)) return undefined;
     const [command, ...words] = wordsOf(text);
-    mustReplicate(this.#sql.session);
+    mustReplicate(this.#sql.access);
     this.#sql.activity.begin(text);
     return Promise.resolve(
       this.#sql.work(async () => {
@@ -84,12 +84,12 @@ export class WalSender {
   }
 
   async #run(command: string, words: readonly string[]): Promise<CommandResult['row'] | void> {
-    const { session, databaseName } = this.#sql;
+    const { access, databaseName } = this.#sql;
     if (command === 'identify_system')
       return {
-        systemid: String(databaseOid(session.database.store.catalog(), session.namespace)),
+        systemid: String(databaseOid(access.database.store.catalog(), access.namespace)),
         timeline: '1',
-        xlogpos: formatLsn(await currentLsn(session.database)),
+        xlogpos: formatLsn(await currentLsn(access.database)),
         dbname: databaseName,
       };
     if (command === 'drop_replication_slot')
@@ -105,7 +105,7 @@ export class WalSender {
   }
 
   async #create(name: string, words: readonly string[]): Promise<CommandResult['row']> {
-    const { session, block } = this.#sql;
+    const { access, block } = this.#sql;
     mustBePlugin(words[words.indexOf('logical') + 1]);
     const uses = words.includes('use') || words.includes('use_snapshot');
     if (uses && (!block.isExplicit || block.hasBegun || block.isReadCommitted))
@@ -114,14 +114,14 @@ export class WalSender {
         'a slot with USE_SNAPSHOT must be the first command of a transaction at REPEATABLE READ',
       );
     this.#sql.arrive(false);
-    const lsn = await currentLsn(session.database);
+    const lsn = await currentLsn(access.database);
     if (uses) await block.importSnapshot({ asOf: versionBefore(lsn) });
-    if (!words.includes('temporary')) await createSlot(session, name, lsn);
+    if (!words.includes('temporary')) await createSlot(access, name, lsn);
     else {
       this.#sql.memory.charge(500, 'replication slots');
       this.#temporary.set(mustBeSlotName(name), {
         name,
-        namespace: session.namespace,
+        namespace: access.namespace,
         confirmedLsn: formatLsn(lsn),
       });
     }
@@ -135,7 +135,7 @@ export class WalSender {
   }
 
   async #drop(name: string, waits: boolean): Promise<void> {
-    const { caller, database } = this.#sql.session;
+    const { caller, database } = this.#sql.access;
     for (; !this.#temporary.delete(name); await database.env.timers.sleep(100, caller.signal))
       try {
         return void (await this.#change(name, () => undefined));
@@ -147,17 +147,17 @@ export class WalSender {
   async #change(name: string, change: (slot: Slot) => Slot | undefined): Promise<Slot | undefined> {
     const own = this.#temporary.get(name);
     return own === undefined
-      ? await changeSlot(this.#sql.session, name, this.#sql.backendPid, change)
+      ? await changeSlot(this.#sql.access, name, this.#sql.backendPid, change)
       : this.#temporary.set(name, change(own)!).get(name);
   }
 
   async #start(name: string, requested: Lsn, options: readonly string[]): Promise<void> {
-    const { session, backendPid: pid } = this.#sql;
+    const { access, backendPid: pid } = this.#sql;
     const option = (key: string): string =>
       options.includes(key) ? (options[options.indexOf(key) + 1] ?? '') : '';
     const publications = wordsOf(option('publication_names'));
     if (publications.length === 0) throw sqlError('22023', 'publication_names parameter missing');
-    if (requested > (await currentLsn(session.database)))
+    if (requested > (await currentLsn(access.database)))
       throw sqlError(
         '22023',
         `requested starting point ${formatLsn(requested)} is ahead of this server`,
@@ -168,14 +168,14 @@ export class WalSender {
       state?: Partial<Slot>,
     ): Promise<Slot | undefined> =>
       this.#change(name, (slot) => {
-        if (slot.namespace !== session.namespace)
+        if (slot.namespace !== access.namespace)
           throw sqlError('55000', `replication slot "${name}" was not created in this database`);
         return {
           ...slot,
           ...state,
           confirmedLsn: formatLsn(later(confirmed, parseLsn(slot.confirmedLsn))),
           holder: isHeld
-            ? { pid, untilMs: session.database.env.clock.nowMs() + leaseMs }
+            ? { pid, untilMs: access.database.env.clock.nowMs() + leaseMs }
             : undefined,
         };
       });
@@ -190,7 +190,7 @@ export class WalSender {
     const saveProgress = (isHeld: boolean): Promise<unknown> =>
       save(stream.confirmed, isHeld, { isLost, sentToken: stream.sentToken ?? slot.sentToken });
     try {
-      await mustContinue(session.database, slot, requested);
+      await mustContinue(access.database, slot, requested);
       await stream.run(() => saveProgress(true));
     } catch (error) {
       if (isSlotInvalidated(error)) isLost = true;
@@ -229,7 +229,7 @@ class Stream {
   }
 
   async run(renew: () => Promise<unknown>): Promise<void> {
-    this.#end.follow(this.#sql.session.caller.signal);
+    this.#end.follow(this.#sql.access.caller.signal);
     const tasks = [this.#listen(), this.#decode(), this.#tick(renew)];
     try {
       await Promise.race(tasks);
@@ -243,7 +243,7 @@ class Stream {
   #send(message: LogicalMessage, lsn: Lsn): Promise<void> | undefined {
     this.#end.signal.throwIfAborted();
     return this.#channel.send(
-      encodeLogical(message, lsn, this.#sql.session.database.env.clock.nowMs()),
+      encodeLogical(message, lsn, this.#sql.access.database.env.clock.nowMs()),
       message.type === 'keepalive',
     );
   }
@@ -265,7 +265,7 @@ class Stream {
   }
 
   async #decode(): Promise<never> {
-    const { store, env } = this.#sql.session.database;
+    const { store, env } = this.#sql.access.database;
     const { signal } = this.#end;
     for (;;) {
       const hasMore = await this.#decoder.advance();
@@ -279,8 +279,8 @@ class Stream {
   async #tick(renew: () => Promise<unknown>): Promise<never> {
     const ticksMax = 60;
     for (;;) {
-      await this.#sql.session.database.env.timers.sleep(tickMs, this.#end.signal);
-      mustReplicate(this.#sql.session);
+      await this.#sql.access.database.env.timers.sleep(tickMs, this.#end.signal);
+      mustReplicate(this.#sql.access);
       if (++this.#silentTicks > ticksMax)
         throw sqlError('08006', 'terminating walsender process due to replication timeout');
       this.#sql.boundary.adopt(this.#keepAlive(this.#silentTicks > ticksMax / 2));

@@ -14,7 +14,7 @@ import type { Transaction } from '@themisdb/storage';
 import { holderOf } from '@themisdb/database';
 import type { ValueList } from '@themisdb/query';
 import type { SqlSettings } from '../settings/settings.ts';
-import type { Executor, ExecutorOwner } from '../statement/executor.ts';
+import type { StatementRunner, RunnerOwner } from '../statement/statement-runner.ts';
 import type { PortalRegistry } from '../statement/portal-registry.ts';
 import type {
   CodeStatement,
@@ -25,12 +25,12 @@ import type {
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 
 /** The session in which stored code runs. */
-export interface CodeSession extends StatementScope, ExecutorOwner {
+export interface CodeSession extends StatementScope, RunnerOwner {
   readonly engine: StatementScope['engine'];
   readonly block: TransactionBlock;
   readonly portals: PortalRegistry;
   readonly parameters: SqlSettings;
-  readonly executor: Executor;
+  readonly runner: StatementRunner;
   readonly calls: CallStack;
   /** Prepares a statement such as SET or CALL. Returns undefined for queries and schema changes. */
   prepareCommand(
@@ -43,8 +43,8 @@ export interface CodeSession extends StatementScope, ExecutorOwner {
 }
 
 /** Returns an empty list for any number of rows, at the expense of the session's user. */
-export function makeList({ session }: Pick<CodeSession, 'session'>): ValueList {
-  return session.database.queries.makeList(holderOf(session.caller.principal));
+export function makeList({ access }: Pick<CodeSession, 'access'>): ValueList {
+  return access.database.queries.makeList(holderOf(access.caller.principal));
 }
 
 /** Describes the place at which a function is, for the CONTEXT of an error. */

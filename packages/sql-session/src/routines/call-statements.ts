@@ -111,7 +111,7 @@ function prepareBlock(session: CodeSession, { args }: pg.DoStmt): PreparedStatem
     parameterTypes: [],
     columns: undefined,
     async execute(_, options) {
-      mustBeAllowed(session.session.caller, 'query:run', session.session.isAllowed);
+      mustBeAllowed(session.access.caller, 'query:run', session.access.isAllowed);
       await session.syncCatalog();
       options.transaction!.refreshCatalog();
       await invokeRoutine(

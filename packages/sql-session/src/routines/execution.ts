@@ -137,7 +137,7 @@ export function needsLocks(error: unknown): boolean {
 }
 
 /** One call of a function. */
-export class Execution {
+export class RoutineExecution {
   readonly session: CodeSession;
   readonly options: ExecutionOptions;
   /** The number of EXCEPTION blocks that are open. */
@@ -170,7 +170,7 @@ export class Execution {
     const { session: scope } = this;
     const [whole, settings] = [this.#transaction.catalog, scope.parameters.values];
     if (this.#current?.whole === whole && this.#current.settings === settings) return this.#current;
-    const transaction = scope.session.authorize(this.#transaction);
+    const transaction = scope.access.authorize(this.#transaction);
     const running = {
       scope,
       parser: scope.engine.cache.parser,
@@ -179,7 +179,7 @@ export class Execution {
     };
     const context = contextOf(running);
 
-    const variant = scope.session.namespace + settingsKey(context) + readerKey(transaction.catalog);
+    const variant = scope.access.namespace + settingsKey(context) + readerKey(transaction.catalog);
     return (this.#current = {
       whole,
       settings,
@@ -196,10 +196,10 @@ export class Execution {
 
   /** Call it before each statement and each round of a loop. It throws after a cancellation, whatever handlers there are. */
   step(): Promise<void> | undefined {
-    this.session.session.caller.checkDeadline();
+    this.session.access.caller.checkDeadline();
     return this.session.calls.step()?.then(() => {
       this.options.check?.();
-      this.session.session.database.mustBeOpen();
+      this.session.access.database.mustBeOpen();
       if (this.#transaction.state !== 'open')
         throw themisError('TRANSACTION_ENDED', {
           message: 'the transaction has ended during a function',
@@ -234,7 +234,7 @@ export class Execution {
     target: AssignmentTarget | undefined,
   ): CodeExpression | undefined {
     // The rules for live queries are applied to plans.
-    const isLive = this.session.session.caller.consistency?.isWatched === true;
+    const isLive = this.session.access.caller.consistency?.isWatched === true;
     if (isLive && target?.part === undefined && sql !== firstParameter) return undefined;
     const { whole, variant, running, context } = this.#state;
     const { engine } = this.session;
@@ -427,7 +427,7 @@ export class Execution {
   }
 
   *#beginSchemaChange({ tree, text }: ParsedStatement): Task<void> {
-    const { session, catalog, block } = this.session;
+    const { access, catalog, block } = this.session;
     this.#mustBeAllowed({ kind: 'ddl' }, text);
     isImmediate(tree, catalog, false);
     if (block.transaction !== this.#transaction || block.locks === undefined)
@@ -436,9 +436,9 @@ export class Execution {
         'DDL in stored code outside a transaction of SQL is not supported',
         { sqlstate: '0A000', hint: 'Run the statement on a PostgreSQL connection.' },
       );
-    yield* awaited(session.database.store.syncCatalog());
+    yield* awaited(access.database.store.syncCatalog());
     this.#transaction.refreshCatalog();
-    session.schemaTransaction = this.#transaction;
+    access.schemaTransaction = this.#transaction;
   }
 
   *#collect(
@@ -514,7 +514,7 @@ export class Execution {
     const modes = isChained ? session.parameters.transactionModes() : [];
     yield* awaited(session[kind]());
     for (const [name, value] of modes) session.changeSetting(name, value, true);
-    yield* awaited(session.executor.beginNextTransaction());
+    yield* awaited(session.runner.beginNextTransaction());
     this.#adopt(session.block.transaction!);
   }
 

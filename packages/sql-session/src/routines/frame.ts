@@ -12,7 +12,7 @@ import type { CollationRef } from '@themisdb/catalog';
 import type { Sql, Target, Variable } from '../plpgsql/syntax.ts';
 import type { SqlRow } from '../statement/statement.ts';
 import { declaredTypeOf } from '../system-catalog/session-catalog.ts';
-import { opened, plain, type Datum, type Execution, type Slots } from './execution.ts';
+import { opened, plain, type Datum, type RoutineExecution, type Slots } from './execution.ts';
 
 type ModifiedType = sqlTree.ModifiedType;
 
@@ -25,12 +25,12 @@ export class Frame implements Slots {
   readonly types: ModifiedType[];
   readonly variables: readonly Variable[];
   readonly collations: (CollationRef | undefined)[] = [];
-  readonly execution: Execution;
+  readonly execution: RoutineExecution;
   /** The fields of each assigned `record`, with the modifiers and domains that an anonymous row type lacks. */
   readonly #recordFields: (readonly RecordField[] | undefined)[] = [];
   readonly #bytes: number[] = [];
 
-  constructor(variables: readonly Variable[], given: Slots, execution: Execution) {
+  constructor(variables: readonly Variable[], given: Slots, execution: RoutineExecution) {
     this.variables = variables;
     this.execution = execution;
     this.values = variables.map((_, i) => given.values[i] ?? null);

@@ -44,7 +44,7 @@ import {
   slotsOf,
   withParameters,
   type Datum,
-  type Execution,
+  type RoutineExecution,
   type Rows,
   type Slots,
 } from './execution.ts';
@@ -89,7 +89,7 @@ const errorItems: Readonly<Record<string, keyof SqlErrorFields>> = {
 export class Interpreter implements Place {
   readonly #routine: SqlRoutine;
   readonly #result: sqlTree.ModifiedType;
-  readonly #execution: Execution;
+  readonly #execution: RoutineExecution;
   readonly #frame: Frame;
   #statement: Statement;
   #rowCount = 0;
@@ -104,7 +104,7 @@ export class Interpreter implements Place {
     program: Program,
     given: Slots,
     result: sqlTree.ModifiedType,
-    execution: Execution,
+    execution: RoutineExecution,
   ) {
     this.#routine = routine;
     this.#result = result;
@@ -237,7 +237,7 @@ export class Interpreter implements Place {
       )
         throw error;
       const { session } = this.#execution;
-      session.session.caller.checkDeadline();
+      session.access.caller.checkDeadline();
       const { sqlstate, message } = toSqlError(error);
       const handler = handlers.find(({ conditions }) =>
         conditions.some((each) => matchesCondition(each, sqlstate)),

@@ -11,7 +11,7 @@ import type { SqlRow } from '../statement/statement.ts';
 import { optionPair } from '../system-catalog/databases.ts';
 import type { CodeSession } from './call-stack.ts';
 import {
-  Execution,
+  RoutineExecution,
   opened,
   plain,
   type ExecutionOptions,
@@ -52,7 +52,7 @@ export function invokeRoutine(
     options.mayCommit === true &&
     routine.settings === undefined &&
     routine.isSecurityDefiner !== true;
-  const execution = new Execution(session, transaction, {
+  const execution = new RoutineExecution(session, transaction, {
     check: options.check,
     tables: options.tables,
     mayCommit,
@@ -65,7 +65,7 @@ export function invokeRoutine(
     : work();
 }
 
-function* run(invocation: Invocation, execution: Execution): Task<Value> {
+function* run(invocation: Invocation, execution: RoutineExecution): Task<Value> {
   const { entry, routine, parameters, args, result, trigger } = invocation;
   const { calls, engine, roles, parameters: settings } = execution.session;
   const restore = routine.settings && settings.override(routine.settings.map(optionPair));
@@ -95,7 +95,7 @@ function* run(invocation: Invocation, execution: Execution): Task<Value> {
   }
 }
 
-function statementsOf(routine: SqlRoutine, execution: Execution): readonly Sql[] {
+function statementsOf(routine: SqlRoutine, execution: RoutineExecution): readonly Sql[] {
   if (routine.statements !== undefined)
     return linkStored(
       execution,
@@ -111,7 +111,7 @@ function statementsOf(routine: SqlRoutine, execution: Execution): readonly Sql[]
 
 function* runSql(
   { routine, parameters, args, result }: Invocation,
-  execution: Execution,
+  execution: RoutineExecution,
 ): Task<Value> {
   const statements = statementsOf(routine, execution);
   const isGiven = (_: unknown, i: number): boolean => isInput(routine.parameters[i]!);
@@ -156,7 +156,7 @@ function* runSql(
 function* inDomains(
   row: SqlRow | null,
   outputs: RoutineCall['parameters'],
-  execution: Execution,
+  execution: RoutineExecution,
 ): Task<Value> {
   if (row === null) return null;
   const fields: Value[] = [];
@@ -167,7 +167,7 @@ function* inDomains(
 
 function* runAggregate(
   { routine, aggregate, parameters, args: [rows], result }: Invocation,
-  execution: Execution,
+  execution: RoutineExecution,
 ): Task<Value> {
   const { step, final, initial } = routine.aggregate!;
   const { state: stateType, inputs } = aggregate!;

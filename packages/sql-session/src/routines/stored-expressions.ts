@@ -4,7 +4,7 @@ import type { Task, Value } from '@themisdb/base';
 import { tableColumns, defaultText, printStored } from '@themisdb/planner';
 import type { Sql } from '../plpgsql/syntax.ts';
 import { Namespace } from '../plpgsql/reader.ts';
-import { type Execution, slotsOf } from './execution.ts';
+import { type RoutineExecution, slotsOf } from './execution.ts';
 import { storedFrom } from '@themisdb/models';
 import { parsePrinted } from '../plpgsql/sql-body.ts';
 
@@ -19,14 +19,14 @@ const linked = new WeakMap<
  * @param complete Turns a text into a statement. By default, the texts are expressions.
  */
 export function linkStored(
-  { session, catalog }: Execution,
+  { session, catalog }: RoutineExecution,
   owner: object,
   stored: readonly StoredSql[],
   names: () => Namespace,
   complete: (text: string, i: number) => string = (text) => `SELECT ${text}`,
 ): readonly Sql[] {
   const texts = stored.map((each) =>
-    printStored(each, { catalog, namespace: session.session.namespace }),
+    printStored(each, { catalog, namespace: session.access.namespace }),
   );
   if (linked.get(owner)?.texts.every((text, i) => text === texts[i]) !== true)
     linked.set(owner, {
@@ -42,7 +42,7 @@ export function linkStored(
 export function* computeDefault(
   table: CollectionInfo,
   attribute: string,
-  execution: Execution,
+  execution: RoutineExecution,
 ): Task<Value> {
   const column = tableColumns(table).find((each) => each.attribute === attribute)!;
   const [sql] = linkStored(

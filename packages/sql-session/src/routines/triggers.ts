@@ -37,7 +37,7 @@ import { Namespace } from '../plpgsql/reader.ts';
 import { builtInTrigger, conditionNames, triggerFunction } from '../plpgsql/trigger-functions.ts';
 import type { SqlRow } from '../statement/statement.ts';
 import { makeList, type CodeSession } from './call-stack.ts';
-import { Execution, plain, type ExecutionOptions, type Slots } from './execution.ts';
+import { RoutineExecution, plain, type ExecutionOptions, type Slots } from './execution.ts';
 import { invokeRoutine } from './invoke.ts';
 import { TriggerRows } from './trigger-rows.ts';
 import { linkStored } from './stored-expressions.ts';
@@ -329,7 +329,7 @@ export class Triggers implements StatementTriggers {
     names: () => Namespace,
     slots: Slots,
   ): Task<Value> {
-    const execution = new Execution(session, this.#transaction, this.#caller);
+    const execution = new RoutineExecution(session, this.#transaction, this.#caller);
     return (yield* execution.evaluate(linkStored(execution, owner, [text], names)[0]!, slots, bool))
       .value;
   }
@@ -342,7 +342,7 @@ export class Triggers implements StatementTriggers {
       types: fields.map(({ type, domain }) => ({ type, typmod: -1, domain })),
     };
     for (const [i, target] of slots.types.entries())
-      yield* new Execution(session, this.#transaction, this.#caller).convert(
+      yield* new RoutineExecution(session, this.#transaction, this.#caller).convert(
         { value: row[i]!, type: target.type },
         target,
       );

@@ -24,7 +24,7 @@ import type { SqlEngine } from './engine.ts';
 import { SqlSession } from './session.ts';
 import { StatementCaller } from './statement-caller.ts';
 import { computeDefault } from '../routines/stored-expressions.ts';
-import { Execution } from '../routines/execution.ts';
+import { RoutineExecution } from '../routines/execution.ts';
 
 /** The limit for a trigger that the server's own writes fire, such as expiry, which has no client to cancel it. */
 const unattendedTimeout = '10s';
@@ -63,7 +63,11 @@ export class SessionCodeRunner implements CodeRunner {
     return this.#inSession(caller, collection, (session) => {
       const compute = (): Awaitable<Value> =>
         perform(
-          computeDefault(collection, column, new Execution(session, this.#transaction, caller)),
+          computeDefault(
+            collection,
+            column,
+            new RoutineExecution(session, this.#transaction, caller),
+          ),
         );
       return isCascaded === true ? session.roles.asOwnerOf(collection, compute) : compute();
     });
@@ -136,7 +140,7 @@ export class SessionCodeRunner implements CodeRunner {
       transactionStartMs: Math.floor(this.#origin.clock?.nowMs ?? this.#origin.startMs),
       onNotice() {},
     });
-    session.block.joined = session.session.authorize(this.#transaction);
+    session.block.joined = session.access.authorize(this.#transaction);
     return session;
   }
 

@@ -1,6 +1,6 @@
 import { andThen, repeatWhile, type Awaitable } from '@themisdb/base';
 import { sqlstateOf } from '@themisdb/sql';
-import type { Executor } from '../statement/executor.ts';
+import type { StatementRunner } from '../statement/statement-runner.ts';
 import type { Portal, SqlColumns } from '../statement/portal.ts';
 import type { SqlRow } from '../statement/statement.ts';
 
@@ -20,7 +20,7 @@ export interface ResultSink extends RowSink {
 
 /** The progress of sending rows of a portal to the client. */
 export interface Delivery {
-  readonly executor: Executor;
+  readonly runner: StatementRunner;
   readonly portal: Portal;
   readonly rowsMax: number;
   readonly sink: RowSink;
@@ -30,8 +30,8 @@ export interface Delivery {
 
 /** Starts the portal if necessary, and sends its columns and up to `rowsMax` rows. */
 export function deliver(delivery: Delivery): Awaitable<void> {
-  const { executor, portal } = delivery;
-  return andThen(portal.hasStarted ? undefined : executor.open(portal), sendAll, delivery);
+  const { runner, portal } = delivery;
+  return andThen(portal.hasStarted ? undefined : runner.open(portal), sendAll, delivery);
 }
 
 /** Returns the error to report. As in PostgreSQL, it follows the columns if the portal has started. */
@@ -58,8 +58,8 @@ function hasMore({ portal, count, rowsMax }: Delivery): boolean {
 }
 
 function sendBatch(delivery: Delivery): Awaitable<void> {
-  const { executor, portal, rowsMax, sink } = delivery;
-  if (!portal.hasBufferedRows) return executor.fill(portal);
+  const { runner, portal, rowsMax, sink } = delivery;
+  if (!portal.hasBufferedRows) return runner.fill(portal);
   const rows = portal.take(rowsMax - delivery.count);
   delivery.count += rows.length;
   return sink.rows(rows, portal);

@@ -7,7 +7,7 @@ import type { SessionAdvisoryLocks } from '../system-catalog/functions/advisory-
 import { pidsOf, type Activity } from './activity.ts';
 import type { SqlEngine } from './engine.ts';
 
-interface DescribedSession extends Pick<StatementScope, 'session' | 'backendPid' | 'setting'> {
+interface DescribedSession extends Pick<StatementScope, 'access' | 'backendPid' | 'setting'> {
   readonly engine: SqlEngine;
   readonly activity: Activity;
   readonly block: TransactionBlock;
@@ -18,7 +18,7 @@ interface DescribedSession extends Pick<StatementScope, 'session' | 'backendPid'
 /** Returns the row of a session in `pg_stat_activity`. */
 export function describeSession(session: DescribedSession, user: string): SessionBody {
   const { activity, block, engine } = session;
-  const { namespace } = session.session;
+  const { namespace } = session.access;
   const { transactionStartMs } = activity;
   const isIdle = block.state === 'idle';
   const isSound = block.state !== 'failed' && !block.isAborted;

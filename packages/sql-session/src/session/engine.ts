@@ -57,7 +57,7 @@ export class SqlEngine implements SharedState {
     const own = new SqlSession(this, { principal, namespace, user, settings: [], onNotice() {} });
     own.block.joined = query.transaction;
     try {
-      yield* own.session.runPolicy(query);
+      yield* own.access.runPolicy(query);
     } finally {
       own.close();
     }

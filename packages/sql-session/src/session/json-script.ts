@@ -72,7 +72,7 @@ export async function runScript(
   request: SqlRequest,
 ): Promise<SqlResponse> {
   const { text, params = [], stream, notation } = request;
-  const slice = session.session.timeSlice();
+  const slice = session.access.timeSlice();
   let last: Omit<SqlResponse, 'notices'> | undefined;
   let hasResult = false;
   let committed = 0;
@@ -85,7 +85,7 @@ export async function runScript(
       if (stream) mustBeStreamable(prepared);
       const values = paramsOf(prepared, params, session.context, false);
       const onRows = all.length === 1 && prepared.kind === 'read' ? request.onRows : undefined;
-      const { hasWritten } = session.executor;
+      const { hasWritten } = session.runner;
       const result = await escalating(session, prepared, () =>
         execute(session, new Portal(statement, values), {
           stream,
@@ -113,14 +113,14 @@ export async function runScript(
 
 /** If stored code turns out to change the schema in an optimistic transaction, its statement is undone and repeated with locks. */
 async function escalating<Result>(
-  { block, session }: SqlSession,
+  { block, access }: SqlSession,
   { kind }: PreparedStatement,
   run: () => Promise<Result>,
 ): Promise<Result> {
   if (!block.isBorrowed || block.locks !== undefined) return await run();
   const runsCode =
     kind === 'call' ||
-    (kind === 'write' && hasStoredCode(block.transaction!.catalog, session.namespace));
+    (kind === 'write' && hasStoredCode(block.transaction!.catalog, access.namespace));
   if (!runsCode) return await run();
   // No identifier is empty.
   block.addSavepoint('');

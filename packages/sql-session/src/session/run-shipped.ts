@@ -74,7 +74,7 @@ export async function runShipped(
     }
   };
   const write = async (): Promise<ShippedResult> => {
-    const { value } = await session.session.write(async (transaction) => {
+    const { value } = await session.access.write(async (transaction) => {
       const result = await attempt(transaction);
       return () => result;
     });

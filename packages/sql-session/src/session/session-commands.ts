@@ -94,7 +94,7 @@ function setModes(target: CommandTarget, modes: readonly pg.Node[] = [], prefix 
 }
 
 function warnOutsideBlock(target: CommandTarget, statement: string): void {
-  if (!target.block.isExplicit && !target.executor.isInBatch && !target.block.hasBegun)
+  if (!target.block.isExplicit && !target.runner.isInBatch && !target.block.hasBegun)
     target.notice('WARNING', '25P01', `${statement} can only be used in transaction blocks`);
 }
 
@@ -129,18 +129,18 @@ function awaitRole({ roles }: CommandTarget, { name, args }: pg.VariableSetStmt)
 async function importSnapshot(target: CommandTarget, name: string): Promise<string> {
   const asOf = tryTimestamp(name);
   // Any timestamp can be given, and policies would judge old rows by old data.
-  if (asOf !== undefined) mustReplicate(target.session);
+  if (asOf !== undefined) mustReplicate(target.access);
   await target.block.importSnapshot(
     asOf === undefined ? { snapshotOf: mustExported(target, name) } : { asOf },
   );
   return 'SET';
 }
 
-function mustExported({ engine, session }: CommandTarget, name: string): Transaction {
+function mustExported({ engine, access }: CommandTarget, name: string): Transaction {
   for (const exporter of engine.sessions) {
     const holder = exporter.block.holderOfSnapshot(name);
     if (holder === undefined) continue;
-    if (exporter.session.namespace === session.namespace) return holder;
+    if (exporter.access.namespace === access.namespace) return holder;
     throw sqlError('0A000', 'cannot import a snapshot from a different database');
   }
   throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
@@ -251,8 +251,7 @@ function rowsOf(
   signal.addEventListener('abort', () => portal.cancellation.abort(signal.reason));
   return {
     async next() {
-      const rows =
-        count < rowsMax ? await target.executor.fetch(portal, rowsMax - count) : undefined;
+      const rows = count < rowsMax ? await target.runner.fetch(portal, rowsMax - count) : undefined;
       count += rows?.length ?? 0;
       return rows;
     },
@@ -324,7 +323,7 @@ async function execute(
     const values = new Portal(select, []);
     const [row] =
       (await andFinally(
-        () => target.executor.fetch(values, 1),
+        () => target.runner.fetch(values, 1),
         () => values.close(),
       )) ?? [];
     const portal = new Portal(
@@ -343,7 +342,7 @@ async function execute(
       () => portal.commandTag,
       () => portal.close(),
     );
-    await target.executor.start(portal);
+    await target.runner.start(portal);
     return rows;
   }, columns);
 }
@@ -366,13 +365,13 @@ async function declareCursor(
   return command(
     async (params, signal) => {
       if (isHeld) target.roles.mustNotBeRestricted('create a cursor WITH HOLD');
-      if (!isHeld && !target.executor.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
+      if (!isHeld && !target.runner.isInBatch) mustBeInBlock(target, 'DECLARE CURSOR');
       const portal = new Portal(statement, params);
       portal.isCursor = true;
       if (isHeld) portal.hold = 'wanted';
       target.portals.add(portalname, portal);
       signal.addEventListener('abort', () => portal.cancellation.abort(signal.reason));
-      await target.executor.start(portal);
+      await target.runner.start(portal);
       return 'DECLARE CURSOR';
     },
     undefined,

@@ -1,16 +1,16 @@
 import { sqlError, type SqlContext } from '@themisdb/sql';
-import type { ExecutorOwner } from '../statement/executor.ts';
+import type { RunnerOwner } from '../statement/statement-runner.ts';
 
 /** The surroundings of a session's expressions. `startMs` returns the start of its transaction. */
 export function sessionContext(
-  owner: Pick<ExecutorOwner, 'parameters' | 'session' | 'catalog' | 'notice'>,
+  owner: Pick<RunnerOwner, 'parameters' | 'access' | 'catalog' | 'notice'>,
   startMs: () => number,
 ): SqlContext {
   const { parameters, catalog } = owner;
   const {
     env: { clock, random },
     queries,
-  } = owner.session.database;
+  } = owner.access.database;
   const warned = new Set<string>();
   return {
     warn: (message) => {

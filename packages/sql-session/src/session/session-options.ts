@@ -2,7 +2,7 @@ import type { Caller, Owner } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { SqlErrorFacts } from '@themisdb/sql';
 import type { SqlScope } from '../system-catalog/scope.ts';
-import type { BeforeStatement } from '../statement/executor.ts';
+import type { BeforeStatement } from '../statement/statement-runner.ts';
 import type { Ship } from '../statement/shipping.ts';
 
 /** A statement that must run on the leader of the catalog shard. See `isImmediate`. */

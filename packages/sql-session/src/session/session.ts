@@ -36,7 +36,7 @@ import { CallStack, type CodeSession } from '../routines/call-stack.ts';
 import { prepareCall } from '../routines/call-statements.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
 import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
-import { Executor } from '../statement/executor.ts';
+import { StatementRunner } from '../statement/statement-runner.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { PortalRegistry } from '../statement/portal-registry.ts';
 import type { AdHocStatement } from '../statement/statement-cache.ts';
@@ -88,7 +88,7 @@ import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
 import type { DatabaseCounters } from '../system-catalog/database-counters.ts';
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
-  readonly session: Session;
+  readonly access: Session;
   readonly backendPid: number;
   readonly temporarySchema: string | undefined;
   readonly roles: SessionRoles;
@@ -106,7 +106,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly timeout: StatementTimeout;
   readonly monitor: Monitor;
   readonly counters: DatabaseCounters;
-  readonly executor: Executor;
+  readonly runner: StatementRunner;
   /** After a bug in a callback, it rolls back and closes the connection. */
   readonly boundary: BugBoundary;
   copyChannel: CopyChannel | undefined;
@@ -127,7 +127,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.engine = engine;
     this.#options = options;
     this.boundary = new BugBoundary(database.env, (error) => this.terminate(error));
-    this.executor = new Executor(this, options.beforeStatement, connection?.ship);
+    this.runner = new StatementRunner(this, options.beforeStatement, connection?.ship);
     this.backendPid = connection?.backendPid ?? 0;
     this.temporarySchema =
       connection === undefined
@@ -136,8 +136,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { namespace } = options;
     this.roles = new SessionRoles(this, database.privileges, options);
     this.#caller = new StatementCaller(this, namespace, options.request);
-    this.session = new Session(database, this.#caller);
-    this.listener = new Listener(engine.notifications, this.session, connection);
+    this.access = new Session(database, this.#caller);
+    this.listener = new Listener(engine.notifications, this.access, connection);
     this.activity = new Activity(database.env.clock);
     this.timeout = new StatementTimeout(this.boundary, this);
     this.monitor = options.monitor ?? engine.host.monitorOf?.(this) ?? unmonitored(this);
@@ -177,7 +177,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   }
 
   get databaseName(): string {
-    return this.#options.databaseName ?? databaseNameOf(this.session.namespace);
+    return this.#options.databaseName ?? databaseNameOf(this.access.namespace);
   }
 
   get transactionId(): bigint {
@@ -226,7 +226,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       throw sqlError('25001', 'the isolation level of this transaction cannot be changed', {
         hint: 'Give the option isolation when you begin it.',
       });
-    if (!this.executor.hasQueried && !this.block.isBorrowed) return;
+    if (!this.runner.hasQueried && !this.block.isBorrowed) return;
     if (parameters.get('transaction_isolation') !== isolation)
       throw sqlError('25001', 'SET TRANSACTION ISOLATION LEVEL must be called before any query');
     if (readOnly === 'on' && parameters.get('transaction_read_only') === 'off')
@@ -354,12 +354,12 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   #withCatalog<Result>(
     prepare: (transaction: Transaction | undefined) => Awaitable<Result>,
   ): Awaitable<Result> {
-    const isNewest = this.block.isReadCommitted && this.session.schemaTransaction === undefined;
+    const isNewest = this.block.isReadCommitted && this.access.schemaTransaction === undefined;
     return isNewest ? prepare(undefined) : this.block.use(prepare);
   }
 
   async #runScript(text: string, all: readonly AdHocStatement[], sink: ResultSink): Promise<void> {
-    const slice = this.session.timeSlice();
+    const slice = this.access.timeSlice();
     for (const i of all.keys()) {
       this.timeout.restart();
       if (slice.isOver) await slice.next();
@@ -494,14 +494,14 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       throw sqlError('55000', 'the portal has already been run');
     if (!this.activity.isBusy) this.activity.begin(portal.statement.source);
     this.portals.running = portal;
-    this.executor.beginStatement(isLast);
+    this.runner.beginStatement(isLast);
     const { recovery } = this.block;
     const run =
       recovery === undefined
         ? this.#deliver
         : (delivery: Delivery) => this.#caller.wait(recovery).then(() => this.#deliver(delivery));
     return this.work(run, {
-      executor: this.executor,
+      runner: this.runner,
       portal,
       rowsMax,
       sink,
@@ -530,7 +530,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.portals.running = undefined;
     const waitedMs = this.activity.takeLockWaitMs();
     if (waitedMs > 0)
-      this.engine.host.onLockWait?.(this.session.namespace, statement.parsed?.text ?? '', waitedMs);
+      this.engine.host.onLockWait?.(this.access.namespace, statement.parsed?.text ?? '', waitedMs);
   }
 
   forward({ text, offset }: ParsedStatement): Promise<StatementResult> | undefined {
@@ -566,13 +566,13 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   /** Ends a batch without an error. Outside a transaction block, this commits. */
   finish(): Awaitable<void> {
-    this.executor.endBatch();
+    this.runner.endBatch();
     return this.block.isExplicit ? undefined : this.work(this.commit);
   }
 
   /** Ends a batch after an error. */
   fail(): void {
-    this.executor.endBatch();
+    this.runner.endBatch();
     this.portals.closeWhere((portal) => portal.cancellation.aborted);
     if (!this.block.isExplicit) this.#endTransaction(false);
     this.block.fail();
@@ -587,10 +587,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   };
 
   readonly #beforeCommit = (): Awaitable<void> =>
-    andThen(
-      this.executor.hasWritten ? this.#runCommitActions() : undefined,
-      this.executor.holdCursors,
-    );
+    andThen(this.runner.hasWritten ? this.#runCommitActions() : undefined, this.runner.holdCursors);
 
   #runCommitActions(): Awaitable<void> {
     const actions = commitActions(this.catalog);
@@ -611,7 +608,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.portals.endTransaction(isCommitted);
     this.parameters.endTransaction(isCommitted);
     this.listener.endTransaction(isCommitted);
-    this.executor.endTransaction();
+    this.runner.endTransaction();
     this.engine.database.env.heap?.forget(this);
     this.activity.transactionStartMs = this.#transactionId = undefined;
   }
@@ -620,7 +617,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   async #runInternal(text: string): Promise<void> {
     const portal = new Portal(await this.prepare(text, []), []);
     await andFinally(
-      () => this.executor.start(portal),
+      () => this.runner.start(portal),
       () => portal.close(),
     );
   }

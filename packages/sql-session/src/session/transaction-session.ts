@@ -41,11 +41,11 @@ export class TransactionSession extends RequestSession implements TransactionSql
   }
 
   get caller(): Caller {
-    return this.session.session.caller;
+    return this.session.access.caller;
   }
 
   get schemaTransaction(): Transaction | undefined {
-    return this.session.session.schemaTransaction;
+    return this.session.access.schemaTransaction;
   }
 
   /** The settings of the request last until the end of the transaction, like those of SET. */
@@ -79,12 +79,12 @@ export class TransactionSession extends RequestSession implements TransactionSql
     work: (transaction: Transaction) => Awaitable<Result>,
   ): Promise<Result> {
     const { session } = this;
-    const { block, executor, parameters } = session;
+    const { block, runner, parameters } = session;
     this.#mustBeOpen();
     return await this.serve(caller, undefined, async () => {
       block.admitStatement(false);
       session.arrive(false);
-      await executor.materialize(({ usesTransaction }) => usesTransaction);
+      await runner.materialize(({ usesTransaction }) => usesTransaction);
       const transaction = block.transaction!;
       const { writes } = transaction;
       const result = await orElse(() => block.run(work), this.#rethrow);

@@ -50,7 +50,7 @@ export function explainRows(
       each.statement === undefined ? adviceText(each, namespace) : `${each.statement};`,
     ),
     'Planning Time': phases && rounded(phases.planMs, 3),
-    'Execution Time': phases && rounded(phases.executeMs, 3),
+    'RoutineExecution Time': phases && rounded(phases.executeMs, 3),
   };
   const write = documentFormats.get(options.format);
   if (write !== undefined) return [write([{ Plan: jsonOf(root), ...totals }])];
@@ -153,14 +153,14 @@ function linesOf({ fields, children }: Described, outer: string, arrow: string):
   );
   return [
     ...(label === undefined ? [] : [outer + label]),
-    start + arrow + titleOf(fields as Texts) + figuresOf(fields as Figures),
+    start + arrow + titleOf(fields as Texts) + numbersOf(fields as Numbers),
     ...details.map(([name, value]) => `${indent}${name}: ${[value].flat().join(', ')}`),
     ...children.flatMap((child) => linesOf(child, indent, '->  ')),
   ];
 }
 
 type Texts = Readonly<Record<string, string | undefined>>;
-type Figures = Readonly<Record<string, number | undefined>>;
+type Numbers = Readonly<Record<string, number | undefined>>;
 
 function titleOf(fields: Texts): string {
   const {
@@ -186,7 +186,7 @@ function titleOf(fields: Texts): string {
     .join(' ');
 }
 
-function figuresOf(fields: Figures): string {
+function numbersOf(fields: Numbers): string {
   const { 'Total Cost': cost, 'Actual Total Time': ms, 'Actual Loops': loops } = fields;
   const estimated =
     cost === undefined ? '' : `  (cost=${cost.toFixed(2)} rows=${fields['Plan Rows']})`;

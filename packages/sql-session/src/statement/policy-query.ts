@@ -17,7 +17,7 @@ export async function* runPolicy(
       '42501',
       `query would be affected by row-level security policy for table "${name}"`,
     );
-  const { database, caller, namespace } = scope.session;
+  const { database, caller, namespace } = scope.access;
   const signal = caller.cancellation;
   const running = { scope, parser: scope.engine.cache.parser, transaction, signal, principal };
   const context = contextOf(running);

@@ -107,13 +107,13 @@ export async function startNearData(
     statement: { parsed, prepared },
     params,
   } = portal;
-  const { session, sequences, parameters, roles, databaseName } = owner;
+  const { access, sequences, parameters, roles, databaseName } = owner;
   const { text } = parsed!;
   const { values: drawn, next } = new Draws();
   let node: number | undefined;
   const interruptIfDistant = (data: number | string): void => {
     if (portal.beforeFirstRead === undefined) return;
-    const leader = session.database.store.placement?.distantLeader(data);
+    const leader = access.database.store.placement?.distantLeader(data);
     if (leader === undefined) return;
     if (text.length + valueBytes([params, drawn]) > shippedBytesMax)
       return portal.preventShipping();

@@ -9,7 +9,7 @@ import {
   type CatalogReads,
 } from '@themisdb/catalog';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
-import type { ClusterFigure } from '../system-catalog/monitor.ts';
+import type { StatisticsKind } from '../system-catalog/monitor.ts';
 import { splitScript, type ScriptPart } from './shapes/script.ts';
 import { Shapes, type Template } from './shapes/shape.ts';
 
@@ -34,7 +34,7 @@ export interface Description extends Pick<
   readonly pinsSnapshot: boolean;
   /** Whether the result depends on definitions that the plan does not name, and that no shard therefore checks. */
   readonly readsCatalog: boolean;
-  readonly figures: readonly ClusterFigure[];
+  readonly statistics: readonly StatisticsKind[];
   readonly readsSequences: boolean;
   readonly replicationTables: readonly string[];
   /** The tables with encrypted columns that the statement reads. */

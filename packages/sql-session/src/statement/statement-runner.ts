@@ -25,8 +25,8 @@ import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 import { startNearData, type Ship } from './shipping.ts';
 import { mayBeOutdatedDefinition } from './repeatable-errors.ts';
 
-/** The session whose portals an executor runs. */
-export interface ExecutorOwner extends BlockOwner {
+/** The session whose portals a `StatementRunner` runs. */
+export interface RunnerOwner extends BlockOwner {
   readonly block: TransactionBlock;
   readonly catalog: SessionCatalog;
   readonly lease: () => Lease;
@@ -66,8 +66,8 @@ const backOffMs = { base: 20, max: 4000 };
  * - Otherwise the first write begins an implicit transaction, which the end of the batch commits.
  * - DDL, and a statement that takes locks, always run in a transaction.
  */
-export class Executor {
-  readonly #owner: ExecutorOwner;
+export class StatementRunner {
+  readonly #owner: RunnerOwner;
   readonly #beforeStatement: BeforeStatement | undefined;
   readonly #ship: Ship | undefined;
   #hasWritten = false;
@@ -75,7 +75,7 @@ export class Executor {
   #isLast = false;
   #executed = 0;
 
-  constructor(owner: ExecutorOwner, beforeStatement?: BeforeStatement, ship?: Ship) {
+  constructor(owner: RunnerOwner, beforeStatement?: BeforeStatement, ship?: Ship) {
     this.#ship = ship;
     this.#beforeStatement = beforeStatement;
     this.#owner = owner;
@@ -118,7 +118,7 @@ export class Executor {
 
   /** Starts a portal and computes its first rows. It starts again after an outdated definition or an overload. */
   open(portal: Portal, attempt: number = 1): Awaitable<void> {
-    const { version } = this.#owner.session.database.store.catalog();
+    const { version } = this.#owner.access.database.store.catalog();
     return orElse(this.#startAndFill, this.#reopen, { portal, attempt, version });
   }
 
@@ -142,19 +142,19 @@ export class Executor {
 
   /** Whether others hold the memory that a statement has lacked. PostgreSQL's clients do not retry, unlike the SDKs. */
   #isOverload(error: unknown): boolean {
-    const { isConnection, memory, session } = this.#owner;
+    const { isConnection, memory, access } = this.#owner;
     if (
       !isConnection ||
       !hasCode(error, 'TOO_MANY_REQUESTS') ||
       error.details['limit'] !== 'memory'
     )
       return false;
-    const { queries } = session.database;
+    const { queries } = access.database;
     return queries.memory.used - memory.used > Math.max(memory.used, queries.memory.max / 8);
   }
 
   #backOff(attempt: number): Promise<void> {
-    const { caller, database } = this.#owner.session;
+    const { caller, database } = this.#owner.access;
     return caller.wait(backOff(database.env, attempt, backOffMs));
   }
 
@@ -174,7 +174,7 @@ export class Executor {
     }
     if (!owner.block.isReadCommitted || !mayBeOutdatedDefinition(error)) return false;
     await owner.syncCatalog(sqlstateOf(error).startsWith('42') ? 'all' : 'known');
-    return owner.session.database.store.catalog().version !== catalogVersion;
+    return owner.access.database.store.catalog().version !== catalogVersion;
   }
 
   /** Starts a portal, possibly on behalf of the running one. */
@@ -229,13 +229,13 @@ export class Executor {
   }
 
   #mayShip(portal: Portal): boolean {
-    const { session, portals, catalog } = this.#owner;
+    const { access, portals, catalog } = this.#owner;
     return (
-      session.database.store.placement !== undefined &&
+      access.database.store.placement !== undefined &&
       this.#ship !== undefined &&
       portals.running === portal &&
       portal.statement.prepared.portableSignature !== undefined &&
-      (session.caller.consistency?.maxLagMs ?? 0) === 0 &&
+      (access.caller.consistency?.maxLagMs ?? 0) === 0 &&
       catalog.usedTemporarySchema === undefined
     );
   }
@@ -263,7 +263,7 @@ export class Executor {
   async #startSchemaChange(portal: Portal, isAlone: boolean): Promise<void> {
     const owner = this.#owner;
     const parsed = portal.statement.parsed!;
-    await owner.session.database.store.syncCatalog();
+    await owner.access.database.store.syncCatalog();
     if (!isImmediate(parsed.tree, owner.catalog, isAlone))
       return await this.#startInTransaction(portal, isAlone);
     const result = await owner.forward(parsed);
@@ -347,8 +347,8 @@ export class Executor {
   readonly #closeUnheld = (): void => this.#owner.portals.closeWhere(wantsNoHold);
 
   async #materialize(portal: Portal): Promise<void> {
-    const { session, lease } = this.#owner;
-    portal.cancellation.follow(session.caller.signal);
+    const { access, lease } = this.#owner;
+    portal.cancellation.follow(access.caller.signal);
     try {
       await this.#continue(portal, () => portal.materialize(lease));
     } catch (error) {

@@ -51,7 +51,7 @@ import {
   contextOf,
   type StatementContext,
 } from '../system-catalog/names/binding-schema.ts';
-import { figuresReadBy, type Figures } from '../system-catalog/monitor.ts';
+import { statisticsReadBy, type ClusterStatistics } from '../system-catalog/monitor.ts';
 import { seesValuesOf } from '../system-catalog/functions/sequences.ts';
 import { collectReplicationRows, replicationTablesIn } from '../system-catalog/publications.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
@@ -225,7 +225,7 @@ function ddlOf(
   params: readonly Value[],
 ): Ddl {
   const run: RunStatement = async (inner: CodeStatement) => {
-    const own = transaction && scope.session.authorize(withoutAuthorization(transaction));
+    const own = transaction && scope.access.authorize(withoutAuthorization(transaction));
     const query = await prepareStatement(scope, inner, inner.variables ? declared : [], own);
     const result = await query.execute(inner.variables ? params : [], { transaction: own, signal });
     const rows: SqlRow[] = [];
@@ -314,19 +314,19 @@ function prepareQuery(
   running: RunningStatement & { readonly scope: StatementScope },
   statement: QueryStatement,
   declared: Declared,
-): Awaitable<Query> {
+): Awaitable<PreparedQuery> {
   const { scope, transaction } = running;
   const {
-    session,
+    access,
     engine: { cache },
   } = scope;
-  const catalog = transaction?.catalog ?? session.catalog;
+  const catalog = transaction?.catalog ?? access.catalog;
   const { variables, template } = statement;
   const text = template?.text ?? statement.text;
   const names = variables === undefined ? '' : JSON.stringify(variables);
-  const variant = `${session.namespace}${names}${template ? ' template' : ''} ${readerKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
+  const variant = `${access.namespace}${names}${template ? ' template' : ''} ${readerKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
   const known = cache.description(text, variant);
-  if (known?.reads.holdFor(catalog) === true) return new Query(scope, statement, known);
+  if (known?.reads.holdFor(catalog) === true) return new PreparedQuery(scope, statement, known);
   const reads = new CatalogReads(catalog);
   let bound: BoundStatement;
   try {
@@ -337,7 +337,7 @@ function prepareQuery(
     if (!isThemisError(error)) throw error;
     // This node may not have heard of a schema change yet.
     return syncCatalog(running).then(() => {
-      if ((transaction?.catalog ?? session.catalog).version === catalog.version) throw error;
+      if ((transaction?.catalog ?? access.catalog).version === catalog.version) throw error;
       return prepareQuery(running, statement, declared);
     });
   }
@@ -353,7 +353,7 @@ function prepareQuery(
     )
       ? { bound, catalog, settings: settingsKey(contextOf(running)) }
       : undefined;
-  return new Query(scope, statement, description, unused);
+  return new PreparedQuery(scope, statement, description, unused);
 }
 
 function describe(
@@ -389,7 +389,7 @@ function describe(
       (table) => table.encryption !== undefined && table.columns !== undefined,
     ),
     signature: `${typesKey(parameterTypes)} ${rest}${template ? ` template ${typesKey(template.declared)}` : ''}`,
-    figures: figuresReadBy(sessionCalls),
+    statistics: statisticsReadBy(sessionCalls),
     replicationTables: replicationTablesIn(sessionCalls),
     readsSequences: sessionCalls.has('pg_catalog.pg_sequences'),
     kept: undefined,
@@ -397,14 +397,14 @@ function describe(
 }
 
 async function syncCatalog({ scope, transaction }: RunningStatement): Promise<void> {
-  const { caller, database } = scope.session;
+  const { caller, database } = scope.access;
   const syncing = database.store.syncCatalog();
   if (syncing !== undefined) await caller.wait(syncing);
   transaction?.refreshCatalog();
 }
 
 /** A prepared SELECT, INSERT, UPDATE or DELETE. */
-class Query implements PreparedStatement {
+class PreparedQuery implements PreparedStatement {
   readonly kind: 'read' | 'lock' | 'write' | 'call';
   readonly needsTransaction: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
@@ -462,20 +462,20 @@ class Query implements PreparedStatement {
   request(
     params: readonly Value[],
     { transaction, signal, beforeFirstRead, isLazy }: ExecuteOptions,
-    figures?: Figures,
+    statistics?: ClusterStatistics,
   ): QueryRequest {
     const scope = this.#scope;
-    const { database, caller, namespace, authorize, visibleCatalog } = scope.session;
+    const { database, caller, namespace, authorize, visibleCatalog } = scope.access;
     const { principal, consistency } = caller;
     if (principal.type !== 'unrestricted')
-      mustBeAllowed(caller, 'query:run', scope.session.isAllowed);
+      mustBeAllowed(caller, 'query:run', scope.access.isAllowed);
     // A ciphertext is not a value of its column's type.
     for (const table of this.#description.encrypted) {
       if (!hasServerKeys(table))
         throw unsupported(`reading "${table.name}", which its clients encrypt,`, 'Use an SDK.');
       mustBeAllowed(caller, 'encrypted:read', database.isAllowed, table.name);
     }
-    const running = { scope, parser: scope.engine.cache.parser, transaction, signal, figures };
+    const running = { scope, parser: scope.engine.cache.parser, transaction, signal, statistics };
     const context = contextOf(running);
     const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement =>
       this.#bind(running, catalog, context, { values: params, joinsSubqueries });
@@ -574,18 +574,16 @@ class Query implements PreparedStatement {
     );
   }
 
-  /** Fetches the catalog and the figures that the statement reads. */
-  async gather({ transaction }: ExecuteOptions): Promise<Figures> {
+  /** Fetches the catalog and the statistics that the statement reads. */
+  async gather({ transaction }: ExecuteOptions): Promise<ClusterStatistics> {
     const scope = this.#scope;
-    const figures: Figures = {};
+    const statistics: ClusterStatistics = {};
     if (this.#needsNewestCatalog)
       await syncCatalog({ scope, parser: scope.engine.cache.parser, transaction });
     if (this.#description.pinsSnapshot) await transaction?.pin();
-    for (const kind of this.#description.figures) {
-      const { unreachable, ...found } = await scope.session.caller.wait(
-        scope.monitor.collect(kind),
-      );
-      Object.assign(figures, found);
+    for (const kind of this.#description.statistics) {
+      const { unreachable, ...found } = await scope.access.caller.wait(scope.monitor.collect(kind));
+      Object.assign(statistics, found);
       for (const node of unreachable)
         scope.notice(
           'WARNING',
@@ -596,22 +594,22 @@ class Query implements PreparedStatement {
     for (const { kind, oid, collection } of this.#description.readsSequences
       ? scope.catalog.relations.all
       : []) {
-      if (kind !== 'S' || !seesValuesOf(collection, scope.session, scope.catalog.whole)) continue;
+      if (kind !== 'S' || !seesValuesOf(collection, scope.access, scope.catalog.whole)) continue;
       const state = await scope.sequences.state(collection);
-      if (state.isCalled) (figures.sequences ??= new Map()).set(oid, state.last);
+      if (state.isCalled) (statistics.sequences ??= new Map()).set(oid, state.last);
     }
     for (const table of this.#description.replicationTables)
-      (figures.replication ??= {})[table] = await collectReplicationRows(table, scope.catalog);
-    return figures;
+      (statistics.replication ??= {})[table] = await collectReplicationRows(table, scope.catalog);
+    return statistics;
   }
 
   #run(
     params: readonly Value[],
     options: ExecuteOptions,
-    figures?: Figures,
+    statistics?: ClusterStatistics,
   ): Awaitable<StatementResult> {
     return andThen(
-      this.#scope.session.database.queries.start(this.request(params, options, figures)),
+      this.#scope.access.database.queries.start(this.request(params, options, statistics)),
       this.#resultOf,
     );
   }
@@ -673,9 +671,9 @@ async function prepareExplain(
     parameterTypes,
     transaction,
   );
-  if (!(query instanceof Query))
+  if (!(query instanceof PreparedQuery))
     throw unsupported('EXPLAIN of this statement', 'Explain a SELECT, INSERT, UPDATE or DELETE.');
-  const { queries } = scope.session.database;
+  const { queries } = scope.access.database;
   const planRows = async (request: QueryRequest): Promise<string[]> => {
     if (!isRun) return explainRows(await queries.plan(request), given, request.namespace);
     const run = await queries.execute({ ...request, options: { profile: true } });
@@ -716,12 +714,12 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
   }
   if ('VacuumStmt' in tree)
     return withoutRows('utility', () => {
-      const { database, caller } = scope.session;
+      const { database, caller } = scope.access;
       // As in PostgreSQL, a role's command skips the tables of other owners.
-      if (!scope.session.privileges.isSqlRole(caller.principal))
+      if (!scope.access.privileges.isSqlRole(caller.principal))
         mustBeAllowed(caller, 'collection:manage', database.isAllowed);
       if (
-        scope.session.privileges.holdsAnywhere(caller, 't') ||
+        scope.access.privileges.holdsAnywhere(caller, 't') ||
         database.isAllowed(caller.principal, {
           permission: 'collection:manage',
           namespace: caller.namespace,

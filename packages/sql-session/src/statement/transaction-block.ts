@@ -105,7 +105,7 @@ export class TransactionBlock implements ConstraintModes {
 
   constructor(owner: BlockOwner) {
     this.#owner = owner;
-    this.#idle = new IdleTimer(owner.session.database.env.clock, owner.boundary, () =>
+    this.#idle = new IdleTimer(owner.access.database.env.clock, owner.boundary, () =>
       this.abort(expired()),
     );
   }
@@ -155,7 +155,7 @@ export class TransactionBlock implements ConstraintModes {
   get isTransparent(): boolean {
     const isUnchanged =
       (this.#begun?.transaction.writes ?? 0) === 0 &&
-      this.#owner.session.schemaTransaction === undefined;
+      this.#owner.access.schemaTransaction === undefined;
     return isUnchanged && this.isReadCommitted;
   }
 
@@ -237,7 +237,7 @@ export class TransactionBlock implements ConstraintModes {
   /** Called when the server begins to wait for the client. Its own limit applies only once the database's transaction has begun. */
   startIdling(): void {
     if (this.#state === 'idle' || this.#state === 'closed') return;
-    const { env, limits } = this.#owner.session.database;
+    const { env, limits } = this.#owner.access.database;
     const idleMs = Math.min(
       this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
       (this.#begun?.slot ?? this.locks ?? this.#exported) !== undefined
@@ -252,7 +252,7 @@ export class TransactionBlock implements ConstraintModes {
     const begun = this.#begun;
     if (begun === undefined || begun.isReadCommitted)
       return this.#exported?.values().next().value?.deadlineMs ?? Infinity;
-    return begun.isReadOnly && this.#owner.session.database.store.isDiskThreatened !== true
+    return begun.isReadOnly && this.#owner.access.database.store.isDiskThreatened !== true
       ? Infinity
       : begun.deadlineMs;
   }
@@ -260,8 +260,8 @@ export class TransactionBlock implements ConstraintModes {
   /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
   begin(isForOneStatement: boolean): Awaitable<void> {
     assert(!this.hasBegun, 'a session has one transaction');
-    const { session, parameters, lockSession, advisoryLocks } = this.#owner;
-    const { caller, database, namespace } = session;
+    const { access, parameters, lockSession, advisoryLocks } = this.#owner;
+    const { caller, database, namespace } = access;
     database.mustBeOpen();
     if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
     const isSerializable = parameters.get('transaction_isolation') === 'serializable';
@@ -297,13 +297,13 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   readonly #keepsPrivileges: TransactionOptions['keepsPrivileges'] = (before, after) => {
-    const { privileges, caller } = this.#owner.session;
+    const { privileges, caller } = this.#owner.access;
     return privileges.keepsAll(caller.principal, before, after);
   };
 
   /** Carries out `pg_export_snapshot()`. */
   async exportSnapshot(): Promise<string> {
-    const { caller, database } = this.#owner.session;
+    const { caller, database } = this.#owner.access;
     const { env, store, limits, transactions } = database;
     mustBeAllowed(caller, 'transaction:use', database.isAllowed);
     if (this.#savepoints.length > 0)
@@ -337,7 +337,7 @@ export class TransactionBlock implements ConstraintModes {
    * @throws SNAPSHOT_TOO_OLD
    */
   async importSnapshot(snapshot: Pick<TransactionOptions, 'asOf' | 'snapshotOf'>): Promise<void> {
-    const { caller, database } = this.#owner.session;
+    const { caller, database } = this.#owner.access;
     if (!this.isExplicit || this.hasBegun)
       throw sqlError(
         '25001',
@@ -356,7 +356,7 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   #adopt(transaction: Transaction, isReadCommitted: boolean): void {
-    const { caller, database } = this.#owner.session;
+    const { caller, database } = this.#owner.access;
     try {
       this.mustNotBeAborted();
       const slot = database.transactions.takeSlot(caller.principal);
@@ -390,7 +390,7 @@ export class TransactionBlock implements ConstraintModes {
     kind?: PreparedStatement['kind'],
   ): Awaitable<Result> {
     if (kind === 'ddl' && this.locks !== undefined)
-      this.#owner.session.schemaTransaction = this.#begun!.transaction;
+      this.#owner.access.schemaTransaction = this.#begun!.transaction;
     return this.#validated(
       this.#authorized(work, input!),
       this.locks,
@@ -401,7 +401,7 @@ export class TransactionBlock implements ConstraintModes {
   #authorized<Result, Input>(work: Work<Result, Input>, input: Input): () => Awaitable<Result> {
     this.mustNotBeAborted();
     const { transaction } = this.#begun!;
-    return () => work(this.#owner.session.authorize(transaction), input);
+    return () => work(this.#owner.access.authorize(transaction), input);
   }
 
   /** The reads of `work` are validated before its result or its error is returned. With `locks`, it is a statement. */
@@ -466,7 +466,7 @@ export class TransactionBlock implements ConstraintModes {
 
   readonly #commitBegun = (): Promise<unknown> | undefined => {
     this.mustNotBeAborted();
-    const { schemaTransaction } = this.#owner.session;
+    const { schemaTransaction } = this.#owner.access;
     return schemaTransaction === undefined
       ? this.#begun && this.#send(this.#begun.transaction)
       : this.#commitSchema(schemaTransaction);
@@ -498,7 +498,7 @@ export class TransactionBlock implements ConstraintModes {
       }));
     const {
       roles,
-      session: { namespace },
+      access: { namespace },
     } = owner;
     const granted = roles.statements.map((statement) => ({
       namespace,
@@ -547,11 +547,11 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Releases everything that belongs to the transaction. */
   #end(): void {
-    const { session, memory, advisoryLocks, sequences } = this.#owner;
+    const { access, memory, advisoryLocks, sequences } = this.#owner;
     const begun = this.#begun;
     while (this.#savepoints.length > 0) memory.release(this.#savepoints.pop()!.bytes);
     if (begun !== undefined) {
-      this.#begun = session.schemaTransaction = undefined;
+      this.#begun = access.schemaTransaction = undefined;
       begun.transaction.rollback();
       if (begun.transaction.schema?.hasStaged === true) this.#recoverSchema();
       begun.slot?.close();
@@ -573,7 +573,7 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Unlocks the tables of an abandoned schema change. If another node leads the catalog, its periodic recovery does so. */
   #recoverSchema(): void {
-    const recovery = this.#owner.session.database.store
+    const recovery = this.#owner.access.database.store
       .recoverSchema()
       .catch((error: unknown) => {
         if (!isThemisError(error)) throw error;

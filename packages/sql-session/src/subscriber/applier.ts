@@ -80,9 +80,9 @@ export class Applier {
 
   /** Begins a transaction unless one is open. */
   async begin(): Promise<void> {
-    const { block, session } = this.#sql;
+    const { block, access } = this.#sql;
     if (block.isExplicit) return;
-    const { version } = session.database.store.catalog();
+    const { version } = access.database.store.catalog();
     if (
       version !== this.#catalogVersion ||
       this.#statements.size + this.#targets.size > statementsMax
@@ -175,7 +175,7 @@ export class Applier {
     const { name, columns, key, isUnique } = target;
     // A statement of one row never stages the writes of its transaction, however many there are.
     if (++this.#rows % rowsPerSpill === 0)
-      await this.#sql.block.run((transaction) => transaction.spill(target.collection));
+      await this.#sql.block.run((transaction) => transaction.makeRoom(target.collection));
     const [params, declared]: [Value[], SqlType[]] = [[], []];
     const param = (i: number, text: Tuple[number]): string => {
       declared.push(columns[i]!.type);
@@ -301,7 +301,7 @@ export class Applier {
   }
 
   #treeOf({ collection }: Relation): CollectionInfo[] {
-    return partitionTree(collection, this.#sql.session.database.store.catalog());
+    return partitionTree(collection, this.#sql.access.database.store.catalog());
   }
 
   #resolve(remote: RelationMessage): Target {

@@ -211,7 +211,7 @@ class Subscriber {
       `START_REPLICATION SLOT "${slot}" LOGICAL ${formatLsn(this.#commitEndLsn ?? lsn)} (proto_version '1', publication_names '${list}')`,
     )) {
       this.#waitingSinceMs = Infinity;
-      const slice = this.#sql.session.timeSlice();
+      const slice = this.#sql.access.timeSlice();
       for (const body of messagesOf(data)) {
         await this.#take(decodeLogical(body));
         if (slice.isOver) await slice.next();

@@ -3,8 +3,8 @@ import { lockRows, type LockOwner } from './tables/pg-locks.ts';
 import type { SystemRow } from './tables/system-row.ts';
 import type { DatabaseCounters, CountersByDatabase } from './database-counters.ts';
 
-/** The figures of the cluster that a statement reads. They are collected once, before it starts. */
-export interface Figures {
+/** The statistics of the cluster that a statement reads. They are collected once, before it starts. */
+export interface ClusterStatistics {
   sessions?: readonly SessionBody[];
   locks?: readonly SystemRow[];
   statements?: readonly StatementBody[];
@@ -17,13 +17,15 @@ export interface Figures {
   replication?: Record<string, readonly SystemRow[]>;
 }
 
-export type ClusterFigure = Exclude<keyof Figures, 'sequences' | 'replication'>;
+export type StatisticsKind = Exclude<keyof ClusterStatistics, 'sequences' | 'replication'>;
 
 export type SessionSignal = 'cancel' | 'terminate';
 
 /** The view of the whole cluster, within the permissions of one user. */
 export interface Monitor {
-  collect(kind: ClusterFigure): Promise<Figures & { readonly unreachable: readonly number[] }>;
+  collect(
+    kind: StatisticsKind,
+  ): Promise<ClusterStatistics & { readonly unreachable: readonly number[] }>;
   /** The process ids of all sessions in a namespace, including those that the user may not see. */
   pidsIn(namespace: string): Promise<readonly number[]>;
   /** Returns false if there is no such session. @throws PERMISSION_DENIED */
@@ -44,17 +46,17 @@ export function unmonitored(
     collect: () =>
       Promise.resolve({
         sessions: [own.describe()],
-        locks: lockRows(own.engine.sessions, own.session.namespace),
+        locks: lockRows(own.engine.sessions, own.access.namespace),
         counters: own.engine.counters.report(),
         unreachable: [],
       }),
     pidsIn: (namespace) =>
-      Promise.resolve(namespace === own.session.namespace ? [own.describe().pid] : []),
+      Promise.resolve(namespace === own.access.namespace ? [own.describe().pid] : []),
     signal: () => Promise.resolve(false),
   };
 }
 
-const readers: Readonly<Record<ClusterFigure, readonly string[]>> = {
+const readers: Readonly<Record<StatisticsKind, readonly string[]>> = {
   sessions: ['pg_catalog.pg_stat_activity', 'pg_blocking_pids'],
   counters: ['pg_catalog.pg_stat_database'],
   locks: ['pg_catalog.pg_locks'],
@@ -69,9 +71,9 @@ const readers: Readonly<Record<ClusterFigure, readonly string[]>> = {
   ],
 };
 
-/** Returns the figures that the given functions and system tables read. */
-export function figuresReadBy(names: ReadonlySet<string>): ClusterFigure[] {
-  return (Object.keys(readers) as ClusterFigure[]).filter((kind) =>
+/** Returns the statistics that the given functions and system tables read. */
+export function statisticsReadBy(names: ReadonlySet<string>): StatisticsKind[] {
+  return (Object.keys(readers) as StatisticsKind[]).filter((kind) =>
     readers[kind].some((name) => names.has(name)),
   );
 }

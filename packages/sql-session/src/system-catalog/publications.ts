@@ -176,7 +176,7 @@ export const replicationRows: Readonly<Record<string, RowSource>> = {
   ...Object.fromEntries(
     Object.keys(collectors).map((name): [string, RowSource] => [
       name,
-      ({ statement }) => statement?.figures?.replication?.[name] ?? [],
+      ({ statement }) => statement?.statistics?.replication?.[name] ?? [],
     ]),
   ),
   pg_publication: perPublication(({ id, name, hasAllTables, operations }, catalog) => ({

@@ -62,7 +62,7 @@ import {
   collationNames,
 } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
-import type { Figures } from './monitor.ts';
+import type { ClusterStatistics } from './monitor.ts';
 import { ownerOid, builtInCollationOid } from './names/oids.ts';
 import { Relations, type Index, type Relation } from './names/relations.ts';
 import type { SqlScope } from './scope.ts';
@@ -96,13 +96,13 @@ export interface RunningStatement {
   readonly signal?: Abortable | undefined;
   /** Default: the current one of the session. */
   readonly principal?: Principal;
-  readonly figures?: Figures | undefined;
+  readonly statistics?: ClusterStatistics | undefined;
 }
 
 /** The parts of a session that determine the meaning of names. */
 export type NameScope = Pick<
   SqlScope,
-  'session' | 'setting' | 'databaseName' | 'engine' | 'temporarySchema' | 'roles'
+  'access' | 'setting' | 'databaseName' | 'engine' | 'temporarySchema' | 'roles'
 >;
 
 /** The search path of each session, which all its statements share. */
@@ -131,7 +131,7 @@ export class SessionCatalog implements SqlCatalog {
     schemaOf?: (statement: RunningStatement) => SqlSchema,
   ) {
     this.#schemaOf = schemaOf;
-    this.session = scope.session;
+    this.session = scope.access;
     this.statement = statement;
     this.#scope = scope;
   }

@@ -49,7 +49,7 @@ function mustStillExist(role: SqlRole | undefined, roles: SqlRoles): void {
 }
 
 interface RolesHost {
-  readonly session: Session;
+  readonly access: Session;
   readonly temporarySchema: string | undefined;
   readonly parameters: SqlSettings;
 }
@@ -119,13 +119,13 @@ export class SessionRoles implements SettingsGuard {
   }
 
   get privileges(): Privileges {
-    return this.#host.session.schemaTransaction === undefined
+    return this.#host.access.schemaTransaction === undefined
       ? this.#shared
       : (this.#own ??= this.#uncommitted());
   }
 
   #uncommitted(): Privileges {
-    return this.#shared.within(() => this.#host.session.schema.catalog(), {
+    return this.#shared.within(() => this.#host.access.schema.catalog(), {
       ...this.#shared.directory,
       roles: () => this.all,
     });
@@ -169,7 +169,7 @@ export class SessionRoles implements SettingsGuard {
     const { privileges } = this;
     if (key === 'session_replication_role' && value === 'replica')
       mustBeAllowed(
-        this.#host.session.caller,
+        this.#host.access.caller,
         'collection:manage',
         privileges.isAllowed,
         everyCollection,
@@ -344,12 +344,12 @@ export class SessionRoles implements SettingsGuard {
   }
 
   catchUp(): Promise<void> {
-    return this.#host.session.caller.wait(this.#shared.directory.catchUp());
+    return this.#host.access.caller.wait(this.#shared.directory.catchUp());
   }
 
   /** Changes roles as part of the transaction. @throws 42501 without `access:manage`. */
   edit(edit: RoleEdit): void {
-    mustBeAllowed(this.#host.session.caller, 'access:manage', this.privileges.isAllowed);
+    mustBeAllowed(this.#host.access.caller, 'access:manage', this.privileges.isAllowed);
     this.mustRunTrustedCode();
     const [roles, edits] = [new Map(this.all), [...(this.#pending?.edits ?? []), edit]];
     if (edits.length > editsMax)
@@ -364,7 +364,7 @@ export class SessionRoles implements SettingsGuard {
     const roles = [...new Set(names)].flatMap((name) => known.get(name) ?? []);
     if (roles.length === 0) return;
     for (const { name } of roles)
-      await this.#host.session.schemaTransaction?.schema!.lockRole(name, 'key share');
+      await this.#host.access.schemaTransaction?.schema!.lockRole(name, 'key share');
     await this.catchUp();
     for (const role of roles) mustStillExist(role, this.#shared.directory.roles());
   }

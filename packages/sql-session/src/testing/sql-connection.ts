@@ -80,8 +80,8 @@ export class TestConnection {
 
   /** Takes the payloads of all notifications that have been committed. */
   async notified(): Promise<string[]> {
-    const { engine, listener, session } = this.session;
-    await engine.notifications.catchUp(session.namespace);
+    const { engine, listener, access } = this.session;
+    await engine.notifications.catchUp(access.namespace);
     const payloads = [];
     while (listener.hasQueued) payloads.push(...listener.take().map(({ payload }) => payload));
     return payloads;

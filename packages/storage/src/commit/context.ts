@@ -61,7 +61,7 @@ export interface StorageContext {
    * The local replica whose shard number prefixes this transaction's keys. For a distributed transaction,
    * that is shard 1.
    */
-  readonly home: ShardContext;
+  readonly catalogShard: ShardContext;
   /** See `Transaction.runOnShards`. Only the coordinator provides it. */
   readonly runOnShards?: (
     snapshot: KvSnapshot,

@@ -482,7 +482,7 @@ interface TransactionWrites {
    * the collection then wait until it ends. Call it between writes, while no read is in flight.
    * @throws WRITE_CONFLICT if the collection has changed since the snapshot.
    */
-  spill(collection: CollectionInfo): Promise<void> | undefined;
+  makeRoom(collection: CollectionInfo): Promise<void> | undefined;
   /**
    * Upserts a document by its `_key`. The result has `before` if the entity existed. If two transactions
    * create the same entity, the second gets WRITE_CONFLICT and updates it on retry.
@@ -540,7 +540,7 @@ interface TransactionWrites {
    * Notes a row because of which an SQL statement fails or skips a write. If an open transaction has removed it, or one of
    * the unique values of `document`, validation waits for that transaction and has the statement repeated, where possible.
    */
-  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void;
+  noteConflictingRow(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void;
 }
 
 /** The members of a transaction that give no access to rows. `TransactionWrapper` passes them on unchanged. */

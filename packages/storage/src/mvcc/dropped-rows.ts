@@ -7,6 +7,7 @@
 
 import { equalBytes, retentionNowMs, TimeSlice } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { catalogShardId } from '@themisdb/sharding';
 import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { decodeChanges } from '../format/change-codec.ts';
@@ -134,7 +135,7 @@ export class DroppedRows {
     const { env, keys, retained, retention } = this.#context;
     return (
       historyStart <= retained.current.trimmedVersion ||
-      (keys.shard !== 1 &&
+      (keys.shard !== catalogShardId &&
         retentionNowMs(env.clock) - msOfTimestamp(historyStart) > retention.changesMs)
     );
   }

@@ -1,5 +1,5 @@
 import { retryError } from '@themisdb/protocol';
-import type { TokenRange } from '@themisdb/sharding';
+import { catalogShardId, type TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import { entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
 import { idempotencyToken } from '../changes/idempotency-records.ts';
@@ -92,7 +92,7 @@ export function followsCatalog(catalog: CatalogView, step: SchemaStep, shard = 1
         ? catalog.forgotten.has(id) ||
           catalog.isColocated(namespace) !== (colocatedIn !== undefined)
         : known.schemaVersion >= schemaVersion;
-    return !isTaken && (shard !== 1 || !isOvertaken);
+    return !isTaken && (shard !== catalogShardId || !isOvertaken);
   });
 }
 

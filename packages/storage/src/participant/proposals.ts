@@ -1,6 +1,7 @@
 import { ByteReader, ByteWriter, merge, pooledBytes } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
+import { catalogShardId } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import {
   catalogAfter,
@@ -85,7 +86,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   const missing = missingDefinitions(pipeline.catalog, writeSet);
   const catalog = catalogAfterAll(pipeline.catalog, missing);
   // A shard that owns no range hears of no schema change. It takes part only to confirm a table lock.
-  if (owned.length > 0 || keys.shard === 1 || writeSet.transfer !== undefined)
+  if (owned.length > 0 || keys.shard === catalogShardId || writeSet.transfer !== undefined)
     mustMatchSchema(catalog, writeSet.schema);
   const { rows, schemaStep } = writeSet;
   const step = schemaStep && decodeStep(schemaStep);

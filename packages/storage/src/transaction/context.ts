@@ -12,7 +12,7 @@ import type { StorageContext } from '../commit/context.ts';
 
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext extends StorageContext {
-  /** See `Transaction.noteObstacle`. @throws WRITE_CONFLICT after a wait. */
+  /** See `Transaction.noteConflictingRow`. @throws WRITE_CONFLICT after a wait. */
   awaitRemovals?(state: TransactionState, keys: readonly KeyText[]): Promise<void>;
   /** Waits for the locks on tables that a statement is about to write. @throws WRITE_CONFLICT if it has to start again. */
   awaitTables?(state: TransactionState, writes: readonly WriteEvent[]): Awaitable<void>;

@@ -48,7 +48,7 @@ export async function scanColumns(
       for await (const { lt, owners, vectors } of scan) {
         const length = owners.length / ownerBytes;
         seen?.reachBefore(keyText(onShard(lt, context.keys.shard)));
-        const isSmall = (total += length) < context.home.columns.segmentRows / 32;
+        const isSmall = (total += length) < context.catalogShard.columns.segmentRows / 32;
         if (length > 0)
           yield {
             length,

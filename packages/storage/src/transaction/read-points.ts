@@ -151,7 +151,7 @@ async function readFresh(
   const lt =
     to === Infinity ? rangeOf(seriesPrefix(recordKey)).lt : freshKey(recordKey, dayOf(to) + 1);
   if (!isPeek) state.reads?.addRange({ gte: keyText(gte), lt: keyText(lt) });
-  const { engine, home, keys } = state.context;
+  const { engine, catalogShard, keys } = state.context;
   const found: Points[] = [];
   let points = 0;
   for await (const batch of engine.scan({ gte, lt }, { snapshot: state.snapshot() })) {
@@ -162,7 +162,8 @@ async function readFresh(
     }
   }
   const shard = state.view.shardOf?.(tokenOfKey(recordKey)!) ?? keys.shard;
-  if (shard === keys.shard) home.sealer.noteRead(recordKey, { points, blocks: found.length });
+  if (shard === keys.shard)
+    catalogShard.sealer.noteRead(recordKey, { points, blocks: found.length });
   return mergeAll(found);
 }
 

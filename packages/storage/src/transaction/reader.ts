@@ -161,7 +161,7 @@ function scanRecordRange(
   request: ScanRequest,
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
-  const rowBytes = state.context.home.columns.rowBytes(collection.id);
+  const rowBytes = state.context.catalogShard.columns.rowBytes(collection.id);
   return trackedScan(state, range, request, {
     own: (visible ?? state.writeBuffer).records.slice(keyText(range.gte), keyText(range.lt)),
     engine: (visible ?? state).engine,

@@ -60,7 +60,7 @@ export class TransactionState {
   declare code?: StoredCode;
   /** The writes that are staged on the shards, oldest first. */
   layers: StagedLayer[] | undefined;
-  /** Set once `spill.ts` has considered staging the writes before the memory requires it. */
+  /** Set once `stage-writes.ts` has considered staging the writes before the memory requires it. */
   declare hasTriedStaging?: true;
   /** See `tableLocks`. */
   heldTables: TableLocks | undefined;

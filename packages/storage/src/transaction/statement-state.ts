@@ -5,7 +5,7 @@ import type { CommittedRecord } from '../format/record.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 import type { WriteStatement } from './write/write-statement.ts';
 
-const obstaclesMax = 1000;
+const conflictingRowsMax = 1000;
 
 /** The part of a transaction's state that belongs to its running statements. */
 export class StatementState implements Commands {
@@ -15,8 +15,8 @@ export class StatementState implements Commands {
   lastCommand = 0;
   /** The open snapshots, oldest first. */
   snapshots: readonly VisibleWrites[] = noItems;
-  /** See `Transaction.noteObstacle`. */
-  obstacles: KeyText[] | undefined;
+  /** See `Transaction.noteConflictingRow`. */
+  conflictingRows: KeyText[] | undefined;
   /** The newest version of the row that the running statement has locked before reading it. */
   lockedRow: CommittedRecord | undefined;
 
@@ -26,8 +26,8 @@ export class StatementState implements Commands {
   }
 
   /** Has no effect outside an SQL statement. */
-  noteObstacle(key: KeyText): void {
-    if (this.writing?.isSql === true && (this.obstacles ??= []).length < obstaclesMax)
-      this.obstacles.push(key);
+  noteConflictingRow(key: KeyText): void {
+    if (this.writing?.isSql === true && (this.conflictingRows ??= []).length < conflictingRowsMax)
+      this.conflictingRows.push(key);
   }
 }

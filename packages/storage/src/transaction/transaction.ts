@@ -75,7 +75,7 @@ import { regions, sentFileBytes } from '../format/regions.ts';
 import { scanColumns } from './read-columns.ts';
 import type { ColumnPath } from '../contract/columns.ts';
 import { VisibleWrites } from './command-snapshot.ts';
-import { makeRoom } from './bulk/spill.ts';
+import { makeRoom } from './bulk/stage-writes.ts';
 import { allowsLoads } from '../contract/rules.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
@@ -230,21 +230,21 @@ export class StoreTransaction implements Transaction {
   validate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
-    const { obstacles } = state.statements;
-    if (obstacles === undefined) return state.view.validate?.();
-    state.statements.obstacles = undefined;
-    return this.awaitRemovals(obstacles).then(() => this.validate());
+    const { conflictingRows } = state.statements;
+    if (conflictingRows === undefined) return state.view.validate?.();
+    state.statements.conflictingRows = undefined;
+    return this.awaitRemovals(conflictingRows).then(() => this.validate());
   }
 
-  noteObstacle(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
+  noteConflictingRow(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
     const state = this.#state;
     const key = state.recordKey(collection, uuid);
-    state.statements.noteObstacle(keyText(key));
+    state.statements.noteConflictingRow(keyText(key));
     if (document === undefined || collection.encryption !== undefined) return;
     for (const index of collection.indexes.filter(({ unique }) => unique)) {
       const encoder = state.context.encoderOf(index);
       for (const entry of encoder.entriesOf(document, key.subarray(ownedPrefixBytes)))
-        state.statements.noteObstacle(keyText(encoder.claimOf(entry.key).key));
+        state.statements.noteConflictingRow(keyText(encoder.claimOf(entry.key).key));
     }
   }
 
@@ -314,7 +314,7 @@ export class StoreTransaction implements Transaction {
     );
   }
 
-  spill(collection: CollectionInfo): Promise<void> | undefined {
+  makeRoom(collection: CollectionInfo): Promise<void> | undefined {
     return makeRoom(this.#state, collection);
   }
 
@@ -465,7 +465,7 @@ export class StoreTransaction implements Transaction {
   async commit(): Promise<Timestamp> {
     const state = this.#state;
     if (state.violations !== undefined) await this.#checkDeferred();
-    if (state.statements.obstacles !== undefined) await this.validate();
+    if (state.statements.conflictingRows !== undefined) await this.validate();
     if (state.hasLayers) await this.#keepNetChanges();
     state.mustBeOpen();
     if (state.awaitedLock !== undefined) {

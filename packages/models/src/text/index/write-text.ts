@@ -58,7 +58,9 @@ export function* writeText(
     } else if (holders.length === 1 && holders[0]!.source.newSlots === undefined) {
       yield* dictionary.addWord(word);
     } else {
-      const runs = holders.map(({ source, words, at }) => new Run(words[at]!, source.newSlots));
+      const runs = holders.map(
+        ({ source, words, at }) => new SourcePostings(words[at]!, source.newSlots),
+      );
       encoder.begin(false);
       while (mergePostings(runs, encoder)) yield;
       const [postings, positions] = [encoder.postings.subarray(), encoder.positions.subarray()];
@@ -83,7 +85,7 @@ export function* writeText(
 }
 
 /** The postings of a word in one source, without the documents that the new segment lacks. */
-class Run {
+class SourcePostings {
   slot = 0;
   readonly decoder: PostingDecoder;
   readonly #newSlots: Int32Array | undefined;
@@ -102,7 +104,7 @@ class Run {
 }
 
 /** Copies the next postings in slot order, and returns true if more may remain. */
-function mergePostings(runs: readonly Run[], encoder: PostingEncoder): boolean {
+function mergePostings(runs: readonly SourcePostings[], encoder: PostingEncoder): boolean {
   for (let left = postingsAtOnce; left > 0; left--) {
     let least = runs[0]!;
     for (let i = 1; i < runs.length; i++) if (runs[i]!.slot < least.slot) least = runs[i]!;

@@ -2,7 +2,7 @@ import { isObject, objectFrom, suggest, type Awaitable, type Value } from '@them
 import { themisError } from '@themisdb/protocol';
 import type { Evaluate } from '@themisdb/expression';
 import type { AnalysisNode } from '@themisdb/planner';
-import type { Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batches, Operator, Row, Execution } from '../operator.ts';
 import { connectedComponents } from './connected-components.ts';
 import { readGraph, type GraphTable } from './graph-table.ts';
 import { pageRank } from './pagerank.ts';
@@ -18,7 +18,7 @@ export function makeAnalysis(deps: AnalysisDeps): Operator {
   return { nodeId: deps.nodeId, open: (input, run) => analyseRows(input, deps, run) };
 }
 
-async function* analyseRows(input: Batches, deps: AnalysisDeps, run: Run): Batches {
+async function* analyseRows(input: Batches, deps: AnalysisDeps, run: Execution): Batches {
   for await (const batch of input) {
     for (const outer of batch) {
       const options = await run.evaluate((context) => deps.options(outer, context));
@@ -48,7 +48,7 @@ async function analyse(
   { algorithm }: AnalysisDeps,
   table: GraphTable,
   given: Value,
-  run: Run,
+  run: Execution,
 ): Promise<(vertex: number) => Awaitable<Readonly<Record<string, Value>>>> {
   const { vertexCount, edges } = table;
   switch (algorithm) {

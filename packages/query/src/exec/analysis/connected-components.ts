@@ -1,4 +1,4 @@
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { GraphTable } from './graph-table.ts';
 import { inSlices } from './in-slices.ts';
 
@@ -12,7 +12,7 @@ export interface Components {
 /** Finds weakly connected components, using union-find with path halving. */
 export async function connectedComponents(
   { vertexCount, edges }: GraphTable,
-  run: Run,
+  run: Execution,
 ): Promise<Components> {
   run.memory.charge(vertexCount * 8);
   const parents = new Uint32Array(vertexCount);

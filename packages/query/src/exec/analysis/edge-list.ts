@@ -1,12 +1,12 @@
 import { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { Extent, TemporaryFile } from '../spill/spill-folder.ts';
 
 const chunkEdgesMax = 8192;
 
 /** The edges of a graph as pairs of vertex numbers. They move to disk when memory is short. */
 export class EdgeList {
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #nodeId: number;
   readonly #held: HeldMemory;
   readonly #chunkLength: number;
@@ -17,7 +17,7 @@ export class EdgeList {
   #length = 0;
   #file: TemporaryFile | undefined;
 
-  constructor(run: Run, nodeId: number) {
+  constructor(run: Execution, nodeId: number) {
     this.#run = run;
     this.#nodeId = nodeId;
     this.#held = new HeldMemory(run.memory);

@@ -3,7 +3,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { Awaitable, Value } from '@themisdb/base';
 import type { EdgeSource, Link } from '@themisdb/planner';
 import { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { EdgeList } from './edge-list.ts';
 import { VertexOverflow } from './vertex-overflow.ts';
@@ -28,7 +28,7 @@ export async function readGraph(
     readonly edges: readonly EdgeSource[];
     readonly vertices: readonly CollectionInfo[];
   },
-  run: Run,
+  run: Execution,
 ): Promise<GraphTable> {
   const { nodeId } = parts;
   const held = new HeldMemory(run.memory);
@@ -84,7 +84,7 @@ export async function readGraph(
 async function* read(
   sources: readonly EdgeSource[],
   attributes: readonly string[],
-  run: Run,
+  run: Execution,
   what: string,
 ): AsyncGenerator<Value[], void> {
   let count = 0;

@@ -1,4 +1,4 @@
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { GraphTable } from './graph-table.ts';
 import { inSlices } from './in-slices.ts';
 
@@ -17,7 +17,7 @@ export interface PageRankOptions {
 export async function pageRank(
   { vertexCount: count, edges }: GraphTable,
   { damping, tolerance, iterationsMax }: PageRankOptions,
-  run: Run,
+  run: Execution,
 ): Promise<Float64Array> {
   run.memory.charge(count * 20);
   const outgoing = new Uint32Array(count);

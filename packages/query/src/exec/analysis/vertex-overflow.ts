@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { ascending, Sorter } from '../spill/sorter.ts';
 import { Spool } from '../spill/spool.ts';
 import type { EdgeList } from './edge-list.ts';
@@ -11,7 +11,7 @@ import type { EdgeList } from './edge-list.ts';
  */
 export class VertexOverflow {
   readonly #known: ReadonlyMap<Value, number>;
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #nodeId: number;
   readonly #byId: Sorter;
   /** The endpoints of edges: a vertex number, or null for the next occurrence. */
@@ -20,7 +20,7 @@ export class VertexOverflow {
   /** The positions below this one belong to vertices, and the others to edges. */
   #firstEnd = 0;
 
-  constructor(known: ReadonlyMap<Value, number>, run: Run, nodeId: number) {
+  constructor(known: ReadonlyMap<Value, number>, run: Execution, nodeId: number) {
     this.#known = known;
     this.#run = run;
     this.#nodeId = nodeId;

@@ -23,7 +23,7 @@ import { builtIn } from '@themisdb/sql';
 import type { AggregateCode } from './aggregate-code.ts';
 import { mapRows } from '../map-rows.ts';
 import type { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { DistinctRows } from '../spill/distinct-rows.ts';
 import { ascending, Sorter } from '../spill/sorter.ts';
 import { totalsOf, type Totals } from '../vectors/totals.ts';
@@ -56,7 +56,7 @@ interface Step {
   readonly stage?: CollectNode['stage'];
 }
 
-export function statesOf(code: AggregateCode, step: Step, run: Run): AggregateStates {
+export function statesOf(code: AggregateCode, step: Step, run: Execution): AggregateStates {
   return code.countsDistinct ? new DistinctCounts(step, run) : new Accumulators(code, step, run);
 }
 
@@ -115,14 +115,14 @@ function withoutLosers(
 /** COUNT_DISTINCT, with one table of the pairs of group and value. */
 class DistinctCounts implements AggregateStates {
   readonly #stage: Step['stage'];
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #pairs: DistinctRows;
   #counts = new Float64Array();
   /** The values of each group, in the stage `partial`. */
   readonly #lists: Value[][] = [];
   #listBytes = 0;
 
-  constructor({ groups, nodeId, stage }: Step, run: Run) {
+  constructor({ groups, nodeId, stage }: Step, run: Execution) {
     this.#stage = stage;
     this.#run = run;
     this.#pairs = new DistinctRows(groups.length === 0 ? [1] : [0, 1], run, nodeId);
@@ -183,7 +183,7 @@ class Accumulators implements AggregateStates {
   restore: AggregateStates['restore'];
   readonly #code: AggregateCode;
   readonly #step: Step;
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #all: (Accumulator | undefined)[] = [];
   #hasAccumulators = false;
   /** Null if the aggregate has none, or can no longer use them. */
@@ -192,7 +192,7 @@ class Accumulators implements AggregateStates {
   #deferred: Sorter | undefined;
   #reading: AsyncGenerator<Columns, void> | undefined;
 
-  constructor(code: AggregateCode, step: Step, run: Run) {
+  constructor(code: AggregateCode, step: Step, run: Execution) {
     this.#code = code;
     this.#step = step;
     this.#run = run;

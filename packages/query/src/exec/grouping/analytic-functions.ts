@@ -15,7 +15,7 @@ import { type AggregateFunction, type EvaluationContext, valueBytes } from '@the
 import type { AnalyticFunction } from '@themisdb/planner';
 import { isAssociative, mustAggregate } from './aggregate-code.ts';
 import type { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { Spool, SpoolCursor } from '../spill/spool.ts';
 import {
   endsOf,
@@ -27,7 +27,7 @@ import {
   type WindowRows,
 } from './window-frames.ts';
 
-type Factory = (own: AnalyticFunction, spool: Spool, run: Run) => ForRows<Vector>;
+type Factory = (own: AnalyticFunction, spool: Spool, run: Execution) => ForRows<Vector>;
 
 /** These stand in place of a position. */
 const [toNull, toDefault] = [-1, -2];
@@ -36,7 +36,7 @@ const [toNull, toDefault] = [-1, -2];
 async function valuesAt(
   positions: Float64Array,
   cursor: SpoolCursor,
-  run: Run,
+  run: Execution,
   defaults: Vector = new Constant(null, 1),
 ): Promise<Vector> {
   const parts = [
@@ -197,7 +197,7 @@ const windowFunctions: Readonly<Record<string, Factory>> = {
 /** Prepares a window function for use on several spools. */
 export function windowFunction(
   own: AnalyticFunction,
-  run: Run,
+  run: Execution,
   held: HeldMemory,
 ): (spool: Spool) => ForRows<Vector> {
   if (Object.hasOwn(windowFunctions, own.name))
@@ -217,7 +217,11 @@ function aggregated(
   aggregate: AggregateFunction,
   { argument, frame }: AnalyticFunction,
   spool: Spool,
-  { run, held, slides }: { readonly run: Run; readonly held: HeldMemory; readonly slides: boolean },
+  {
+    run,
+    held,
+    slides,
+  }: { readonly run: Execution; readonly held: HeldMemory; readonly slides: boolean },
 ): ForRows<Vector> {
   const { pausable } = run;
   const [frames, values] = [framesOf(frame, spool, run), spool.cursor(inputRegister(argument))];

@@ -5,7 +5,7 @@ import type { EvaluationContext } from '@themisdb/expression';
 import { windowFunction, ranksOf } from './analytic-functions.ts';
 import { asColumns, LikeInput } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
-import type { AnyBatches, ColumnOperator, Row, Run } from '../operator.ts';
+import type { AnyBatches, ColumnOperator, Row, Execution } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { evaluated, type Calculation } from '../vectors/calculation.ts';
 import { growthOf } from './aggregate-code.ts';
@@ -24,7 +24,7 @@ export interface AnalyticDeps extends Pick<
   readonly registers: readonly number[];
 }
 
-type Derive = (inputs: readonly Vector[], run: Run) => Promise<Vector[]>;
+type Derive = (inputs: readonly Vector[], run: Execution) => Promise<Vector[]>;
 
 /** Window functions, for SQL and AQL. It spools rows until a partition ends, unless all functions only number them. */
 export function makeAnalytic(deps: AnalyticDeps): ColumnOperator {
@@ -50,7 +50,7 @@ type Started = AsyncIterable<{ readonly batch: Columns; readonly starts: Uint8Ar
 async function* withStarts(
   input: AnyBatches,
   { inputs, partition, order }: AnalyticDeps,
-  run: Run,
+  run: Execution,
   form: LikeInput,
   derive: Derive | undefined,
 ): Started {
@@ -134,7 +134,11 @@ async function* numberedRows(
   }
 }
 
-async function* spooledRows(input: Started, deps: AnalyticDeps, run: Run): AsyncIterable<Columns> {
+async function* spooledRows(
+  input: Started,
+  deps: AnalyticDeps,
+  run: Execution,
+): AsyncIterable<Columns> {
   const held = deps.functions.map(() => new HeldMemory(run.memory));
   const prepared = deps.functions.map((each, f) => windowFunction(each, run, held[f]!));
   const step = deps.functions.some(({ name, sql }) => growthOf(name, sql).collects)

@@ -3,7 +3,7 @@ import type { Vector } from '@themisdb/columnar';
 import { keepsInputs } from './aggregate-code.ts';
 import { LikeInput } from '../batches.ts';
 import { Groups, type CollectDeps } from './groups.ts';
-import type { AnyBatches, Batches, ColumnOperator, Origin, Run } from '../operator.ts';
+import type { AnyBatches, Batches, ColumnOperator, Origin, Execution } from '../operator.ts';
 import { evaluated, type Evaluated } from '../vectors/calculation.ts';
 import { mustBeComparable } from '../vectors/hash-table.ts';
 
@@ -20,7 +20,7 @@ export function makeCollect(deps: CollectDeps): ColumnOperator {
 async function* groupRows(
   input: AsyncIterable<Evaluated>,
   deps: CollectDeps,
-  run: Run,
+  run: Execution,
   origin: Origin,
 ): AnyBatches {
   const {

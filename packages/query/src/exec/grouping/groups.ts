@@ -4,7 +4,7 @@ import type { CollectNode } from '@themisdb/planner';
 import type { AggregateCode } from './aggregate-code.ts';
 import { statesOf, type AggregateStates } from './aggregate-states.ts';
 import { HeldMemory } from '../memory.ts';
-import type { Origin, Run } from '../operator.ts';
+import type { Origin, Execution } from '../operator.ts';
 import { keyBytes } from '../spill/distinct-rows.ts';
 import { Partitions } from '../spill/partitions.ts';
 import { SortKeys } from '../spill/sort-keys.ts';
@@ -36,7 +36,7 @@ const stateBytes = 64;
 export class Groups {
   readonly held: HeldMemory;
   readonly #deps: CollectDeps;
-  readonly #run: Run;
+  readonly #run: Execution;
   #states: readonly AggregateStates[];
   #table: HashTable | undefined;
   #values: Columns[] = [];
@@ -44,7 +44,7 @@ export class Groups {
   #hasSpilled = false;
   #others: Partitions | undefined;
 
-  constructor(deps: CollectDeps, run: Run) {
+  constructor(deps: CollectDeps, run: Execution) {
     this.held = new HeldMemory(run.memory);
     this.#deps = deps;
     this.#run = run;

@@ -4,7 +4,7 @@ import { compareValues, type Value } from '@themisdb/base';
 import type { Columns, Numbers } from '@themisdb/columnar';
 import { sqlError } from '@themisdb/sql';
 import type { Frame } from '@themisdb/planner';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { Spool } from '../spill/spool.ts';
 
 /** The registers for the positions of a row's partition and of its first peer, and for the number of its peer group. */
@@ -26,7 +26,11 @@ export function marksOf({ batch }: WindowRows, mark: keyof typeof marks): Float6
 }
 
 /** For each row, the end of its partition or of its peers. */
-export function endsOf(mark: 'partition' | 'peers', spool: Spool, run: Run): ForRows<Float64Array> {
+export function endsOf(
+  mark: 'partition' | 'peers',
+  spool: Spool,
+  run: Execution,
+): ForRows<Float64Array> {
   const cursor = spool.cursor(marks[mark]);
   let end = 0;
   return async (rows) => {
@@ -51,7 +55,7 @@ type Precedes = (i: number, position: number, value: Value) => boolean;
 function seeker(
   register: number,
   spool: Spool,
-  run: Run,
+  run: Execution,
 ): (rows: WindowRows, ends: Float64Array, precedes: Precedes) => Promise<Float64Array> {
   const cursor = spool.cursor(register);
   let at = 0;
@@ -84,7 +88,7 @@ function boundsOf(
   { mode, start, end, key }: Frame,
   side: 0 | 1,
   spool: Spool,
-  run: Run,
+  run: Execution,
 ): ForRows<Float64Array> {
   const bound = side === 0 ? start : end;
   const edgesOf = (mark: 'partition' | 'peers'): ForRows<Float64Array> =>
@@ -130,7 +134,7 @@ export interface Ranges {
 }
 
 /** The parts of each row's frame, in their order. There are several if the frame has an exclusion. */
-export function framesOf(frame: Frame, spool: Spool, run: Run): ForRows<Ranges[]> {
+export function framesOf(frame: Frame, spool: Spool, run: Execution): ForRows<Ranges[]> {
   const { exclude } = frame;
   const [lower, upper] = [boundsOf(frame, 0, spool, run), boundsOf(frame, 1, spool, run)];
   const peerEnds = endsOf('peers', spool, run);

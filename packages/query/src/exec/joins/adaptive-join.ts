@@ -1,5 +1,5 @@
 import { HeldMemory } from '../memory.ts';
-import type { AnyBatches, ColumnOperator, Operator, Origin, Run } from '../operator.ts';
+import type { AnyBatches, ColumnOperator, Operator, Origin, Execution } from '../operator.ts';
 import { asRows, ReadAhead } from '../batches.ts';
 
 /**
@@ -10,9 +10,9 @@ export function makeAdaptiveJoin(
   byLookup: Operator,
   byHash: ColumnOperator,
   rowsMin: number,
-  rowsMax: (run: Run) => Promise<number>,
+  rowsMax: (run: Execution) => Promise<number>,
 ): ColumnOperator {
-  async function* choose(input: AnyBatches, run: Run, origin: Origin): AnyBatches {
+  async function* choose(input: AnyBatches, run: Execution, origin: Origin): AnyBatches {
     // The hash join keeps its own state under the id itself.
     const seen = run.shared(~byHash.nodeId, () => ({ rows: 0 }));
     const ahead = new ReadAhead(input, new HeldMemory(run.memory));

@@ -4,7 +4,7 @@ import { asColumns, keptBytes, numbered, ReadAhead } from '../batches.ts';
 import { openOperator } from '../chain.ts';
 import { filterBatch, type Conditions } from '../filter.ts';
 import { HeldMemory } from '../memory.ts';
-import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Run } from '../operator.ts';
+import type { AnyBatches, AnyOperator, ColumnOperator, Origin, Execution } from '../operator.ts';
 import type { BatchFile, Block } from '../spill/batch-file.ts';
 import { groupById, Partitions } from '../spill/partitions.ts';
 import { inOrderOf } from '../spill/sorter.ts';
@@ -71,13 +71,13 @@ interface Shared {
   table: Promise<Table | Spilled> | undefined;
 }
 
-function sharedOf(nodeId: number, run: Run): Shared {
+function sharedOf(nodeId: number, run: Execution): Shared {
   return run.shared<Shared>(nodeId, () => ({ isOpened: false, isOnDisk: false, table: undefined }));
 }
 
 const keyRegisters = ({ innerKeys }: HashJoinDeps): number[] => innerKeys.map((_, k) => ~k);
 
-async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Run): AnyBatches {
+async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Execution): AnyBatches {
   const shared = sharedOf(deps.nodeId, run);
   const held = new HeldMemory(run.memory);
   const ahead = new ReadAhead(input, new HeldMemory(run.memory));
@@ -131,7 +131,7 @@ async function* probeTable(
   { batch, vectors: keys }: Evaluated,
   table: Table,
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
 ): AnyBatches {
   const ids = await table.keys.ids(keys, batch.length, false, run);
   if (deps.semiRegister !== undefined) {
@@ -171,7 +171,7 @@ async function rowsWithMatch(
   ids: Int32Array,
   table: Table,
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
 ): Promise<Int32Array> {
   const matched = new Int32Array(ids.length).fill(-1);
   for (
@@ -230,11 +230,15 @@ class TableBuilder {
   readonly parts: Columns[] = [];
   readonly #ids: Int32Array[] = [];
   readonly #deps: HashJoinDeps;
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #keys: HashTable;
   #keyBytes = 0;
 
-  constructor(deps: HashJoinDeps, run: Run, keys = new HashTable(deps.innerKeys.length, run)) {
+  constructor(
+    deps: HashJoinDeps,
+    run: Execution,
+    keys = new HashTable(deps.innerKeys.length, run),
+  ) {
     this.#deps = deps;
     this.#run = run;
     this.#keys = keys;
@@ -269,7 +273,7 @@ class TableBuilder {
 async function buildTable(
   origin: Origin,
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
   held: HeldMemory,
   wanted?: HashTable,
 ): Promise<Table | Spilled> {
@@ -313,7 +317,7 @@ async function* joinOnDisk(
   outers: AsyncIterable<Evaluated> | readonly Evaluated[],
   inner: Spilled,
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
 ): AnyBatches {
   const { position, ignoresOrder, nodeId } = deps;
   async function* keyed(): AsyncIterable<Columns> {
@@ -332,7 +336,7 @@ async function* joinPartitions(
   outers: AsyncIterable<Columns>,
   inner: Spilled,
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
 ): AnyBatches {
   const { file, lists, seed } = inner.partitions;
   const divided = new Partitions(keyRegisters(deps), run, deps.nodeId, { seed });
@@ -357,7 +361,7 @@ async function subdivided(
   { partitions: { file, lists }, parts }: Spilled,
   n: number,
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
 ): Promise<Spilled | null> {
   const sizes = lists.map((blocks) =>
     blocks.reduce((sum, { bytes, rows }) => sum + 2 * bytes + 80 * rows, 0),
@@ -382,7 +386,7 @@ async function* joinInParts(
   file: BatchFile,
   blocks: readonly Block[],
   deps: HashJoinDeps,
-  run: Run,
+  run: Execution,
 ): AnyBatches {
   const keys = keyRegisters(deps);
   const held = new HeldMemory(run.memory);

@@ -2,7 +2,7 @@ import { thresholds } from '@themisdb/base';
 import { Columns, gatherOrNull, Numbers, sequence, type Vector } from '@themisdb/columnar';
 import type { JoinNode } from '@themisdb/planner';
 import { openChainOver, openColumns, type Chain } from '../chain.ts';
-import type { AnyBatches, Batch, Batches, ColumnOperator, Origin, Run } from '../operator.ts';
+import type { AnyBatches, Batch, Batches, ColumnOperator, Origin, Execution } from '../operator.ts';
 import { Spool } from '../spill/spool.ts';
 import { asColumns, asRows, ReadAhead } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
@@ -32,13 +32,18 @@ export function makeJoin(deps: JoinDeps): ColumnOperator {
   };
 }
 
-function readsDisk({ operators }: Chain, run: Run): boolean {
+function readsDisk({ operators }: Chain, run: Execution): boolean {
   return operators.some((each) => each.isOnDisk?.(run));
 }
 
 const gatheredRowsMax = 1_000_000;
 
-async function* joinRows(input: AnyBatches, deps: JoinDeps, run: Run, origin: Origin): AnyBatches {
+async function* joinRows(
+  input: AnyBatches,
+  deps: JoinDeps,
+  run: Execution,
+  origin: Origin,
+): AnyBatches {
   const ahead = new ReadAhead(input, new HeldMemory(run.memory));
   try {
     for (;;) {
@@ -70,7 +75,7 @@ async function* joinGroup(
   outers: Columns,
   isSmall: boolean,
   { kind, chain, register, position }: JoinDeps,
-  run: Run,
+  run: Execution,
   origin: Origin,
 ): AsyncIterable<Columns> {
   const partsOf = (positions: Int32Array): Int32Array[] =>
@@ -120,7 +125,12 @@ function pairsOf(kind: JoinDeps['kind'], owners: Vector, first: number): Int32Ar
 }
 
 /** Runs the inner join once on all remaining rows, for a table that is on disk. */
-async function* joinAtOnce(input: Batches, deps: JoinDeps, run: Run, origin: Origin): Batches {
+async function* joinAtOnce(
+  input: Batches,
+  deps: JoinDeps,
+  run: Execution,
+  origin: Origin,
+): Batches {
   const { kind, chain, register, position } = deps;
   const outers = new Spool(run, deps.nodeId);
   async function* copies(): Batches {

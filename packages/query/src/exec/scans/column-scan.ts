@@ -2,7 +2,14 @@ import { thresholds } from '@themisdb/base';
 import { Columns, Numbers, sequence } from '@themisdb/columnar';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScannedColumns, StoredRecord } from '@themisdb/storage';
-import type { AnyBatch, AnyBatches, ColumnOperator, Operator, Row, Run } from '../operator.ts';
+import type {
+  AnyBatch,
+  AnyBatches,
+  ColumnOperator,
+  Operator,
+  Row,
+  Execution,
+} from '../operator.ts';
 import { recordReader, type Field } from './read-record.ts';
 import { filterBatch, type Conditions } from '../filter.ts';
 import { asRows, rowsOf } from '../batches.ts';
@@ -45,7 +52,11 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
   const reader = recordReader(late);
   let remote: ColumnOperator | undefined;
 
-  async function* rowsOfPart(part: ScannedColumns<StoredRecord>, outer: Row, run: Run): AnyBatches {
+  async function* rowsOfPart(
+    part: ScannedColumns<StoredRecord>,
+    outer: Row,
+    run: Execution,
+  ): AnyBatches {
     let all = Columns.of([outer], part.length).with(registers, part.vectors);
     if (needsRecords)
       all = all.with([position], [new Numbers(new Float64Array(sequence(part.length)))]);

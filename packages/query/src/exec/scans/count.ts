@@ -1,6 +1,6 @@
 import type { CollectionInfo } from '@themisdb/catalog';
 import { countPoints } from './points-scan.ts';
-import type { Batches, Operator, Run } from '../operator.ts';
+import type { Batches, Operator, Execution } from '../operator.ts';
 
 /** Counts the rows of a collection, once per execution. */
 export function makeCount(nodeId: number, register: number, collection: CollectionInfo): Operator {
@@ -12,7 +12,7 @@ async function* countRows(
   nodeId: number,
   register: number,
   collection: CollectionInfo,
-  run: Run,
+  run: Execution,
 ): Batches {
   for await (const batch of input) {
     const count = await run.shared(nodeId, () =>

@@ -3,7 +3,7 @@ import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import type { EntityLocation } from '../entity-id.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 
 /**
  * Fetches records in input order, with one read per collection. An entry is undefined if the record is missing or has a
@@ -11,7 +11,7 @@ import type { Run } from '../operator.ts';
  */
 export async function fetchRecords(
   places: readonly (EntityLocation | undefined)[],
-  run: Run,
+  run: Execution,
 ): Promise<(StoredRecord | undefined)[]> {
   const wanted = new Map<CollectionInfo, Map<Uuid, StoredRecord | undefined>>();
   for (const place of places) {
@@ -46,7 +46,7 @@ export async function fetchPart(
   collection: CollectionInfo,
   uuids: readonly Uuid[],
   start: number,
-  { transaction }: Run,
+  { transaction }: Execution,
 ): Promise<(StoredRecord | undefined)[]> {
   // A transaction that can write keeps the result of `getMany`, for the writes and locks that follow.
   if (uuids.length === 1 && transaction.readOnly)

@@ -7,7 +7,7 @@ import type { KeyQuery } from '@themisdb/sql';
 import type { IndexRange, StoredRecord } from '@themisdb/storage';
 import { textAfter } from '@themisdb/expression';
 import { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 
 type Found = AsyncGenerator<readonly Uuid[], void>;
 
@@ -127,7 +127,7 @@ function rowsOf(query: KeyQuery, reading: Reading): Found {
 export async function* searchGin(
   given: KeyQuery,
   source: IndexSource,
-  run: Run,
+  run: Execution,
 ): AsyncIterable<readonly StoredRecord[]> {
   const query = simplified(given);
   if (query === true) return yield* source.all();

@@ -5,7 +5,7 @@ import type { IndexEntry, IndexRange, StoredRecord } from '@themisdb/storage';
 import { type Evaluate, sortInSteps } from '@themisdb/expression';
 import type { FieldOrder } from '@themisdb/planner';
 import { after, compareInOrder, isEmpty, readInOrder, type ReadRange } from './index-order.ts';
-import type { Row, Run } from '../operator.ts';
+import type { Row, Execution } from '../operator.ts';
 import { firstBatchRows, inGrowingBatches, type Source } from './scan.ts';
 import { fetchPart } from './fetch-records.ts';
 
@@ -98,7 +98,7 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
 
 type Entries = AsyncIterable<readonly IndexEntry[]>;
 
-async function* counted(batches: Entries, run: Run): Entries {
+async function* counted(batches: Entries, run: Execution): Entries {
   for await (const batch of batches) {
     run.counters.scannedIndex += batch.length;
     yield batch;
@@ -112,7 +112,7 @@ async function* rangesOf(
   code: RangeCode,
   order: readonly FieldOrder[],
   row: Row,
-  run: Run,
+  run: Execution,
   scan: (range: IndexRange, reverse: boolean, limit: number) => Entries,
 ): AsyncGenerator<IndexRange, void> {
   const lists: (readonly Value[])[] = [];
@@ -158,7 +158,7 @@ function* combinations(lists: readonly (readonly Value[])[]): Generator<readonly
 async function distinctInOrder(
   values: readonly Value[],
   order: FieldOrder,
-  run: Run,
+  run: Execution,
 ): Promise<readonly Value[]> {
   const compare = (a: Value, b: Value): number => compareInOrder(a, b, order);
   const sorted = await run.finish(sortInSteps(values, compare, run.pausable));

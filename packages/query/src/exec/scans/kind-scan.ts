@@ -4,7 +4,7 @@ import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { StoredRecord, ScanRequest } from '@themisdb/storage';
 import { type Evaluate, settle } from '@themisdb/expression';
 import { searchGin } from './gin-scan.ts';
-import type { Row, Run } from '../operator.ts';
+import type { Row, Execution } from '../operator.ts';
 import { fullScan, type Source } from './scan.ts';
 import { searchHits } from './search-scan.ts';
 
@@ -35,7 +35,7 @@ export function kindScan(deps: KindScanDeps): Source<StoredRecord> {
 function sourceOf(
   deps: KindScanDeps,
   outer: Row,
-  run: Run,
+  run: Execution,
   { limit, ringRanges }: ScanRequest,
 ): IndexSource {
   const { collection, index } = deps;

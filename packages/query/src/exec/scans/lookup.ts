@@ -4,7 +4,7 @@ import { type Evaluate, type EvaluationContext, settle, type Steps } from '@them
 import { findEntity, type EntityLocation } from '../entity-id.ts';
 import { fetchRecords } from './fetch-records.ts';
 import { mapRows } from '../map-rows.ts';
-import type { Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batches, Operator, Row, Execution } from '../operator.ts';
 import { chargedDocument } from './materialize.ts';
 
 export interface LookupDeps {
@@ -29,7 +29,7 @@ interface LookupBatch {
   readonly places: readonly (EntityLocation | undefined)[];
 }
 
-async function* lookUpRows(input: Batches, deps: LookupDeps, run: Run): Batches {
+async function* lookUpRows(input: Batches, deps: LookupDeps, run: Execution): Batches {
   for await (const batch of input) {
     const questions = await mapRows(batch, run, (row, context) => ask(row, deps, run, context));
     const records = await fetchRecords(
@@ -56,7 +56,7 @@ async function* lookUpRows(input: Batches, deps: LookupDeps, run: Run): Batches 
 // The cost of decoding one document, in units of `EvaluationContext.work`.
 const documentUnits = 100;
 
-function ask(row: Row, deps: LookupDeps, run: Run, context: EvaluationContext): LookupBatch {
+function ask(row: Row, deps: LookupDeps, run: Execution, context: EvaluationContext): LookupBatch {
   const inside = deps.collection && collectionAt(deps.collection(row, context), run);
   const ids = deps.ids(row, context);
   const many = isArray(ids);
@@ -89,7 +89,7 @@ function* placesOf(
 // The cost of hashing one key to find its entity, in units of `EvaluationContext.work`.
 const placeUnits = 50;
 
-function collectionAt(name: Value, run: Run): CollectionInfo | null {
+function collectionAt(name: Value, run: Execution): CollectionInfo | null {
   const { context } = run;
   if (typeof name !== 'string') {
     context.warn(

@@ -4,7 +4,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { Columns } from '@themisdb/columnar';
 import { documentVector, type StoredRecord } from '@themisdb/storage';
 import type { EvaluationContext } from '@themisdb/expression';
-import type { Batches, Operator, Run } from '../operator.ts';
+import type { Batches, Operator, Execution } from '../operator.ts';
 import { fetchPart } from './fetch-records.ts';
 
 /** Late materialization: decodes documents that have been passed along as encoded records. */
@@ -12,7 +12,12 @@ export function makeMaterialize(nodeId: number, record: number, document: number
   return { nodeId, open: (input, run) => decodeRows(input, record, document, run) };
 }
 
-async function* decodeRows(input: Batches, record: number, document: number, run: Run): Batches {
+async function* decodeRows(
+  input: Batches,
+  record: number,
+  document: number,
+  run: Execution,
+): Batches {
   for await (const batch of input) {
     for (const row of batch) {
       const stored = row[record] as ValueObject;

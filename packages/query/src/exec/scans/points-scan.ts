@@ -17,7 +17,7 @@ import { attributeAt } from '../attribute-path.ts';
 import { asRows } from '../batches.ts';
 import { filterBatch, type Conditions, type Test } from '../filter.ts';
 import { limitValue } from '../limit.ts';
-import type { ColumnOperator, Row, Run } from '../operator.ts';
+import type { ColumnOperator, Row, Execution } from '../operator.ts';
 import type { Field } from './read-record.ts';
 import type { Reader, Source } from './scan.ts';
 
@@ -138,7 +138,7 @@ function columnOf({ series, times, values }: SeriesPart, steps: readonly string[
 async function* partsOf(
   deps: PointsScanDeps,
   outer: Row,
-  run: Run,
+  run: Execution,
   { limit, ringRanges }: ScanRequest,
 ): AsyncGenerator<SeriesPart, void> {
   mustNotReadPastSnapshot(deps.collection, run);
@@ -170,7 +170,7 @@ async function* partsOfSeries(
   range: PointRange,
   wanted: number,
   { collection }: PointsScanDeps,
-  run: Run,
+  run: Execution,
 ): AsyncGenerator<SeriesPart, void> {
   let left = wanted;
   if (left <= 0) return;
@@ -197,7 +197,7 @@ function passes(
   series: SeriesOfPoints,
   { test, reader }: PointsScanDeps,
   outer: Row,
-  run: Run,
+  run: Execution,
 ): boolean | Promise<boolean> {
   if (test === undefined) return true;
   const row = outer.slice();
@@ -216,7 +216,7 @@ function seriesOf(record: StoredRecord): SeriesOfPoints {
 async function rangeOf(
   bounds: readonly TimeBoundCode[],
   outer: Row,
-  run: Run,
+  run: Execution,
 ): Promise<PointRange> {
   let from = -Infinity;
   let to = Infinity;
@@ -251,7 +251,7 @@ function placeOf(value: Value): number {
 }
 
 /** Rejects `asOf` reads. Points are not versioned, and series created later would be silently missing. */
-function mustNotReadPastSnapshot({ name }: CollectionInfo, { transaction }: Run): void {
+function mustNotReadPastSnapshot({ name }: CollectionInfo, { transaction }: Execution): void {
   if (transaction.indexesReadable) return;
   throw themisError('NOT_IMPLEMENTED', {
     message: `collection "${name}" holds time series, whose points cannot be read at a past timestamp`,
@@ -259,7 +259,7 @@ function mustNotReadPastSnapshot({ name }: CollectionInfo, { transaction }: Run)
 }
 
 /** Counts the points of all series. */
-export async function countPoints(collection: CollectionInfo, run: Run): Promise<number> {
+export async function countPoints(collection: CollectionInfo, run: Execution): Promise<number> {
   mustNotReadPastSnapshot(collection, run);
   let count = 0;
   for await (const records of run.transaction.scan(collection)) {

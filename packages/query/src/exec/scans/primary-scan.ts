@@ -6,7 +6,7 @@ import { type Evaluate, type EvaluationContext, settle, type Steps } from '@them
 import { uuidOfId, uuidOfKeyValue, uuidOfUrn } from '../entity-id.ts';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
-import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Operator, Row, Execution } from '../operator.ts';
 import type { Reader, Source } from './scan.ts';
 import { fetchPart } from './fetch-records.ts';
 
@@ -30,7 +30,7 @@ export function makePrimaryScan(nodeId: number, deps: PrimaryScanDeps): Operator
   };
 }
 
-function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Awaitable<Row | undefined> {
+function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Execution): Awaitable<Row | undefined> {
   return andThen(
     andThen(run.evaluateFor(deps.value, row), lockAndFetch, deps, run),
     fillRow,
@@ -43,7 +43,7 @@ function lookUpRow(row: Row, deps: PrimaryScanDeps, run: Run): Awaitable<Row | u
 function lockAndFetch(
   key: Value,
   deps: PrimaryScanDeps,
-  { transaction }: Run,
+  { transaction }: Execution,
 ): Awaitable<StoredRecord | undefined> {
   const uuid = uuidOf(deps, key);
   if (uuid === undefined) return undefined;
@@ -58,7 +58,7 @@ function fillRow(
   record: StoredRecord | undefined,
   row: Row,
   deps: PrimaryScanDeps,
-  run: Run,
+  run: Execution,
 ): Awaitable<Row | undefined> {
   if (record === undefined) return undefined;
   run.counters.scannedIndex++;
@@ -71,7 +71,7 @@ function filled(
   row: Row,
   record: StoredRecord,
   { reader, test }: PrimaryScanDeps,
-  run: Run,
+  run: Execution,
   context: EvaluationContext,
 ): Row | undefined {
   reader.early(record, row);
@@ -83,7 +83,7 @@ function filled(
   return row;
 }
 
-async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Run): Batches {
+async function* lookUpRows(input: Batches, deps: PrimaryScanDeps, run: Execution): Batches {
   const { collection } = deps;
   for await (const batch of input) {
     const wanted = await mapRows(batch, run, (row, context) => uuidsOf(deps, row, context));

@@ -4,7 +4,7 @@ import { type TokenRange } from '@themisdb/sharding';
 import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import { limitValue } from '../limit.ts';
-import type { Batch, Batches, Operator, Origin, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Operator, Origin, Row, Execution } from '../operator.ts';
 
 /** Produces the items of a scan (records or index entries) for one outer row. */
 export interface Source<Item> {
@@ -14,7 +14,7 @@ export interface Source<Item> {
    */
   open(
     outer: Row,
-    run: Run,
+    run: Execution,
     limit: number | undefined,
     ringRanges?: readonly TokenRange[],
   ): AsyncIterable<readonly Item[]>;
@@ -60,7 +60,7 @@ export function makeScan<Item>(nodeId: number, deps: ScanDeps<Item>): Operator {
 async function* scanRows<Item>(
   input: Batches,
   { source, reader, test, limit, firstRows, isFirstMatch = false }: ScanDeps<Item>,
-  run: Run,
+  run: Execution,
   origin: Origin,
 ): Batches {
   const { pausable } = run;

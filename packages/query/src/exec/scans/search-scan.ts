@@ -11,7 +11,7 @@ import {
 } from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
-import type { Row, Run } from '../operator.ts';
+import type { Row, Execution } from '../operator.ts';
 import { fetchPart } from './fetch-records.ts';
 import { inGrowingBatches, type Reader, type Source } from './scan.ts';
 import type { FilterCode } from './search-filter.ts';
@@ -113,7 +113,7 @@ function isOutOfBounds(
   { record }: SearchHit,
   { bounds }: SearchScanDeps,
   outer: Row,
-  run: Run,
+  run: Execution,
 ): Awaitable<boolean> {
   if (bounds === undefined) return false;
   const row = outer.slice();
@@ -128,7 +128,7 @@ async function* hitsAmong(
   batches: AsyncIterable<readonly IndexEntry[]>,
   deps: SearchScanDeps,
   { projection = [], ...request }: SearchRequest,
-  run: Run,
+  run: Execution,
 ): Hits {
   for await (const entries of batches) {
     const among = new Set(entries.map(({ uuid }) => uuid));
@@ -145,7 +145,7 @@ async function* hitsAmong(
   }
 }
 
-async function* withRecords(batches: Hits, collection: CollectionInfo, run: Run): Hits {
+async function* withRecords(batches: Hits, collection: CollectionInfo, run: Execution): Hits {
   for await (const hits of batches) {
     const uuids = hits.map(({ record }) => record.uuid);
     for (let start = 0; start < uuids.length;) {
@@ -161,7 +161,7 @@ async function* unranked(
   collection: CollectionInfo,
   isWanted: (record: StoredRecord) => boolean,
   { ringRanges }: SearchRequest,
-  run: Run,
+  run: Execution,
 ): AsyncGenerator<readonly SearchHit[], void> {
   for await (const records of run.transaction.scan(collection, { ringRanges })) {
     run.counters.scannedFull += records.length;
@@ -206,7 +206,7 @@ export function matchCount(deps: SearchScanDeps): Source<null> {
 export async function measureIndex(
   { collection, index }: Pick<SearchScanDeps, 'collection' | 'index'>,
   query: Value,
-  run: Run,
+  run: Execution,
 ): Promise<readonly number[]> {
   const steps = run.transaction.measure(collection, index, query);
   let next = await steps.next();
@@ -217,7 +217,7 @@ export async function measureIndex(
 export async function* searchHits(
   { collection, index }: Pick<SearchScanDeps, 'collection' | 'index'>,
   request: SearchRequest,
-  run: Run,
+  run: Execution,
 ): AsyncGenerator<readonly SearchHit[], void> {
   const { transaction, counters } = run;
   for await (const hits of transaction.search(collection, index, request)) {
@@ -233,7 +233,7 @@ export async function* searchHits(
 async function entitiesOf(
   entries: AsyncIterable<readonly IndexEntry[]>,
   given: ReadonlySet<Uuid>,
-  run: Run,
+  run: Execution,
 ): Promise<ReadonlySet<Uuid>> {
   const found = new Set<Uuid>();
   for await (const batch of entries) {

@@ -4,7 +4,7 @@ import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
 import { HeldMemory } from '../memory.ts';
-import type { Row, Run } from '../operator.ts';
+import type { Row, Execution } from '../operator.ts';
 import type { Reader, Source } from './scan.ts';
 import type { ScoredRecord } from './search-scan.ts';
 
@@ -47,7 +47,7 @@ async function checked(
   found: readonly ScoredRecord[],
   { reader, recheck, score }: UnionPart,
   outer: Row,
-  run: Run,
+  run: Execution,
 ): Promise<readonly ScoredRecord[]> {
   if ((recheck ?? score) === undefined) return found;
   const row = outer.slice();

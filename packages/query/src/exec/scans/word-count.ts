@@ -4,7 +4,7 @@ import { stringifyJson } from '@themisdb/protocol';
 import type { AttributePath, CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import type { Evaluate, Steps } from '@themisdb/expression';
-import type { Batches, Operator, Run } from '../operator.ts';
+import type { Batches, Operator, Execution } from '../operator.ts';
 import { measureIndex } from './search-scan.ts';
 
 export interface WordCountDeps {
@@ -29,7 +29,7 @@ export function makeWordCount(deps: WordCountDeps): Operator {
   return { nodeId: deps.nodeId, open: (input, run) => countRows(input, deps, run) };
 }
 
-async function* countRows(input: Batches, deps: WordCountDeps, run: Run): Batches {
+async function* countRows(input: Batches, deps: WordCountDeps, run: Execution): Batches {
   const { register, words, isSame, nodeId } = deps;
   const known = run.shared(nodeId, () => new Map<string, Promise<Value>>());
   for await (const batch of input) {
@@ -53,7 +53,7 @@ async function* countRows(input: Batches, deps: WordCountDeps, run: Run): Batche
 async function countWords(
   patterns: readonly Value[],
   { collection, words }: WordCountDeps,
-  run: Run,
+  run: Execution,
 ): Promise<Value> {
   const texts = words.map(({ steps, analyzer, index }, i): CountedPattern => {
     return { path: { steps }, analyzer, index, pattern: patterns[i]!, totals: [] };
@@ -72,7 +72,11 @@ interface CountedPattern {
   totals: number[];
 }
 
-async function measure(text: CountedPattern, collection: CollectionInfo, run: Run): Promise<void> {
+async function measure(
+  text: CountedPattern,
+  collection: CollectionInfo,
+  run: Execution,
+): Promise<void> {
   const query = objectFrom({ path: text.path.steps, pattern: text.pattern });
   text.totals = [...(await measureIndex({ collection, index: text.index! }, query, run))];
 }
@@ -80,7 +84,7 @@ async function measure(text: CountedPattern, collection: CollectionInfo, run: Ru
 async function readAll(
   texts: readonly CountedPattern[],
   collection: CollectionInfo,
-  run: Run,
+  run: Execution,
 ): Promise<void> {
   const addAll = function* (records: readonly StoredRecord[]): Steps<void> {
     for (const record of records) {

@@ -16,15 +16,15 @@ import { decodeVectors, encodeVectors } from '@themisdb/storage';
 import { valueBytes } from '@themisdb/expression';
 import { isRecord } from '../scans/materialize.ts';
 import { HeldMemory, overLimit } from '../memory.ts';
-import type { Row, Run } from '../operator.ts';
+import type { Row, Execution } from '../operator.ts';
 import type { Extent, TemporaryFile } from './spill-folder.ts';
 
 /** The services of a query that its temporary files need. */
 export interface FileOwner extends Pick<
-  Run,
+  Execution,
   'memory' | 'batchRows' | 'temporaryFile' | 'checkpoint' | 'pause' | 'noteSpill'
 > {
-  readonly pausable: Pick<Run['pausable'], 'work'>;
+  readonly pausable: Pick<Execution['pausable'], 'work'>;
 }
 
 /** Consecutive rows in a `BatchFile`. */

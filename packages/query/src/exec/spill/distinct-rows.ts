@@ -1,18 +1,18 @@
 import { type Columns, decodedBytes, Values, type Vector } from '@themisdb/columnar';
 import { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { HashTable, positionsOf } from '../vectors/hash-table.ts';
 import { Partitions } from './partitions.ts';
 
 /** Finds the first row for each tuple of some registers. It must be closed. */
 export class DistinctRows {
   readonly #keys: readonly number[];
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #nodeId: number;
   #table: HashTable | undefined;
   #others: Partitions | undefined;
 
-  constructor(keys: readonly number[], run: Run, nodeId: number) {
+  constructor(keys: readonly number[], run: Execution, nodeId: number) {
     this.#keys = keys;
     this.#run = run;
     this.#nodeId = nodeId;

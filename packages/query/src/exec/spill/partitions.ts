@@ -2,7 +2,7 @@ import type { Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import { keptBytes } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { hashesOf } from '../vectors/hash-table.ts';
 import { BatchFile, type Block } from './batch-file.ts';
 
@@ -17,7 +17,7 @@ export class Partitions {
   /** The blocks of each partition, which are complete after `flush`. */
   readonly lists: readonly Block[][];
   readonly #keys: readonly number[];
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #held: HeldMemory;
   #first: readonly Value[] | undefined;
   readonly #isOwner: boolean;
@@ -25,7 +25,7 @@ export class Partitions {
 
   constructor(
     keys: readonly number[],
-    run: Run,
+    run: Execution,
     nodeId: number,
     like: { readonly seed?: number; readonly file?: BatchFile } = {},
   ) {

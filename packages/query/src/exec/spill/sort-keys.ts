@@ -13,7 +13,7 @@ import {
 } from '@themisdb/columnar';
 import { compareAt, RadixSort, TupleWriter } from '@themisdb/kv';
 import { isText, MergeSorter, valueBytes } from '@themisdb/expression';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 
 export interface SortColumn {
   readonly register: number;
@@ -51,7 +51,7 @@ export class SortKeys {
   }
 
   /** Prepares for many comparisons with the keys of other batches. */
-  async encode(run: Run): Promise<this> {
+  async encode(run: Execution): Promise<this> {
     if (!this.#vectors.every(isCheapToCompare)) await this.#encode(this.#keys(), run);
     return this;
   }
@@ -90,7 +90,7 @@ export class SortKeys {
   }
 
   /** Returns the positions of the rows in sorted order. Equal rows keep theirs. */
-  async sorted(run: Run): Promise<Int32Array> {
+  async sorted(run: Execution): Promise<Int32Array> {
     const { length } = this.batch;
     if (length < thresholds.normalizedRowsMin) return this.#sortByValues(sequence(length), run);
     await this.#encode(await shortened(this.#keys(), run), run);
@@ -122,7 +122,7 @@ export class SortKeys {
     );
   }
 
-  async #sortByValues(rows: Int32Array, run: Run): Promise<Int32Array> {
+  async #sortByValues(rows: Int32Array, run: Execution): Promise<Int32Array> {
     const order = this.#order;
     const sorter = new MergeSorter<{ row: number; keys: Value[] }>((a, b) => {
       for (let k = 0; k < order.length; k++) {
@@ -141,7 +141,7 @@ export class SortKeys {
     return rows;
   }
 
-  async #encode(keys: readonly KeyPart[], run: Run): Promise<void> {
+  async #encode(keys: readonly KeyPart[], run: Execution): Promise<void> {
     const { length } = this.batch;
     const out = new ByteWriter(
       length *
@@ -227,7 +227,7 @@ export function compareIn(a: Vector, i: number, b: Vector, j: number): number {
 }
 
 /** Returns keys that give the rows of one batch the same order. Adjacent ones with few values become a single number. */
-async function shortened(given: readonly Key[], run: Run): Promise<KeyPart[]> {
+async function shortened(given: readonly Key[], run: Execution): Promise<KeyPart[]> {
   const keys: KeyPart[] = [];
   let open: Packed | undefined;
   const close = (): void => {
@@ -264,7 +264,7 @@ async function shortened(given: readonly Key[], run: Run): Promise<KeyPart[]> {
 }
 
 /** Gives texts a dictionary, if they are often repeated. */
-async function tryCoded(texts: Encoded, run: Run): Promise<Coded | undefined> {
+async function tryCoded(texts: Encoded, run: Execution): Promise<Coded | undefined> {
   const { data, bounds, length } = texts;
   const table = new BytesTable(run.pausable.random() * 2 ** 32);
   const codes = new Uint16Array(length);
@@ -340,7 +340,7 @@ function appendDigits(
   }
 }
 
-async function ranksOf({ codes, dictionary }: Coded, run: Run): Promise<Float64Array> {
+async function ranksOf({ codes, dictionary }: Coded, run: Execution): Promise<Float64Array> {
   const entries = Columns.ofVectors([new Values(dictionary)], dictionary.length);
   const order = await new SortKeys(entries, [{ register: 0, descending: false }]).sorted(run);
   const ranks = new Numbers(new Float64Array(order.length));

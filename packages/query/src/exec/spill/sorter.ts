@@ -2,7 +2,7 @@ import { thresholds, type Value } from '@themisdb/base';
 import { Columns } from '@themisdb/columnar';
 import { asColumns, keptBytes } from '../batches.ts';
 import { HeldMemory } from '../memory.ts';
-import type { AnyBatch, Run } from '../operator.ts';
+import type { AnyBatch, Execution } from '../operator.ts';
 import { BatchFile, type Block } from './batch-file.ts';
 import { SortKeys, type SortColumn } from './sort-keys.ts';
 
@@ -19,7 +19,7 @@ export const ascending = (register: number): SortColumn => ({ register, descendi
  */
 export class Sorter {
   readonly #order: readonly SortColumn[];
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #nodeId: number;
   readonly #wanted: number;
   readonly #held: HeldMemory;
@@ -32,7 +32,12 @@ export class Sorter {
   #best: SortKeys | undefined;
 
   /** @param wanted Rows after this many may be left out. */
-  constructor(order: readonly SortColumn[], run: Run, nodeId: number, wanted: number = Infinity) {
+  constructor(
+    order: readonly SortColumn[],
+    run: Execution,
+    nodeId: number,
+    wanted: number = Infinity,
+  ) {
     this.#order = order;
     this.#run = run;
     this.#nodeId = nodeId;
@@ -135,7 +140,7 @@ export class Sorter {
 export async function* inOrderOf(
   input: AsyncIterable<AnyBatch>,
   registers: readonly number[],
-  run: Run,
+  run: Execution,
   nodeId: number,
 ): AsyncIterable<Columns> {
   const sorter = new Sorter(registers.map(ascending), run, nodeId);
@@ -165,7 +170,7 @@ interface Cursor {
 async function* merge(
   runs: readonly Source[],
   order: readonly SortColumn[],
-  run: Run,
+  run: Execution,
 ): AsyncIterable<Columns> {
   const nextOf = async (rank: number): Promise<Cursor | undefined> => {
     const { done, value } = await runs[rank]!.next();

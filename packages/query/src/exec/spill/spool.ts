@@ -2,7 +2,7 @@ import { Columns, Constant, type Vector } from '@themisdb/columnar';
 import { countWhile } from '@themisdb/base';
 import { rebatch } from '../chain.ts';
 import { estimateBatchBytes, HeldMemory, rowHeader } from '../memory.ts';
-import type { AnyBatch, Batch, Batches, Row, Run, Value, ValueSpools } from '../operator.ts';
+import type { AnyBatch, Batch, Batches, Row, Execution, Value, ValueSpools } from '../operator.ts';
 import { BatchFile, type Block, type FileOwner } from './batch-file.ts';
 import { asColumns, keptBytes } from '../batches.ts';
 
@@ -169,12 +169,12 @@ export class SpoolCursor {
 }
 
 export class RunSpools implements ValueSpools {
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #byNumber = new Map<number, Spool>();
   readonly #shared: ReadonlyMap<number, Spool> | undefined;
   #last = 0;
 
-  constructor(run: Run, shared: ReadonlyMap<number, Spool> | undefined) {
+  constructor(run: Execution, shared: ReadonlyMap<number, Spool> | undefined) {
     this.#shared = shared;
     this.#run = run;
   }
@@ -210,7 +210,7 @@ export async function* lookAhead(
   input: Batches,
   rowsMin: number,
   onLong: () => void,
-  run: Run,
+  run: Execution,
   nodeId: number,
 ): Batches {
   let spool: Spool | undefined = new Spool(run, nodeId);
@@ -240,7 +240,7 @@ export async function* lookAhead(
  */
 export async function* withhold(
   results: AsyncIterable<Value[]>,
-  run: Run,
+  run: Execution,
   nodeId: number,
   mustWait: (count: number) => boolean,
 ): AsyncIterableIterator<Value[]> {

@@ -25,7 +25,7 @@ interface Spooled {
   readonly files: QueryFiles | undefined;
 }
 
-/** The spools of an engine that belong to no query. Their numbers are negative, unlike those of `Run.spools`. */
+/** The spools of an engine that belong to no query. Their numbers are negative, unlike those of `Execution.spools`. */
 export class SharedSpools {
   readonly byNumber: Map<number, Spool> = new Map();
   readonly #pool: Quota;

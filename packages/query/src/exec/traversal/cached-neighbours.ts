@@ -1,5 +1,5 @@
 import { recordBytes } from '../scans/materialize.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
 import { stepBytes } from './step.ts';
 
@@ -9,11 +9,11 @@ import { stepBytes } from './step.ts';
  */
 export class CachedNeighbours implements Neighbours {
   readonly #below: Neighbours;
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #known = new Map<string, EdgePage>();
   #bytes = 0;
 
-  constructor(below: Neighbours, run: Run) {
+  constructor(below: Neighbours, run: Execution) {
     this.#below = below;
     this.#run = run;
   }

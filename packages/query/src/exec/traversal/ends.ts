@@ -2,7 +2,7 @@ import { isNumber, isObject, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
 import { fetchRecords } from '../scans/fetch-records.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 
 /**
@@ -12,7 +12,7 @@ import type { EntityReader } from './entity-reader.ts';
 export function readEnds(
   values: readonly Value[],
   reader: EntityReader,
-  run: Run,
+  run: Execution,
 ): Promise<(StoredRecord | undefined)[]> {
   return fetchRecords(
     values.map((value) => {
@@ -23,7 +23,7 @@ export function readEnds(
   );
 }
 
-function idOf(value: Value, run: Run): string | undefined {
+function idOf(value: Value, run: Execution): string | undefined {
   const id = isObject(value) ? (value['_id'] ?? null) : value;
   if (typeof id === 'string' && (id.includes('/') || id.startsWith('urn:'))) return id;
   run.context.warn(

@@ -2,16 +2,16 @@ import type { Uuid } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { findEntity, type EntityLocation } from '../entity-id.ts';
 import { fetchRecords } from '../scans/fetch-records.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 import type { Step } from './step.ts';
 
 /** Reads vertex and edge documents in batches, without duplicate reads. */
 export class EntityReader {
   readonly #catalog: Catalog;
-  readonly #run: Run;
+  readonly #run: Execution;
 
-  constructor(run: Run) {
+  constructor(run: Execution) {
     this.#catalog = run.transaction.catalog;
     this.#run = run;
   }

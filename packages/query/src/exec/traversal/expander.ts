@@ -2,7 +2,7 @@ import { type Evaluate, truthy } from '@themisdb/expression';
 import type { GraphPlan, TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
 import { recordBytes } from '../scans/materialize.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { EdgePage, Neighbours } from './neighbours.ts';
 import { repeatsEdge, repeatsVertex } from './repeats.ts';
@@ -43,7 +43,7 @@ export interface ExpanderTools {
   readonly neighbours: Neighbours;
   readonly reader: EntityReader;
   readonly tests: StepTests;
-  readonly run: Run;
+  readonly run: Execution;
 }
 
 /** Extends a batch of paths by one edge. */
@@ -52,7 +52,7 @@ export class Expander {
   readonly #neighbours: Neighbours;
   readonly #reader: EntityReader;
   readonly #tests: StepTests;
-  readonly #run: Run;
+  readonly #run: Execution;
   /** The visited vertices, for `uniqueVertices: "global"`. */
   #visited = new Set<string>();
   #metBytes = 0;

@@ -19,7 +19,7 @@ import {
   tryValueOfId,
   type LinkEnd,
 } from '@themisdb/planner';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
 
 /** The cost of opening a range, in work units. */
@@ -30,14 +30,14 @@ const fullResponseEdgesMin = 8000;
 /** Reads edges from adjacency lists in memory, or else from the indexes that begin with `_from` and `_to`. */
 export class IndexNeighbours implements Neighbours {
   readonly #sides: readonly ReadSide[];
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #open = new Set<AsyncGenerator<Edge[], void>>();
 
   /** @param known The distinct values that edges may have, for each attribute that the query constrains. */
   constructor(
     edges: readonly EdgePlan[],
     known: ReadonlyMap<KnownAttribute, readonly Value[]>,
-    run: Run,
+    run: Execution,
   ) {
     this.#sides = edges.flatMap(edgeSides).map((side) => ({
       ...side,

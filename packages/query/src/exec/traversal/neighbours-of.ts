@@ -1,7 +1,7 @@
 import { isArray, type Value } from '@themisdb/base';
 import { type Evaluate, unique } from '@themisdb/expression';
 import type { EdgePlan, KnownAttribute } from '@themisdb/planner';
-import type { Row, Run } from '../operator.ts';
+import type { Row, Execution } from '../operator.ts';
 import { CountedNeighbours } from './counted-neighbours.ts';
 import { IndexNeighbours } from './index-neighbours.ts';
 import type { Neighbours } from './neighbours.ts';
@@ -19,7 +19,7 @@ export async function neighboursOf(
   edges: readonly EdgePlan[],
   parts: EdgeDeps,
   row: Row,
-  run: Run,
+  run: Execution,
 ): Promise<Neighbours> {
   // Edges without a shard key need a snapshot of all shards. Taking it before the first vertex is read
   // saves the validation of that read.
@@ -37,7 +37,7 @@ async function readerOf(
   edges: readonly EdgePlan[],
   { nodeId, known }: EdgeDeps,
   row: Row,
-  run: Run,
+  run: Execution,
 ): Promise<Neighbours> {
   if (!run.transaction.indexesReadable) return new ScanNeighbours(edges, run, nodeId);
   const values = new Map<KnownAttribute, readonly Value[]>();

@@ -2,7 +2,7 @@ import type { StoredRecord } from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
 import type { EdgePlan, GraphPlan, PathSearchNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
-import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Operator, Row, Execution } from '../operator.ts';
 import { allShortestPaths, boundedPaths } from './bounded-paths.ts';
 import { depthsOf, readEnds } from './ends.ts';
 import { EntityReader } from './entity-reader.ts';
@@ -34,7 +34,12 @@ export function makePathSearch(deps: PathSearchDeps): Operator {
   };
 }
 
-async function* searchRows(input: Batches, deps: PathSearchDeps, run: Run, first: Row): Batches {
+async function* searchRows(
+  input: Batches,
+  deps: PathSearchDeps,
+  run: Execution,
+  first: Row,
+): Batches {
   const reader = new EntityReader(run);
   const tests = new StepTests(deps.tests, reader, run);
   const { edges } = deps.graph;
@@ -82,7 +87,7 @@ function endsOf(
   return { graph, target: last, start: startStep({ ...origin, target: last.vertex }, start) };
 }
 
-async function* rowsOf(ends: PathEnds, outer: Row, deps: PathSearchDeps, run: Run): Batches {
+async function* rowsOf(ends: PathEnds, outer: Row, deps: PathSearchDeps, run: Execution): Batches {
   const { output } = deps;
   const { reader } = ends.forward;
   for await (const last of pathsOf(ends, outer, deps, run)) {
@@ -103,7 +108,7 @@ async function* pathsOf(
   ends: PathEnds,
   outer: Row,
   { kind, min, max }: PathSearchDeps,
-  run: Run,
+  run: Execution,
 ): AsyncGenerator<Step, void> {
   switch (kind) {
     case 'SHORTEST_PATH': {

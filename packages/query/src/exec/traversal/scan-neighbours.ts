@@ -2,7 +2,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import { edgeSides, endOf, type EdgeSide, type EdgePlan } from '@themisdb/planner';
 import { recordBytes } from '../scans/materialize.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbours.ts';
 
 /**
@@ -13,7 +13,7 @@ export class ScanNeighbours implements Neighbours {
   readonly #sides: readonly EdgeSide[];
   readonly #tables: Promise<Tables>;
 
-  constructor(edges: readonly EdgePlan[], run: Run, nodeId: number) {
+  constructor(edges: readonly EdgePlan[], run: Execution, nodeId: number) {
     this.#sides = edges.flatMap(edgeSides);
     this.#tables = run.shared(nodeId, () => readEdges(edges, run));
   }
@@ -55,7 +55,7 @@ function pageOf(edges: readonly Edge[], start: number): EdgePage {
   };
 }
 
-async function readEdges(edges: readonly EdgePlan[], run: Run): Promise<Tables> {
+async function readEdges(edges: readonly EdgePlan[], run: Execution): Promise<Tables> {
   const tables = new Map<CollectionInfo, Record<EdgeSide['near'], Table>>();
   for (const { collection, link } of edges) {
     const table = { _from: new Map(), _to: new Map() } satisfies Record<string, Table>;

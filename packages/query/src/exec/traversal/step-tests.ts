@@ -2,7 +2,7 @@ import { type Value } from '@themisdb/base';
 import type { EvaluationContext } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import { mapRows } from '../map-rows.ts';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
 import type { Origin, Step } from './step.ts';
 import { warnOnce } from './warn-once.ts';
@@ -24,11 +24,11 @@ export interface StepTestCode {
 export class StepTests {
   readonly #tests: readonly StepTestCode[];
   readonly #reader: EntityReader;
-  readonly #run: Run;
+  readonly #run: Execution;
   /** Whether any edge tested by a TYPE clause had a `type` attribute. Undefined until the first edge is tested. */
   #hasMetType: boolean | undefined;
 
-  constructor(tests: readonly StepTestCode[], reader: EntityReader, run: Run) {
+  constructor(tests: readonly StepTestCode[], reader: EntityReader, run: Execution) {
     this.#tests = tests;
     this.#reader = reader;
     this.#run = run;

@@ -1,7 +1,7 @@
 import type { Evaluate } from '@themisdb/expression';
 import type { TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
-import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Operator, Row, Execution } from '../operator.ts';
 import { breadthFirst } from './breadth-first.ts';
 import { byWeight } from './by-weight.ts';
 import { depthFirst } from './depth-first.ts';
@@ -34,7 +34,7 @@ export function makeWalk(deps: WalkDeps): Operator {
   };
 }
 
-async function* walkRows(input: Batches, deps: WalkDeps, run: Run, first: Row): Batches {
+async function* walkRows(input: Batches, deps: WalkDeps, run: Execution, first: Row): Batches {
   const neighbours = await neighboursOf(deps.graph.edges, deps, first, run);
   const reader = new EntityReader(run);
   const tests = new StepTests(deps.tests, reader, run);
@@ -122,7 +122,7 @@ async function startsOf(
   batch: Batch,
   deps: WalkDeps,
   reader: EntityReader,
-  run: Run,
+  run: Execution,
 ): Promise<readonly Step[]> {
   const asked = await mapRows(batch, run, (row, context) => ({
     start: deps.start(row, context),

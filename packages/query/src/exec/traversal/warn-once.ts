@@ -1,9 +1,9 @@
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 
-const warned = new WeakMap<Run, Set<string>>();
+const warned = new WeakMap<Execution, Set<string>>();
 
 /** Raises a warning at most once per query and subject, because a traversal may visit millions of edges. */
-export function warnOnce(run: Run, subject: string, message: string): void {
+export function warnOnce(run: Execution, subject: string, message: string): void {
   const subjects = warned.get(run) ?? new Set();
   if (subjects.has(subject)) return;
   warned.set(run, subjects.add(subject));

@@ -1,5 +1,5 @@
 import { compareStrings } from '@themisdb/base';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { Expander, type Children, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { Heap } from './heap.ts';
 import { stepBytes, type Step } from './step.ts';
@@ -13,7 +13,7 @@ const togetherMax = 64;
  */
 export class WeightedFrontier {
   readonly #expander: Expander;
-  readonly #run: Run;
+  readonly #run: Execution;
   readonly #attribute: string;
   readonly #steps = new Map<string, Step>();
   readonly #queue = new Heap<Step>((a, b) => a.vertex < b.vertex);

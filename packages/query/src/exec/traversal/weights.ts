@@ -2,7 +2,7 @@ import { isNumber } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { WeightPlan } from '@themisdb/planner';
 import { edgeWeight } from '@themisdb/storage';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import type { Edge } from './neighbours.ts';
 import { warnOnce } from './warn-once.ts';
 
@@ -12,7 +12,7 @@ import { warnOnce } from './warn-once.ts';
  *
  * @throws AQL_INVALID_ARGUMENT for a negative weight, because paths could then not be produced in order.
  */
-export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Run): number {
+export function weightOf(edge: Edge, from: string, plan: WeightPlan, run: Execution): number {
   const { attribute, otherwise, isDefaultGiven } = plan;
   if (attribute === undefined) return otherwise;
   const stored = edge.weight ?? edge.record?.read({ steps: [attribute] }) ?? null;

@@ -10,7 +10,7 @@ import {
   type Vector,
 } from '@themisdb/columnar';
 import type { Evaluate } from '@themisdb/expression';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 
 export interface Closure {
   readonly run: Evaluate;
@@ -32,7 +32,7 @@ export async function applyClosure(
   closure: Closure,
   inputs: readonly Vector[],
   length: number,
-  run: Run,
+  run: Execution,
 ): Promise<Vector> {
   const varying = inputs.filter((each) => !(each instanceof Constant));
   const codes = varying.length === 0 ? new Uint16Array(1) : tryCodes(varying);
@@ -103,7 +103,7 @@ async function callAt(
   { run: evaluate, registers, width }: Closure,
   inputs: readonly Vector[],
   positions: Int32Array,
-  run: Run,
+  run: Execution,
 ): Promise<Value[]> {
   const { pausable, memory } = run;
   const row = new Array<Value>(width).fill(null);

@@ -1,6 +1,6 @@
 import { objectFrom, type Value } from '@themisdb/base';
 import type { Vector } from '@themisdb/columnar';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { hashesOf } from './hash-table.ts';
 
 const wordsMax = 2 ** 18;
@@ -15,7 +15,7 @@ export class BloomFilter {
     this.#words = words;
   }
 
-  static forKeys(count: number, run: Run): BloomFilter {
+  static forKeys(count: number, run: Execution): BloomFilter {
     return new BloomFilter(
       (run.pausable.random() * 2 ** 32) | 0,
       new Int32Array(Math.min(wordsMax, 16 + (count >> 1))),
@@ -31,13 +31,13 @@ export class BloomFilter {
     return objectFrom({ seed: this.#seed, words: [...this.#words] });
   }
 
-  async add(keys: readonly Vector[], length: number, run: Run): Promise<void> {
+  async add(keys: readonly Vector[], length: number, run: Execution): Promise<void> {
     for (const hash of await hashesOf(keys, length, this.#seed, run))
       this.#words[this.#wordOf(hash)]! |= bitsOf(hash);
   }
 
   /** Returns the positions of the rows whose keys may have been added. */
-  async passing(keys: readonly Vector[], length: number, run: Run): Promise<Int32Array> {
+  async passing(keys: readonly Vector[], length: number, run: Execution): Promise<Int32Array> {
     const hashes = await hashesOf(keys, length, this.#seed, run);
     let count = 0;
     for (let i = 0; i < length; i++)

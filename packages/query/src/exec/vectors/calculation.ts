@@ -29,7 +29,7 @@ import {
 import { asAccess, eachAccess, type Expression } from '@themisdb/planner';
 import { types, castRoutine } from '@themisdb/sql';
 import { rowsOf } from '../batches.ts';
-import type { AnyBatch, Run } from '../operator.ts';
+import type { AnyBatch, Execution } from '../operator.ts';
 import { applyClosure, Declined, positionsWhere, type Closure } from './apply-closure.ts';
 
 /**
@@ -54,7 +54,7 @@ export class Calculation {
   }
 
   /** Returns undefined if the caller has to use rows, because the expression has side effects or large values. */
-  async tryVector(columns: Columns, run: Run): Promise<Vector | undefined> {
+  async tryVector(columns: Columns, run: Execution): Promise<Vector | undefined> {
     this.#compiled ??= {
       node: isMovable(this.#expression)
         ? new VectorCompiler(this.#scope).compile(this.#expression)
@@ -75,7 +75,7 @@ export class Calculation {
 async function tryVectors(
   all: readonly Calculation[],
   columns: Columns,
-  run: Run,
+  run: Execution,
 ): Promise<Vector[] | undefined> {
   const vectors: Vector[] = [];
   for (const each of all) {
@@ -96,7 +96,7 @@ export interface Evaluated {
 export async function* evaluated(
   input: AsyncIterable<AnyBatch>,
   all: readonly Calculation[],
-  run: Run,
+  run: Execution,
 ): AsyncGenerator<Evaluated, void> {
   const { pausable, memory } = run;
   for await (const batch of input) {
@@ -145,7 +145,7 @@ function registerOf(expression: Expression, scope: CompileScope): number | undef
 interface Node {
   /** Equal for common subexpressions. */
   readonly key: string | undefined;
-  evaluate(columns: Columns, run: Run): Vector | Promise<Vector>;
+  evaluate(columns: Columns, run: Execution): Vector | Promise<Vector>;
 }
 
 /** For the forms that return their first operand with some property: that property. */
@@ -295,7 +295,11 @@ class VectorCompiler {
   }
 }
 
-async function evaluateAll(nodes: readonly Node[], columns: Columns, run: Run): Promise<Vector[]> {
+async function evaluateAll(
+  nodes: readonly Node[],
+  columns: Columns,
+  run: Execution,
+): Promise<Vector[]> {
   const vectors: Vector[] = [];
   for (const node of nodes) vectors.push(await node.evaluate(columns, run));
   return vectors;
@@ -363,7 +367,7 @@ class Decisions {
 }
 
 /** The operands alternate between conditions and results, and end with the result for all other rows. */
-async function choose(nodes: readonly Node[], columns: Columns, run: Run): Promise<Vector> {
+async function choose(nodes: readonly Node[], columns: Columns, run: Execution): Promise<Vector> {
   const decisions = new Decisions(columns);
   for (let i = 0; i < nodes.length && decisions.open.length > 0; i += 2) {
     const { open } = decisions;
@@ -381,7 +385,7 @@ async function firstDeciding(
   name: string,
   nodes: readonly Node[],
   columns: Columns,
-  run: Run,
+  run: Execution,
 ): Promise<Vector> {
   const decides = deciders[name]!;
   const decisions = new Decisions(columns);

@@ -20,7 +20,7 @@ import {
   mustBeComparableAtOnce,
   keyOf,
 } from '@themisdb/expression';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { firstPositions, tryCodes } from './apply-closure.ts';
 
 /**
@@ -35,7 +35,7 @@ export class HashTable {
   /** The doubles of the dates and decimals that were seen, which spares converting them again. */
   readonly #memos = new Map<string, { readonly table: NumberTable; readonly doubles: number[] }>();
 
-  constructor(width: number, run: Run) {
+  constructor(width: number, run: Execution) {
     this.#seed = run.pausable.random() * 2 ** 32;
     this.#width = width;
     this.#tuples = new NumberTable(this.#seed);
@@ -53,7 +53,12 @@ export class HashTable {
   }
 
   /** Returns the id of each row's tuple, which is -1 if it is unknown and not added. */
-  async ids(keys: readonly Vector[], length: number, adds: boolean, run: Run): Promise<Int32Array> {
+  async ids(
+    keys: readonly Vector[],
+    length: number,
+    adds: boolean,
+    run: Execution,
+  ): Promise<Int32Array> {
     const combined = tryCombinedCodes(keys, length);
     const firsts = combined && Int32Array.from(firstPositions(combined));
     const columns: Float64Array[] = [];
@@ -84,7 +89,7 @@ export async function hashesOf(
   keys: readonly Vector[],
   length: number,
   seed: number,
-  run: Run,
+  run: Execution,
 ): Promise<Int32Array> {
   const hashes = new Int32Array(length).fill(seed);
   let source: Uint8Array | undefined;
@@ -113,7 +118,7 @@ export function positionsOf(ids: Int32Array, which: 'known' | 'unknown' | number
 }
 
 /** Applies `mustBeComparableAtOnce` to the computed values of a vector. Stored ones are within its limit. */
-export async function mustBeComparable(vector: Vector, run: Run): Promise<void> {
+export async function mustBeComparable(vector: Vector, run: Execution): Promise<void> {
   if (vector instanceof Struct)
     for (const field of vector.fields) await mustBeComparable(field, run);
   const values =
@@ -142,7 +147,7 @@ interface Known {
 async function doublesOf(
   vector: Vector,
   ofBytes: OfBytes,
-  run: Run,
+  run: Execution,
   given?: Known,
 ): Promise<Float64Array> {
   if (vector instanceof Numbers && vector.kind === 'number') return vector.data;

@@ -23,7 +23,7 @@ import {
 import type { Evaluate } from '@themisdb/expression';
 import type { ModifyOptions, Expression, Effects } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
-import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Operator, Row, Execution } from '../operator.ts';
 import { inPartition, inPartitionOf, type Routing } from './partition-writes.ts';
 import { asSqlViolation, affectedTwice } from './statement-writes.ts';
 import {
@@ -60,11 +60,11 @@ export function makeModify(deps: ModifyDeps): Operator {
   const mapRow =
     collection.model === 'timeseries'
       ? undefined
-      : (row: Row, run: Run) => modifyRow(row, deps, run);
+      : (row: Row, run: Execution) => modifyRow(row, deps, run);
   return { nodeId, mapRow, open: (input, run) => modifyRows(input, deps, run) };
 }
 
-function modifyRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Row | undefined> {
+function modifyRow(row: Row, deps: ModifyDeps, run: Execution): Awaitable<Row | undefined> {
   const { options } = deps;
   const writing = options.ignoreErrors
     ? ignoring(options, run, writeRow.bind(undefined, row, deps, run))
@@ -76,7 +76,7 @@ function finishIfWritten(
   outcome: Outcome | undefined,
   row: Row,
   deps: ModifyDeps,
-  run: Run,
+  run: Execution,
 ): Row | undefined {
   return isWritten(outcome) ? finishRow(row, outcome, deps, run) : undefined;
 }
@@ -86,7 +86,7 @@ export function isWritten(outcome: Outcome | undefined): outcome is Outcome {
   return outcome !== undefined && !('isSkipped' in outcome);
 }
 
-async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches {
+async function* modifyRows(input: Batches, deps: ModifyDeps, run: Execution): Batches {
   let loader = undefined as Loader | undefined;
   const load = (): void => void (loader = beginLoad(deps, run));
   try {
@@ -96,7 +96,7 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
       const out = await (loader
         ? loadBatch(loader, batch, deps, run)
         : writeBatch(batch, deps, run));
-      const spilling = loader ? undefined : run.transaction.spill(deps.collection);
+      const spilling = loader ? undefined : run.transaction.makeRoom(deps.collection);
       if (spilling !== undefined) await spilling;
       if (out.length > 0) yield out;
       releaseReturned(run);
@@ -108,7 +108,7 @@ async function* modifyRows(input: Batches, deps: ModifyDeps, run: Run): Batches 
 }
 
 /** A plain INSERT of SQL needs no result for each row, and nothing reads the rows before its end. */
-function mayLoad(deps: ModifyDeps, run: Run): boolean {
+function mayLoad(deps: ModifyDeps, run: Execution): boolean {
   const { collection, options, effects } = deps;
   return (
     deps.operation === 'insert' &&
@@ -120,7 +120,7 @@ function mayLoad(deps: ModifyDeps, run: Run): boolean {
   );
 }
 
-function beginLoad({ collection }: ModifyDeps, run: Run): Loader {
+function beginLoad({ collection }: ModifyDeps, run: Execution): Loader {
   return run.transaction.beginLoad(collection, {
     session: run.context.session,
     avoidsLock: true,
@@ -128,7 +128,12 @@ function beginLoad({ collection }: ModifyDeps, run: Run): Loader {
   });
 }
 
-async function loadBatch(loader: Loader, batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+async function loadBatch(
+  loader: Loader,
+  batch: Batch,
+  deps: ModifyDeps,
+  run: Execution,
+): Promise<Batch> {
   for await (const { documents } of documentsOf(batch, deps, run))
     for (const document of documents) {
       const adding = loader.add(document, run.counters.writesExecuted);
@@ -143,7 +148,7 @@ export type Outcome =
   | Pick<WriteResult, 'before' | 'after' | 'isMerged' | 'isSkipped'>
   | { readonly skipped: true; readonly before: StoredRecord | undefined };
 
-async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+async function writeBatch(batch: Batch, deps: ModifyDeps, run: Execution): Promise<Batch> {
   const { operation, options } = deps;
   if (
     operation === 'insert' &&
@@ -165,7 +170,7 @@ async function writeBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Bat
   let [readEnd, readRows] = [0, readRowsFirst];
   for (const [i, row] of batch.entries()) {
     // The writes of a single batch can exceed the limits too. A spill discards the records that were read ahead.
-    const spilling = i > 0 ? run.transaction.spill(deps.collection) : undefined;
+    const spilling = i > 0 ? run.transaction.makeRoom(deps.collection) : undefined;
     if (spilling !== undefined) {
       await spilling;
       readEnd = i;
@@ -197,7 +202,7 @@ const readBytes = 2 ** 20;
  *
  * @returns The number of rows whose records should be read next.
  */
-async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<number> {
+async function readTargets(rows: Batch, deps: ModifyDeps, run: Execution): Promise<number> {
   const { collection } = deps;
   const uuids: Uuid[] = [];
   for (const key of await mapRows(rows, run, deps.key ?? deps.document!)) {
@@ -210,11 +215,11 @@ async function readTargets(rows: Batch, deps: ModifyDeps, run: Run): Promise<num
   return Math.ceil(Math.min(readRowsMax, 4 * rows.length, (rows.length * readBytes) / bytes));
 }
 
-async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+async function insertBatch(batch: Batch, deps: ModifyDeps, run: Execution): Promise<Batch> {
   const { collection, options } = deps;
   const out: Batch = [];
   for await (const { rows, documents } of documentsOf(batch, deps, run)) {
-    if (out.length > 0) await run.transaction.spill(collection);
+    if (out.length > 0) await run.transaction.makeRoom(collection);
     const results = await run.transaction.insertMany(collection, documents);
     const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
     if (failed >= 0) {
@@ -230,7 +235,7 @@ async function insertBatch(batch: Batch, deps: ModifyDeps, run: Run): Promise<Ba
 async function* documentsOf(
   batch: Batch,
   deps: ModifyDeps,
-  run: Run,
+  run: Execution,
 ): AsyncIterable<{ readonly rows: Row[]; readonly documents: ValueObject[] }> {
   const { memory, pausable } = run;
   for (let i = 0; i < batch.length;) {
@@ -253,7 +258,7 @@ async function* documentsOf(
   }
 }
 
-async function removePoints(batch: Batch, deps: ModifyDeps, run: Run): Promise<Batch> {
+async function removePoints(batch: Batch, deps: ModifyDeps, run: Execution): Promise<Batch> {
   const points = await mapRows(batch, run, deps.key!);
   const results = await run.transaction.removePoints(deps.collection, points);
   return finishRows(batch, results, deps, run);
@@ -263,7 +268,7 @@ async function finishRows(
   rows: readonly Row[],
   results: readonly (WriteResult | { readonly error: unknown })[],
   deps: ModifyDeps,
-  run: Run,
+  run: Execution,
 ): Promise<Batch> {
   const out: Batch = [];
   for (const [i, result] of results.entries()) {
@@ -284,7 +289,7 @@ async function finishRows(
 /** Returns the result of `write`, or undefined if it was rejected and errors are ignored. */
 export function ignoring<T>(
   options: ModifyOptions,
-  run: Run,
+  run: Execution,
   write: () => Awaitable<T>,
 ): Awaitable<T | undefined> {
   return options.ignoreErrors
@@ -293,7 +298,7 @@ export function ignoring<T>(
 }
 
 /** Counts a rejected write if errors are ignored, and otherwise throws its error. */
-function ignore(error: unknown, options: ModifyOptions, run: Run): undefined {
+function ignore(error: unknown, options: ModifyOptions, run: Execution): undefined {
   if (!options.ignoreErrors || !isRefusal(error)) throw error;
   run.counters.writesIgnored++;
 }
@@ -308,7 +313,7 @@ function isRefusal(error: unknown): boolean {
   );
 }
 
-function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+function writeRow(row: Row, deps: ModifyDeps, run: Execution): Awaitable<Outcome> {
   return andThen(
     deps.document === undefined ? null : valueOf(deps.document, row, run),
     writeDocument,
@@ -318,7 +323,12 @@ function writeRow(row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
   );
 }
 
-function writeDocument(document: Value, row: Row, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+function writeDocument(
+  document: Value,
+  row: Row,
+  deps: ModifyDeps,
+  run: Execution,
+): Awaitable<Outcome> {
   const { actions } = deps.options;
   if (actions !== undefined && isArray(document)) {
     const { operation, partitions } = actions.find((each) => each.operation === document[0])!;
@@ -344,7 +354,7 @@ async function writeToPartition(
   named: Value,
   document: Value,
   deps: ModifyDeps,
-  run: Run,
+  run: Execution,
 ): Promise<Outcome> {
   if (deps.options.isStatement !== true)
     return await writeTarget(
@@ -359,7 +369,12 @@ async function writeToPartition(
 
 const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };
 
-function writeTarget(key: Value, document: Value, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+function writeTarget(
+  key: Value,
+  document: Value,
+  deps: ModifyDeps,
+  run: Execution,
+): Awaitable<Outcome> {
   const { collection, options } = deps;
   const target = deps.targets?.get(key) ?? mustTarget(key, collection, clauses[deps.operation]);
   const writer =
@@ -382,7 +397,7 @@ function writeFound(
   key: Value,
   document: Value,
   deps: ModifyDeps,
-  run: Run,
+  run: Execution,
 ): Awaitable<Outcome> {
   const { operation, collection, options, root } = deps;
   const clause = clauses[operation];
@@ -399,7 +414,7 @@ function writeFound(
     : run.transaction.remove(collection, target.uuid, writeOptions);
 }
 
-export function valueOf(code: Evaluate, row: Row, run: Run): Value | Promise<Value> {
+export function valueOf(code: Evaluate, row: Row, run: Execution): Value | Promise<Value> {
   return run.evaluateFor(code, row);
 }
 
@@ -410,7 +425,7 @@ export function writeChange(
   change: ValueObject,
   writeOptions: WriteOptions,
   deps: Routing,
-  run: Run,
+  run: Execution,
 ): Awaitable<Outcome> {
   const { collection, options } = deps;
   const { versionAttribute, keepNull, mergeObjects } = options;
@@ -451,7 +466,11 @@ function isOutdated(change: ValueObject, current: StoredRecord, attribute: strin
 }
 
 /** INSERT with an `overwriteMode`, which determines how an existing key is handled. */
-function insertOrOverwrite(document: ValueObject, deps: ModifyDeps, run: Run): Awaitable<Outcome> {
+function insertOrOverwrite(
+  document: ValueObject,
+  deps: ModifyDeps,
+  run: Execution,
+): Awaitable<Outcome> {
   const { collection, options } = deps;
   return orElse<Outcome>(
     () => run.transaction.insert(collection, document),
@@ -484,7 +503,7 @@ export function finishRow(
   row: Row,
   outcome: Outcome,
   registers: Pick<ModifyDeps, 'old' | 'new' | 'options'>,
-  run: Run,
+  run: Execution,
 ): Row {
   const skipped = 'skipped' in outcome;
   if (skipped) run.counters.writesIgnored++;
@@ -502,7 +521,7 @@ export function finishRow(
   return row;
 }
 
-function documentIn(record: StoredRecord | undefined, run: Run): Value {
+function documentIn(record: StoredRecord | undefined, run: Execution): Value {
   if (record === undefined) return null;
   run.returnedBytes += record.byteLength;
   run.memory.charge(record.byteLength);
@@ -510,7 +529,7 @@ function documentIn(record: StoredRecord | undefined, run: Run): Value {
 }
 
 /** Releases the memory of OLD and NEW once their rows have been passed on. */
-export function releaseReturned(run: Run): void {
+export function releaseReturned(run: Execution): void {
   run.memory.release(run.returnedBytes);
   run.returnedBytes = 0;
 }

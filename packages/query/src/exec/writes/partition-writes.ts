@@ -4,7 +4,7 @@ import { attribute, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { ModifyOptions } from '@themisdb/planner';
-import type { Run } from '../operator.ts';
+import type { Execution } from '../operator.ts';
 import { mustTarget } from './write-target.ts';
 
 export interface Routing {
@@ -30,7 +30,7 @@ export async function inPartitionOf<Deps extends Routing>(
   row: Value,
   clause: string,
   deps: Deps,
-  run: Run,
+  run: Execution,
 ): Promise<Deps> {
   const { collection, options } = deps;
   const id = attribute(row, '_id');

@@ -4,7 +4,7 @@ import { uuidOfKey } from '@themisdb/sharding';
 import { type CollectionInfo, partitionTree } from '@themisdb/catalog';
 import { sqlError } from '@themisdb/sql';
 import { runsCode, type WriteEvent } from '@themisdb/storage';
-import type { Operator, Run } from '../operator.ts';
+import type { Operator, Execution } from '../operator.ts';
 
 /**
  * Words a duplicate key as PostgreSQL does, and returns any other error unchanged.
@@ -17,7 +17,7 @@ export async function asSqlViolation(
     written,
     key,
   }: { collection: CollectionInfo; written: ValueObject; key?: string | undefined },
-  run: Pick<Run, 'transaction'>,
+  run: Pick<Execution, 'transaction'>,
 ): Promise<unknown> {
   if (!hasCode(error, 'KEY_EXISTS', 'UNIQUE_VIOLATION')) return error;
   // The statement of a trigger has worded its own error.

@@ -15,7 +15,7 @@ import {
   writeChange,
   type Outcome,
 } from './modify.ts';
-import type { Batch, Batches, Operator, Row, Run } from '../operator.ts';
+import type { Batch, Batches, Operator, Row, Execution } from '../operator.ts';
 import { asSqlViolation, affectedTwice } from './statement-writes.ts';
 import { changesOf, documentOf } from './write-target.ts';
 import { type Routing, inPartitionOf } from './partition-writes.ts';
@@ -44,13 +44,13 @@ export function makeUpsert(deps: UpsertDeps): Operator {
   return { nodeId: deps.nodeId, open: (input, run) => upsertRows(input, deps, run) };
 }
 
-async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches {
+async function* upsertRows(input: Batches, deps: UpsertDeps, run: Execution): Batches {
   for await (const batch of input) {
     const out: Batch = [];
     for (const row of batch) {
       const outcome = await ignoring(deps.options, run, () => upsertRow(row, deps, run));
       if (isWritten(outcome)) out.push(finishRow(row, outcome, deps, run));
-      const spilling = run.transaction.spill(deps.collection);
+      const spilling = run.transaction.makeRoom(deps.collection);
       if (spilling !== undefined) await spilling;
       if (run.checkpoint()) await run.pause();
     }
@@ -59,7 +59,7 @@ async function* upsertRows(input: Batches, deps: UpsertDeps, run: Run): Batches 
   }
 }
 
-async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome | undefined> {
+async function upsertRow(row: Row, deps: UpsertDeps, run: Execution): Promise<Outcome | undefined> {
   const { transaction } = run;
   const isSql = deps.options.isStatement === true;
   const match = (await run.withNewestWrites(() => firstResult(deps.search, row, run))) ?? null;
@@ -88,7 +88,7 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome 
   )
     throw affectedTwice('ON CONFLICT DO UPDATE');
   if (hidden !== undefined) {
-    transaction.noteObstacle(collection, uuid, found);
+    transaction.noteConflictingRow(collection, uuid, found);
     if (hidden.isTestable && (await firstResult(deps.modify, row, run)) === undefined)
       return undefined;
     throw sqlError(
@@ -99,7 +99,7 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome 
   const { writes } = transaction;
   const result = await firstResult(deps.modify, row, run);
   if (result === undefined)
-    return void (isSql && transaction.noteObstacle(collection, uuid, found));
+    return void (isSql && transaction.noteConflictingRow(collection, uuid, found));
   if (
     isSql &&
     transaction.writes !== writes &&
@@ -126,7 +126,7 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Run): Promise<Outcome 
   return outcome;
 }
 
-async function firstResult(chain: Chain, row: Row, run: Run): Promise<Value | undefined> {
+async function firstResult(chain: Chain, row: Row, run: Execution): Promise<Value | undefined> {
   for await (const batch of openChain(chain, row.slice(), run)) {
     return batch[0]![chain.result!]!;
   }

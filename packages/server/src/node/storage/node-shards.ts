@@ -1,7 +1,7 @@
 import { Cancellation, isThemisError, Serial, type Disk, type Log } from '@themisdb/base';
 import { firstLearners, firstMembers } from '@themisdb/cluster';
 import type { NodeReplicas, Replica, ReplicaOptions } from '@themisdb/replication';
-import { equalArcs } from '@themisdb/sharding';
+import { catalogShardId, equalArcs } from '@themisdb/sharding';
 import { mustNotShrink, readShardList, writeShardList, type ShardList } from './shard-list.ts';
 
 export interface NodeShardsOptions {
@@ -91,7 +91,7 @@ export class NodeShards {
       host.open({ ...shared, initialRanges: map?.rangesOf(options.shard!) ?? [], ...options });
     await this.#openListed(shared.rebuild === true);
     // The membership may have changed since the configuration was written.
-    const { members } = this.replicas.get(1)!.status();
+    const { members } = this.replicas.get(catalogShardId)!.status();
     const voters = members.filter(({ isVoter }) => isVoter).map(({ nodeId }) => nodeId);
     while (this.#list.initialVoters.length < this.#count) this.#list = this.#withShard(voters);
     if (this.isSharded) await this.#saveList();
@@ -166,7 +166,9 @@ export class NodeShards {
   }
 
   #holds(shard: number, { initialVoters, joined }: ShardList): boolean {
-    return shard === 1 || initialVoters[shard - 1]!.length > 0 || joined.includes(shard);
+    return (
+      shard === catalogShardId || initialVoters[shard - 1]!.length > 0 || joined.includes(shard)
+    );
   }
 
   #firstList(count: number): ShardList {
@@ -205,7 +207,7 @@ export class NodeShards {
         this.#open({
           shard,
           members: initialVoters,
-          learners: shard === 1 ? firstLearners(initialVoters) : [],
+          learners: shard === catalogShardId ? firstLearners(initialVoters) : [],
           peers,
           rebuild,
           signal: failing.signal,

@@ -1,4 +1,3 @@
-import { regions } from '@themisdb/storage/internal';
 import { firstReplicaOf } from '@themisdb/cluster';
 import { setMaxListeners } from 'node:events';
 import { tmpdir } from 'node:os';
@@ -40,7 +39,7 @@ import {
   type ReplicaOptions,
 } from '@themisdb/replication';
 import { EphemeralCipher, type RootKeys } from '@themisdb/pki';
-import { equalArcs, type ShardMap } from '@themisdb/sharding';
+import { catalogShardId, equalArcs, type ShardMap } from '@themisdb/sharding';
 import { Coordinator } from '@themisdb/coordinator';
 import {
   isRecordKey,
@@ -48,6 +47,7 @@ import {
   type Retention,
   type RulesFactory,
   type Shard,
+  regions,
 } from '@themisdb/storage';
 import { openWal, type Wal } from '@themisdb/wal';
 import { planMemory, processMemoryBytes, type MemoryPlan } from '../../config/memory.ts';
@@ -213,7 +213,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     await abandon([...shards.values(), wal, engine], error);
   }
   const firstMap = equalArcs(held.first ?? held.count);
-  const replica = shards.get(1)!;
+  const replica = shards.get(catalogShardId)!;
   const store = openCoordinator(env, held, firstMap, options);
   cipher.keyrings.followCatalogOf(store);
   const limits = { memoryBytesTotalMax: memory.workingBytes, ...options.queryLimits };
@@ -305,7 +305,7 @@ function openCoordinator(
     map,
     shards: connectShards(replicas, count),
     stores: new Map([...replicas].map(([shard, { store }]) => [shard, store])),
-    firstReplica: firstReplicaOf(replicas.get(1)!, timeoutMs),
+    firstReplica: firstReplicaOf(replicas.get(catalogShardId)!, timeoutMs),
   });
 }
 

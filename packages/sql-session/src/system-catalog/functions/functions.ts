@@ -329,7 +329,7 @@ define(
   'pg_blocking_pids',
   '(int4) → int4[]',
   ([pid], { statement }) =>
-    statement!.figures?.sessions?.find((each) => each.pid === pid)?.blocked_by ?? [],
+    statement!.statistics?.sessions?.find((each) => each.pid === pid)?.blocked_by ?? [],
 );
 for (const [signal, signature] of [
   ['cancel', '(int4) → bool'],
@@ -384,7 +384,7 @@ function sizeOfNamespaces(
   { statement }: SessionCatalog,
   matches: (namespace: string) => boolean,
 ): number | undefined {
-  return statement!.figures?.sizes
+  return statement!.statistics?.sizes
     ?.filter(({ namespace }) => matches(namespace))
     .reduce((sum, each) => sum + totalOf(sizeOfCollection(each)), 0);
 }

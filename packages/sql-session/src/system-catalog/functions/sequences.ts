@@ -36,7 +36,7 @@ function positionAfter(sequence: CollectionInfo, { last, isCalled }: LastValue):
 
 /** The session on whose behalf a sequence is changed. */
 export interface SequenceUser {
-  readonly session: Session;
+  readonly access: Session;
   readonly lockSession: string;
   /** The limits of the running statement for a wait. */
   lockWait(): LockWait;
@@ -78,7 +78,7 @@ export class SessionSequences {
     this.#waiter = {
       lockSession: () => user.lockSession,
       lockWait: () => user.lockWait(),
-      wait: (renewal) => user.session.caller.wait(renewal),
+      wait: (renewal) => user.access.caller.wait(renewal),
     };
   }
 
@@ -158,13 +158,13 @@ export class SessionSequences {
   }
 
   #isPrivate({ id }: Pick<CollectionInfo, 'id'>): boolean {
-    return this.#user.session.schemaTransaction?.schema!.excludesWriters(id) === true;
+    return this.#user.access.schemaTransaction?.schema!.excludesWriters(id) === true;
   }
 
   async #privateState(sequence: CollectionInfo): Promise<LastValue> {
     return (
       this.#private.get(sequence.id) ??
-      lastValueAt(sequence, await readSequence(this.#user.session.schemaTransaction!, sequence))
+      lastValueAt(sequence, await readSequence(this.#user.access.schemaTransaction!, sequence))
     );
   }
 }

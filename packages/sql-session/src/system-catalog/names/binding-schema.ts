@@ -34,7 +34,7 @@ export function bindingSchema(
   const names = context.catalog;
   const { searchPath, beforeCatalog, temporarySchema } = names.path;
   return {
-    namespace: statement.scope.session.namespace,
+    namespace: statement.scope.access.namespace,
     catalog,
     searchPath,
     beforeCatalog,
@@ -59,14 +59,11 @@ export function bindingSchema(
         ? undefined
         : systemTables().get(`${schema}.${name}`)?.columns,
     oidOf: oidOfCollection,
-    collectionOf: (oid) => entryWithOid(catalog, statement.scope.session.namespace, oid),
+    collectionOf: (oid) => entryWithOid(catalog, statement.scope.access.namespace, oid),
     parse: names.parse,
   };
 }
 
 function schemaOfStatement(statement: RunningStatement): SqlSchema {
-  return bindingSchema(
-    statement,
-    statement.transaction?.catalog ?? statement.scope.session.catalog,
-  );
+  return bindingSchema(statement, statement.transaction?.catalog ?? statement.scope.access.catalog);
 }

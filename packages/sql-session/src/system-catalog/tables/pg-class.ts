@@ -345,7 +345,7 @@ const sequenceRows = perRelation('S', ({ oid, schema, name, collection }, { role
     own.min,
     own.max,
     cached,
-    statement!.figures?.sequences?.get(oid),
+    statement!.statistics?.sequences?.get(oid),
   ].map((each) => (each === undefined ? null : fromInteger(BigInt(each))));
   return {
     seqrelid: oid,

@@ -18,7 +18,7 @@ const tableModes: Readonly<Record<LockMode, string>> = {
 
 /** The part of a session that holds locks. */
 export interface LockOwner {
-  readonly session: Session;
+  readonly access: Session;
   readonly backendPid: number;
   readonly advisoryLocks: SessionAdvisoryLocks;
   readonly block: { readonly locks: Transaction['locks'] };
@@ -27,12 +27,12 @@ export interface LockOwner {
 /** Returns the rows of `pg_locks` for those of the sessions that are connected to one database. */
 export function lockRows(sessions: Iterable<LockOwner>, namespace: string): SystemRow[] {
   return [...sessions]
-    .filter(({ session }) => session.namespace === namespace)
-    .flatMap(({ session, backendPid: pid, block: { locks }, advisoryLocks }) => {
-      const database = databaseOid(session.database.store.catalog(), namespace);
+    .filter(({ access }) => access.namespace === namespace)
+    .flatMap(({ access, backendPid: pid, block: { locks }, advisoryLocks }) => {
+      const database = databaseOid(access.database.store.catalog(), namespace);
       const common = { database, pid, fastpath: false };
       const tables =
-        locks === undefined ? [] : session.database.store.catalog().collections(namespace);
+        locks === undefined ? [] : access.database.store.catalog().collections(namespace);
       const onTables = tables.flatMap((collection) =>
         locks!.onTable(collection.id).map(({ mode, isGranted: granted }) => {
           return {

@@ -17,7 +17,7 @@ const waitEvents = {
 function activityRows({ statement, userName, whole }: SessionCatalog): SystemRow[] {
   const time = (text: string | undefined): Value =>
     text === undefined ? null : types.timestamptz.input(text, statement!.scope.context);
-  return (statement!.figures?.sessions ?? []).map((each) => {
+  return (statement!.statistics?.sessions ?? []).map((each) => {
     const [type, event] =
       each.waiting_for !== undefined
         ? ['Lock', waitEvents[each.waiting_for]]
@@ -27,7 +27,7 @@ function activityRows({ statement, userName, whole }: SessionCatalog): SystemRow
     return {
       datid: databaseOid(whole, each.namespace),
       datname:
-        each.namespace === statement!.scope.session.namespace
+        each.namespace === statement!.scope.access.namespace
           ? statement!.scope.databaseName
           : databaseNameOf(each.namespace),
       pid: each.pid,
@@ -49,7 +49,7 @@ function activityRows({ statement, userName, whole }: SessionCatalog): SystemRow
 }
 
 function statementRows({ statement, whole }: SessionCatalog): SystemRow[] {
-  return (statement!.figures?.statements ?? []).map((each) => ({
+  return (statement!.statistics?.statements ?? []).map((each) => ({
     userid: ownerOid,
     dbid: databaseOid(whole, each.namespace),
     toplevel: true,
@@ -74,13 +74,13 @@ function startTime({ statement }: SessionCatalog): Value {
 }
 
 function databaseRows(catalog: SessionCatalog): SystemRow[] {
-  const { figures, scope } = catalog.statement!;
+  const { statistics, scope } = catalog.statement!;
   const totals = new Map<string, Record<string, number>>();
-  for (const counters of figures?.counters ?? []) {
+  for (const counters of statistics?.counters ?? []) {
     if (counters.oid !== databaseOid(catalog.whole, counters.namespace)) continue;
     // The default database has two names, and counts under the one that this session uses.
     const name =
-      counters.namespace === scope.session.namespace
+      counters.namespace === scope.access.namespace
         ? scope.databaseName
         : databaseNameOf(counters.namespace);
     const sums = totals.get(name) ?? {};
@@ -89,7 +89,7 @@ function databaseRows(catalog: SessionCatalog): SystemRow[] {
   }
   const unused = {
     ...zeros('blks_read blks_hit blk_read_time blk_write_time conflicts'),
-    ...(figures?.counters && zeros(counterNames.join(' '))),
+    ...(statistics?.counters && zeros(counterNames.join(' '))),
     stats_reset: startTime(catalog),
   };
   return visibleDatabases(catalog).map(({ oid, name }) => ({
@@ -147,7 +147,7 @@ export function sizeOfRelation(
 ): RelationSize | undefined {
   const index = relations.index(oid);
   const { collection } = index?.table ?? relations.relation(oid) ?? {};
-  const size = statement!.figures?.sizes?.find(
+  const size = statement!.statistics?.sizes?.find(
     ({ namespace, name }) => namespace === collection?.namespace && name === collection.name,
   );
   if (size === undefined || index === undefined) return size && sizeOfCollection(size);

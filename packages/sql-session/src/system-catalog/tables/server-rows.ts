@@ -228,7 +228,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
         },
       ),
   pg_locks: ({ statement, relations }) =>
-    (statement!.figures?.locks ?? []).filter(
+    (statement!.statistics?.locks ?? []).filter(
       ({ relation }) =>
         relation === undefined || relations.relation(relation as number) !== undefined,
     ),

@@ -17,11 +17,11 @@ export function mayInsertRows(
   rows: RowBatch,
 ): boolean {
   const { writeBuffer, context, writes } = state;
-  const { limits, home } = context;
+  const { limits, catalogShard } = context;
   return (
     writeBuffer.isEmpty &&
     state.layers === undefined &&
-    takesRows(home, collection) &&
+    takesRows(catalogShard, collection) &&
     writes + rows.count <= limits.transactionWritesMax &&
     rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax
   );
@@ -52,7 +52,7 @@ export async function insertRows(
     refused.push({ error: keyExists(collection, rows.key(i)) });
   }
   if (accepted.length > 0) {
-    const bulk = new BulkInsert(state.cell, state.context.home, collection, {
+    const bulk = new BulkInsert(state.cell, state.context.catalogShard, collection, {
       rows,
       keys,
       accepted,

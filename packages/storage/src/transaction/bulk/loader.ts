@@ -39,7 +39,7 @@ import { lineBytes, lineOf } from '../../commit/entry-sorter.ts';
 import { JsonRowWriter } from './json-row.ts';
 import { ownerWriter, type OwnerWriter } from './owner.ts';
 import { SortedRows, type Duplicate } from './sorted-rows.ts';
-import { prefersStaging, spill, tryLockTable } from './spill.ts';
+import { prefersStaging, stageCollection, tryLockTable } from './stage-writes.ts';
 import type { StagedLayer } from './staged-layer.ts';
 import { getNewest, overlaid } from './staged-reads.ts';
 import { TextRowWriter, type TextRow } from './text-row.ts';
@@ -55,7 +55,7 @@ const newEnvelope = viewOf(stagedEnvelope(0n));
 /** The memory and the time are looked at after this many bytes of records. */
 const breathBytes = 16 * 1024;
 /** Staging needs every shard, but ordinary writes need only their own. A load that fits into the write buffer waits this long for all to respond. */
-const shardsPatienceMs = 2000;
+const shardsTimeoutMs = 2000;
 
 export function partOf({ id }: CollectionInfo, content: RunContent): StagedPart {
   if (content === 'records') return { space: space.record, owner: id };
@@ -233,7 +233,7 @@ export class BulkLoader implements RowLoader {
         0.7);
     // A link makes text and vector indexes start over, which is not worth it for a small addition.
     const isSearched = collection.indexes.some((index) =>
-      state.context.home.indexKinds.isSearched(index),
+      state.context.catalogShard.indexKinds.isSearched(index),
     );
     const avoidsLock =
       this.#options.avoidsLock === true &&
@@ -247,7 +247,7 @@ export class BulkLoader implements RowLoader {
       rows.duplicate = undefined;
       await rows.stage(layer);
       if (!(await this.#isDistinct()) || !(await this.#lock(fits))) return await this.#insert();
-      await spill(state, collection, transaction.locks !== undefined);
+      await stageCollection(state, collection, transaction.locks !== undefined);
       await this.#findTaken(layer);
       if (!(await this.#isDistinct())) return await this.#insert();
       state.addLayer(layer);
@@ -301,7 +301,7 @@ export class BulkLoader implements RowLoader {
     if (!mayGiveUp && !isImpatient) return await opening;
     try {
       return await new Promise((resolve, reject) => {
-        const timer = state.context.env.timers.after(shardsPatienceMs, () =>
+        const timer = state.context.env.timers.after(shardsTimeoutMs, () =>
           reject(
             themisError('NO_LEADER', {
               message: 'a load needs all shards, and one does not respond',
@@ -341,7 +341,7 @@ export class BulkLoader implements RowLoader {
         const results = await writer.insertMany(collection, documents, { isStored: true });
         for (const [i, result] of results.entries())
           if ('error' in result) await this.#refuse(result.error, some[i]!.line, documents[i]!);
-        if (!this.#fits) await transaction.spill(collection);
+        if (!this.#fits) await transaction.makeRoom(collection);
       }
     };
     await writer.statement({ session: this.#options.session }, async () => {

@@ -1,4 +1,4 @@
-// Each spill lists its own changes, so an entity that a staged transaction removes can be listed several times. Before the
+// Each round of staging lists its own changes, so an entity that a staged transaction removes can be listed several times. Before the
 // commit, these lists are replaced by one with the net change of each entity. Nothing is visible until then, so a failure
 // at any step only aborts the transaction.
 import { blockOf, entriesOfBlock, removalMarker, type KvBlock } from '@themisdb/kv';
@@ -13,7 +13,7 @@ import { decodePage } from '../../format/loaded-changes.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { TransactionState } from '../state.ts';
 import { SortedRows } from './sorted-rows.ts';
-import { layerFor, stage } from './spill.ts';
+import { layerFor, stage } from './stage-writes.ts';
 import { pagesPart, type AreaClient, type StagedLayer } from './staged-layer.ts';
 import { getNewest, scanStaged } from './staged-reads.ts';
 

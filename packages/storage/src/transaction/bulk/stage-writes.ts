@@ -1,6 +1,7 @@
 import { concatPooled, isThemisError, thresholds } from '@themisdb/base';
 import { removalMarker, Sorter } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { catalogShardId } from '@themisdb/sharding';
 import { referencesTo } from '../../catalog/references.ts';
 import { tombstonesSpace } from '../../contract/staging.ts';
 import type { ChangeRecord } from '../../format/change-codec.ts';
@@ -25,21 +26,21 @@ import type { StagedLayer } from './staged-layer.ts';
 import { eventsCollectionId } from '../../changes/row-events.ts';
 import { sentFileBytes } from '../../format/regions.ts';
 
-export function isSpillDue(state: TransactionState): boolean {
+export function isStagingDue(state: TransactionState): boolean {
   const isFull =
     state.usedShare >= thresholds.stagedShare ||
     (state.hasLayers && state.writeBuffer.items >= thresholds.stagedItems);
   return isFull && state.points === undefined && state.context.bulk !== undefined;
 }
 
-/** Implements `Transaction.spill`. */
+/** Implements `Transaction.makeRoom`. */
 export function makeRoom(
   state: TransactionState,
   collection: CollectionInfo,
 ): Promise<void> | undefined {
   const spilling = state.spillQueues();
-  if (isSpillDue(state))
-    return spilling === undefined ? spillLargest(state) : spilling.then(() => spillLargest(state));
+  if (isStagingDue(state))
+    return spilling === undefined ? stageLargest(state) : spilling.then(() => stageLargest(state));
   if (
     spilling !== undefined ||
     state.writes < thresholds.stagedRowsMin ||
@@ -65,7 +66,7 @@ export function prefersStaging(
     rows >= thresholds.stagedRowsMin &&
     context.bulk !== undefined &&
     (points ?? collection.shardKey ?? collection.colocatedIn) === undefined &&
-    !collection.indexes.some((index) => context.home.indexKinds.isSearched(index))
+    !collection.indexes.some((index) => context.catalogShard.indexKinds.isSearched(index))
   );
 }
 
@@ -76,7 +77,8 @@ async function stageIfScanned(state: TransactionState, collection: CollectionInf
     prefersStaging(state, collection, state.writes) &&
     state.reads?.isScanning(records!) === true &&
     referencesTo(state.view.catalog, collection).length === 0;
-  if (isSuitable && (await tryLockTable(state, collection))) await spill(state, collection, false);
+  if (isSuitable && (await tryLockTable(state, collection)))
+    await stageCollection(state, collection, false);
 }
 
 /** Work that fits into the write buffer waits this long for the table's other writers, and then joins them. */
@@ -96,8 +98,8 @@ export async function tryLockTable(
   }
 }
 
-/** Spills the collection that has the most buffered records. */
-export async function spillLargest(state: TransactionState, areRowsLocked = false): Promise<void> {
+/** Stages the collection that has the most buffered records. */
+export async function stageLargest(state: TransactionState, areRowsLocked = false): Promise<void> {
   const counts = new Map<number, number>();
   state.writeBuffer.records.forEach(
     ({
@@ -109,7 +111,7 @@ export async function spillLargest(state: TransactionState, areRowsLocked = fals
   const [largest] = [...counts]
     .sort((a, b) => b[1] - a[1])
     .flatMap(([id]) => state.view.catalog.byId(id) ?? []);
-  if (largest !== undefined) await spill(state, largest, areRowsLocked, true);
+  if (largest !== undefined) await stageCollection(state, largest, areRowsLocked, true);
 }
 
 /**
@@ -120,7 +122,7 @@ export async function spillLargest(state: TransactionState, areRowsLocked = fals
  * @param isExclusive Whether to lock the referring tables even then. See `StagedLayer.isExclusive`.
  * @throws WRITE_CONFLICT unless the rows are locked, if one of these tables has changed since the snapshot.
  */
-export async function spill(
+export async function stageCollection(
   state: TransactionState,
   collection: CollectionInfo,
   areRowsLocked: boolean,
@@ -228,7 +230,7 @@ async function stageEvents(state: TransactionState): Promise<void> {
   const events = bufferedEvents(writeBuffer);
   if (events.length === 0) return;
   const layer = await layerFor(state, eventsCollectionId);
-  const first = layer.areas.find(({ keys }) => keys.shard === 1)!;
+  const first = layer.areas.find(({ keys }) => keys.shard === catalogShardId)!;
   const pages = new Map(
     layer.areas.map((area) => [area, { records: [] as ChangeRecord[], bytes: 0 }]),
   );

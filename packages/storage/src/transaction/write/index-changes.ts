@@ -170,7 +170,7 @@ export function checkOwners(
     if (!isFree && !isOwn) {
       if (tryDeferClaim(state, draft, change)) return false;
       state.noteRead(text);
-      state.statements.noteObstacle(text);
+      state.statements.noteConflictingRow(text);
       const holderKey = holderOf(state, draft.collection, holder, stored);
       throw valueTaken(change, draft, holderKey);
     }
@@ -242,7 +242,7 @@ async function claimValue(
   if (holder === undefined) return bufferChanges(state, [claim], false);
   if (equalBytes(holder, claim.value!)) return;
   state.noteRead(text);
-  (state.statements.obstacles ??= []).push(text);
+  (state.statements.conflictingRows ??= []).push(text);
   throw (
     state.rulesOf(collection)?.duplicate?.(declared, row) ??
     valueTaken(claim, { collection, key: row['_key'] as string }, undefined)

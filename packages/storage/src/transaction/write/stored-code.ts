@@ -26,7 +26,7 @@ import { keyText } from '../../format/keys.ts';
 import { BufferedRecord, type AnyRecord } from '../../format/record.ts';
 import { ReadSet } from '../../commit/read-set.ts';
 import type { TransactionState } from '../state.ts';
-import { isSpillDue, spillLargest } from '../bulk/spill.ts';
+import { isStagingDue, stageLargest } from '../bulk/stage-writes.ts';
 import { readRecord } from '../reader.ts';
 
 /** A write that waits for its BEFORE triggers. */
@@ -89,13 +89,13 @@ export class StoredCode implements TransactionCode {
   makeRoom(): Promise<void> | undefined {
     // A statement that is in the middle of a row spills after it.
     if (this.#rowsInProgress > 0) return undefined;
-    return isSpillDue(this.#state) ? this.#spillLocked() : this.#state.spillQueues();
+    return isStagingDue(this.#state) ? this.#stageLocked() : this.#state.spillQueues();
   }
 
-  async #spillLocked(): Promise<void> {
+  async #stageLocked(): Promise<void> {
     const { locks } = this.#transaction;
     await locks?.settle();
-    await spillLargest(this.#state, locks !== undefined);
+    await stageLargest(this.#state, locks !== undefined);
   }
 
   /** Writes one row of the running statement, between its BEFORE and its AFTER triggers. */

@@ -916,7 +916,7 @@ export class TransactionWriter {
     const isTaken = pending === undefined ? stored.has(text!) : pending.after !== undefined;
     if (!isTaken) return;
     this.#state.noteRead(text!);
-    this.#state.statements.noteObstacle(text!);
+    this.#state.statements.noteConflictingRow(text!);
     throw keyExists(collection, key);
   }
 }

@@ -1,4 +1,3 @@
-import type { CatalogView } from '@themisdb/storage/internal';
 import { z } from 'zod';
 import { hasCode, isObject, type ValueObject } from '@themisdb/base';
 import {
@@ -12,7 +11,7 @@ import {
   type WriteMode,
 } from '@themisdb/database';
 import { looksLikeUrn, themisError, type WriteResponse } from '@themisdb/protocol';
-import { formatTimestamp, type WriteCheck } from '@themisdb/storage';
+import { formatTimestamp, type WriteCheck, type CatalogView } from '@themisdb/storage';
 import { externalDocument } from '@themisdb/models';
 import { dataRead, writeOf, withPlacementRule } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';

@@ -111,11 +111,11 @@ export interface QueryBody {
 export function requestOf(body: QueryBody): SessionQuery {
   if (body.options === undefined) return { text: body.query, params: body.params, options: {} };
   const { asOf, consistency: _, shardKey: _shardKey, ...rest } = body.options as QueryOptionsBody;
-  const options: QueryOptions = asOf === undefined ? rest : { ...rest, asOf: momentOf(asOf) };
+  const options: QueryOptions = asOf === undefined ? rest : { ...rest, asOf: timestampOf(asOf) };
   return { text: body.query, params: body.params, options };
 }
 
-function momentOf(asOf: string | number): Timestamp {
+function timestampOf(asOf: string | number): Timestamp {
   const timestamp =
     typeof asOf === 'number' ? millis(asOf) : (tryTimestamp(asOf) ?? millis(Date.parse(asOf)));
   if (timestamp !== undefined) return timestamp;

@@ -485,7 +485,12 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     const grants = this.#grants;
     const advisoryGrant = this.transactionState.options.advisoryLocks?.grant;
     for (let attempt = 1; ; attempt++) {
-      if (this.#isReadCommitted) this.#advance();
+      if (this.#isReadCommitted) {
+        this.#advance();
+        // No lock protects an idempotency key, so another request can have used it before the new view.
+        const checking = this.mustHaveUnusedKeys({ isViewNew: true });
+        if (checking instanceof Promise) await checking;
+      }
       this.#expectedVersions().forEach((version, id) => this.#view.schema.set(id, version));
       this.schema.recordFills();
       try {

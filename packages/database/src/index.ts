@@ -92,6 +92,7 @@ export { tryConsistencyLevel } from './access/consistency-level.ts';
 export { TimeSeries } from './series/time-series.ts';
 export {
   Session,
+  replayed,
   type ResultForRev,
   type Written,
   refuseIdempotencyKey,
@@ -159,6 +160,11 @@ export {
   type ClientTransaction,
   type TransactionSql,
 } from './session/client-transaction.ts';
-export { runAtMostOnce } from './queries/run-query.ts';
+export { withRevision } from './session/revisions.ts';
+export {
+  storedResponseIn,
+  type ClaimedKey,
+  type IdempotentResponse,
+} from './idempotency/idempotency.ts';
 
 export { withResolved } from './access/principal.ts';

@@ -10,7 +10,7 @@ import { themisError, type ErrorCode } from './errors.ts';
  * - `shard call`: `DistributedView` updates its shard map or its catalog, and the work is repeated with those.
  * - `statement`: a pessimistic transaction undoes the statement, keeps its locks, and runs the statement again.
  * - `transaction`: `retryOnConflict` runs an optimistic transaction again. A client repeats a pessimistic one.
- * - `session`: the SQL session prepares the statement again, or runs it in another kind of transaction.
+ * - `session`: the SQL session prepares the statement again.
  */
 type RetryLayer = 'shard call' | 'statement' | 'transaction' | 'session';
 
@@ -36,8 +36,6 @@ const reasons = {
   'locks lost': 'transaction',
   /** A schema change has given a prepared statement other columns. The statement has had no effect. */
   'result type changed': 'session',
-  /** Stored code has tried to change the schema in an optimistic transaction. */
-  'needs locks': 'session',
 } as const;
 
 export type RetryReason = keyof typeof reasons;
@@ -75,4 +73,12 @@ export function retryReasonOf<Layer extends RetryLayer = RetryLayer>(
   return layer === undefined || reasons[reason] === layer
     ? (reason as RetryReasonOf<Layer>)
     : undefined;
+}
+
+/**
+ * Whether an UNKNOWN_OUTCOME with these details is what every retry with the same idempotency key would get: the key has
+ * expired, or its request has begun to commit and left no response.
+ */
+export function staysUnknown(details: Readonly<Record<string, unknown>>): boolean {
+  return details['expired'] === true || details['begun'] === true;
 }

@@ -1,9 +1,16 @@
 import { partialStandbyWarning } from '@themisdb/catalog';
 import { Columns, fieldsOf, Values } from '@themisdb/columnar';
-import { andThen, isThemisError, thenReturn, type Awaitable, type Value } from '@themisdb/base';
+import {
+  awaited,
+  isThemisError,
+  perform,
+  type Awaitable,
+  type Task,
+  type Value,
+} from '@themisdb/base';
 import { adviceText, themisError, type QueryAdvice } from '@themisdb/protocol';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
-import type { Savepoint, Store, Timestamp, Transaction } from '@themisdb/storage';
+import type { Timestamp, Transaction } from '@themisdb/storage';
 import {
   type QueryWarning,
   outlineOf,
@@ -30,16 +37,16 @@ import { profileOf, Profiler } from './exec/profile.ts';
 import { QueryExecution, asQueryError, killed } from './exec/run.ts';
 import { withhold } from './exec/spill/spool.ts';
 import { SubqueryTooLarge } from './exec/subquery.ts';
-import { finalRevisions } from './final-revisions.ts';
 import type { Prepared } from './plan-cache.ts';
 import type { Row } from './exec/operator.ts';
 import { type ActiveQueryDeps, type QueryHost } from './query-host.ts';
 import { QueryRestarts } from './query-restarts.ts';
+import type { Attempt, WriteAttempts } from './write-attempts.ts';
 
 const batchBytesMax = 8 * 2 ** 20;
 
-/** Implements `QueryRun`: manages a query's transaction, batches and cancellation. See also `QueryRestarts`. */
-export class ActiveQuery implements QueryRun {
+/** Implements `QueryRun`: manages a query's snapshot, batches and cancellation. See also `QueryRestarts` and `WriteAttempts`. */
+export class ActiveQuery implements QueryRun, Attempt {
   readonly id: string;
   readonly modifies: boolean;
   /** A restart replaces it. */
@@ -47,6 +54,8 @@ export class ActiveQuery implements QueryRun {
   readonly #host: QueryHost;
   readonly #deps: ActiveQueryDeps;
   readonly #link: ReturnType<QueryHost['running']['add']> | undefined;
+  /** Set while the query is an attempt whose transaction has not ended. Its end is reported only after that. */
+  #pendingWrite: WriteAttempts | undefined;
   readonly #startedWallMs: number;
   readonly #onAbort: () => void = this.kill.bind(this);
   #execution: QueryExecution | undefined;
@@ -72,8 +81,10 @@ export class ActiveQuery implements QueryRun {
 
   constructor(host: QueryHost, deps: ActiveQueryDeps) {
     this.#host = host;
+    const write = (this.#pendingWrite = deps.request.write as WriteAttempts | undefined);
+    this.#link = write === undefined ? host.running.add(this) : undefined;
     // The selection of a write with `commitEvery` stands for its batches.
-    this.#link = deps.request.step?.type === 'write' ? undefined : host.running.add(this);
+    write?.add(this, deps.settings, deps.request.step === undefined);
     this.id = deps.settings.name.id;
     this.prepared = deps.prepared;
     this.modifies = deps.prepared.plan.modifies;
@@ -84,43 +95,37 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Starts a read-only query, or runs a modifying query to completion. Only the latter can return a promise. */
-  start(): Awaitable<void> {
+  start(): Promise<void> | undefined {
     try {
-      const result = this.#begin();
-      if (result instanceof Promise) return this.#keepResult(result);
-      this.#result = result;
+      if (this.prepared.ast.mode === 'explain')
+        this.#result = [explanationValue(explainPlan(this.prepared, this.#host.statistics))];
+      else if (this.modifies) return perform(this.#modify()) as Promise<void> | undefined;
+      else {
+        const execution = this.#newExecution();
+        const isStreamed =
+          this.#deps.cached !== undefined || !isSingleRow(this.prepared.program.chain, execution);
+        if (isStreamed) this.#stream = this.#deliver(execution);
+      }
     } catch (error) {
       this.#fail(error);
     }
-  }
-
-  #keepResult(result: Promise<readonly Value[] | undefined>): Promise<void> {
-    return result.then(
-      (values) => void (this.#result = values),
-      (error: unknown) => this.#fail(error),
-    );
-  }
-
-  #begin(): Awaitable<readonly Value[] | undefined> {
-    if (this.prepared.ast.mode === 'explain')
-      return [explanationValue(explainPlan(this.prepared, this.#host.statistics))];
-    if (this.modifies) return this.#runModification();
-    const execution = this.#newExecution();
-    if (this.#deps.cached !== undefined || !isSingleRow(this.prepared.program.chain, execution))
-      this.#stream = this.#deliver(execution);
     return undefined;
   }
 
   #fail(error: unknown): never {
     this.#end('failed', error);
-    throw asQueryError(this.#transaction?.guard?.redact(error) ?? error);
+    throw this.#redacted(error);
+  }
+
+  #redacted(error: unknown): unknown {
+    return asQueryError(this.#transaction?.guard?.redact(error) ?? error);
   }
 
   next(): Awaitable<Value[] | undefined> {
     if (this.#stream !== undefined)
       return this.#stream.next().then(({ value }) => value as Value[] | undefined);
     if (this.#idleSinceMs !== undefined) this.#resume();
-    if (this.#result === undefined) return this.#readSingleRow();
+    if (this.#result === undefined) return perform(this.#readSingleRow());
     const from = this.#rows;
     if (from < this.#result.length)
       return this.#handOver(this.#result.slice(from, from + this.#deps.settings.batchSize));
@@ -128,31 +133,22 @@ export class ActiveQuery implements QueryRun {
     return undefined;
   }
 
-  #readSingleRow(): Awaitable<Value[] | undefined> {
-    if (this.#killed) throw killed(this.#abortReason);
-    const own = this.#deps.request.transaction === undefined ? this.#transaction : undefined;
-    this.#busy = true;
-    let values: Awaitable<Value[]>;
-    try {
-      values = andThen(this.#allValues(this.#execution!), validated, own);
-    } catch (error) {
-      return this.#readAgain(error);
+  *#readSingleRow(): Task<Value[] | undefined> {
+    while (this.#result === undefined) {
+      if (this.#killed) throw killed(this.#abortReason);
+      this.#busy = true;
+      try {
+        const values = yield* this.#allValues(this.#execution!);
+        // If the caller supplied the transaction, validating its reads is up to the caller.
+        const isOwn = this.#deps.request.transaction === undefined;
+        const validating = isOwn ? this.#transaction!.validate() : undefined;
+        if (validating !== undefined) yield validating;
+        this.#result = values;
+      } catch (thrown) {
+        yield this.#restartAfter(thrown).catch((error: unknown) => this.#fail(error));
+      }
     }
-    return values instanceof Promise
-      ? values.then(this.#firstOf.bind(this), this.#readAgain.bind(this))
-      : this.#firstOf(values);
-  }
-
-  #firstOf(result: Value[]): Awaitable<Value[] | undefined> {
-    this.#result = result;
-    return this.next();
-  }
-
-  #readAgain(thrown: unknown): Promise<Value[] | undefined> {
-    return this.#restartAfter(thrown).then(
-      () => this.#readSingleRow(),
-      (error: unknown) => this.#fail(error),
-    );
+    return this.next() as Value[] | undefined;
   }
 
   batches(): AsyncIterableIterator<Value[]> {
@@ -219,7 +215,7 @@ export class ActiveQuery implements QueryRun {
       documentLookups: counters?.documentLookups ?? 0,
       writesExecuted: counters?.writesExecuted ?? 0,
       writesIgnored: counters?.writesIgnored ?? 0,
-      conflictRetries: this.#restartsMade?.conflictRetries ?? 0,
+      conflictRetries: (this.#write ?? this.#restartsMade)?.conflictRetries ?? 0,
       rowsReturned: this.#rows,
       executionTimeMs: this.#runtimeMs(),
       peakMemoryUsage: execution?.memory.peak ?? 0,
@@ -271,6 +267,35 @@ export class ActiveQuery implements QueryRun {
     return this.#commitTimestamp;
   }
 
+  get #write(): WriteAttempts | undefined {
+    return this.#deps.request.write as WriteAttempts | undefined;
+  }
+
+  get isByKey(): boolean {
+    return this.prepared.program.byKey !== undefined;
+  }
+
+  discard(): void {
+    this.#end('failed');
+  }
+
+  committed(timestamp: Timestamp, finalize: (rows: readonly Value[]) => readonly Value[]): void {
+    this.#commitTimestamp = timestamp;
+    // A kill during the commit came too late: the writes are committed, so the query reports success.
+    this.#killed = this.#busy = false;
+    this.#pendingWrite = undefined;
+    if (this.#state === 'running') this.#result = finalize(this.#result!);
+    else this.#report();
+  }
+
+  failed(error: unknown): unknown {
+    this.#end('failed');
+    this.#state = 'failed';
+    this.#pendingWrite = undefined;
+    this.#report(error);
+    return this.#redacted(error);
+  }
+
   get #abortReason(): unknown {
     return this.#deps.request.signal?.reason;
   }
@@ -300,7 +325,6 @@ export class ActiveQuery implements QueryRun {
   }
 
   describe(): RunningQuery {
-    const blockers = this.#restartsMade?.blockers ?? [];
     const { request } = this.#deps;
     return {
       id: this.id,
@@ -313,8 +337,8 @@ export class ActiveQuery implements QueryRun {
       rows: this.#rows,
       // The selection of a write with `commitEvery` stands for the whole write.
       modifies: this.modifies || request.step !== undefined,
-      state: this.#killed ? 'killed' : blockers.length > 0 ? 'waiting' : 'running',
-      blockers,
+      state: this.#killed ? 'killed' : 'running',
+      blockers: [],
       progress: this.#execution?.progress,
     };
   }
@@ -340,10 +364,10 @@ export class ActiveQuery implements QueryRun {
     return (this.#endMs ?? settings.env.clock.monotonicMs()) - startMs;
   }
 
-  #newExecution(begin?: Store['begin']): QueryExecution {
+  #newExecution(attempt?: number): QueryExecution {
     const { settings, request } = this.#deps;
     const prepared = this.prepared;
-    const transaction = this.#host.begin(request, prepared, begin);
+    const transaction = this.#host.transactionOf(request, attempt);
     const { definitions, modifies } = prepared.plan;
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
     if (prepared.program.byKey?.isBlind !== true) transaction.mustSeeCommitted();
@@ -396,17 +420,13 @@ export class ActiveQuery implements QueryRun {
   }
 
   /** Computes the whole result, and charges its memory. */
-  #allValues(execution: QueryExecution): Awaitable<Value[]> {
+  *#allValues(execution: QueryExecution): Task<Value[]> {
     const { chain } = this.prepared.program;
-    if (!isSingleRow(chain, execution)) return this.#collect(execution);
-    return andThen(singleResult(this.#firstRow(), chain, execution), charged, execution);
-  }
-
-  #write(execution: QueryExecution): Awaitable<Value[]> {
-    const { statement } = this.prepared.program;
-    if (statement === undefined) return this.#allValues(execution);
-    const work = this.#allValues.bind(this, execution);
-    return execution.transaction.statement(Object.assign(codeCallerOf(execution), statement), work);
+    if (!isSingleRow(chain, execution)) return yield* awaited(this.#collect(execution));
+    const computing = singleResult(this.#firstRow(), chain, execution);
+    const values = computing instanceof Promise ? yield* awaited(computing) : computing;
+    if (values.length > 0) execution.memory.charge(bytesOf(values));
+    return values;
   }
 
   async #collect(execution: QueryExecution): Promise<Value[]> {
@@ -419,56 +439,46 @@ export class ActiveQuery implements QueryRun {
     return values;
   }
 
-  #runModification(): Awaitable<readonly Value[]> {
-    const { request } = this.#deps;
-    // A write in SQL's WITH clause can precede the subquery that makes the statement start again.
-    const mayReplan = this.prepared.program.joinableSubqueries.length > 0;
-    const savepoint = mayReplan ? request.transaction?.savepoint() : undefined;
+  /** Makes all writes of the query. Repeating it after a conflict is up to the owner of the transaction. */
+  *#modify(): Task<void> {
+    const transaction = this.#deps.request.transaction!;
     this.#busy = true;
-    let values: Awaitable<readonly Value[]>;
-    try {
-      // Retrying a caller's transaction is the caller's responsibility.
-      values =
-        request.transaction === undefined
-          ? this.#restarts.autocommit(this.#modifyOnce.bind(this))
-          : this.#write(this.#newExecution());
-    } catch (error) {
-      return this.#modifyAgain(savepoint, error);
+    while (this.#result === undefined) {
+      const { joinableSubqueries, statement } = this.prepared.program;
+      // A write in SQL's WITH clause can precede the subquery that makes the statement start again.
+      const savepoint = joinableSubqueries.length > 0 ? transaction.savepoint() : undefined;
+      try {
+        const execution = this.#newExecution();
+        const work = (): Awaitable<Value[]> => perform(this.#allValues(execution));
+        const values = yield* awaited(
+          statement === undefined
+            ? work()
+            : execution.transaction.statement(
+                Object.assign(codeCallerOf(execution), statement),
+                work,
+              ),
+        );
+        if (this.#pendingWrite !== undefined) execution.checkpoint();
+        this.#result = values;
+      } catch (error) {
+        if (!(error instanceof SubqueryTooLarge)) this.#fail(error);
+        savepoint?.rollback();
+        this.#joinSubqueries(transaction);
+      } finally {
+        savepoint?.release();
+      }
     }
-    if (!(values instanceof Promise)) return this.#endModification(savepoint, values);
-    return values.then(
-      this.#endModification.bind(this, savepoint),
-      this.#modifyAgain.bind(this, savepoint),
-    );
+    // An attempt stays busy until its commit, so that a kill does not discard its results.
+    this.#busy = this.#pendingWrite !== undefined;
+    if (this.#busy) this.#deps.settings.scheduler.end();
   }
 
-  #endModification(savepoint: Savepoint | undefined, values: readonly Value[]): readonly Value[] {
-    savepoint?.release();
-    this.#busy = false;
-    this.#restartsMade?.endWaits();
-    return values;
-  }
-
-  #modifyAgain(savepoint: Savepoint | undefined, error: unknown): Awaitable<readonly Value[]> {
-    if (error instanceof SubqueryTooLarge) savepoint?.rollback();
-    this.#endModification(savepoint, []);
-    if (!(error instanceof SubqueryTooLarge)) throw error;
-    this.#restarts.joinSubqueries(this.#transaction!);
-    return this.#runModification();
-  }
-
-  async #modifyOnce(begin: Store['begin']): Promise<readonly Value[]> {
-    const execution = this.#newExecution(begin);
-    const values = await this.#write(execution);
-    execution.checkpoint();
-    const transaction = this.#transaction!;
-    const { provisionalVersion } = transaction;
-    const committing = transaction.commit();
-    this.#deps.settings.scheduler.end();
-    this.#commitTimestamp = await committing;
-    // A kill during the commit came too late: the writes are committed, so the query reports success.
-    this.#killed = false;
-    return finalRevisions(values, provisionalVersion, this.#commitTimestamp);
+  #joinSubqueries(transaction: Transaction): void {
+    try {
+      this.#restarts.joinSubqueries(transaction);
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   /** Runs a read-only query. A conflict restarts the query, unless a batch has already been delivered. */
@@ -575,8 +585,8 @@ export class ActiveQuery implements QueryRun {
   /** Returns a new execution of a read-only query, or throws if the query must not start again. */
   async #restartAfter(thrown: unknown): Promise<QueryExecution> {
     const hasDelivered = this.#rows > 0;
-    const begin = await this.#restarts.afterFailedRead(thrown, this.#transaction!, hasDelivered);
-    return this.#newExecution(begin);
+    const attempt = await this.#restarts.afterFailedRead(thrown, this.#transaction!, hasDelivered);
+    return this.#newExecution(attempt);
   }
 
   async *#deliverResult(): AsyncIterableIterator<Value[]> {
@@ -646,24 +656,28 @@ export class ActiveQuery implements QueryRun {
     if (this.#link !== undefined) this.#host.running.remove(this.#link);
     const { resultCache } = (this.#finalStats = this.stats);
     if (resultCache !== undefined) this.#host.results.count(resultCache);
-    if (this.prepared.ast.mode !== 'explain' && this.#deps.request.sql?.isPolicy !== true)
-      this.#host.onFinish?.(this.#finished(error));
+    if (this.#pendingWrite === undefined) this.#report(error);
   }
 
-  #finished(thrown: unknown): FinishedQuery {
-    const { request, startMs } = this.#deps;
+  #report(thrown?: unknown): void {
+    const { request, startMs, settings } = this.#deps;
     const { ast, catalogVersion } = this.prepared;
+    if (ast.mode === 'explain' || request.sql?.isPolicy === true) return;
     const error = this.#state === 'failed' ? asQueryError(thrown) : undefined;
-    return {
+    // The duration of a write includes its commit.
+    const endMs =
+      this.#idleSinceMs ??
+      (this.#write === undefined ? this.#endMs! : settings.env.clock.monotonicMs());
+    this.#host.onFinish?.({
       request,
       ast,
       catalogVersion,
-      durationMs: (this.#idleSinceMs ?? this.#endMs!) - startMs - this.#idleMs,
-      lockWaitMs: this.#restartsMade?.lockWaitMs ?? 0,
+      durationMs: endMs - startMs - this.#idleMs,
+      lockWaitMs: this.#write?.lockWaitMs ?? 0,
       errorCode: error === undefined ? undefined : isThemisError(error) ? error.code : 'INTERNAL',
       stats: this.stats,
-      summarize: this.#summarize.bind(this),
-    };
+      summarize: () => this.#summarize(),
+    });
   }
 
   #summarize(): ReturnType<FinishedQuery['summarize']> {
@@ -678,15 +692,6 @@ function bytesOf(values: readonly Value[]): number {
   let bytes = 0;
   for (const value of values) bytes += 8 + valueBytes(value);
   return bytes;
-}
-
-function charged(values: Value[], execution: QueryExecution): Value[] {
-  if (values.length > 0) execution.memory.charge(bytesOf(values));
-  return values;
-}
-
-function validated(values: Value[], transaction: Transaction | undefined): Awaitable<Value[]> {
-  return thenReturn(transaction?.validate(), values);
 }
 
 /** Whether a pipeline gives at most one row for each row of one table, or of the partitions of one. */

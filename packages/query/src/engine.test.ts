@@ -105,19 +105,6 @@ describe('a run', () => {
 });
 
 describe('modifications', () => {
-  test('show their final revision', async () => {
-    await withPeople(async (database) => {
-      const run = await database.start(
-        'FOR p IN people FILTER p.city == "Bonn" UPDATE p WITH { age: p.age + 1 } IN people RETURN [NEW._rev, NEW]',
-      );
-      const rows = (await run.all()) as unknown as [string, { _rev: string }][];
-      const stored = await database.query('FOR p IN people FILTER p.city == "Bonn" RETURN p._rev');
-      expect(rows.map(([rev]) => rev)).toEqual(stored);
-      expect(rows.map(([, document]) => document._rev)).toEqual(stored);
-      expect(run.commitTimestamp).toBeDefined();
-    });
-  });
-
   test('join an open transaction and end with it', async () => {
     await withPeople(async (database) => {
       const transaction = database.store.begin();
@@ -127,17 +114,6 @@ describe('modifications', () => {
       expect(transaction.state).toBe('open');
       await transaction.commit();
       expect(await database.query('RETURN LENGTH(people)')).toEqual([2]);
-    });
-  });
-
-  test('are retried after a conflict, and lose no update', async () => {
-    await withPeople(async (database) => {
-      const text =
-        'FOR p IN people FILTER p._key == "ann" UPDATE p WITH { age: p.age + 1 } IN people RETURN NEW.age';
-      const runs = await Promise.all(Array.from({ length: 8 }, () => database.start(text)));
-      const ages = await Promise.all(runs.map((run) => run.all()));
-      expect(ages.flat().sort()).toEqual([32, 33, 34, 35, 36, 37, 38, 39]);
-      expect(runs.some((run) => run.stats.conflictRetries > 0)).toBe(true);
     });
   });
 

@@ -1,11 +1,11 @@
 import {
   andThen,
+  assert,
   InFlightList,
   isThemisError,
   merge,
   Quota,
   rejecting,
-  settle,
   ThemisError,
   thresholds,
   throwIfAborted,
@@ -16,18 +16,17 @@ import {
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { FragmentOutput, FragmentSources, Store, Transaction } from '@themisdb/storage';
+import type { FragmentOutput, FragmentSources, Transaction } from '@themisdb/storage';
 import { loadSqlParser } from '@themisdb/sql';
 import { eachNode, explainPlan, type Explanation, type Sample } from '@themisdb/planner';
 import { ActiveQuery } from './active-query.ts';
-import { writeInBatches } from './batched-write.ts';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
 import { QueryScheduler } from './exec/query-scheduler.ts';
 import { SpillFolder } from './exec/spill/spill-folder.ts';
 import { parsedQuery, SyntaxTreeCache } from './parsed-query.ts';
-import { PlanCache, type Prepared, type StepRequest } from './plan-cache.ts';
+import { PlanCache, type Prepared, type PlanRequest } from './plan-cache.ts';
 import { modifiesData, queryAccess } from './query-access.ts';
 import type {
   ParsedQuery,
@@ -39,9 +38,12 @@ import type {
   QueryOptions,
   QueryRequest,
   QueryRun,
+  QueryWrite,
   ResultCacheStats,
   RunningQuery,
   ValueList,
+  WriteBatches,
+  WriteObserver,
 } from './contract/query-engine.ts';
 import { CachedRun } from './results/cached-run.ts';
 import { ResultCache } from './results/result-cache.ts';
@@ -50,6 +52,7 @@ import { catalogKey } from './results/catalog-key.ts';
 import type { ListedQuery, QueryHost, QuerySettings } from './query-host.ts';
 import { mustBeWatchable } from './live-plan.ts';
 import { SharedSpools, SpooledList } from './exec/spill/value-list.ts';
+import { WriteAttempts } from './write-attempts.ts';
 
 /** The limits that apply unless `QueryEngineOptions.limits` overrides them. */
 export const defaultQueryLimits: QueryLimits = {
@@ -134,8 +137,8 @@ class Engine implements QueryEngine {
       statistics: this.#plans.statistics,
       advise: (prepared, rowsRead) => this.#plans.advise(prepared, rowsRead),
       onFinish: options.onFinish,
-      begin: this.#begin.bind(this),
-      prepare: this.#prepareAtOnce.bind(this),
+      transactionOf: (request, attempt) => this.#transactionOf(request, attempt),
+      prepare: (request) => this.#prepareAtOnce(request),
     };
     options.store.fragments.runner = (sources, fragment) => this.#runFragment(sources, fragment);
   }
@@ -158,37 +161,36 @@ class Engine implements QueryEngine {
     });
   }
 
-  execute(request: StepRequest): Promise<QueryRun> {
+  execute(request: PlanRequest): Promise<QueryRun> {
     return Promise.resolve(rejecting(() => this.start(request)));
   }
 
-  start(request: StepRequest): Awaitable<QueryRun> {
+  start(request: PlanRequest): Awaitable<QueryRun> {
     throwIfAborted(request.signal);
     const { clock } = this.#options.env;
-    const startMs = clock.monotonicMs();
+    const write = request.write as WriteAttempts | undefined;
+    const startMs = write?.startMs ?? clock.monotonicMs();
     const settings = this.#settings(request, startMs);
     const cachedRunOf =
       request.options?.cache === true ? this.#caching(request, settings) : undefined;
-    return this.#launchIfCurrent(
-      this.#plans.findCached(request),
-      { request, settings, startMs, cachedRunOf },
-      0,
-    );
+    const launch = { request, settings, startMs, cachedRunOf };
+    const cached = this.#plans.findCached(request);
+    return cached !== undefined && this.#plans.isCurrent(cached, request)
+      ? this.#launch(cached, launch)
+      : this.#planAndLaunch(launch);
   }
 
-  /** Planning can yield to a schema change. Nothing may yield between the check and the start of the transaction. */
-  readonly #launchIfCurrent = (
-    prepared: Prepared | undefined,
-    launch: Launch,
-    attempt: number,
-  ): Awaitable<QueryRun> => {
+  /** Planning can yield to a schema change. Nothing may yield between the check and the start of the query. */
+  async #planAndLaunch(launch: Launch): Promise<QueryRun> {
     const { request, settings } = launch;
-    if (prepared !== undefined && this.#plans.isCurrent(prepared, request))
-      return this.#launch(prepared, launch);
-    const planning =
-      attempt < slicedPlansMax ? this.#prepare(request, settings) : this.#prepareAtOnce(request);
-    return andThen(planning, this.#launchIfCurrent, launch, attempt + 1);
-  };
+    for (let attempt = 0; ; attempt++) {
+      const prepared =
+        attempt < slicedPlansMax
+          ? await this.#prepare(request, settings)
+          : this.#prepareAtOnce(request);
+      if (this.#plans.isCurrent(prepared, request)) return await this.#launch(prepared, launch);
+    }
+  }
 
   #launch(
     prepared: Prepared,
@@ -196,19 +198,43 @@ class Engine implements QueryEngine {
   ): Awaitable<QueryRun> {
     // The signal may have aborted during planning, and ActiveQuery only observes later aborts.
     throwIfAborted(request.signal);
-    const {
-      env: { clock },
-    } = this.#options;
-    if (request.consistency?.isWatched === true) mustBeWatchable(prepared.plan);
-    const { commitEvery } = prepared.plan;
-    if (commitEvery !== undefined && prepared.ast.mode !== 'explain') {
-      const write = { commitEvery, collectionId: prepared.plan.writes[0]!.id };
-      return writeInBatches(request, write, { clock, execute: this.execute.bind(this) });
+    const { plan, ast } = prepared;
+    if (request.consistency?.isWatched === true) mustBeWatchable(plan);
+    if (plan.modifies && ast.mode !== 'explain') {
+      assert(request.transaction !== undefined, 'the caller of a write supplies its transaction');
+      if (plan.commitEvery !== undefined) throw batchesInTransaction();
     }
-
-    const planMs = clock.monotonicMs() - startMs;
+    const planMs = settings.env.clock.monotonicMs() - startMs;
     const deps = { request, prepared, settings, cached: cachedRunOf?.(prepared), planMs, startMs };
-    return settle(startQuery, startedQuery, failQuery, new ActiveQuery(this.#host, deps));
+    const query = new ActiveQuery(this.#host, deps);
+    const fail = (error: unknown): never => {
+      throw withPosition(asQueryError(error), request.text);
+    };
+    try {
+      return query.start()?.then(() => query, fail) ?? query;
+    } catch (error) {
+      return fail(error);
+    }
+  }
+
+  beginWrite(observer: WriteObserver): QueryWrite {
+    const id = String(++this.#lastId);
+    const startMs = this.#options.env.clock.monotonicMs();
+    const attemptsMax = this.#limits.conflictRetriesMax + 1;
+    return new WriteAttempts(this.#running, { id, startMs, attemptsMax }, observer);
+  }
+
+  batchesOf(request: QueryRequest): Awaitable<WriteBatches | undefined> {
+    // Most writes have no options, and are planned only when they start.
+    if (!/options/i.test(request.text)) return undefined;
+    const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
+    const planning = this.#plans.findCached(request) ?? this.#prepare(request, settings);
+    return andThen(planning, ({ plan: { commitEvery, writes }, ast }) => {
+      this.#scheduler.end();
+      return commitEvery === undefined || ast.mode === 'explain'
+        ? undefined
+        : { commitEvery, collectionId: writes[0]!.id };
+    });
   }
 
   preparse({
@@ -240,7 +266,7 @@ class Engine implements QueryEngine {
         : [],
     );
     if (prepared.plan.concealed === undefined) return;
-    const transaction = this.#begin(request, prepared, undefined);
+    const transaction = this.#transactionOf(request, undefined);
     try {
       for (const collection of used) transaction.guard?.mustUse(collection);
     } finally {
@@ -300,7 +326,7 @@ class Engine implements QueryEngine {
     };
   }
 
-  #prepareAtOnce(request: StepRequest): Prepared {
+  #prepareAtOnce(request: PlanRequest): Prepared {
     try {
       const known = this.#plans.findCached(request);
       if (known !== undefined) return known;
@@ -377,11 +403,7 @@ class Engine implements QueryEngine {
     }
   }
 
-  #begin(
-    request: QueryRequest,
-    { plan, program }: Prepared,
-    begin: Store['begin'] | undefined,
-  ): Transaction {
+  #transactionOf(request: QueryRequest, attempt: number | undefined): Transaction {
     if (request.transaction !== undefined) return request.transaction;
     const { isolation, asOf } = request.options ?? noOptions;
     if (asOf !== undefined && typeof asOf !== 'bigint') {
@@ -390,19 +412,8 @@ class Engine implements QueryEngine {
         details: { path: ['options', 'asOf'] },
       });
     }
-    if (asOf !== undefined && plan.modifies) {
-      throw themisError('BAD_REQUEST', {
-        message: 'A query that reads a past snapshot (asOf) cannot modify data.',
-      });
-    }
-    const options = merge(request.consistency, {
-      isolation,
-      asOf,
-      readOnly: !plan.modifies,
-      isAutocommit: true,
-      isSpeculative: plan.modifies && program.byKey !== undefined && isolation === undefined,
-    });
-    const begun = begin === undefined ? this.#options.store.begin(options) : begin(options);
+    const options = merge(request.consistency, { isolation, asOf, readOnly: true, attempt });
+    const begun = this.#options.store.begin(options);
     return request.authorize === undefined ? begun : request.authorize(begun);
   }
 
@@ -410,12 +421,13 @@ class Engine implements QueryEngine {
     const options = request.options ?? noOptions;
     if (request.transaction !== undefined && options.asOf !== undefined) {
       throw themisError('BAD_REQUEST', {
-        message: 'asOf cannot be given to a query that joins a transaction.',
+        message: 'asOf cannot be given to a query that modifies data or joins a transaction.',
       });
     }
     const maxRuntimeMs = Math.min(runtimeMs(options), this.#limits.runtimeMsMax);
     // A gap in the ids would tell how many rows a policy has tested.
-    const id = request.sql?.isPolicy === true ? 'policy' : String(++this.#lastId);
+    const write = request.write as WriteAttempts | undefined;
+    const id = request.sql?.isPolicy === true ? 'policy' : (write?.id ?? String(++this.#lastId));
     return {
       env: this.#options.env,
       scheduler: this.#scheduler,
@@ -446,11 +458,12 @@ class Engine implements QueryEngine {
 
 const noOptions: QueryOptions = {};
 
-const startQuery = (query: ActiveQuery): Awaitable<void> => query.start();
-const startedQuery = (_: void, query: ActiveQuery): QueryRun => query;
-
-function failQuery(error: unknown, query: ActiveQuery): never {
-  throw withPosition(asQueryError(error), query.describe().text);
+function batchesInTransaction(): Error {
+  return themisError('AQL_INVALID_OPTION', {
+    message:
+      'A query with commitEvery commits its own batches, so it cannot run in a transaction: remove the option, or send the query alone.',
+    details: { option: 'commitEvery' },
+  });
 }
 
 function runtimeMs(options: QueryOptions): number {
@@ -488,7 +501,7 @@ function withPosition(error: unknown, text: string): unknown {
 }
 
 interface Launch {
-  readonly request: StepRequest;
+  readonly request: PlanRequest;
   readonly settings: QuerySettings;
   /** The time of the request's arrival, on the monotonic clock. */
   readonly startMs: number;

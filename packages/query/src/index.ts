@@ -1,5 +1,4 @@
 export * from './contract/query-engine.ts';
-export { isBatchedInTransaction } from './batched-write.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
 export { guardedBy } from './exec/scans/search-filter.ts';
 export { removeSpillFiles } from './exec/spill/spill-folder.ts';

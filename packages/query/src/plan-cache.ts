@@ -20,7 +20,6 @@ import {
   checkSize,
   keysParameter,
   stepPlan,
-  type BatchStep,
   withFullCount,
   type Pipeline,
   type Plan,
@@ -42,6 +41,7 @@ import {
   bindSqlComparison,
   routineBinder,
   viewBinder,
+  type BatchStep,
 } from '@themisdb/planner';
 import { lowerPlan, type Program } from './exec/lower.ts';
 import type { SyntaxTreeCache } from './parsed-query.ts';
@@ -65,9 +65,8 @@ export interface Prepared {
   readonly unsampled?: readonly (readonly [CollectionInfo, SampleScope])[];
 }
 
-/** A request for a whole query, or for one step of a write with `commitEvery`. */
-export interface StepRequest extends QueryRequest {
-  readonly step?: BatchStep;
+/** A request, or its repetition with another plan. */
+export interface PlanRequest extends QueryRequest {
   /** Set after `SubqueryTooLarge`. */
   readonly joinsSubqueries?: boolean;
 }
@@ -177,7 +176,7 @@ export class PlanCache {
   }
 
   /** Returns a cached plan for this request, if one is still valid. */
-  findCached(request: StepRequest): Prepared | undefined {
+  findCached(request: PlanRequest): Prepared | undefined {
     const catalog = this.#catalogOf(request);
     const params = engineParams(request);
     const hit =
@@ -196,7 +195,7 @@ export class PlanCache {
     return catalogVersion === (transaction?.catalog ?? this.#store.catalog()).version;
   }
 
-  #lookUp(request: StepRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
+  #lookUp(request: PlanRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
     const key = forCatalog(this.#keyOf(request), catalog);
     const fits = (entry: CachedPlan): boolean =>
       this.#fits(entry, catalog, params, request.sql !== undefined);
@@ -208,7 +207,7 @@ export class PlanCache {
     );
   }
 
-  #keptPlan(request: StepRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
+  #keptPlan(request: PlanRequest, catalog: Catalog, params: Params): CachedPlan | undefined {
     const { kept, variant } = request.sql!;
     const last = kept.plan as KeptPlan | undefined;
     const flags = flagsOf(request);
@@ -230,7 +229,7 @@ export class PlanCache {
    *
    * @param loaded The samples that were read for this request. They serve it even if the cache has dropped them.
    */
-  *prepare(request: StepRequest, loaded: readonly Sample[] = []): Generator<void, Prepared, void> {
+  *prepare(request: PlanRequest, loaded: readonly Sample[] = []): Generator<void, Prepared, void> {
     const params = engineParams(request);
     const catalog = this.#catalogOf(request);
     const tree =
@@ -291,7 +290,7 @@ export class PlanCache {
   }
 
   /** Like `planKey`, but reuses the last key for a repeated query, which saves building and hashing a long string. */
-  #keyOf(request: StepRequest): string {
+  #keyOf(request: PlanRequest): string {
     const { namespace, options, step, transaction } = request;
     const text = request.sql?.template ?? request.text;
     const isPlain =
@@ -319,7 +318,7 @@ export class PlanCache {
   *#plan(
     ast: Query,
     catalog: Catalog,
-    request: StepRequest,
+    request: PlanRequest,
     params: Params,
     loaded: readonly Sample[],
   ): Generator<void, Omit<CachedPlan, 'reads'>, void> {
@@ -501,7 +500,7 @@ function plansBytes(variants: CachedPlan[], key: string): number {
   );
 }
 
-function allParams(params: Params, { literals }: CachedPlan, { step }: StepRequest): Params {
+function allParams(params: Params, { literals }: CachedPlan, { step }: PlanRequest): Params {
   if (step?.type === 'write') return { ...params, ...literals, [keysParameter]: step.keys };
   return literals === undefined ? params : { ...params, ...literals };
 }
@@ -516,7 +515,7 @@ function forPartitions(key: string, selected: readonly string[]): string {
   return `${key}\u0000${selected.join(';')}`;
 }
 
-function flagsOf(request: StepRequest): number {
+function flagsOf(request: PlanRequest): number {
   const { options } = request;
   return (
     (options?.fullCount === true ? 1 : 0) +
@@ -527,7 +526,7 @@ function flagsOf(request: StepRequest): number {
   );
 }
 
-export function planKey(request: StepRequest): string {
+export function planKey(request: PlanRequest): string {
   const { namespace, options } = request;
   const text = request.sql?.template ?? request.text;
   const flags = flagsOf(request);

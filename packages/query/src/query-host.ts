@@ -1,6 +1,6 @@
-import type { QueryAdvice } from '@themisdb/protocol';
-import type { Env, Holder, InFlightList, Quota } from '@themisdb/base';
-import type { Store, Transaction, TransactionSource } from '@themisdb/storage';
+import { themisError, type QueryAdvice } from '@themisdb/protocol';
+import { Cancellation, type Env, type Holder, type InFlightList, type Quota } from '@themisdb/base';
+import type { Store, Transaction } from '@themisdb/storage';
 import type { Statistics } from '@themisdb/planner';
 import type {
   FinishedQuery,
@@ -10,7 +10,7 @@ import type {
 } from './contract/query-engine.ts';
 import type { QueryScheduler } from './exec/query-scheduler.ts';
 import type { SpillFolder } from './exec/spill/spill-folder.ts';
-import type { Prepared, StepRequest } from './plan-cache.ts';
+import type { Prepared, PlanRequest } from './plan-cache.ts';
 import type { CachedRun } from './results/cached-run.ts';
 import type { ResultCache } from './results/result-cache.ts';
 import type { Spool } from './exec/spill/spool.ts';
@@ -36,6 +36,16 @@ export interface QuerySettings {
   readonly conflictRetriesMax: number;
 }
 
+/** Returns a cancellation for a query's waits for others, which aborts when the query times out. */
+export function waitLimitOf({ env, deadlineMs, maxRuntimeMs }: QuerySettings): Cancellation {
+  return new Cancellation().after(env.timers, deadlineMs - env.clock.monotonicMs(), () =>
+    themisError('QUERY_TIMEOUT', {
+      message: `The query timed out after ${maxRuntimeMs} ms, which includes any waits for other transactions.`,
+      details: { maxRuntimeMs },
+    }),
+  );
+}
+
 /** A query in the list of the running ones. */
 export interface ListedQuery extends Pick<QueryRun, 'id' | 'kill'> {
   describe(): RunningQuery;
@@ -43,7 +53,7 @@ export interface ListedQuery extends Pick<QueryRun, 'id' | 'kill'> {
 
 /** The parts of an engine that all its queries share. */
 export interface QueryHost {
-  readonly store: TransactionSource & Pick<Store, 'catalog'>;
+  readonly store: Pick<Store, 'catalog' | 'isDiskThreatened'>;
   readonly running: InFlightList<ListedQuery>;
   readonly results: ResultCache;
   /** See `SharedSpools`. */
@@ -52,13 +62,13 @@ export interface QueryHost {
   /** See `PlanCache.advise`. */
   advise(prepared: Prepared, rowsRead: number): QueryAdvice[];
   readonly onFinish: ((query: FinishedQuery) => void) | undefined;
-  /** Joins the request's transaction, or begins a new one (with `begin`, if given). */
-  begin(request: StepRequest, prepared: Prepared, begin: Store['begin'] | undefined): Transaction;
-  prepare(request: StepRequest): Prepared;
+  /** Returns the request's transaction, or else a new snapshot for the attempt with this number. */
+  transactionOf(request: PlanRequest, attempt: number | undefined): Transaction;
+  prepare(request: PlanRequest): Prepared;
 }
 
 export interface ActiveQueryDeps {
-  readonly request: StepRequest;
+  readonly request: PlanRequest;
   readonly prepared: Prepared;
   readonly settings: QuerySettings;
   /** Set if the result cache was requested and the query is cacheable. */

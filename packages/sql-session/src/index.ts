@@ -7,7 +7,7 @@ export {
   runJsonStatement,
 } from './session/json-statement.ts';
 export type { SqlRequest } from './session/request-session.ts';
-export type { ResultSink, RowSink } from './session/delivery.ts';
+export type { ResultSink, RowSink } from './statement/run-statement.ts';
 export { SqlSession } from './session/session.ts';
 export type { ForwardedStatement, SqlSessionOptions } from './session/session-options.ts';
 export { temporarySchemasOf } from './session/temporary-objects.ts';

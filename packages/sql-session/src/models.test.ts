@@ -198,8 +198,11 @@ describe.each([1, 3])('on %i shards', (shards) => {
     withSql(shards, async (sql, { open }) => {
       await sql.rows(...shop);
       const transaction = open.store.begin({});
-      const run = async (text: string): Promise<string | undefined> =>
-        (await sql.outcome(text, [], transaction)).sqlstate;
+      const run = async (text: string): Promise<string | undefined> => {
+        const borrower = new TestSql(open);
+        borrower.session.block.borrow(transaction, { type: 'operation' });
+        return (await borrower.outcome(text)).sqlstate;
+      };
       await run("INSERT INTO customers VALUES (3, 'cy')");
       const savepoint = transaction.savepoint();
       for (const text of [

@@ -1,5 +1,5 @@
 import { assert, hasCode, isThemisError, type Awaitable, type Env } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { staysUnknown, themisError } from '@themisdb/protocol';
 import { formatTimestamp, revealsState } from '@themisdb/storage';
 import { catalogShardId } from '@themisdb/sharding';
 import type { Leadership } from '../leadership/leadership.ts';
@@ -178,7 +178,7 @@ export class RequestRouter {
       }
       if (outcome.type === 'unknown') {
         if (!request.isKeyed) throw outcome.error;
-        if (hasCode(outcome.error, 'UNKNOWN_OUTCOME') && outcome.error.details['expired'] === true)
+        if (hasCode(outcome.error, 'UNKNOWN_OUTCOME') && staysUnknown(outcome.error.details))
           throw outcome.error;
         // With an idempotency key it is safe to retry.
         before.unknown = outcome.error;

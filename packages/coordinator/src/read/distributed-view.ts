@@ -626,7 +626,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #freshness({ isLocal, isRemote }: Shard): Freshness | undefined {
     const { readOnly, maxLagMs, after = 0n, attempt = 1 } = this.#options;
     if (readOnly !== true) {
-      if (this.#options.isSpeculative !== true || attempt > 1 || isLocal || isRemote !== false)
+      if (attempt > 1 || isLocal || isRemote !== false || this.#options.isSpeculative?.() !== true)
         return undefined;
       this.#hasSpeculated = true;
       return { maxLagMs: Infinity, after: 0n, prefersLocal: true };

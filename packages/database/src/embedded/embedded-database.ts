@@ -20,7 +20,7 @@ import { LiveQueries } from '../live/live-queries.ts';
 import { LiveStream } from '../live/live-stream.ts';
 import { querySource, type LiveSource, type RunSql } from '../live/sources.ts';
 import { followLive } from './embedded-live.ts';
-import { requestOf } from '../queries/run-query.ts';
+import { requestOf, startQuery } from '../queries/run-query.ts';
 import type { ClientTransaction } from '../session/client-transaction.ts';
 import { bufferedRun, type BufferedRun } from './buffered-run.ts';
 import { mustSupport } from './options.ts';
@@ -64,7 +64,7 @@ export function makeDatabase(
     namespace,
     inNamespace: (name) => makeDatabase(open, name, runSql, live),
     query: (query, params, options) =>
-      makeQueryResult<never>(startQuery(session, query, params, options)),
+      makeQueryResult<never>(executeQuery(session, query, params, options)),
     sql: (...args) => startSql(runSql, session, ...args),
     explain(query, params) {
       open.mustBeOpen();
@@ -164,7 +164,7 @@ function operationsIn(session: Session, runSql: SqlRunner | undefined): Database
       makeQueryResult<never>(
         session.read(async (transaction) => {
           const buffered = bufferedRun(
-            await startQuery(session, query, params, options, transaction),
+            await executeQuery(session, query, params, options, transaction),
           );
           running = [...running.filter(({ run }) => run.state === 'running'), buffered];
           if (hasSql) await materialize();
@@ -180,7 +180,7 @@ function operationsIn(session: Session, runSql: SqlRunner | undefined): Database
   };
 }
 
-async function startQuery(
+async function executeQuery(
   session: Session,
   query: string | AqlText,
   params: Readonly<Record<string, unknown>> | undefined,
@@ -191,7 +191,10 @@ async function startQuery(
   database.mustBeOpen();
   mustSupport(options, queryOptions);
   const request = requestOf(session, { ...textOf(query, params), options });
-  return await database.queries.execute({ ...request, transaction });
+  if (transaction !== undefined) return await database.queries.execute({ ...request, transaction });
+  const parsing = database.queries.preparse(request);
+  if (parsing !== undefined) await parsing;
+  return await startQuery(session, request);
 }
 
 async function startSql(

@@ -11,9 +11,12 @@
 // a retry replays the response. Errors are not recorded. If a commit may still be in flight, `fence`
 // decides its outcome by competing for the same record.
 //
+// Some requests commit several times, such as a script with COMMIT. The record of their first commit only says that they
+// have begun, and their response is stored afterwards under a second key (`continuation`). A retry that finds the first
+// record without the second fails with UNKNOWN_OUTCOME.
+//
 // Invariants:
-// I1. A record commits atomically with its write, so it is added only to an open transaction. A query with
-// `commitEvery` has many commits, and is guarded by `markStarted` instead.
+// I1. A record commits no later than the first write of its request, so it is added only to an open transaction.
 // I2. At most one request per key executes on a node at a time. Across nodes, commit validation lets
 // only one transaction create the record.
 // I3. A stored response is replayed only to the same principal, and only if it still has the read
@@ -76,6 +79,20 @@ export interface StoredResponse {
   readonly commit: Timestamp;
 }
 
+/** What a commit stores under the idempotency key of its request. */
+export interface IdempotentResponse {
+  readonly key: IdempotentWrite;
+  /** Undefined if the request goes on after this commit. It may contain provisional revisions. */
+  readonly text: string | undefined;
+  /** Whether the text must stay in the regions of the data that the transaction has used. Default: yes. */
+  readonly quotesData?: boolean;
+}
+
+export interface ClaimedKey {
+  readonly key: IdempotentWrite;
+  release(): void;
+}
+
 /** Runs requests under their idempotency keys. There is one instance per open database. */
 export class Idempotency {
   readonly #store: Store;
@@ -118,6 +135,18 @@ export class Idempotency {
       () => work(new IdempotentWrite(this.#store, this.#cipher, parts)),
       replay,
     );
+  }
+
+  /**
+   * Like `once`, for a request that learns only while it runs whether it needs its key. The caller must release the key in
+   * the end, and replay the response of `storedResponseIn`.
+   */
+  claim(caller: Caller): Promise<ClaimedKey> {
+    return new Promise((resolve, reject) => {
+      const hold = (key: IdempotentWrite | undefined): Promise<void> =>
+        new Promise((release) => resolve({ key: key!, release }));
+      this.once(caller, hold, () => undefined).catch(reject);
+    });
   }
 
   /** Runs `work`, which keeps its own records, once no other request with the caller's key is in flight (I2). */
@@ -196,7 +225,7 @@ export class IdempotentWrite {
   async find(): Promise<void> {
     await this.#learnNamespace();
     const key = this.#keyIn(this.#store.catalog());
-    this.#replayIfRecorded(await this.#store.findIdempotencyRecord(key));
+    await this.#replayIfRecorded(await this.#store.findIdempotencyRecord(key));
   }
 
   /**
@@ -209,16 +238,29 @@ export class IdempotentWrite {
     );
   }
 
-  /**
-   * Adds the idempotency record to the transaction. Call this before the commit. The response `text` may
-   * contain provisional `_rev` values, which are replaced with the commit timestamp when the response is
-   * replayed. A response that `quotesData` is not stored outside the regions of that data.
-   */
-  putRecord(transaction: Transaction, text: string, quotesData: boolean = true): void {
+  /** The key for the response of a request whose first commit has stored none. */
+  get continuation(): IdempotentWrite {
+    // No Idempotency-Key contains a line break. The end of the name is kept, because it may choose the shard.
+    const name = this.#name.replace('/', '/response\n');
+    const parts = {
+      owner: this.#owner,
+      authorizer: this.#authorizer,
+      fingerprint: this.#fingerprint,
+    };
+    return new IdempotentWrite(this.#store, this.#cipher, { ...parts, name });
+  }
+
+  /** Adds the idempotency record to the transaction. Only `Session.commit` calls this. */
+  putRecord(transaction: Transaction, { text, quotesData = true }: IdempotentResponse): void {
     const key = this.#keyIn(transaction.catalog);
     if (key !== (this.#checked ?? key))
       throw themisError('WRITE_CONFLICT', {
         message: 'the placement of the namespace was changed during the transaction; run it again',
+      });
+    if (text === undefined)
+      return transaction.putIdempotencyRecord(key, {
+        fingerprint: this.#fingerprint,
+        body: begunBody,
       });
     const provisional = formatTimestamp(transaction.provisionalVersion);
     const stored: IdempotencyRecordBody =
@@ -260,28 +302,9 @@ export class IdempotentWrite {
     throw fencedOff();
   }
 
-  /**
-   * Records that a request which commits in several transactions has begun, so that a retry does not repeat them.
-   *
-   * @throws QUERY_INCOMPLETE if an earlier request with this key has begun, but has not stored its response.
-   */
-  async markStarted(transaction: Transaction): Promise<void> {
-    await this.check(transaction);
-    // No Idempotency-Key contains a line break. The end of the name is kept, because it may choose the shard.
-    const key = this.#keyIn(transaction.catalog, this.#name.replace('/', '/started\n'));
-    if ((await transaction.findIdempotencyRecord(key)) !== undefined) {
-      throw themisError('QUERY_INCOMPLETE', {
-        message:
-          'the query with this Idempotency-Key has already begun, and may have committed some or all of its batches; check the data, and use a new key to run it again',
-        details: { header: 'Idempotency-Key' },
-      });
-    }
-    transaction.putIdempotencyRecord(key, { fingerprint: this.#fingerprint, body: null });
-  }
-
-  #keyIn(catalog: Catalog, name: string = this.#name): string {
+  #keyIn(catalog: Catalog): string {
     const { namespace } = this.#owner;
-    return placedRecordKey(name, catalog.isColocated(namespace) ? namespace : undefined);
+    return placedRecordKey(this.#name, catalog.isColocated(namespace) ? namespace : undefined);
   }
 
   /**
@@ -308,11 +331,12 @@ export class IdempotentWrite {
     };
   }
 
-  #replayIfRecorded(known: IdempotencyRecord | undefined): void {
+  #replayIfRecorded(known: IdempotencyRecord | undefined): Awaitable<void> {
     if (known === undefined) return;
     if (known.fingerprint === fencedPrefix + this.#fingerprint) throw fencedOff();
     if (known.fingerprint === this.#fingerprint) {
-      const { encrypted, rights, ...body } = bodyOf(known);
+      const { hasBegun, encrypted, rights, ...body } = bodyOf(known);
+      if (hasBegun === true) return this.continuation.find().then(failAsBegun);
       if (!hasReadRights(this.#owner, this.#authorizer, rights)) throw responseWithheld();
       if (encrypted === undefined) throw new AlreadyExecuted(storedResponseOf(known));
       const text = this.#cipher.keyrings.decryptText(this.#owner.namespace, this.#name, encrypted);
@@ -335,6 +359,21 @@ class AlreadyExecuted extends Error {
     super('the request was already executed');
     this.stored = stored;
   }
+}
+
+/** Returns the response to replay if `error` says that the request was executed before. */
+export function storedResponseIn(error: unknown): StoredResponse | undefined {
+  return error instanceof AlreadyExecuted ? error.stored : undefined;
+}
+
+const begunBody = objectFrom({ hasBegun: true });
+
+function failAsBegun(): never {
+  throw themisError('UNKNOWN_OUTCOME', {
+    message:
+      'the request with this Idempotency-Key has already begun, and may have committed some or all of its work; check the data, and use a new key to run it again',
+    details: { header: 'Idempotency-Key', begun: true },
+  });
 }
 
 /** The error for a retry that timed out waiting for the original request, which may still succeed. */
@@ -389,6 +428,8 @@ export function redactResponse(name: string, body: Value): Value | undefined {
 }
 
 interface IdempotencyRecordBody {
+  /** Set if the response is stored under the key's `continuation`, if at all. */
+  readonly hasBegun?: boolean;
   readonly isRedacted?: boolean;
   readonly provisional?: string;
   readonly body?: string;

@@ -1,15 +1,12 @@
 import { merge, replaceText, type Value } from '@themisdb/base';
-import { isBatchedInTransaction, type QueryRequest, type QueryRun } from '@themisdb/query';
-import {
-  formatTimestamp,
-  runTransaction,
-  type Timestamp,
-  type Transaction,
-} from '@themisdb/storage';
+import type { QueryRequest, QueryRun } from '@themisdb/query';
+import { formatTimestamp, type Transaction } from '@themisdb/storage';
 import type { Explanation } from '@themisdb/planner';
 import type { IdempotentWrite } from '../idempotency/idempotency.ts';
-import { refuseIdempotencyKey, type Session, type Written } from '../session/session.ts';
+import { refuseIdempotencyKey, replayed, type Session, type Written } from '../session/session.ts';
 import { holderOf } from '../access/principal.ts';
+import { writeInBatches } from './batched-write.ts';
+import { writeQuery } from './write-query.ts';
 
 /**
  * Converts the results of a query into the form the caller wants. `begin` and `whole` take ownership of
@@ -102,94 +99,63 @@ export async function runQuery<Result>(
     });
   }
   const request = requestOf(session, query);
-  const reading = database.queries.preparse(request);
-  if (reading !== undefined) await reading;
-  const modifies = database.queries.modifies(request.text);
-  if (modifies && caller.idempotency !== undefined && session.mayWrite) {
-    return database.idempotency.once(
+  const parsing = database.queries.preparse(request);
+  if (parsing !== undefined) await parsing;
+  if (
+    database.queries.modifies(request.text) &&
+    caller.idempotency !== undefined &&
+    session.mayWrite
+  ) {
+    const written = await database.idempotency.once(
       caller,
-      (key) =>
-        runIdempotent(session, request, form, key!).catch((error: unknown) => {
-          if (!isBatchedInTransaction(error)) throw error;
-          return runIdempotentBatches(session, request, form, key!);
-        }),
-      ({ text, commit }) => {
-        return { value: form.read(text), commit, isLeadershipConfirmed: true, isReplayed: true };
-      },
+      (key) => runIdempotent(session, request, form, key!),
+      ({ text, commit }) => replayed(text, commit),
     );
+    return { ...written, value: form.read(written.value) };
   }
-  if (modifies) caller.checkDeadline();
-  const run = await database.queries.execute(request);
+  const run = await startQuery(session, request);
   const commit = run.commitTimestamp;
   const isLeadershipConfirmed = commit !== undefined && run.stats.writesExecuted > 0;
   return { value: await form.begin(run), commit, isLeadershipConfirmed, isReplayed: false };
 }
 
-/**
- * Runs the query and stores its response in the same transaction, so all rows are computed before the
- * commit.
- */
-async function runIdempotent<Result>(
-  session: Session,
-  request: QueryRequest,
-  form: ResultFormat<Result>,
-  key: IdempotentWrite,
-): Promise<Written<Result>> {
-  const { database } = session;
-
-  const options = { ...session.retryOptions, isolation: request.options?.isolation };
-  const { result, timestamp } = await runTransaction(session, options, async (transaction) => {
-    await key.check(transaction);
-    const text = await form.whole(await database.queries.execute(merge(request, { transaction })));
-    key.putRecord(transaction, text);
-    return { text, provisional: formatTimestamp(transaction.provisionalVersion) };
-  });
-  const text = replaceText(result.text, result.provisional, formatTimestamp(timestamp));
-  return {
-    value: form.read(text),
-    commit: timestamp,
-    isLeadershipConfirmed: true,
-    isReplayed: false,
-  };
+/** Starts a parsed query outside any transaction. One that modifies data has committed when the promise resolves. */
+export function startQuery(session: Session, request: QueryRequest): Promise<QueryRun> {
+  const { queries } = session.database;
+  return queries.modifies(request.text) ? startWrite(session, request) : queries.execute(request);
 }
 
-/** Runs a query with `commitEvery`. */
-async function runIdempotentBatches<Result>(
-  session: Session,
-  request: QueryRequest,
-  form: ResultFormat<Result>,
-  key: IdempotentWrite,
-): Promise<Written<Result>> {
-  let run!: QueryRun;
-  const { text, commit } = await runAtMostOnce(session, key, async () => {
-    run = await session.database.queries.execute(request);
-    return await form.whole(run);
-  });
-  return {
-    value: form.read(text),
-    commit: commit ?? run.commitTimestamp,
-    isLeadershipConfirmed: true,
-    isReplayed: false,
-  };
+async function startWrite(session: Session, request: QueryRequest): Promise<QueryRun> {
+  const planning = session.database.queries.batchesOf(request);
+  const batches = planning instanceof Promise ? await planning : planning;
+  if (batches !== undefined) return await writeInBatches(session, request, batches);
+  return (await writeQuery(session, request, (run) => () => run)).value;
 }
 
-/**
- * Runs work that can commit several times, and returns its response. No single transaction holds its writes, so one
- * record marks its start, and another stores the response afterwards.
- */
-export async function runAtMostOnce(
+/** Returns the whole response, which is stored with the commit. All rows are therefore computed before it. */
+async function runIdempotent(
   session: Session,
+  request: QueryRequest,
+  form: Pick<ResultFormat<unknown>, 'whole'>,
   key: IdempotentWrite,
-  work: () => Promise<string>,
-): Promise<{ readonly text: string; readonly commit: Timestamp | undefined }> {
-  await runTransaction(session, session.retryOptions, (transaction) =>
-    key.markStarted(transaction),
-  );
-  const text = await work();
-  // The writes are complete even if their response cannot be stored. A retry then gets QUERY_INCOMPLETE.
-  const stored = await runTransaction(session, {}, async (transaction) => {
-    await key.check(transaction);
-    key.putRecord(transaction, text);
-  }).catch(() => undefined);
-  return { text, commit: stored?.timestamp };
+): Promise<Written<string>> {
+  const planning = session.database.queries.batchesOf(request);
+  const batches = planning instanceof Promise ? await planning : planning;
+  if (batches === undefined) {
+    let text = '';
+    const respond = async (run: QueryRun, transaction: Transaction) => {
+      const provisional = formatTimestamp(transaction.provisionalVersion);
+      text = await form.whole(run);
+      return (rev: string) => replaceText(text, provisional, rev);
+    };
+    return await writeQuery(session, request, respond, {
+      key,
+      beforeCommit: () => ({ key, text }),
+    });
+  }
+  await session.markBegun(key);
+  const run = await writeInBatches(session, request, batches);
+  const value = await form.whole(run);
+  await session.storeLateResponse(key, value);
+  return { value, commit: run.commitTimestamp, isLeadershipConfirmed: true, isReplayed: false };
 }

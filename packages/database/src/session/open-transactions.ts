@@ -94,6 +94,7 @@ interface Entry extends OpenTransaction {
 const endedMax = 1000;
 
 const ignore = (): void => undefined;
+const commitPlainly = (transaction: Transaction): Promise<Timestamp> => transaction.commit();
 
 /**
  * Transactions held open between requests. Requests in one transaction run one after the other, as the
@@ -250,11 +251,13 @@ export class OpenTransactions {
   /**
    * Commits the transaction. If the outcome of the commit is unknown, the transaction ends in the state
    * `unknown`, and later requests get UNKNOWN_OUTCOME.
+   *
+   * @param send The last step, after the work that SQL has deferred.
    */
   commit(
     user: Caller,
     id: string,
-    before?: (transaction: Transaction, open: OpenTransaction) => void,
+    send: (transaction: Transaction, open: OpenTransaction) => Promise<Timestamp> = commitPlainly,
   ): Promise<OpenTransaction> {
     return this.use(user, id, async (transaction, open) => {
       try {
@@ -262,8 +265,7 @@ export class OpenTransactions {
         open.isCommitting = true;
         const commit = (): Promise<Timestamp> => {
           open.hasEffects = transaction.writes > 0 || open.sql?.schemaTransaction !== undefined;
-          before?.(transaction, open);
-          return transaction.commit();
+          return send(transaction, open);
         };
         open.commitTimestamp = await (open.sql?.commit(user, commit) ?? commit());
         this.#end(open as Entry, 'committed');

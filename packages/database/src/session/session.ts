@@ -1,6 +1,7 @@
 import {
   andFinally,
   andThen,
+  InvariantError,
   merge,
   rejecting,
   retry,
@@ -15,6 +16,7 @@ import {
   hasStoredCode,
   retryOnConflict,
   validatedError,
+  type Consistency,
   type RetryOptions,
   type SchemaEditor,
   type Timestamp,
@@ -23,6 +25,7 @@ import {
   type TransactionSource,
 } from '@themisdb/storage';
 import type { Catalog } from '@themisdb/catalog';
+import type { QueryWrite } from '@themisdb/query';
 import { AuthorizedTransaction, withoutAuthorization } from '../access/authorized-transaction.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Authorizer } from '../access/permission.ts';
@@ -33,12 +36,13 @@ import {
   DecryptingTransaction,
   encryptedNamespaces,
 } from '../encryption/decrypting-transaction.ts';
-import type { IdempotentWrite } from '../idempotency/idempotency.ts';
+import type { IdempotentResponse, IdempotentWrite } from '../idempotency/idempotency.ts';
 import type { EntityReference } from '../lookup/reference.ts';
 import type { OpenDatabase } from './open-database.ts';
 import { holderOf } from '../access/principal.ts';
 import { systemNamespace } from '../access/roles.ts';
 import type { ClientTransaction } from './client-transaction.ts';
+import { withRevision } from './revisions.ts';
 
 /**
  * Builds the result of a write from the revision that the write created. `rev` is provisional while the
@@ -74,6 +78,24 @@ export interface WriteOptions<Result = never> {
   readonly entity?: EntityReference | undefined;
   /** Whether the work is a single write, which fails as a whole. Default: whether `entity` is given. */
   readonly isSingle?: boolean | undefined;
+}
+
+export interface AutocommitOptions<Result> {
+  /** Looked up beside the work. If it has a record, the work is undone, and the error makes `Idempotency` replay it. */
+  readonly key?: IdempotentWrite | undefined;
+  /** Called when the work has succeeded. It returns what the commit stores, and prevents the commit if it throws. */
+  readonly beforeCommit?:
+    | ((
+        transaction: Transaction,
+        makeResult: ResultForRev<Result>,
+      ) => IdempotentResponse | undefined)
+    | undefined;
+  /** See `WriteOptions.isSingle`. */
+  readonly isSingle?: boolean | undefined;
+  /** Set if the work is an attempt of this query. The query's limits then apply, and it is told the outcome. */
+  readonly query?: QueryWrite | undefined;
+  /** They replace those of the caller's consistency. */
+  readonly transaction?: (Consistency & Pick<TransactionOptions, 'isolation'>) | undefined;
 }
 
 /**
@@ -276,7 +298,7 @@ export class Session implements TransactionSource {
     if ((this.#joined ?? this.caller.transactionId) !== undefined) return this.#writeInOpen(work);
     return this.database.idempotency.once(
       this.caller,
-      (key) => this.#commit(work, key, options),
+      (key) => this.#writeAlone(work, key, options),
       ({ text, commit }) =>
         replayed(
           options.codec?.decode(text, this.namespace, commit) ?? (parseJson(text) as Result),
@@ -325,42 +347,118 @@ export class Session implements TransactionSource {
     return { check: () => caller.checkDeadline(), signal: () => caller.signal };
   }
 
-  #commit<Result>(
+  #writeAlone<Result>(
     work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
     key: IdempotentWrite | undefined,
     { entity, isSingle = entity !== undefined, codec }: WriteOptions<Result>,
   ): Promise<Written<Result>> {
+    const beforeCommit: AutocommitOptions<Result>['beforeCommit'] =
+      key &&
+      ((transaction, makeResult) => {
+        const result = makeResult(formatTimestamp(transaction.provisionalVersion));
+        return {
+          key,
+          text: codec?.encode(result, this.namespace) ?? stringifyJson(result as Value),
+        };
+      });
+    const run = (): Promise<Written<Result>> =>
+      this.autocommit(work, { key, beforeCommit, isSingle });
+    if (entity === undefined) return run();
+    return Promise.resolve(andThen(this.#lock(entity), (release) => andFinally(run, release)));
+  }
+
+  /**
+   * Runs `work` in a new optimistic transaction, commits it, and repeats both after a conflict. Every write outside a
+   * client's transaction comes through here, in any language, unless it needs locks.
+   *
+   * The caller's deadline is checked before the commit, and not after it, so a cancellation that is reported has prevented
+   * the commit.
+   */
+  autocommit<Result>(
+    work: (transaction: Transaction) => Awaitable<ResultForRev<Result>>,
+    { key, beforeCommit, isSingle = false, query, transaction: given }: AutocommitOptions<Result>,
+  ): Promise<Written<Result>> {
+    const retryOptions = query === undefined ? this.retryOptions : this.#retryOptionsOf(query);
+    // A key is read before the row, and an isolation level that was asked for has no exceptions.
+    const maySpeculate = key === undefined && given?.isolation === undefined;
+    const options =
+      query === undefined
+        ? given
+        : merge(given, { isAutocommit: true, isSpeculative: () => maySpeculate && query.isByKey });
     const commit = (
       makeResult: ResultForRev<Result>,
       transaction: Transaction,
     ): Promise<Written<Result>> => {
-      if (key !== undefined) {
-        const result = makeResult(formatTimestamp(transaction.provisionalVersion));
-        key.putRecord(
-          transaction,
-          codec?.encode(result, this.namespace) ?? stringifyJson(result as Value),
+      const response = beforeCommit?.(transaction, makeResult);
+      const isLeadershipConfirmed = transaction.writes > 0 || response !== undefined;
+      const { provisionalVersion } = transaction;
+      retryOptions.check!();
+      return this.commit(transaction, response).then((version) => {
+        const rev = formatTimestamp(version);
+        query?.committed(version, (rows) =>
+          withRevision(rows, formatTimestamp(provisionalVersion), rev),
         );
-      }
-      const isLeadershipConfirmed = transaction.writes > 0 || key !== undefined;
-      this.caller.checkDeadline();
-      return transaction.commit().then((version) => ({
-        value: makeResult(formatTimestamp(version)),
-        commit: version,
-        isLeadershipConfirmed,
-        isReplayed: false,
-      }));
-    };
-    const run = (): Promise<Written<Result>> =>
-      retryOnConflict(this, this.retryOptions, (begin, attempt) => {
-        const transaction = begin({ assumesUnique: isSingle && attempt === 1 });
-        return andThen(
-          key === undefined ? work(transaction) : ifFirst(key, transaction, work),
-          commit,
-          transaction,
-        );
+        return {
+          value: makeResult(rev),
+          commit: version,
+          isLeadershipConfirmed,
+          isReplayed: false,
+        };
       });
-    if (entity === undefined) return run();
-    return Promise.resolve(andThen(this.#lock(entity), (release) => andFinally(run, release)));
+    };
+    const writing = retryOnConflict(this, retryOptions, (begin, attempt) => {
+      const transaction = begin(merge(options, { assumesUnique: isSingle && attempt === 1 }));
+      return andThen(
+        key === undefined ? work(transaction) : ifFirst(key, transaction, work),
+        commit,
+        transaction,
+      );
+    });
+    if (query === undefined) return writing;
+    return writing.catch((error: unknown) => {
+      throw query.failed(error);
+    });
+  }
+
+  #retryOptionsOf(query: QueryWrite): RetryOptions {
+    return {
+      attemptsMax: query.attemptsMax,
+      check: () => {
+        query.mustNotBeKilled();
+        this.caller.checkDeadline();
+      },
+      signal: () => query.signal,
+      onLockWait: (blockers, waitedMs) => query.onLockWait(blockers, waitedMs),
+    };
+  }
+
+  /** Commits a transaction together with the response of its request, so that a retry finds both or neither. */
+  commit(transaction: Transaction, response?: IdempotentResponse): Promise<Timestamp> {
+    response?.key.putRecord(transaction, response);
+    return transaction.commit();
+  }
+
+  /** Notes that a request has begun whose effects belong to no transaction of its own, so that a retry does not repeat it. */
+  async markBegun(key: IdempotentWrite): Promise<void> {
+    await this.#storeAlone({ key, text: undefined });
+  }
+
+  /**
+   * Stores the response of a request that has been marked as begun. Its work is complete even if this fails, in which case
+   * a retry gets UNKNOWN_OUTCOME.
+   */
+  async storeLateResponse(key: IdempotentWrite, text: string): Promise<void> {
+    await this.#storeAlone({ key: key.continuation, text }).catch((error: unknown) => {
+      if (error instanceof InvariantError) throw error;
+    });
+  }
+
+  #storeAlone(response: IdempotentResponse): Promise<unknown> {
+    return this.autocommit(() => () => undefined, {
+      key: response.key,
+      beforeCommit: () => response,
+      transaction: onLeaders,
+    });
   }
 
   #lock(entity: EntityReference): Awaitable<() => void> {
@@ -368,6 +466,14 @@ export class Session implements TransactionSource {
     return this.database.entityLocks.acquire(`${this.namespace}/${name}`, this.caller);
   }
 }
+
+/** For the later transactions of a request. They read the newest state, and never have the whole request forwarded. */
+export const onLeaders: Consistency = {
+  arrivedMs: undefined,
+  maxLagMs: undefined,
+  beforeRemoteRead: undefined,
+  beforeFirstRead: undefined,
+};
 
 export function replayed<Result>(value: Result, commit: Timestamp): Written<Result> {
   return { value, commit, isLeadershipConfirmed: true, isReplayed: true };

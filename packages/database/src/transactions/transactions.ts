@@ -61,9 +61,10 @@ export function commitTransaction<Result>(
         (await database.transactions.commit(caller, id, (transaction, entry) => {
           // Store no idempotency record for a read-only transaction. The record would turn it into a
           // writing transaction, which needs the leader and can conflict.
-          if (!entry.hasEffects) return;
+          if (key === undefined || !entry.hasEffects) return session.commit(transaction);
           const rev = formatTimestamp(transaction.provisionalVersion);
-          key?.putRecord(transaction, stringifyJson(makeResult(entry, rev) as Value), false);
+          const text = stringifyJson(makeResult(entry, rev) as Value);
+          return session.commit(transaction, { key, text, quotesData: false });
         }));
       const commit = open.commitTimestamp!;
       const isLeadershipConfirmed = open.hasEffects;

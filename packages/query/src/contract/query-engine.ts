@@ -25,21 +25,24 @@ import {
   type Timestamp,
   type Transaction,
 } from '@themisdb/storage';
-import type { RoutingParameter, Explanation, QueryWarning, BoundPlan } from '@themisdb/planner';
+import type {
+  BatchStep,
+  RoutingParameter,
+  Explanation,
+  QueryWarning,
+  BoundPlan,
+} from '@themisdb/planner';
 
 /**
  * Executes AQL queries against one store and returns their results in batches.
  *
  * - Errors in the query text, its names or its parameters reject `execute`. Runtime errors reject the `next()` of
  *   `batches()`. All are `ThemisError`s, and the engine remains usable.
- * - Without `transaction`, a query runs in its own transaction. A read-only query holds its snapshot until its batches
- *   are exhausted or `close` is called. A modifying query has finished when `execute` resolves: its transaction is
- *   committed and its results are buffered in memory. The engine retries WRITE_CONFLICT up to
- *   `limits.conflictRetriesMax` times.
- * - With `transaction`, the engine never commits or rolls back. If the query fails after its first write, its writes
- *   remain in the transaction, and the caller must roll back.
- * - A write with `commitEvery` runs in many transactions, and cannot be given a `transaction`. If it fails after its
- *   first commit, the error is QUERY_INCOMPLETE.
+ * - Without `transaction`, a query must only read. It holds a snapshot of its own until its batches are exhausted or
+ *   `close` is called, and starts again after a conflict, up to `limits.conflictRetriesMax` times.
+ * - The engine never commits or rolls back the caller's `transaction`. A modifying query has made all its writes when
+ *   `execute` resolves, and its results are buffered in memory. If it fails, the caller must roll back.
+ * - A write with `commitEvery` needs many transactions, so its caller runs it in steps. See `batchesOf`.
  * - Queries are interleaved in time slices and are independent of each other.
  */
 export interface QueryEngine {
@@ -56,6 +59,10 @@ export interface QueryEngine {
   execute(request: QueryRequest): Promise<QueryRun>;
   /** Like `execute`, but returns a promise only if it has to wait, and so can throw as well as reject. */
   start(request: QueryRequest): Awaitable<QueryRun>;
+  /** Begins a write that is going to commit on its own. Pass the result as `QueryRequest.write` to each attempt. */
+  beginWrite(observer: WriteObserver): QueryWrite;
+  /** Plans a modifying query, and returns how it is divided if it has `commitEvery`. */
+  batchesOf(request: QueryRequest): Awaitable<WriteBatches | undefined>;
   /**
    * Parses a long query in time slices and caches its syntax tree, so that the synchronous methods below do not block
    * the event loop. Returns `undefined` if the text is short or already cached. Rejects with the errors of `parse`.
@@ -97,6 +104,38 @@ export interface QueryEngine {
   readonly spill: SpillFiles | undefined;
   /** Returns an empty list, whose memory and files are charged to `holder`. */
   makeList(holder: Holder | undefined): ValueList;
+}
+
+/**
+ * A modifying query whose caller commits it, and runs it again in a new transaction after a conflict. Its attempts are
+ * one query in `QueryEngine.running` and for `onFinish`, and share one time limit. It must end with `committed` or `failed`.
+ */
+export interface QueryWrite {
+  /** The most attempts that the engine's limits allow. */
+  readonly attemptsMax: number;
+  /** Whether the running attempt writes only one row, which it addresses by its key. */
+  readonly isByKey: boolean;
+  /** Aborts a wait for other transactions when the query is killed or times out. */
+  readonly signal: AbortSignal;
+  /** Call it before each attempt and before the commit. A later kill comes too late. @throws QUERY_KILLED */
+  mustNotBeKilled(): void;
+  onLockWait(...wait: Parameters<LockWaitListener>): void;
+  /** @param finalize Corrects the results that have not been read yet, whose revisions are provisional. */
+  committed(timestamp: Timestamp, finalize: (rows: readonly Value[]) => readonly Value[]): void;
+  /** Returns the error to report, without the values that the caller may not read. */
+  failed(error: unknown): unknown;
+}
+
+export interface WriteObserver {
+  /** Aborting this signal kills the write. */
+  readonly signal: Abortable | undefined;
+  readonly onLockWait?: LockWaitListener | undefined;
+}
+
+/** The division of a write with `commitEvery`. See `BatchStep`. */
+export interface WriteBatches {
+  readonly commitEvery: number;
+  readonly collectionId: number;
 }
 
 /** A list that outlives a query, and moves to a temporary file when it grows. Add all values before reading any. */
@@ -175,7 +214,7 @@ export interface FinishedQuery {
   readonly catalogVersion: number;
   /** The run time, without the time that a cursor waited for its client. */
   readonly durationMs: number;
-  /** The part of that time for which the query's own transaction has waited for locks. */
+  /** The part of that time for which a `QueryWrite` has waited for locks. */
   readonly lockWaitMs?: number;
   /** The code of the error that ended the query. Undefined if it succeeded. */
   readonly errorCode: string | undefined;
@@ -224,8 +263,12 @@ export interface QueryRequest {
   /** The quota holder, usually a user, to which the query's use of `QueryEngine.memory` is charged. */
   readonly holder?: Holder | undefined;
   readonly options?: QueryOptions | undefined;
-  /** An open transaction to run in. By default the query gets its own. */
+  /** An open transaction to run in. A query that only reads gets a snapshot of its own by default. */
   readonly transaction?: Transaction | undefined;
+  /** Set if the query is an attempt of this write, and `transaction` commits right after it. */
+  readonly write?: QueryWrite | undefined;
+  /** Set for a step of a write with `commitEvery`. */
+  readonly step?: BatchStep | undefined;
   /** The consistency of the query's own transaction. Default: a strong read on the leaders. */
   readonly consistency?: Consistency | undefined;
   /** Aborting this signal kills the query. */
@@ -244,8 +287,6 @@ export interface QueryRequest {
   readonly heapConsumer?: HeapConsumer | undefined;
   /** Whether the caller may stop early, so that no row must have its effects before it is asked for. */
   readonly isLazy?: boolean | undefined;
-  /** Observes the waits of the query's own transaction. */
-  readonly onLockWait?: LockWaitListener | undefined;
 }
 
 /** An SQL statement, as the planner sees it. Its results are arrays of column values. */
@@ -333,7 +374,7 @@ export interface QueryRun {
   readonly signedZeros?: boolean | undefined;
   /** Set when the run is finished and was profiled. */
   readonly profile: QueryProfile | undefined;
-  /** The commit timestamp of the query's own transaction, if it modified data. */
+  /** The timestamp of the commit, if the query is the successful attempt of a `QueryWrite`. */
   readonly commitTimestamp: Timestamp | undefined;
   /**
    * Cancels the run, which fails with QUERY_KILLED shortly afterwards. A run that has ended or is

@@ -4,7 +4,7 @@ import { EphemeralCipher } from '@themisdb/pki';
 import { loadTokenHash } from '@themisdb/sharding';
 import { openLocalShards } from '@themisdb/coordinator/testing';
 import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
-import type { Store } from '@themisdb/storage';
+import { runTransaction, type Store } from '@themisdb/storage';
 import { openTestEngine } from '@themisdb/storage/testing';
 import { drawThresholds, makeSimEnv, withThresholds, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
@@ -96,14 +96,31 @@ export class TestDatabase {
     await transaction.commit();
   }
 
-  start(
+  /** A write without a transaction is committed. */
+  async start(
     text: string,
     params: Readonly<Record<string, unknown>> = {},
     options: QueryRequest['options'] = {},
     more: Partial<QueryRequest> = {},
   ): Promise<QueryRun> {
     const values = toValue(params) as ValueObject;
-    return this.engine.execute({ text, params: values, namespace: 'default', options, ...more });
+    const request = { text, params: values, namespace: 'default', options, ...more };
+    await this.engine.preparse(request);
+    if (request.transaction !== undefined || !this.engine.modifies(text))
+      return await this.engine.execute(request);
+    let run: QueryRun | undefined;
+    try {
+      const { isolation } = options;
+      await runTransaction(this.store, { isolation, isAutocommit: true }, async (begun) => {
+        await run?.close();
+        const transaction = request.authorize?.(begun) ?? begun;
+        run = await this.engine.execute({ ...request, transaction });
+      });
+      return run!;
+    } catch (error) {
+      await run?.close();
+      throw error;
+    }
   }
 
   /** All results, as plain JSON. */

@@ -1,7 +1,7 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
 
 const connection = 'server/src/postgres/connection.ts';
-const runner = 'sql-session/src/statement/statement-runner.ts';
+const runner = 'sql-session/src/statement/run-statement.ts';
 const admission = 'server/src/postgres/admission.int.test.ts';
 const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';
 const scripts = 'sql-session/src/scripts.test.ts';
@@ -25,8 +25,8 @@ export const sessionBugs: readonly PlantedBug[] = [
   ]),
   sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
     runner,
-    'andThen(this.materialize(usesTransaction)',
-    'andThen(undefined',
+    'yield* this.materializeCursors();',
+    '',
   ]),
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
     runner,

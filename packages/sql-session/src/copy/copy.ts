@@ -20,7 +20,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import type { StatementRunner } from '../statement/statement-runner.ts';
+import type { StatementRunner } from '../statement/run-statement.ts';
 import type { SqlRow, StatementScope } from '../statement/statement.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { binaryHeader, binaryRow, binaryTrailer } from './copy-binary.ts';

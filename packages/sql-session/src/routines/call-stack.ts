@@ -14,7 +14,7 @@ import type { Transaction } from '@themisdb/storage';
 import { holderOf } from '@themisdb/database';
 import type { ValueList } from '@themisdb/query';
 import type { SqlSettings } from '../settings/settings.ts';
-import type { StatementRunner, RunnerOwner } from '../statement/statement-runner.ts';
+import type { StatementRunner, RunnerOwner } from '../statement/run-statement.ts';
 import type { PortalRegistry } from '../statement/portal-registry.ts';
 import type {
   CodeStatement,

@@ -2,14 +2,13 @@
 import {
   andThen,
   awaited,
-  isThemisError,
   perform,
   type Awaitable,
   type Lease,
   type Task,
   type Value,
 } from '@themisdb/base';
-import { themisError, retryError, retryReasonOf } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
 import { type ValueList, readerKey } from '@themisdb/query';
 import {
   CodeContext,
@@ -26,7 +25,6 @@ import { valueBytes, clockOf } from '@themisdb/expression';
 import {
   openRecord,
   sqlError,
-  sqlstateOf,
   types,
   unsupported,
   type ParsedStatement,
@@ -125,16 +123,6 @@ function selecting(val: pg.Node): ParsedStatement {
 const firstParameter = withParameters(selecting({ ParamRef: { number: 1 } }), 1);
 const partAssignments = new WeakMap<Sql, Sql>();
 const chargedBytesMin = 4096;
-
-/** Thrown for work that a transaction of the HTTP or embedded API cannot do. */
-export function needsOwnTransaction(error: unknown): boolean {
-  return needsLocks(error) || (isThemisError(error) && sqlstateOf(error) === '2D000');
-}
-
-/** Whether stored code has tried to change the schema in an optimistic transaction. */
-export function needsLocks(error: unknown): boolean {
-  return retryReasonOf(error) === 'needs locks';
-}
 
 /** One call of a function. */
 export class RoutineExecution {
@@ -420,9 +408,10 @@ export class RoutineExecution {
       throw sqlError('0A000', `${verb()} is not allowed in a non-volatile function`);
     if (this.#transaction.readOnly || this.session.parameters.get('transaction_read_only') === 'on')
       throw sqlError('25006', `cannot execute ${verb()} in a read-only transaction`, {
-        hint: this.session.block.hasBegun
-          ? undefined
-          : 'In AQL, only a query that modifies data can call a function that does.',
+        hint:
+          this.session.block.hasBegun && !this.session.block.isNested
+            ? undefined
+            : 'In AQL, only a query that modifies data can call a function that does.',
       });
   }
 
@@ -431,10 +420,9 @@ export class RoutineExecution {
     this.#mustBeAllowed({ kind: 'ddl' }, text);
     isImmediate(tree, catalog, false);
     if (block.transaction !== this.#transaction || block.locks === undefined)
-      throw retryError(
-        'needs locks',
-        'DDL in stored code outside a transaction of SQL is not supported',
-        { sqlstate: '0A000', hint: 'Run the statement on a PostgreSQL connection.' },
+      throw unsupported(
+        'DDL in stored code that is called from outside SQL',
+        'Call the function, or fire the trigger, with an SQL statement.',
       );
     yield* awaited(access.database.store.syncCatalog());
     this.#transaction.refreshCatalog();

@@ -37,8 +37,6 @@ import type { SqlRow } from '../statement/statement.ts';
 import { isErrorOfCode, makeList, withContext, type Place } from './call-stack.ts';
 import { CodeCursor, forwardOnly } from './cursor.ts';
 import {
-  needsLocks,
-  needsOwnTransaction,
   opened,
   plain,
   slotsOf,
@@ -242,12 +240,7 @@ export class Interpreter implements Place {
       const handler = handlers.find(({ conditions }) =>
         conditions.some((each) => matchesCondition(each, sqlstate)),
       );
-      if (
-        handler === undefined ||
-        needsLocks(error) ||
-        (session.block.joined !== undefined && needsOwnTransaction(error))
-      )
-        throw error;
+      if (handler === undefined) throw error;
       this.#caught = withContext(error, session.calls.context) as ThemisError;
       [sqlstate, message].forEach((value, i) =>
         this.#frame.define(errorSlot + i, { value, type: types.text }),

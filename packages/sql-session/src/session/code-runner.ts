@@ -95,7 +95,7 @@ export class SessionCodeRunner implements CodeRunner {
     const request = this.#origin.writer as Caller | undefined;
     // The AQL and entity calls of a client's transaction have the settings of its SQL.
     const shared = request instanceof StatementCaller ? (request.scope as SqlSession) : undefined;
-    if (shared?.block.isBorrowed === true) return work(shared);
+    if (shared?.block.isBorrowed === true && !shared.block.isNested) return work(shared);
     if (this.#own?.request !== request) this.close();
     const own = (this.#own ??= {
       request,
@@ -140,7 +140,7 @@ export class SessionCodeRunner implements CodeRunner {
       transactionStartMs: Math.floor(this.#origin.clock?.nowMs ?? this.#origin.startMs),
       onNotice() {},
     });
-    session.block.joined = session.access.authorize(this.#transaction);
+    session.block.borrow(this.#transaction, { type: 'operation' });
     return session;
   }
 

@@ -1,4 +1,9 @@
-import { type OpenDatabase, type PolicyQuery, type PolicyRunner } from '@themisdb/database';
+import {
+  withoutAuthorization,
+  type OpenDatabase,
+  type PolicyQuery,
+  type PolicyRunner,
+} from '@themisdb/database';
 import { clusterRoleOf } from '@themisdb/catalog';
 import { Notifications } from '../notify/notifications.ts';
 import type { ConnectToPublisher } from '../replication/publisher.ts';
@@ -55,7 +60,7 @@ export class SqlEngine implements SharedState {
     await this.cache.parse('');
     const user = 'name' in principal ? principal.name : 'postgres';
     const own = new SqlSession(this, { principal, namespace, user, settings: [], onNotice() {} });
-    own.block.joined = query.transaction;
+    own.block.borrow(withoutAuthorization(query.transaction), { type: 'operation' });
     try {
       yield* own.access.runPolicy(query);
     } finally {

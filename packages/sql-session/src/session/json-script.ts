@@ -1,14 +1,13 @@
 /** Runs the statements of a request one after the other in a session, as the simple query protocol does. */
-import { isThemisError, type Awaitable } from '@themisdb/base';
+import { isThemisError, perform, type Awaitable, type ThemisError } from '@themisdb/base';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
+import { notReadOnly } from '@themisdb/query';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
-import { hasStoredCode } from '@themisdb/storage';
-import { needsLocks } from '../routines/execution.ts';
 import { Portal } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
 import type { AdHocStatement } from '../statement/statement-cache.ts';
 import type { SqlEngine } from './engine.ts';
-import { execute, paramsOf } from './json-values.ts';
+import { execute, paramsOf, pendingResult } from './json-values.ts';
 import type { RequestSession, SqlRequest } from './request-session.ts';
 import type { SqlSession } from './session.ts';
 
@@ -53,7 +52,7 @@ export async function statementsOf(
   return all;
 }
 
-export function mustBeStreamable({ kind, columns }: PreparedStatement): void {
+function mustBeStreamable({ kind, columns }: PreparedStatement): void {
   if (kind !== 'write' && columns !== undefined) return;
   throw themisError('NOT_ACCEPTABLE', {
     message:
@@ -64,74 +63,73 @@ export function mustBeStreamable({ kind, columns }: PreparedStatement): void {
 /**
  * Returns the result of the last statement, passing over commands such as COMMIT and RESET.
  *
- * @throws QUERY_INCOMPLETE for an error that follows a COMMIT, so that nobody repeats the script.
+ * @throws QUERY_INCOMPLETE for an error that follows a COMMIT, so that the script is not repeated.
  */
 export async function runScript(
-  { session, notices }: RequestSession,
+  { session, notices, commits }: RequestSession,
   all: readonly AdHocStatement[],
   request: SqlRequest,
 ): Promise<SqlResponse> {
-  const { text, params = [], stream, notation } = request;
-  const slice = session.access.timeSlice();
+  const { text, params = [], stream, notation, liveRowsMax } = request;
+  const slice = all.length > 1 ? session.access.timeSlice() : undefined;
   let last: Omit<SqlResponse, 'notices'> | undefined;
   let hasResult = false;
+  let isFinishing = false;
+  let isOnlyRead = false;
+  /** The number of the last statement that has committed. */
   let committed = 0;
+  if (commits !== undefined && stream === undefined)
+    commits.finalResponse = (portal) => {
+      if (portal !== undefined) return { ...pendingResult(session, portal, notation), notices };
+      return isFinishing ? { ...last!, notices } : undefined;
+    };
   try {
     for (const i of all.keys()) {
       session.timeout.restart();
-      if (slice.isOver) await slice.next();
-      const statement = await session.prepareAdHoc(text, all, i);
-      const { prepared } = statement;
+      if (slice?.isOver === true) await slice.next();
+      const statement = await perform(session.prepareAdHoc(text, all, i));
+      const { prepared, parsed, isSessionCommand } = statement;
+      isOnlyRead = all.length === 1 && prepared.kind === 'read';
+      if (liveRowsMax !== undefined && !isOnlyRead) throw notReadOnly();
       if (stream) mustBeStreamable(prepared);
-      const values = paramsOf(prepared, params, session.context, false);
-      const onRows = all.length === 1 && prepared.kind === 'read' ? request.onRows : undefined;
+      const values = paramsOf(prepared, params, session.context, liveRowsMax !== undefined);
       const { hasWritten } = session.runner;
-      const result = await escalating(session, prepared, () =>
-        execute(session, new Portal(statement, values), {
-          stream,
-          onRows,
-          notation,
-          isLast: all.length === 1,
-        }),
-      );
+      const result = await execute(session, new Portal(statement, values), {
+        stream,
+        onRows: isOnlyRead ? request.onRows : undefined,
+        liveRowsMax,
+        notation,
+        isLast: i === all.length - 1,
+      });
       if (hasWritten && result.command_tag === 'COMMIT') committed = i + 1;
-      const isResult = !statement.isSessionCommand || prepared.columns !== undefined;
+      const isResult =
+        !isSessionCommand || prepared.columns !== undefined || 'ExecuteStmt' in parsed!.tree;
       if (isResult || !hasResult) last = result;
       hasResult ||= isResult;
     }
+    isFinishing = true;
     await session.finish();
   } catch (error) {
-    if (committed === 0 || !isThemisError(error)) throw error;
-    throw themisError('QUERY_INCOMPLETE', {
-      message: `${error.message}; the script has committed its work up to statement ${committed}`,
-      details: { ...error.details, sqlstate: sqlstateOf(error), committed },
-      cause: error,
-    });
+    if (!isThemisError(error)) throw error;
+    if (committed > 0)
+      throw incomplete(
+        error,
+        `the script has committed its work up to statement ${committed}`,
+        committed,
+      );
+    // A procedure has committed, and an SDK or another node would repeat the request after such an error.
+    if (commits?.hasCommitted === true && (error.retryable || error.code === 'NOT_LEADER'))
+      throw incomplete(error, 'the procedure has committed a part of its work', 0);
+    if (!isOnlyRead) await commits?.mustBeFirst();
+    throw error;
   }
   return { ...last!, notices };
 }
 
-/** If stored code turns out to change the schema in an optimistic transaction, its statement is undone and repeated with locks. */
-async function escalating<Result>(
-  { block, access }: SqlSession,
-  { kind }: PreparedStatement,
-  run: () => Promise<Result>,
-): Promise<Result> {
-  if (!block.isBorrowed || block.locks !== undefined) return await run();
-  const runsCode =
-    kind === 'call' ||
-    (kind === 'write' && hasStoredCode(block.transaction!.catalog, access.namespace));
-  if (!runsCode) return await run();
-  // No identifier is empty.
-  block.addSavepoint('');
-  try {
-    return await run();
-  } catch (error) {
-    if (!needsLocks(error)) throw error;
-    block.rollbackTo('');
-    block.escalate();
-    return await run();
-  } finally {
-    if (block.hasBegun) block.release('');
-  }
+function incomplete(error: ThemisError, what: string, committed: number): Error {
+  return themisError('QUERY_INCOMPLETE', {
+    message: `${error.message}; ${what}`,
+    details: { ...error.details, sqlstate: sqlstateOf(error), committed },
+    cause: error,
+  });
 }

@@ -1,34 +1,37 @@
 /** The SQL of the HTTP and embedded APIs: a session for each request, or for each transaction that a client has begun. */
-import { isThemisError, ThemisError, type Awaitable, type Value } from '@themisdb/base';
+import { backOff, hasCode, isThemisError } from '@themisdb/base';
 import {
   Collections,
   embeddedCaller,
   needsSql,
   refuseIdempotencyKey,
   refuseTransaction,
-  runAtMostOnce,
+  replayed,
   Session,
+  storedResponseIn,
   unrestricted,
+  withoutAuthorization,
   type CollectionChange,
   type SqlRunner,
   type Written,
 } from '@themisdb/database';
-import { parseJson, stringifyJson, type SqlResponse } from '@themisdb/protocol';
-import { notReadOnly } from '@themisdb/query';
-import { sqlError, unsupported, type ParsedStatement } from '@themisdb/sql';
+import { parseJson, type SqlResponse } from '@themisdb/protocol';
+import { sqlError, sqlstateOf, unsupported, type ParsedStatement } from '@themisdb/sql';
 import { type CollectionInfo, collectionNameOf, sqlSchemaOf } from '@themisdb/catalog';
-import type { Transaction } from '@themisdb/storage';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
-import { needsOwnTransaction } from '../routines/execution.ts';
-import { Portal, type SessionStatement } from '../statement/portal.ts';
 import type { SqlEngine } from './engine.ts';
 import { discardTemporary, type TemporarySchema } from './temporary-objects.ts';
-import type { ResultSink } from './delivery.ts';
+import type { ResultSink } from '../statement/run-statement.ts';
 import { alterStatements } from '../ddl/alter-statements.ts';
-import { boundaryOf, mustBeStreamable, runScript, statementsOf } from './json-script.ts';
-import { execute, paramsOf, withSqlFacts } from './json-values.ts';
+import { boundaryOf, runScript, statementsOf } from './json-script.ts';
+import { withSqlFacts } from './json-values.ts';
+import { RequestCommits } from './request-commits.ts';
 import { RequestSession, settingsOf, type SqlRequest } from './request-session.ts';
 import { TransactionSession } from './transaction-session.ts';
+
+/** A request is run this often if its transaction block ends in a deadlock or a serialization failure. */
+const attemptsMax = 20;
+const backOffMs = { base: 1, max: 250 };
 
 /** Whether a statement changes the schema. `runJsonStatement` must run it on the leader of shard 1. */
 export function isSchemaChange({ tree }: ParsedStatement): boolean {
@@ -49,12 +52,13 @@ export async function runJsonStatement(
   request: SqlRequest,
 ): Promise<Written<SqlResponse>> {
   try {
-    return await (given.isInClientTransaction ? inTransaction : inOwnSession)(
-      engine,
-      given,
-      request,
-    );
+    if (given.isInClientTransaction) return await inTransaction(engine, given, request);
+    if (given.joined !== undefined) return await inOperation(engine, given, request);
+    return await inOwnTransactions(engine, given, request);
   } catch (error) {
+    const stored = storedResponseIn(error);
+    if (stored !== undefined)
+      return replayed(parseJson(stored.text) as unknown as SqlResponse, stored.commit);
     throw withSqlFacts(error, request.text);
   }
 }
@@ -91,26 +95,70 @@ async function inTransaction(
     client.sql ??= new TransactionSession(engine, transaction, client, request);
     return await (client.sql as TransactionSession).runSql(given.caller, request);
   });
-  return { value, commit: undefined, isLeadershipConfirmed: false, isReplayed: false };
+  return uncommitted(value);
 }
 
-async function inOwnSession(
+/** Runs the query of a live subscription, in the transaction that watches its reads. */
+function inOperation(
   engine: SqlEngine,
   given: Session,
   request: SqlRequest,
 ): Promise<Written<SqlResponse>> {
-  const own = new RequestSession(engine, given.caller, request, settingsOf(request));
-  try {
-    return await own.serve(given.caller, request, async () => {
-      const all = await statementsOf(own.session, request);
-      mustBeSelfContained(all);
-      return await (all.length === 1
-        ? runStatement(own, given, all[0]!, request)
-        : runScriptOnce(own, given, all, request));
-    });
-  } finally {
-    own.close();
+  return given.read(async (transaction) => {
+    const own = new RequestSession(engine, given.caller, request, settingsOf(request));
+    own.session.block.borrow(withoutAuthorization(transaction), { type: 'operation' });
+    return uncommitted(await serve(own, given, request).finally(() => own.close()));
+  });
+}
+
+function uncommitted(value: SqlResponse): Written<SqlResponse> {
+  return { value, commit: undefined, isLeadershipConfirmed: false, isReplayed: false };
+}
+
+/** Runs the request as a new connection would. Where its client would have to try again, this function does. */
+async function inOwnTransactions(
+  engine: SqlEngine,
+  given: Session,
+  request: SqlRequest,
+): Promise<Written<SqlResponse>> {
+  for (let attempt = 1; ; attempt++) {
+    const commits = new RequestCommits(given);
+    const own = new RequestSession(engine, given.caller, request, settingsOf(request), commits);
+    try {
+      const value = await serve(own, given, request);
+      const storing = commits.end(request.stream ? undefined : value);
+      if (storing !== undefined) await storing;
+      // After any effect, a change of leader must not make the request run again.
+      const { lastCommit: commit, hasEffects: isLeadershipConfirmed } = commits;
+      return { value, commit, isLeadershipConfirmed, isReplayed: false };
+    } catch (error) {
+      const hasLeftTraces = commits.hasEffects || own.isAudited || request.stream !== undefined;
+      const mayRepeat = commits.hasTakenLocks && !hasLeftTraces;
+      if (!mayRepeat || !isLostRace(error) || attempt === attemptsMax) throw error;
+    } finally {
+      own.close();
+      commits.close();
+    }
+    await given.caller.wait(backOff(given.database.env, attempt, backOffMs));
   }
+}
+
+function isLostRace(error: unknown): boolean {
+  return (
+    hasCode(error, 'WRITE_CONFLICT') || (isThemisError(error) && sqlstateOf(error) === '40P01')
+  );
+}
+
+function serve(
+  own: RequestSession,
+  { caller }: Session,
+  request: SqlRequest,
+): Promise<SqlResponse> {
+  return own.serve(caller, request, async () => {
+    const all = await statementsOf(own.session, request);
+    mustBeSelfContained(all);
+    return await runScript(own, all, request);
+  });
 }
 
 /** Refuses a request whose author expects its session to last. */
@@ -129,109 +177,6 @@ function mustBeSelfContained(all: readonly ParsedStatement[]): void {
       location: last.offset,
       hint: 'Add COMMIT or ROLLBACK. No statement has run.',
     });
-}
-
-/** A script can commit several times, so a change of leader must not make it run again. */
-function runScriptOnce(
-  own: RequestSession,
-  given: Session,
-  all: readonly ParsedStatement[],
-  request: SqlRequest,
-): Promise<Written<SqlResponse>> {
-  const run = (): Promise<SqlResponse> => runScript(own, all, request);
-  const done = { isLeadershipConfirmed: true, isReplayed: false };
-  return given.database.idempotency.once<Written<SqlResponse>>(
-    given.caller,
-    async (key) => {
-      if (key === undefined || !given.mayWrite)
-        return { ...done, value: await run(), commit: undefined };
-      const { text, commit } = await runAtMostOnce(given, key, async () =>
-        stringifyJson(await run().catch(failForGood)),
-      );
-      return { ...done, value: responseOf(text), commit };
-    },
-    ({ text, commit }) => ({ ...done, value: responseOf(text), commit, isReplayed: true }),
-  );
-}
-
-/** A script has used up its idempotency key, so a repetition could only hide its error. */
-function failForGood(error: unknown): never {
-  if (!isThemisError(error)) throw error;
-  const { code, kind, message, details } = error;
-  throw new ThemisError({
-    code,
-    kind,
-    message,
-    details: { committed: 0, ...details },
-    retryable: false,
-    cause: error,
-  });
-}
-
-const responseOf = (text: string): SqlResponse => parseJson(text) as unknown as SqlResponse;
-
-async function runStatement(
-  { session, notices }: RequestSession,
-  given: Session,
-  parsed: ParsedStatement,
-  { text, params: values = [], stream, onRows, liveRowsMax, notation }: SqlRequest,
-): Promise<Written<SqlResponse>> {
-  const { caller } = given;
-  const isJoined = given.joined !== undefined;
-  const within = async <Result>(
-    transaction: Transaction,
-    work: () => Awaitable<Result>,
-  ): Promise<Result> => {
-    session.block.joined = transaction;
-    return await work();
-  };
-  const read = <Result>(work: () => Awaitable<Result>): Awaitable<Result> =>
-    isJoined ? given.read((transaction) => within(transaction, work)) : work();
-  let statement: SessionStatement;
-  let params: Value[];
-  try {
-    statement = await read(() => session.prepareAdHoc(text, [parsed], 0));
-    params = paramsOf(statement.prepared, values, session.context, liveRowsMax !== undefined);
-  } catch (error) {
-    if (isJoined || stream || caller.idempotency === undefined) throw error;
-    // The schema may have changed since an earlier request with this key. If there was one, its response is replayed.
-    return await given.write<SqlResponse>(() => Promise.reject(error as Error));
-  }
-  const run = async (): Promise<SqlResponse> => ({
-    ...(await execute(session, new Portal(statement, params), {
-      stream,
-      liveRowsMax,
-      notation,
-      onRows: kind === 'read' ? onRows : undefined,
-    })),
-    notices,
-  });
-  const { kind } = statement.prepared;
-  if (liveRowsMax !== undefined && kind !== 'read') throw notReadOnly();
-  if (stream) mustBeStreamable(statement.prepared);
-  const runAlone = async (): Promise<Written<SqlResponse>> => {
-    const value = await read(run);
-    await session.finish();
-    // A schema change has committed, so a change of leader must not make the request run again.
-    return {
-      value,
-      commit: undefined,
-      isLeadershipConfirmed: kind === 'ddl' || kind === 'call',
-      isReplayed: false,
-    };
-  };
-  if (kind !== 'write' && (kind !== 'call' || stream)) return await runAlone();
-  const writing = given.write(async (transaction) => {
-    const response = await within(transaction, run);
-    return () => response;
-  });
-  return await writing.catch((error: unknown) => {
-    if (isJoined || !needsOwnTransaction(error)) throw error;
-    // Stored code that changes the schema or commits runs as on a connection. The first attempt has left nothing.
-    session.block.joined = undefined;
-    session.fail();
-    return runAlone();
-  });
 }
 
 /** Implements the SQL of the embedded API and of live queries. */

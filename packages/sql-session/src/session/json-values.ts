@@ -31,9 +31,9 @@ import {
 } from '@themisdb/sql';
 import { externalValue } from '@themisdb/models';
 import type { Portal } from '../statement/portal.ts';
-import type { PreparedStatement } from '../statement/statement.ts';
+import type { PreparedStatement, SqlRow } from '../statement/statement.ts';
 import type { SqlSession } from './session.ts';
-import type { RowSink } from './delivery.ts';
+import type { RowSink } from '../statement/run-statement.ts';
 
 import type { SqlRequest } from './request-session.ts';
 
@@ -143,10 +143,10 @@ export async function execute(
     stream,
     onRows,
     liveRowsMax = Infinity,
-    isLast = true,
+    isLast,
     notation,
   }: Pick<SqlRequest, 'stream' | 'onRows' | 'liveRowsMax' | 'notation'> & {
-    readonly isLast?: boolean;
+    readonly isLast: boolean;
   },
 ): Promise<Omit<SqlResponse, 'notices'>> {
   const memory = session.lease();
@@ -157,15 +157,10 @@ export async function execute(
     if (stream) return (streamed ??= stream(columns, session.context))(batch, portal);
     if (rows.length + batch.length > liveRowsMax) throw tooManyLiveRows(liveRowsMax);
     // The rows exist twice: as values, and as the text of the response.
-    if (onRows === undefined && !memory.tryAdd(2 * valueBytes(batch)))
-      throw memoryExhausted(memory);
-    const { context } = session;
-    const forms = columns.map(({ type, typmod }) =>
-      notation === 'sql'
-        ? (value: Value) => toJson(type, value, context)
-        : documentFormOf(type, typmod, context),
-    );
-    for (const row of batch) rows.push(forms.map((convert, i) => convert(row[i] ?? null)));
+    const bytes = onRows === undefined ? 2 * valueBytes(batch) : 0;
+    if (portal.isFinal) memory.add(bytes);
+    else if (!memory.tryAdd(bytes)) throw memoryExhausted(memory);
+    for (const row of jsonRows(batch, columns, session.context, notation)) rows.push(row);
     return onRows?.(describe(columns), rows.splice(0));
   };
   portal.mayChangeColumns = true;
@@ -173,16 +168,49 @@ export async function execute(
     const tag = (await session.execute(portal, Infinity, isLast, { rows: collect }))!;
     const { columns = [] } = portal;
     if (streamed === undefined) stream?.(columns, session.context);
-    return {
-      columns: describe(columns),
-      rows,
-      row_count: Number(/ (\d+)$/.exec(tag)?.[1] ?? rows.length),
-      command_tag: tag,
-    };
+    return resultOf(portal, rows, tag);
   } finally {
     memory.close();
     portal.close();
   }
+}
+
+/** Returns the result that `execute` is going to return for a write that has computed all its rows. */
+export function pendingResult(
+  { context }: SqlSession,
+  portal: Portal,
+  notation: SqlRequest['notation'],
+): Omit<SqlResponse, 'notices'> {
+  const { bufferedRows, columns, commandTag } = portal;
+  const rows = columns === undefined ? [] : jsonRows(bufferedRows, columns, context, notation);
+  return resultOf(portal, rows, commandTag);
+}
+
+function resultOf(
+  { columns = [] }: Portal,
+  rows: Value[][],
+  tag: string,
+): Omit<SqlResponse, 'notices'> {
+  return {
+    columns: describe(columns),
+    rows,
+    row_count: Number(/ (\d+)$/.exec(tag)?.[1] ?? rows.length),
+    command_tag: tag,
+  };
+}
+
+function jsonRows(
+  rows: readonly SqlRow[],
+  columns: NonNullable<Portal['columns']>,
+  context: SqlContext,
+  notation: SqlRequest['notation'],
+): Value[][] {
+  const forms = columns.map(({ type, typmod }) =>
+    notation === 'sql'
+      ? (value: Value) => toJson(type, value, context)
+      : documentFormOf(type, typmod, context),
+  );
+  return rows.map((row) => forms.map((convert, i) => convert(row[i] ?? null)));
 }
 
 function describe(columns: NonNullable<Portal['columns']>): SqlResponse['columns'] {

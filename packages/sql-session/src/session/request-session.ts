@@ -3,10 +3,11 @@ import type { Caller, Owner } from '@themisdb/database';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement, SqlContext } from '@themisdb/sql';
 import type { Portal } from '../statement/portal.ts';
+import type { RequestCommits } from './request-commits.ts';
 import type { SqlEngine } from './engine.ts';
 import type { SqlSessionOptions } from './session-options.ts';
 import { SqlSession } from './session.ts';
-import type { RowSink } from './delivery.ts';
+import type { RowSink } from '../statement/run-statement.ts';
 
 export interface SqlRequest {
   readonly text: string;
@@ -48,8 +49,12 @@ export function settingsOf({ timeZone, searchPath, role }: SqlRequest): [string,
 /** An SQL session without a connection. It takes its deadline and its audit trail from the request that it is serving. */
 export class RequestSession {
   readonly session: SqlSession;
+  /** Set if the session commits its own transactions. */
+  readonly commits: RequestCommits | undefined;
   /** The notices of the current request. */
   notices: SqlResponse['notices'][number][] = [];
+  /** Whether a commit has announced its changes to the audit log, whose entries outlast a rollback. */
+  isAudited = false;
   #request: SqlRequest;
   #caller: Caller | undefined;
   #isClosed = false;
@@ -59,7 +64,9 @@ export class RequestSession {
     { namespace, principal }: Owner,
     first: SqlRequest,
     settings: SqlSessionOptions['settings'],
+    commits?: RequestCommits,
   ) {
+    this.commits = commits;
     this.#request = first;
     this.session = new SqlSession(engine, {
       namespace,
@@ -67,9 +74,13 @@ export class RequestSession {
       user: 'name' in principal ? principal.name : 'postgres',
       settings,
       request: this,
+      commits,
       temporarySchema: first.temporarySchema,
       beforeStatement: (kind, text) => this.#request.beforeStatement?.(kind, text),
-      audited: (events, commit) => this.#request.audited?.(events, commit) ?? commit(),
+      audited: (events, commit) => {
+        this.isAudited = true;
+        return this.#request.audited?.(events, commit) ?? commit();
+      },
       monitor: first.monitor,
       onNotice: (severity, sqlstate, message) =>
         void this.notices.push({ severity, sqlstate, message }),

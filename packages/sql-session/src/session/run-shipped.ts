@@ -3,7 +3,6 @@ import { isThemisError, hasCode, type Value } from '@themisdb/base';
 import { actingAs, type Caller } from '@themisdb/database';
 import { valueBytes } from '@themisdb/expression';
 import { sqlError } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
 import { Portal } from '../statement/portal.ts';
 import {
   Draws,
@@ -33,6 +32,7 @@ export async function runShipped(
   const decline = (): never => {
     throw (refusal = sqlError('0A000', 'the statement needs the node of its connection'));
   };
+  const mustFit = (bytes: number): void => void (bytes <= shippedBytesMax || decline());
   const session = new SqlSession(engine, {
     principal: shipped.isTrusted ? actingAs(principal, user) : principal,
     namespace,
@@ -41,18 +41,27 @@ export async function runShipped(
     settings: [],
     request: caller,
     onNotice: decline,
+    commits: {
+      beforeEffects: () => undefined,
+      uncheckedKey: undefined,
+      // A statement can only be declined before its commit (S1).
+      beforeCommit(portal) {
+        if (refusal !== undefined) throw refusal;
+        mustFit(valueBytes(portal?.bufferedRows ?? []));
+        return undefined;
+      },
+      committed() {},
+    },
   });
   session.beforeCall = (name) => void (isPortableFunction(name) || decline());
 
-  let draws = new Draws();
+  const draws = new Draws(drawn);
+  session.sequences.aroundDraw = draws.next;
   const pack = (rows: readonly SqlRow[], reusable: readonly DrawnValue[] = []): Uint8Array => {
     const { byOid, lastOid = null } = session.sequences.drawn;
     return packValues([rows, [...byOid], lastOid, reusable]);
   };
-  const attempt = async (transaction?: Transaction): Promise<ShippedResult> => {
-    draws = new Draws(drawn);
-    session.sequences.aroundDraw = draws.next;
-    session.block.joined = transaction;
+  const run = async (): Promise<ShippedResult> => {
     const statement = await session.prepareOnce(
       text,
       typeOids.map((oid) => session.catalog.typeByOid(oid)),
@@ -62,29 +71,24 @@ export async function runShipped(
     const all: SqlRow[] = [];
     let bytes = 0;
     const rows = (batch: readonly SqlRow[]): void => {
-      if ((bytes += valueBytes(batch)) > shippedBytesMax) decline();
+      bytes += valueBytes(batch);
+      if (!portal.isFinal) mustFit(bytes);
       all.push(...batch);
     };
     try {
       const commandTag = (await session.execute(portal, Infinity, true, { rows }))!;
       if (refusal !== undefined) throw refusal;
+      await session.finish();
       return { commandTag, values: pack(all) };
     } finally {
       portal.close();
     }
   };
-  const write = async (): Promise<ShippedResult> => {
-    const { value } = await session.access.write(async (transaction) => {
-      const result = await attempt(transaction);
-      return () => result;
-    });
-    return value;
-  };
   const cancel = (): void => session.cancel(signal.reason as Error);
   signal.addEventListener('abort', cancel);
   try {
     session.parameters.adopt(shipped.settings);
-    return await session.work(() => (shipped.isWrite ? write() : attempt()));
+    return await session.work(run);
   } catch (error) {
     if (!isThemisError(error) || hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
     if (refusal !== undefined || isRepeatedBySender(error))

@@ -1,12 +1,5 @@
 /** The statements that concern only the session: settings, transaction control, prepared statements and cursors. */
-import {
-  type Abortable,
-  andFinally,
-  andThen,
-  type Awaitable,
-  thenReturn,
-  type Value,
-} from '@themisdb/base';
+import { type Abortable, andThen, type Awaitable, type Value } from '@themisdb/base';
 import { hasDomain, sqlTree } from '@themisdb/planner';
 import {
   findCast,
@@ -321,11 +314,7 @@ async function execute(
   });
   return command(async (_, signal) => {
     const values = new Portal(select, []);
-    const [row] =
-      (await andFinally(
-        () => target.runner.fetch(values, 1),
-        () => values.close(),
-      )) ?? [];
+    const [row] = (await target.runner.fetch(values, 1).finally(() => values.close())) ?? [];
     const portal = new Portal(
       statement,
       row!.map((value, i) =>
@@ -456,13 +445,15 @@ function commandOf(
   if ('DiscardStmt' in tree)
     return command(() => discard(target, tree.DiscardStmt.target!.replace('DISCARD_', '')));
   if ('ListenStmt' in tree)
-    return command(() =>
-      thenReturn(target.listener.listen(tree.ListenStmt.conditionname!), 'LISTEN'),
-    );
+    return command(async () => {
+      await target.listener.listen(tree.ListenStmt.conditionname!);
+      return 'LISTEN';
+    });
   if ('UnlistenStmt' in tree)
-    return command(() =>
-      thenReturn(target.listener.unlisten(tree.UnlistenStmt.conditionname), 'UNLISTEN'),
-    );
+    return command(() => {
+      target.listener.unlisten(tree.UnlistenStmt.conditionname);
+      return 'UNLISTEN';
+    });
   const inner = 'ExplainStmt' in tree ? tree.ExplainStmt.query! : tree;
   if ('ExecuteStmt' in inner) return execute(target, source, parsed, inner.ExecuteStmt);
   if ('CopyStmt' in tree && target.copyChannel !== undefined)

@@ -1,5 +1,5 @@
 import { sqlError, type SqlContext } from '@themisdb/sql';
-import type { RunnerOwner } from '../statement/statement-runner.ts';
+import type { RunnerOwner } from '../statement/run-statement.ts';
 
 /** The surroundings of a session's expressions. `startMs` returns the start of its transaction. */
 export function sessionContext(

@@ -2,7 +2,8 @@ import type { Caller, Owner } from '@themisdb/database';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { SqlErrorFacts } from '@themisdb/sql';
 import type { SqlScope } from '../system-catalog/scope.ts';
-import type { BeforeStatement } from '../statement/statement-runner.ts';
+import type { BeforeStatement } from '../statement/run-statement.ts';
+import type { CommitObserver } from '../statement/transaction-block.ts';
 import type { Ship } from '../statement/shipping.ts';
 
 /** A statement that must run on the leader of the catalog shard. See `isImmediate`. */
@@ -41,6 +42,7 @@ export interface SqlSessionOptions extends Owner {
   readonly request?: Pick<Caller, 'checkDeadline' | 'consistency'>;
   /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */
   readonly temporarySchema?: string | undefined;
+  readonly commits?: CommitObserver | undefined;
   readonly audited?: SqlScope['audited'] | undefined;
   readonly beforeStatement?: BeforeStatement | undefined;
   readonly monitor?: SqlScope['monitor'] | undefined;

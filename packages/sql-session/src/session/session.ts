@@ -2,20 +2,20 @@
  * An SQL session: its settings, transaction, statements and portals.
  *
  * A client sends statements in batches: one simple query, or the messages up to a Sync. A batch ends with `finish`, or
- * with `fail` after an error. A method returns a promise only if it has to wait, so it can throw as well as reject.
+ * with `fail` after an error. `statement/run-statement.ts` describes how each statement runs. A method returns a promise only if it has to wait, so it can throw as well as reject.
  */
 import {
   andFinally,
   andThen,
+  awaited,
   Cancellation,
   isThemisError,
   BugBoundary,
-  repeatWhile,
-  settle,
-  throwIfAborted,
+  perform,
   toHex,
   type Awaitable,
   type Lease,
+  type Task,
 } from '@themisdb/base';
 import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
 import { databaseNameOf, temporarySchemaName } from '@themisdb/catalog';
@@ -36,7 +36,7 @@ import { CallStack, type CodeSession } from '../routines/call-stack.ts';
 import { prepareCall } from '../routines/call-statements.ts';
 import { SessionMemory } from '../settings/session-memory.ts';
 import { SqlSettings, type ListedSetting } from '../settings/settings.ts';
-import { StatementRunner } from '../statement/statement-runner.ts';
+import { StatementRunner, type ResultSink, type RowSink } from '../statement/run-statement.ts';
 import { Portal, type SessionStatement } from '../statement/portal.ts';
 import { PortalRegistry } from '../statement/portal-registry.ts';
 import type { AdHocStatement } from '../statement/statement-cache.ts';
@@ -50,7 +50,7 @@ import {
   type StatementResult,
   type StatementScope,
 } from '../statement/statement.ts';
-import { TransactionBlock } from '../statement/transaction-block.ts';
+import { TransactionBlock, type CommitObserver } from '../statement/transaction-block.ts';
 import {
   advisoryLocksLost,
   SessionAdvisoryLocks,
@@ -75,17 +75,11 @@ import { StatementCaller } from './statement-caller.ts';
 import { StatementRegistry } from './statement-registry.ts';
 import { StatementTimeout } from './statement-timeout.ts';
 import { commitActions, discardTemporary } from './temporary-objects.ts';
-import {
-  deliver,
-  deliveryError,
-  type Delivery,
-  type ResultSink,
-  type RowSink,
-} from './delivery.ts';
 import { databaseOf, optionPair } from '../system-catalog/databases.ts';
 import { messageLevels } from '../settings/setting-definitions.ts';
 import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
 import type { DatabaseCounters } from '../system-catalog/database-counters.ts';
+
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
   readonly access: Session;
@@ -107,6 +101,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly monitor: Monitor;
   readonly counters: DatabaseCounters;
   readonly runner: StatementRunner;
+  readonly commits: CommitObserver | undefined;
   /** After a bug in a callback, it rolls back and closes the connection. */
   readonly boundary: BugBoundary;
   copyChannel: CopyChannel | undefined;
@@ -126,6 +121,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { connection } = options;
     this.engine = engine;
     this.#options = options;
+    this.commits = options.commits;
     this.boundary = new BugBoundary(database.env, (error) => this.terminate(error));
     this.runner = new StatementRunner(this, options.beforeStatement, connection?.ship);
     this.backendPid = connection?.backendPid ?? 0;
@@ -266,26 +262,23 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.engine.database.queries.memory.lease(holderOf(this.#options.principal));
 
   /** Works for the client. Meanwhile the session is not idle, and `cancel` and the statement timeout end its waits. */
-  work<Result, State = undefined>(
-    work: (state: State) => Awaitable<Result>,
-    state?: State,
-  ): Awaitable<Result> {
-    if (this.activity.isBusy) return work(state!);
+  work<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    if (this.activity.isBusy) return work();
     this.activity.isBusy = true;
     this.block.stopIdling();
-    const result = andFinally(work, this.#endWork, state);
+    const result = andFinally(work, () => this.#endWork());
     if (result instanceof Promise && !this.timeout.isRunning) this.timeout.restart();
     return result;
   }
 
-  readonly #endWork = (): void => {
+  #endWork(): void {
     this.activity.pause();
     this.timeout.stop();
     if (this.#caller.cancellation.aborted) this.#caller.cancellation = new Cancellation();
     this.memory.release(this.#transientBytes);
     this.#transientBytes = 0;
     this.block.startIdling();
-  };
+  }
 
   #chargeTransient(bytes: number, what: string): void {
     this.memory.charge(bytes, what);
@@ -297,11 +290,34 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.statements.close('');
     this.portals.close('');
     this.activity.begin(text);
-    return this.work(() =>
-      andThen(this.parse(text, this.engine.cache.parseAdHoc(text)), (all) =>
-        all.length > 1 ? this.#runScript(text, all, sink) : this.#runParsed(text, all, 0, sink),
-      ),
-    );
+    return this.work(() => perform(this.#runQuery(text, sink)));
+  }
+
+  *#runQuery(text: string, sink: ResultSink): Task<void> {
+    const all = yield* awaited(this.parse(text, this.engine.cache.parseAdHoc(text)));
+    const slice = all.length > 1 ? this.access.timeSlice() : undefined;
+    // An empty text counts as one statement.
+    const last = Math.max(0, all.length - 1);
+    for (let i = 0; i <= last; i++) {
+      if (slice !== undefined) {
+        this.timeout.restart();
+        if (slice.isOver) yield* awaited(slice.next());
+      }
+      const statement = yield* this.prepareAdHoc(text, all, i);
+      if (statement.prepared.parameterTypes.length > 0)
+        throw sqlError('42P02', 'there is no parameter $1');
+      const portal = new Portal(statement, []);
+      portal.mayChangeColumns = true;
+      let tag: string | undefined;
+      try {
+        tag = yield* this.runner.run(portal, Infinity, i === last, sink);
+      } finally {
+        portal.close();
+      }
+      // A failure of the commit takes the place of the last result.
+      if (i === last) yield* awaited(this.finish());
+      sink.complete(tag!);
+    }
   }
 
   /** Like `prepare`, for a statement that is used once. It can share its plan with those that have other literals. */
@@ -309,17 +325,17 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (declared.length > 0) return this.prepare(text, declared);
     return this.work(() =>
       andThen(this.parse(text, this.engine.cache.parseAdHoc(text)), (all) =>
-        all.length > 1 ? this.prepare(text, declared) : this.prepareAdHoc(text, all, 0),
+        all.length > 1 ? this.prepare(text, declared) : perform(this.prepareAdHoc(text, all, 0)),
       ),
     );
   }
 
   /** Prepares one of the statements of a text, by means of its template if it can. See statement/shapes/shape.ts. */
-  prepareAdHoc(
+  *prepareAdHoc(
     source: string,
     all: readonly AdHocStatement[],
     index: number,
-  ): Awaitable<SessionStatement> {
+  ): Task<SessionStatement> {
     const given = all[index];
     const hasOwnTree = given?.template === undefined;
     const prepareAsWritten = (): Awaitable<SessionStatement> =>
@@ -327,27 +343,24 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
         this.prepareParsed(source, written[index], []),
       );
     // The statements of a script that was parsed as a whole can still share plans.
-    const finding = hasOwnTree && all.length > 1 ? this.engine.cache.withTemplate(given!) : given;
-    return andThen(finding, (parsed) => {
-      if (parsed?.template === undefined) return prepareAsWritten();
-      const { template } = parsed;
-      this.mustBeUsable(parsed);
-      return settle(
-        () =>
-          this.#withCatalog((transaction) => prepareShared(this, parsed, template, transaction)),
-        (prepared) =>
-          prepared === undefined
-            ? prepareAsWritten()
-            : { source, parsed, prepared, isSessionCommand: false, prepareAsWritten },
-        async (error) => {
-          if (!isThemisError(error)) throw error;
-          const asWritten = await prepareAsWritten();
-          if (/^(0A|42)/.test(sqlstateOf(error))) template.decline();
-          return asWritten;
-        },
-        undefined,
+    const parsed =
+      hasOwnTree && all.length > 1 ? yield* this.engine.cache.withTemplate(given!) : given;
+    const template = parsed?.template;
+    if (parsed === undefined || template === undefined) return yield* awaited(prepareAsWritten());
+    this.mustBeUsable(parsed);
+    let prepared: PreparedStatement | undefined;
+    try {
+      prepared = yield* awaited(
+        this.#withCatalog((transaction) => prepareShared(this, parsed, template, transaction)),
       );
-    });
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      const asWritten = yield* awaited(prepareAsWritten());
+      if (/^(0A|42)/.test(sqlstateOf(error))) template.decline();
+      return asWritten;
+    }
+    if (prepared === undefined) return yield* awaited(prepareAsWritten());
+    return { source, parsed, prepared, isSessionCommand: false, prepareAsWritten };
   }
 
   /** Prepares a statement with the catalog that it is going to see. At READ COMMITTED, that is this node's newest. */
@@ -356,40 +369,6 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   ): Awaitable<Result> {
     const isNewest = this.block.isReadCommitted && this.access.schemaTransaction === undefined;
     return isNewest ? prepare(undefined) : this.block.use(prepare);
-  }
-
-  async #runScript(text: string, all: readonly AdHocStatement[], sink: ResultSink): Promise<void> {
-    const slice = this.access.timeSlice();
-    for (const i of all.keys()) {
-      this.timeout.restart();
-      if (slice.isOver) await slice.next();
-      await this.#runParsed(text, all, i, sink);
-    }
-  }
-
-  #runParsed(
-    text: string,
-    all: readonly AdHocStatement[],
-    index: number,
-    sink: ResultSink,
-  ): Awaitable<void> {
-    return andThen(this.prepareAdHoc(text, all, index), (statement) => {
-      if (statement.prepared.parameterTypes.length > 0)
-        throw sqlError('42P02', 'there is no parameter $1');
-      return this.#runPortal(new Portal(statement, []), index >= all.length - 1, sink);
-    });
-  }
-
-  #runPortal(portal: Portal, isLast: boolean, sink: ResultSink): Awaitable<void> {
-    portal.mayChangeColumns = true;
-    const running = andFinally(
-      () => this.execute(portal, Infinity, isLast, sink),
-      () => portal.close(),
-    );
-    // A failure of the commit takes the place of the last result.
-    return andThen(running, (tag) =>
-      andThen(isLast ? this.finish() : undefined, () => sink.complete(tag!)),
-    );
   }
 
   /** The trees of a long text are charged until the present work ends. */
@@ -409,13 +388,14 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   /** Prepares a text of at most one statement. */
   prepare(text: string, declared: Declared): Awaitable<SessionStatement> {
-    return this.work(() =>
-      andThen(this.parse(text), (all) => {
-        if (all.length > 1)
-          throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
-        return this.prepareParsed(text, all[0], declared);
-      }),
-    );
+    return this.work(() => perform(this.#prepareOnly(text, declared)));
+  }
+
+  *#prepareOnly(text: string, declared: Declared): Task<SessionStatement> {
+    const [parsed, second] = yield* awaited(this.parse(text));
+    if (second !== undefined)
+      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
+    return yield* awaited(this.prepareParsed(text, parsed, declared));
   }
 
   prepareParsed(
@@ -476,58 +456,18 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
           : { arrivedMs, ...tryConsistencyLevel(level) };
   }
 
-  /**
-   * Runs a portal, or continues it.
-   *
-   * @param isLast Whether the batch is known to end with this statement.
-   * @returns The command tag, or undefined if the portal has more than `rowsMax` rows.
-   */
+  /** See `StatementRunner.run`. */
   execute(
     portal: Portal,
     rowsMax: number,
     isLast: boolean,
     sink: RowSink,
   ): Awaitable<string | undefined> {
-    this.mustBeUsable(portal.statement.parsed);
-    throwIfAborted(this.#caller.cancellation);
-    if (portal.hasStarted && portal.columns === undefined)
-      throw sqlError('55000', 'the portal has already been run');
     if (!this.activity.isBusy) this.activity.begin(portal.statement.source);
-    this.portals.running = portal;
-    this.runner.beginStatement(isLast);
-    const { recovery } = this.block;
-    const run =
-      recovery === undefined
-        ? this.#deliver
-        : (delivery: Delivery) => this.#caller.wait(recovery).then(() => this.#deliver(delivery));
-    return this.work(run, {
-      runner: this.runner,
-      portal,
-      rowsMax,
-      sink,
-      count: 0,
-      isDescribed: false,
-    });
+    return this.work(() => perform(this.runner.run(portal, rowsMax, isLast, sink)));
   }
 
-  readonly #deliver = (delivery: Delivery): Awaitable<string | undefined> =>
-    settle(deliver, this.#delivered, this.#notDelivered, delivery);
-
-  readonly #delivered = (_: void, { portal, count, rowsMax }: Delivery): string | undefined => {
-    this.#endStatement(portal);
-    if (count === rowsMax) return undefined;
-    return portal.commandTag.startsWith('SELECT') && portal.columns !== undefined
-      ? `SELECT ${count}`
-      : portal.commandTag;
-  };
-
-  readonly #notDelivered = (error: unknown, delivery: Delivery): never => {
-    this.#endStatement(delivery.portal);
-    throw deliveryError(error, delivery);
-  };
-
-  #endStatement({ statement }: Portal): void {
-    this.portals.running = undefined;
+  endStatement(statement: SessionStatement): void {
     const waitedMs = this.activity.takeLockWaitMs();
     if (waitedMs > 0)
       this.engine.host.onLockWait?.(this.access.namespace, statement.parsed?.text ?? '', waitedMs);
@@ -567,7 +507,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** Ends a batch without an error. Outside a transaction block, this commits. */
   finish(): Awaitable<void> {
     this.runner.endBatch();
-    return this.block.isExplicit ? undefined : this.work(this.commit);
+    return this.block.isExplicit ? undefined : this.work(() => this.commit());
   }
 
   /** Ends a batch after an error. */
@@ -578,23 +518,20 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     this.block.fail();
   }
 
-  readonly commit = (): Awaitable<void> =>
-    andThen(this.block.commit(this.#beforeCommit), this.#committed);
+  commit(): Awaitable<void> {
+    return perform(this.#commit());
+  }
 
-  readonly #committed = (): Awaitable<void> => {
+  *#commit(): Task<void> {
+    const checking = this.block.beginCommit();
+    if (checking instanceof Promise) yield checking;
+    if (this.runner.hasWritten)
+      for (const action of commitActions(this.catalog)) yield this.#runInternal(action);
+    yield* this.runner.holdCursors();
+    yield* this.block.finishCommit();
     this.#endTransaction(true);
-    return this.listener.awaitOwn();
-  };
-
-  readonly #beforeCommit = (): Awaitable<void> =>
-    andThen(this.runner.hasWritten ? this.#runCommitActions() : undefined, this.runner.holdCursors);
-
-  #runCommitActions(): Awaitable<void> {
-    const actions = commitActions(this.catalog);
-    return repeatWhile(
-      () => actions.length > 0,
-      () => this.#runInternal(actions.shift()!),
-    );
+    const notifying = this.listener.awaitOwn();
+    if (notifying instanceof Promise) yield notifying;
   }
 
   rollback(): void {
@@ -616,10 +553,11 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** Runs a statement without results as part of the running one. */
   async #runInternal(text: string): Promise<void> {
     const portal = new Portal(await this.prepare(text, []), []);
-    await andFinally(
-      () => this.runner.start(portal),
-      () => portal.close(),
-    );
+    try {
+      await this.runner.start(portal);
+    } finally {
+      portal.close();
+    }
   }
 
   async discardTemporary(): Promise<void> {

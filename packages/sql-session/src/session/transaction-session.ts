@@ -1,4 +1,4 @@
-import { hasCode, isThemisError, orElse, type Awaitable } from '@themisdb/base';
+import { hasCode, isThemisError, perform, type Awaitable } from '@themisdb/base';
 import {
   abortedTransaction,
   type Caller,
@@ -6,7 +6,7 @@ import {
   type TransactionSql,
 } from '@themisdb/database';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
-import { sqlError } from '@themisdb/sql';
+import { sqlError, sqlstateOf } from '@themisdb/sql';
 import type { Timestamp, Transaction } from '@themisdb/storage';
 import type { SqlEngine } from './engine.ts';
 import { boundaryOf, runScript, statementsOf } from './json-script.ts';
@@ -37,7 +37,10 @@ export class TransactionSession extends RequestSession implements TransactionSql
       true,
     );
     if (transaction.readOnly) parameters.set('transaction_read_only', 'on', true);
-    block.borrow(transaction, () => (this.#committed = this.#commit!()));
+    block.borrow(transaction, {
+      type: 'client',
+      commit: () => (this.#committed = this.#commit!()),
+    });
   }
 
   get caller(): Caller {
@@ -69,7 +72,7 @@ export class TransactionSession extends RequestSession implements TransactionSql
         return await runScript(this, all, request);
       } catch (error) {
         session.fail();
-        return this.#rethrow(asLostIfTransient(error));
+        throw this.#reported(asLostIfTransient(error));
       }
     });
   }
@@ -84,10 +87,15 @@ export class TransactionSession extends RequestSession implements TransactionSql
     return await this.serve(caller, undefined, async () => {
       block.admitStatement(false);
       session.arrive(false);
-      await runner.materialize(({ usesTransaction }) => usesTransaction);
+      await perform(runner.materializeCursors());
       const transaction = block.transaction!;
       const { writes } = transaction;
-      const result = await orElse(() => block.run(work), this.#rethrow);
+      let result: Result;
+      try {
+        result = await block.run(work);
+      } catch (error) {
+        throw this.#reported(error);
+      }
       if (transaction.writes === writes || parameters.get('transaction_read_only') !== 'on')
         return result;
       session.fail();
@@ -99,15 +107,25 @@ export class TransactionSession extends RequestSession implements TransactionSql
     this.#mustBeOpen();
     if (this.session.block.state === 'failed') throw abortedTransaction();
     this.#commit = commit;
-    await this.serve(caller, undefined, this.session.commit);
+    await this.serve(caller, undefined, () => this.session.commit());
     return await this.#committed!;
   }
 
-  readonly #rethrow = (error: unknown): never => {
-    if (hasCode(error, 'WRITE_CONFLICT') && this.session.block.transaction?.state !== 'open')
-      this.#conflict = error;
-    throw error;
-  };
+  /** Returns the error to report. A deadlock ends the transaction like any conflict, so that its caller runs it again. */
+  #reported(thrown: unknown): unknown {
+    const { transaction } = this.session.block;
+    let error = thrown;
+    if (isThemisError(thrown) && sqlstateOf(thrown) === '40P01') {
+      transaction?.rollback();
+      const { message, details } = thrown;
+      error = themisError('WRITE_CONFLICT', {
+        message: `${message}; run the transaction again`,
+        details,
+      });
+    }
+    if (hasCode(error, 'WRITE_CONFLICT') && transaction?.state !== 'open') this.#conflict = error;
+    return error;
+  }
 
   #mustBeOpen(): void {
     const { block, engine } = this.session;

@@ -3,10 +3,10 @@ import {
   appended,
   Cancellation,
   noItems,
-  repeatWhile,
   throwIfAborted,
   type Awaitable,
   type Lease,
+  type Task,
   type Value,
 } from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
@@ -92,6 +92,17 @@ export class Portal {
     return this.#isFinal;
   }
 
+  /** The rows that have been computed, and not yet returned. */
+  get bufferedRows(): readonly SqlRow[] {
+    return this.#batches.flat().slice(this.#offset);
+  }
+
+  /** Called when the statement has committed, before its rows are returned. `finalize` corrects their revisions. */
+  markCommitted(finalize: (rows: readonly SqlRow[]) => readonly SqlRow[]): void {
+    this.#isFinal = true;
+    if (this.#batches.length > 0) this.#batches = this.#batches.map(finalize);
+  }
+
   preventShipping(): void {
     this.beforeFirstRead = undefined;
   }
@@ -148,9 +159,12 @@ export class Portal {
   }
 
   /** Computes all remaining rows, so that they no longer depend on the transaction. */
-  materialize(lease: () => Lease): Awaitable<void> {
+  *materialize(lease: () => Lease): Task<void> {
     this.#lease = lease;
-    return repeatWhile<Portal>(isLive, fill, this);
+    while (this.isLive) {
+      const filling = this.fill();
+      if (filling instanceof Promise) yield filling;
+    }
   }
 
   discardRows(): void {
@@ -165,6 +179,3 @@ export class Portal {
     this.#memory?.close();
   }
 }
-
-const isLive = (portal: Portal): boolean => portal.isLive;
-const fill = (portal: Portal): Awaitable<void> => portal.fill();

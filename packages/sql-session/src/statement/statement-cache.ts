@@ -1,5 +1,14 @@
 import { LRUCache } from 'lru-cache';
-import { andThen, isThemisError, orElse, thresholds, type Awaitable } from '@themisdb/base';
+import {
+  awaited,
+  perform,
+  type Task,
+  andThen,
+  isThemisError,
+  orElse,
+  thresholds,
+  type Awaitable,
+} from '@themisdb/base';
 import type { BoundStatement } from '@themisdb/planner';
 import type { ParsedStatement, SqlParser } from '@themisdb/sql';
 import {
@@ -107,39 +116,31 @@ export class StatementCache {
       return this.parse(text);
     const parts = /;\s*\S/.test(text) ? splitScript(text) : undefined;
     if (parts !== undefined && parts.length > 1) return this.#parseScript(text, parts);
-    return andThen(this.withTemplate({ text, offset: 0 }), (shared) =>
-      shared === undefined ? this.parse(text) : [shared],
-    );
+    return perform(this.#parseOne(text));
+  }
+
+  *#parseOne(text: string): Task<readonly AdHocStatement[]> {
+    const shared = yield* this.withTemplate({ text, offset: 0 });
+    return shared === undefined ? yield* awaited(this.parse(text)) : [shared];
   }
 
   /** Returns undefined if a statement has no template, or is not valid. */
-  withTemplate(
+  *withTemplate(
     { text, offset }: Omit<ParsedStatement, 'tree'>,
     isInScript = false,
-  ): Awaitable<AdHocStatement | undefined> {
-    const parseTemplate = (template: Template | undefined): Awaitable<AdHocStatement | undefined> =>
-      template &&
-      orElse<AdHocStatement | undefined>(
-        () =>
-          andThen(this.parse(template.text), (all) => ({
-            tree: all[0]!.tree,
-            text: template.original,
-            offset,
-            template,
-          })),
-        (error) => {
-          template.decline();
-          throw error;
-        },
+  ): Task<AdHocStatement | undefined> {
+    let template: Template | undefined;
+    try {
+      template = yield* awaited(
+        this.shapes.templateOf(text, (source) => this.parse(source), isInScript),
       );
-    return orElse(
-      () =>
-        andThen(
-          this.shapes.templateOf(text, (source) => this.parse(source), isInScript),
-          parseTemplate,
-        ),
-      ignoreInvalid,
-    );
+      if (template === undefined) return undefined;
+      const all = yield* awaited(this.parse(template.text));
+      return { tree: all[0]!.tree, text: template.original, offset, template };
+    } catch (error) {
+      template?.decline();
+      return ignoreInvalid(error);
+    }
   }
 
   /** Parses the whole script unless each part has a tree of its own. A syntax error is therefore reported before any part runs. */
@@ -150,7 +151,7 @@ export class StatementCache {
     const statements: AdHocStatement[] = [];
     for (const part of parts) {
       const parsed = part.isQuery
-        ? await this.withTemplate(part, true)
+        ? await perform(this.withTemplate(part, true))
         : (await orElse(() => this.parse(part.text), ignoreInvalid))?.[0];
       if (parsed === undefined) return await this.parse(text);
       statements.push({ ...parsed, offset: part.offset });

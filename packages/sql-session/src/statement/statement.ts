@@ -20,7 +20,7 @@ import {
   type CodeVariables,
   type ResultColumn,
 } from '@themisdb/planner';
-import { type QueryRequest, type QueryRun, readerKey } from '@themisdb/query';
+import { type QueryRequest, type QueryRun, type QueryWrite, readerKey } from '@themisdb/query';
 import {
   enumOf,
   types,
@@ -77,8 +77,10 @@ export interface StatementScope extends SqlScope, HeapConsumer {
 }
 
 export interface ExecuteOptions {
-  /** Without one, the statement runs in autocommit mode, and is retried after a conflict. */
+  /** Without one, the statement must not write, and reads a snapshot of its own. */
   readonly transaction: Transaction | undefined;
+  /** See `QueryRequest.write`. */
+  readonly write?: QueryWrite | undefined;
   readonly signal: Abortable;
   /** Whether DO or CALL may end the transaction. */
   readonly mayCommit?: boolean;
@@ -120,8 +122,8 @@ export interface PreparedStatement {
   /** For CALL: the position of the argument that belongs to each result column. */
   readonly outputArguments?: readonly number[];
   readonly procedure?: BoundStatement['procedure'];
-  /** Whether the statement takes locks that its commit must still hold. */
-  readonly needsTransaction?: boolean;
+  /** Whether the statement takes locks, or runs statements of stored code, so that it cannot be optimistic. */
+  readonly needsLocks?: boolean;
   /** Set if the statement can be shipped. The other node must find the same types of parameters and columns. */
   readonly portableSignature?: string | undefined;
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult>;
@@ -184,11 +186,11 @@ export function prepareShared(
   return andThen(preparing, (query) => {
     const values = template.values(query.parameterTypes, query.unlikeLiterals, scope.context);
     if (values === undefined) return undefined;
-    const { kind, columns, needsTransaction, portableSignature } = query;
+    const { kind, columns, needsLocks, portableSignature } = query;
     return {
       kind,
       columns,
-      needsTransaction,
+      needsLocks,
       portableSignature,
       parameterTypes: [],
       execute: (_, options) => query.execute(values, options),
@@ -406,7 +408,7 @@ async function syncCatalog({ scope, transaction }: RunningStatement): Promise<vo
 /** A prepared SELECT, INSERT, UPDATE or DELETE. */
 class PreparedQuery implements PreparedStatement {
   readonly kind: 'read' | 'lock' | 'write' | 'call';
-  readonly needsTransaction: boolean;
+  readonly needsLocks: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
   readonly #scope: StatementScope;
   readonly #statement: QueryStatement;
@@ -428,7 +430,7 @@ class PreparedQuery implements PreparedStatement {
         : description.nestsStatements
           ? 'call'
           : 'read';
-    this.needsTransaction =
+    this.needsLocks =
       description.nestsStatements ||
       description.locksRows ||
       (description.modifies && description.takesAdvisoryLocks);
@@ -441,7 +443,7 @@ class PreparedQuery implements PreparedStatement {
   }
 
   get portableSignature(): string | undefined {
-    return this.needsTransaction ? undefined : this.#description.portableSignature;
+    return this.needsLocks ? undefined : this.#description.portableSignature;
   }
 
   get unlikeLiterals(): ReadonlySet<number> {
@@ -461,7 +463,7 @@ class PreparedQuery implements PreparedStatement {
 
   request(
     params: readonly Value[],
-    { transaction, signal, beforeFirstRead, isLazy }: ExecuteOptions,
+    { transaction, write, signal, beforeFirstRead, isLazy }: ExecuteOptions,
     statistics?: ClusterStatistics,
   ): QueryRequest {
     const scope = this.#scope;
@@ -498,13 +500,13 @@ class PreparedQuery implements PreparedStatement {
       user: 'name' in principal ? principal.name : null,
       holder: holderOf(principal),
       transaction,
+      write,
       consistency: beforeFirstRead ? { ...consistency, beforeFirstRead } : consistency,
       signal,
       authorize,
       onKill: scope.cancel,
       heapConsumer: scope,
       isLazy,
-      onLockWait: scope.activity.setBlockers,
       visibleCatalog,
     };
   }
@@ -557,7 +559,7 @@ class PreparedQuery implements PreparedStatement {
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult> {
     if (!this.#needsNewestCatalog && !this.#description.pinsSnapshot)
       return this.#run(params, options);
-    return this.gather(options).then(this.#run.bind(this, params, options));
+    return this.gather(options).then((statistics) => this.#run(params, options, statistics));
   }
 
   /** Shards check the definitions that a statement uses, but cannot tell that a new object has taken over a name. */
@@ -608,14 +610,10 @@ class PreparedQuery implements PreparedStatement {
     options: ExecuteOptions,
     statistics?: ClusterStatistics,
   ): Awaitable<StatementResult> {
-    return andThen(
-      this.#scope.access.database.queries.start(this.request(params, options, statistics)),
-      this.#resultOf,
-    );
+    const { access, counters } = this.#scope;
+    const starting = access.database.queries.start(this.request(params, options, statistics));
+    return andThen(starting, (run) => new QueryResult(run, this.#verb, counters));
   }
-
-  readonly #resultOf = (run: QueryRun): StatementResult =>
-    new QueryResult(run, this.#verb, this.#scope.counters);
 }
 
 class QueryResult implements StatementResult {
@@ -646,10 +644,6 @@ class QueryResult implements StatementResult {
   get commandTag(): string {
     const { stats } = this.#run;
     return `${this.#verb} ${this.#verb === 'SELECT' ? stats.rowsReturned : stats.writesExecuted}`;
-  }
-
-  get isFinal(): boolean {
-    return this.#run.commitTimestamp !== undefined;
   }
 }
 
@@ -682,7 +676,7 @@ async function prepareExplain(
   };
   return {
     kind: isRun ? query.kind : 'read',
-    needsTransaction: isRun && query.needsTransaction,
+    needsLocks: isRun && query.needsLocks,
     parameterTypes: query.parameterTypes,
     columns: [
       {
@@ -710,7 +704,7 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
     const send = withoutRows('write', ({ transaction }) =>
       scope.listener.send(scope, transaction, { channel, payload }).then(() => 'NOTIFY'),
     );
-    return { ...send, needsTransaction: true };
+    return { ...send, needsLocks: true };
   }
   if ('VacuumStmt' in tree)
     return withoutRows('utility', () => {

@@ -1,15 +1,16 @@
 import {
-  andThen,
   assert,
+  awaited,
   hasCode,
   isThemisError,
-  thenReturn,
+  perform,
   toHex,
   type Awaitable,
   type Lease,
+  type Task,
   type BugBoundary,
 } from '@themisdb/base';
-import { mustBeAllowed, mustNotBeAheadOfLog } from '@themisdb/database';
+import { mustBeAllowed, mustNotBeAheadOfLog, type IdempotentResponse } from '@themisdb/database';
 import { isTemporary } from '@themisdb/catalog';
 import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
 import { sqlError, type pg, unsupported, sqlstateOf } from '@themisdb/sql';
@@ -18,6 +19,7 @@ import {
   formatTimestamp,
   type Savepoint,
   type TableConstraint,
+  type Timestamp,
   type Transaction,
   type TransactionOptions,
   validatedError,
@@ -28,6 +30,7 @@ import { lockBytes } from '../system-catalog/functions/advisory-locks.ts';
 import { RowIds } from '../system-catalog/row-ids.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
+import type { Portal } from './portal.ts';
 import type { PortalRegistry } from './portal-registry.ts';
 import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
 import type { PreparedStatement } from './statement.ts';
@@ -64,10 +67,29 @@ interface Exported {
   readonly deadlineMs: number;
 }
 
-type Work<Result, Input, Outside = never> = (
-  transaction: Transaction | Outside,
-  input: Input,
-) => Awaitable<Result>;
+/** Who has lent the session its transaction. See `borrow`. */
+type Lender =
+  /** A client of the API, which commits through the session. `commit` is the last step of that. */
+  | { readonly type: 'client'; commit(): Promise<unknown> }
+  /** An operation outside SQL that calls stored code or a policy, or a live query. It validates and ends the transaction. */
+  | { readonly type: 'operation' };
+
+/** How the effects of a statement become permanent: by its own commit, by that of the transaction block, or without one. */
+export type EffectKind = 'optimistic' | 'locking' | 'immediate';
+
+/** Lets the request behind a session take part in its commits, for example to store its response with them. */
+export interface CommitObserver {
+  /** Called before each statement that can have effects. */
+  beforeEffects(kind: EffectKind): Promise<void> | undefined;
+  /** The idempotency key that an optimistic statement must look up beside its work. */
+  readonly uncheckedKey: IdempotentResponse['key'] | undefined;
+  /**
+   * Called before each commit that has effects. It returns what the commit stores, and prevents the commit if it throws.
+   * @param portal Set for an optimistic statement, which has all its rows but has not sent them.
+   */
+  beforeCommit(portal: Portal | undefined): IdempotentResponse | undefined;
+  committed(timestamp: Timestamp, hasEffects: boolean): void;
+}
 
 const savepointsMax = 10_000;
 
@@ -78,15 +100,15 @@ export interface BlockOwner extends SqlScope {
   readonly memory: SessionMemory;
   readonly portals: PortalRegistry;
   readonly boundary: BugBoundary;
+  readonly commits: CommitObserver | undefined;
 }
 
 /**
  * The transaction of an SQL session. Only this class changes its state, by the table in `transaction-state.ts`.
- * The database's transaction begins when a statement needs it, and has the same limits as one opened over HTTP.
+ * The session either owns the database's transaction or borrows it. Its own begins when a statement needs it, and has
+ * the same limits as one opened over HTTP.
  */
 export class TransactionBlock implements ConstraintModes {
-  /** The transaction of a single request, in which statements run instead. Its owner validates and ends it. */
-  joined: Transaction | undefined;
   /** The next statement waits for this, because a write to a table that is still locked would have to run again. */
   recovery: Promise<void> | undefined;
   readonly #owner: BlockOwner;
@@ -100,8 +122,7 @@ export class TransactionBlock implements ConstraintModes {
   #rowIds: RowIds | undefined;
   /** By the identifiers of the snapshots. */
   #exported: Map<string, Exported> | undefined;
-  /** See `borrow`. */
-  #commitBorrowed: (() => Promise<unknown>) | undefined;
+  #lender: Lender | undefined;
 
   constructor(owner: BlockOwner) {
     this.#owner = owner;
@@ -144,7 +165,6 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Whether each statement gets a new snapshot. */
   get isReadCommitted(): boolean {
-    if (this.joined !== undefined) return false;
     return (
       this.#begun?.isReadCommitted ??
       this.#owner.parameters.get('transaction_isolation')!.startsWith('read')
@@ -197,13 +217,15 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   /**
-   * Continues a transaction that a client has begun outside SQL, as the only block of the session. The lender applies
-   * the limits while it holds no locks, and supplies the last step of the commit.
+   * Continues a transaction that was begun outside SQL, as the only block of the session. The lender applies the limits
+   * while the transaction holds no locks.
+   *
+   * @param transaction Without the checks of permissions.
    */
-  borrow(transaction: Transaction, commit: () => Promise<unknown>): void {
+  borrow(transaction: Transaction, lender: Lender): void {
     this.makeExplicit();
-    this.#commitBorrowed = commit;
-    transaction.constraints.modes = this;
+    this.#lender = lender;
+    if (lender.type === 'client') transaction.constraints.modes = this;
     this.#begun = {
       transaction,
       isReadCommitted: false,
@@ -215,12 +237,17 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   get isBorrowed(): boolean {
-    return this.#commitBorrowed !== undefined;
+    return this.#lender !== undefined;
   }
 
-  /** A borrowed transaction stays optimistic until a statement needs locks. */
+  /** Whether the session runs in the middle of its lender's operation, and must leave the transaction to it. */
+  get isNested(): boolean {
+    return this.#lender?.type === 'operation';
+  }
+
+  /** A client's transaction stays optimistic until a statement needs locks. */
   escalate(): void {
-    this.transaction?.escalate?.(this.#owner.lockSession);
+    if (this.#lender?.type === 'client') this.transaction?.escalate?.(this.#owner.lockSession);
   }
 
   /** Carries out BEGIN. */
@@ -236,7 +263,7 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Called when the server begins to wait for the client. Its own limit applies only once the database's transaction has begun. */
   startIdling(): void {
-    if (this.#state === 'idle' || this.#state === 'closed') return;
+    if (this.#state === 'idle' || this.#state === 'closed' || this.isNested) return;
     const { env, limits } = this.#owner.access.database;
     const idleMs = Math.min(
       this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
@@ -259,6 +286,10 @@ export class TransactionBlock implements ConstraintModes {
 
   /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
   begin(isForOneStatement: boolean): Awaitable<void> {
+    return perform(this.#begin(isForOneStatement));
+  }
+
+  *#begin(isForOneStatement: boolean): Task<void> {
     assert(!this.hasBegun, 'a session has one transaction');
     const { access, parameters, lockSession, advisoryLocks } = this.#owner;
     const { caller, database, namespace } = access;
@@ -266,7 +297,7 @@ export class TransactionBlock implements ConstraintModes {
     if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
     const isSerializable = parameters.get('transaction_isolation') === 'serializable';
     const readOnly = parameters.get('transaction_read_only') === 'on';
-    const isReadCommitted = this.isReadCommitted && !readOnly;
+    const { isReadCommitted } = this;
     const prefix = prefixOfValue(parameters.get('themis.shard_key'));
     const options: TransactionOptions = {
       isolation: isSerializable ? 'serializable' : isReadCommitted ? 'read committed' : 'snapshot',
@@ -275,31 +306,25 @@ export class TransactionBlock implements ConstraintModes {
       ringRange: prefix === undefined ? undefined : ringRangeOfPrefix(prefix),
       arrivedMs: caller.consistency?.arrivedMs,
       after: caller.consistency?.after,
-      lockSession: readOnly ? undefined : lockSession,
+      // The transaction that takes locks is also the one that gives each statement a new snapshot.
+      lockSession: readOnly && !isReadCommitted ? undefined : lockSession,
       advisoryLocks,
       signal: () => caller.signal,
-      keepsPrivileges: this.#keepsPrivileges,
+      keepsPrivileges: (before, after) =>
+        access.privileges.keepsAll(caller.principal, before, after),
     };
     const { store } = database;
     // A co-located namespace must not depend on the catalog shard. Its own shard checks the definitions.
     const needsCatalog = isSerializable && !store.catalog().isColocated(namespace);
     // The reads of these transactions must never conflict, so they pin their snapshot at once.
-    const beginning =
-      readOnly || options.isolation === 'snapshot'
-        ? store.beginSnapshot(options)
-        : andThen(needsCatalog ? syncDefinitions(this.#owner.catalog) : undefined, () =>
-            store.begin(options),
-          );
-    return andThen(beginning, (transaction) => {
-      this.#adopt(transaction, isReadCommitted);
-      return isSerializable && !needsCatalog ? transaction.pin() : undefined;
-    });
+    const needsSnapshot = !isReadCommitted && (readOnly || !isSerializable);
+    if (needsCatalog && !needsSnapshot) yield* awaited(syncDefinitions(this.#owner.catalog));
+    const transaction = needsSnapshot
+      ? yield* awaited(store.beginSnapshot(options))
+      : store.begin(options);
+    this.#adopt(transaction, isReadCommitted);
+    if (isSerializable && !needsCatalog) yield* awaited(transaction.pin());
   }
-
-  readonly #keepsPrivileges: TransactionOptions['keepsPrivileges'] = (before, after) => {
-    const { privileges, caller } = this.#owner.access;
-    return privileges.keepsAll(caller.principal, before, after);
-  };
 
   /** Carries out `pg_export_snapshot()`. */
   async exportSnapshot(): Promise<string> {
@@ -375,44 +400,36 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   /** Runs `work`, which only reads, in the transaction if there is one. */
-  use<Result, Input = undefined>(
-    work: Work<Result, Input, undefined>,
-    input?: Input,
+  use<Result>(
+    work: (transaction: Transaction | undefined) => Awaitable<Result>,
   ): Awaitable<Result> {
-    if (this.#begun === undefined) return work(this.joined, input!);
-    return this.#validated(this.#authorized(work, input!));
+    return this.#begun === undefined ? work(undefined) : perform(this.#validated(work, undefined));
   }
 
   /** Runs a statement in the transaction, which must have begun. It may be repeated; see `runStatement`. */
-  run<Result, Input = undefined>(
-    work: Work<Result, Input>,
-    input?: Input,
+  run<Result>(
+    work: (transaction: Transaction) => Awaitable<Result>,
     kind?: PreparedStatement['kind'],
   ): Awaitable<Result> {
-    if (kind === 'ddl' && this.locks !== undefined)
+    const { locks } = this;
+    if (kind === 'ddl' && locks !== undefined)
       this.#owner.access.schemaTransaction = this.#begun!.transaction;
-    return this.#validated(
-      this.#authorized(work, input!),
-      this.locks,
-      kind === 'read' || kind === 'lock',
-    );
-  }
-
-  #authorized<Result, Input>(work: Work<Result, Input>, input: Input): () => Awaitable<Result> {
-    this.mustNotBeAborted();
-    const { transaction } = this.#begun!;
-    return () => work(this.#owner.access.authorize(transaction), input);
+    return perform(this.#validated(work, locks, kind === 'read' || kind === 'lock'));
   }
 
   /** The reads of `work` are validated before its result or its error is returned. With `locks`, it is a statement. */
-  #validated<Result>(
-    work: () => Awaitable<Result>,
-    locks?: Transaction['locks'],
+  *#validated<Result>(
+    work: (transaction: Transaction) => Awaitable<Result>,
+    locks: Transaction['locks'],
     isRevealing?: boolean,
-  ): Awaitable<Result> {
+  ): Task<Result> {
     this.mustNotBeAborted();
+    const owner = this.#owner;
     const begun = this.#begun!;
     const { transaction } = begun;
+    const attempt = (): Awaitable<Result> => work(owner.access.authorize(transaction));
+    if (this.isNested) return yield* awaited(attempt());
+
     const all = this.#savepoints;
     for (let i = all.length - 1; i >= 0 && all[i]!.writes === undefined; i--)
       all[i]!.writes = transaction.savepoint();
@@ -420,66 +437,58 @@ export class TransactionBlock implements ConstraintModes {
     try {
       const working =
         locks === undefined
-          ? work()
-          : locks.runStatement(work, this.#owner.lockWait(), isRevealing);
-      const result = andThen(working, this.#finishUse<Result>, begun);
-      return result instanceof Promise
-        ? result.catch(this.#failUse.bind(this, transaction))
-        : result;
-    } catch (error) {
-      return this.#failUse(transaction, error);
+          ? attempt()
+          : locks.runStatement(attempt, owner.lockWait(), isRevealing);
+      const result = working instanceof Promise ? yield* awaited(working) : working;
+      this.mustNotBeAborted();
+      const bytes = lockBytes * (transaction.locks?.lockCount ?? 0);
+      owner.memory.charge(bytes - begun.lockBytes, 'row locks');
+      begun.lockBytes = bytes;
+      const validating = transaction.validate();
+      if (validating !== undefined) yield validating;
+      return result;
+    } catch (thrown) {
+      this.mustNotBeAborted();
+      const error = yield* awaited(validatedError(transaction, thrown));
+      if (isThemisError(error) && sqlstateOf(error) === '40P01') owner.counters.deadlocks++;
+      if (hasCode(error, 'WRITE_CONFLICT')) transaction.rollback();
+      throw error;
     }
   }
 
-  readonly #finishUse = <Result>(result: Result, begun: Begun): Awaitable<Result> => {
-    this.mustNotBeAborted();
-    const bytes = lockBytes * (begun.transaction.locks?.lockCount ?? 0);
-    this.#owner.memory.charge(bytes - begun.lockBytes, 'row locks');
-    begun.lockBytes = bytes;
-    return thenReturn(begun.transaction.validate(), result);
-  };
-
-  async #failUse(transaction: Transaction, thrown: unknown): Promise<never> {
-    this.mustNotBeAborted();
-    const error = await validatedError(transaction, thrown);
-    if (isThemisError(error) && sqlstateOf(error) === '40P01') this.#owner.counters.deadlocks++;
-    if (hasCode(error, 'WRITE_CONFLICT')) transaction.rollback();
-    throw error;
-  }
-
   /**
-   * Commits. After an error, the caller must call `fail`.
-   * @param prepare The last work of the transaction, which may run statements.
+   * Begins the commit, and checks the deferred constraints. The session may then run its last statements, and must call
+   * `finishCommit`. After an error of either, it must call `fail`.
    */
-  commit(prepare: () => Awaitable<void>): Awaitable<void> {
+  beginCommit(): Awaitable<void> {
     if (this.isAborted) {
       this.rollback();
       throw this.#abortReason!;
     }
     this.mustNotBeAborted();
     this.#on('commit');
-    return andThen(
-      andThen(andThen(this.#checkDeferred('all'), prepare), this.#commitBegun),
-      this.#committed,
-    );
+    return this.#checkDeferred('all');
   }
 
-  readonly #commitBegun = (): Promise<unknown> | undefined => {
+  *finishCommit(): Task<void> {
     this.mustNotBeAborted();
     const { schemaTransaction } = this.#owner.access;
-    return schemaTransaction === undefined
-      ? this.#begun && this.#send(this.#begun.transaction)
-      : this.#commitSchema(schemaTransaction);
-  };
-
-  #send(transaction: Transaction): Promise<unknown> {
-    return this.#commitBorrowed?.() ?? transaction.commit().catch(asLostIfDeposed);
-  }
-
-  readonly #committed = (): void => {
+    if (schemaTransaction !== undefined) yield this.#commitSchema(schemaTransaction);
+    else if (this.#begun !== undefined) yield this.#send(this.#begun.transaction);
     this.#on('committed');
     this.#end();
-  };
+  }
+
+  #send(transaction: Transaction): Promise<unknown> {
+    if (this.#lender?.type === 'client') return this.#lender.commit();
+    const { access, commits, roles } = this.#owner;
+    const hasEffects =
+      transaction.writes > 0 || transaction.schema?.hasChanges === true || roles.hasEdits;
+    const response = hasEffects ? commits?.beforeCommit(undefined) : undefined;
+    return access
+      .commit(transaction, response)
+      .then(commits && ((timestamp) => commits.committed(timestamp, hasEffects)), asLostIfDeposed);
+  }
 
   async #commitSchema(transaction: Transaction): Promise<void> {
     const owner = this.#owner;
@@ -552,7 +561,7 @@ export class TransactionBlock implements ConstraintModes {
     while (this.#savepoints.length > 0) memory.release(this.#savepoints.pop()!.bytes);
     if (begun !== undefined) {
       this.#begun = access.schemaTransaction = undefined;
-      begun.transaction.rollback();
+      if (!this.isNested) begun.transaction.rollback();
       if (begun.transaction.schema?.hasStaged === true) this.#recoverSchema();
       begun.slot?.close();
       memory.release(begun.lockBytes);

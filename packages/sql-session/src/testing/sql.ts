@@ -1,7 +1,6 @@
 import { isThemisError, type Value } from '@themisdb/base';
 import { unrestricted, type OpenDatabase, type Principal } from '@themisdb/database';
 import { toSqlError } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
 import type { SqlSession } from '../session/session.ts';
 import { TestConnection } from './sql-connection.ts';
 
@@ -28,14 +27,9 @@ export class TestSql {
   }
 
   /** @param params In text form. */
-  async outcome(
-    text: string,
-    params: readonly (string | null)[] = [],
-    transaction?: Transaction,
-  ): Promise<SqlOutcome> {
+  async outcome(text: string, params: readonly (string | null)[] = []): Promise<SqlOutcome> {
     const { session } = this;
     const { context } = session;
-    session.block.joined = transaction;
     try {
       const statement = await session.prepareOnce(text, []);
       const { prepared } = statement;

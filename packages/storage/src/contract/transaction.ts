@@ -50,10 +50,11 @@ export interface TransactionOptions {
    */
   readonly assumesUnique?: boolean | undefined;
   /**
-   * Lets the first attempt of a write by key read a follower on this node, because the commit validates that read.
+   * Asked at the first read. If it returns true, the first attempt of a write by key may read a follower on this node,
+   * because the commit validates that read.
    * If the attempt ends without a commit, it fails with WRITE_CONFLICT.
    */
-  readonly isSpeculative?: boolean | undefined;
+  readonly isSpeculative?: (() => boolean) | undefined;
   /** Whether a read-only transaction records its reads for `Store.watches`. Its queries must be deterministic. */
   readonly isWatched?: boolean | undefined;
   /** Default `serializable`. */

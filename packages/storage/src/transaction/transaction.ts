@@ -1,5 +1,6 @@
 import { packRuns } from '@themisdb/kv';
 import {
+  allOrFirstError,
   rejecting,
   type Awaitable,
   type Lease,
@@ -484,10 +485,8 @@ export class StoreTransaction implements Transaction {
     state.status = 'committing';
     try {
       if (state.points !== undefined) await state.points.encode(state.context.env);
-      for (const [key, record] of state.idempotencyRecords) {
-        const checking = state.unusedKeys.has(key) ? undefined : mustBeUnused(state, key, record);
-        if (checking instanceof Promise) await checking;
-      }
+      const checking = this.mustHaveUnusedKeys({ isViewNew: false });
+      if (checking instanceof Promise) await checking;
       const { retryPriority, keys } = state.context;
       // A transaction with priority may be waiting for the row locks of this one.
       if (retryPriority.isTaken && (state.priorityLock ?? this.locks) === undefined) {
@@ -504,6 +503,20 @@ export class StoreTransaction implements Transaction {
       state.end('rolled-back');
       throw error;
     }
+  }
+
+  /**
+   * Checks that the present view has no record under an idempotency key of this transaction. The commit validates that.
+   * @param isViewNew Whether the keys that were found unused before must be looked up again.
+   */
+  protected mustHaveUnusedKeys({ isViewNew }: { readonly isViewNew: boolean }): Awaitable<void> {
+    const state = this.#state;
+    if (state.idempotencyRecords.size === 0) return undefined;
+    return allOrFirstError(
+      [...state.idempotencyRecords].map(([key, record]) =>
+        !isViewNew && state.unusedKeys.has(key) ? undefined : mustBeUnused(state, key, record),
+      ),
+    );
   }
 
   /** The keys for which a retry needs priority. */

@@ -24,6 +24,7 @@ import {
   type Principal,
 } from '@themisdb/database';
 import {
+  staysUnknown,
   defaultNamespace,
   longJsonText,
   mustName,
@@ -361,7 +362,7 @@ export class RequestContext implements Caller, ClientRequest {
    * idempotency key.
    */
   #isRepeatable({ error }: Problem): boolean {
-    return error.code === 'UNKNOWN_OUTCOME' && this.isKeyed;
+    return error.code === 'UNKNOWN_OUTCOME' && this.isKeyed && !staysUnknown(error.details ?? {});
   }
 
   /** The invariant violation that this request hit, if any. The process must exit after one. */

@@ -111,7 +111,9 @@ test('a write on one node invalidates a cached result on another', async () => {
       expect(await run.all()).toEqual([count]);
       isHit = run.stats.resultCache === 'hit';
     }
-    await (await writer.data.queries.execute({ ...request, text: 'INSERT {} INTO votes' })).all();
+    await runTransaction(writer.data.store, {}, (transaction) =>
+      transaction.insert(transaction.catalog.find('default', 'votes')!, objectFrom({})),
+    );
   }
   await atLeader(nodes, 1, async ({ data: { store } }) => {
     await store.dropCollection(store.catalog().find('default', 'votes')!);

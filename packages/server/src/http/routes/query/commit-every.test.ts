@@ -21,7 +21,10 @@ test('a retry with the same idempotency key does not repeat the batches of commi
   const failed = await send('incomplete', 25);
   expect([failed.status, failed.code]).toEqual([409, 'QUERY_INCOMPLETE']);
   expect(failed.text).toContain('committed 20 writes');
-  expect((await send('incomplete', 25)).code).toBe('QUERY_INCOMPLETE');
+  expect((await send('incomplete', 25)).json.error).toMatchObject({
+    code: 'UNKNOWN_OUTCOME',
+    details: { begun: true },
+  });
 
   const sum = await server.aql('FOR d IN docs COLLECT AGGREGATE s = SUM(d.n) RETURN s');
   expect(sum.json.results).toEqual([70]);

@@ -1,14 +1,11 @@
 import { indexOfText, isObject, makeObject, replaceText, type Value } from '@themisdb/base';
-import { formatTimestamp, type Timestamp } from '@themisdb/storage';
 
-/** Replaces the provisional revisions in the results of a modifying query with the committed ones. */
-export function finalRevisions(
-  values: readonly Value[],
-  provisional: Timestamp,
-  committed: Timestamp,
-): readonly Value[] {
-  const from = formatTimestamp(provisional);
-  const to = formatTimestamp(committed);
+/** Replaces one revision by another wherever it occurs in the rows of a query, which can have computed with `_rev`. */
+export function withRevision<Row extends Value>(
+  rows: readonly Row[],
+  from: string,
+  to: string,
+): readonly Row[] {
   const corrected = (value: Value): Value => {
     if (typeof value === 'string')
       return indexOfText(value, from) < 0 ? value : replaceText(value, from, to);
@@ -27,7 +24,7 @@ export function finalRevisions(
     }
     return out ?? value;
   };
-  return mapChanged(values, corrected);
+  return mapChanged(rows, corrected) as readonly Row[];
 }
 
 function mapChanged(values: readonly Value[], change: (value: Value) => Value): readonly Value[] {

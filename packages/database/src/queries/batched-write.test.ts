@@ -1,21 +1,19 @@
 import type { Transaction } from '@themisdb/storage';
 import { describe, expect, test } from 'vitest';
-import { TestDatabase } from './testing/test-database.ts';
+import { withQueries, type TestQueries } from '../testing/test-queries.ts';
 
 const documents = Array.from({ length: 100 }, (_, n) => ({ _key: `k${n}`, n, state: 'old' }));
 
 describe.each([1, 3])('commitEvery on %i shards', (shards) => {
-  const withDocuments = (body: (database: TestDatabase) => Promise<void>): Promise<void> =>
-    TestDatabase.with(
-      async (database) => {
-        await database.load('docs', documents, [{ fields: ['n'] }]);
-        await body(database);
-        expect(database.engine.running()).toEqual([]);
-        expect(database.engine.memory.used).toBe(0);
-      },
-      {},
-      shards,
-    );
+  const withDocuments = (body: (database: TestQueries) => Promise<void>): Promise<void> =>
+    withQueries(shards, async (database) => {
+      await database.load('docs', documents);
+      await database.store.createIndex(database.collection('docs'), {
+        type: 'persistent',
+        fields: ['n'],
+      });
+      await body(database);
+    });
 
   /** Runs `action` before the commit of the given transaction that writes, counted from 1. */
   function beforeCommit(
@@ -52,7 +50,7 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       const text = 'FOR d IN docs UPDATE d WITH { n: 0 } IN docs OPTIONS { commitEvery: 60 }';
       for (const batch of [1, 2]) {
         const listing = beforeCommit(batch, () => listed.push(database.engine.running().length));
-        await database.query(text, {}, {}, listing);
+        await database.query(text, {}, listing);
       }
       expect(listed).toEqual([1, 1]);
     }));
@@ -72,7 +70,7 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
         return transaction;
       };
       const text = 'FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: 100 }';
-      await database.start(text, {}, {}, { authorize });
+      await database.query(text, {}, { authorize });
       expect(sizes).toEqual([32, 68]);
     }));
 
@@ -94,7 +92,7 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       });
       const text =
         'FOR d IN docs FILTER d.state == "old" SORT d.n UPDATE d WITH { n: d.n * 2 } IN docs OPTIONS { commitEvery: 10 }';
-      const run = await database.start(text, {}, {}, others);
+      const run = await database.start(text, {}, others);
       expect(run.stats).toMatchObject({ writesExecuted: 98, conflictRetries: 1 });
       expect(
         await database.query('FOR k IN ["k1", "k97", "k98", "k99"] RETURN DOCUMENT("docs", k).n'),
@@ -116,7 +114,7 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
         return transaction;
       };
       const text = 'FOR d IN docs SORT d.state REMOVE d IN docs OPTIONS { commitEvery: 10 }';
-      const error = await database.start(text, {}, {}, { authorize }).catch((e: unknown) => e);
+      const error = await database.start(text, {}, { authorize }).catch((e: unknown) => e);
       expect(await database.query('RETURN LENGTH(docs)')).toEqual([100]);
       expect(error).toMatchObject({ code: 'QUERY_INCOMPLETE', details: { writesCommitted: 10 } });
     }));
@@ -147,7 +145,6 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
       const removal = database.query(
         'FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: 10 }',
         {},
-        {},
         killing,
       );
       await expect(removal).rejects.toMatchObject({
@@ -158,7 +155,7 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
 });
 
 test('commitEvery is rejected where it cannot apply, and EXPLAIN writes nothing', () =>
-  TestDatabase.with(async (database) => {
+  withQueries(1, async (database) => {
     await database.load('docs', documents);
     await database.load('other', []);
     const option = 'OPTIONS { commitEvery: 10 }';
@@ -180,9 +177,8 @@ test('commitEvery is rejected where it cannot apply, and EXPLAIN writes nothing'
         message: expect.stringContaining('commitEvery'),
       });
     const text = `FOR d IN docs REMOVE d IN docs ${option}`;
-    const transaction = database.store.begin();
-    await expect(database.query(text, {}, {}, { transaction })).rejects.toThrow('in a transaction');
-    transaction.rollback();
+    const inTransaction = database.embedded.transaction((tx) => tx.query(text).all());
+    await expect(inTransaction).rejects.toThrow('in a transaction');
     await database.query(`EXPLAIN ${text}`);
     expect(await database.query('RETURN COUNT(docs)')).toEqual([100]);
   }));

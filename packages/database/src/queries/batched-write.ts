@@ -1,12 +1,8 @@
-import { isThemisError, type Clock, type Value } from '@themisdb/base';
+import { isThemisError, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { QueryRequest, QueryRun, QueryStats } from './contract/query-engine.ts';
-import type { StepRequest } from './plan-cache.ts';
-
-interface BatchedWriteDeps {
-  readonly clock: Clock;
-  execute(step: StepRequest): Promise<QueryRun>;
-}
+import type { QueryRequest, QueryRun, QueryStats, WriteBatches } from '@themisdb/query';
+import { onLeaders, type Session } from '../session/session.ts';
+import { writeQuery } from './write-query.ts';
 
 /** The statistics that are summed over all steps. */
 const summed = [
@@ -26,21 +22,21 @@ const summed = [
  * @throws QUERY_INCOMPLETE for any failure after the first commit.
  */
 export async function writeInBatches(
+  session: Session,
   request: QueryRequest,
-  { commitEvery, collectionId }: { readonly commitEvery: number; readonly collectionId: number },
-  deps: BatchedWriteDeps,
+  { commitEvery, collectionId }: WriteBatches,
 ): Promise<QueryRun> {
-  if (request.transaction !== undefined) throw batchedInTransaction();
+  const { queries, env } = session.database;
   if (request.options?.asOf !== undefined) {
     throw themisError('BAD_REQUEST', {
       message: 'A query that reads a past snapshot (asOf) cannot modify data.',
     });
   }
-  const startMs = deps.clock.monotonicMs();
+  const startMs = env.clock.monotonicMs();
   const options = { ...request.options, cache: false, maxRows: 0 };
   // A stale selection would miss documents, so all steps read on the leaders.
   const common = { ...request, options, consistency: undefined };
-  const selection = await deps.execute({
+  const selection = await queries.execute({
     ...common,
     options: { ...options, batchSize: commitEvery },
     step: { type: 'select' },
@@ -62,9 +58,9 @@ export async function writeInBatches(
   };
   try {
     for await (const keys of selection.batches()) {
-      const batch = await deps.execute({
-        ...common,
-        step: { type: 'write', keys: keys as string[], collectionId },
+      const step = { type: 'write', keys: keys as string[], collectionId } as const;
+      const { value: batch } = await writeQuery(session, { ...common, step }, (run) => () => run, {
+        transaction: onLeaders,
       });
       await batch.close();
       count(batch);
@@ -76,7 +72,7 @@ export async function writeInBatches(
     await selection.close();
   }
   count(selection);
-  const executionTimeMs = deps.clock.monotonicMs() - startMs;
+  const executionTimeMs = env.clock.monotonicMs() - startMs;
   const stats: QueryStats = {
     ...selection.stats,
     ...totals,
@@ -99,19 +95,6 @@ export async function writeInBatches(
     kill() {},
     close: () => Promise.resolve(),
   };
-}
-
-function batchedInTransaction(): Error {
-  return themisError('AQL_INVALID_OPTION', {
-    message:
-      'A query with commitEvery commits its own batches, so it cannot run in a transaction: remove the option, or send the query alone.',
-    details: { option: 'commitEvery' },
-  });
-}
-
-/** Whether a query was rejected, before it had any effect, because it has `commitEvery` and was given a transaction. */
-export function isBatchedInTransaction(error: unknown): boolean {
-  return isThemisError(error) && error.details['option'] === 'commitEvery';
 }
 
 /** The code of the cause is replaced, because clients would retry some causes and so repeat the committed writes. */

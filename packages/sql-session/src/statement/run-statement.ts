@@ -1,0 +1,519 @@
+/**
+ * How a statement runs. Every entry point comes here: a connection, a request over HTTP, gRPC or `db.sql`, a script, a
+ * transaction of the API, a live query, and a statement that another node has shipped. The caller has prepared the
+ * statement (`SqlSession.prepare`), and has bound its parameters to a portal.
+ *
+ * 1. Admit it: the transaction block must not have failed, and a write needs a transaction that is not read-only.
+ * 2. Choose its mode (`transactionModeOf`): snapshot, optimistic or locking. This happens before any of it runs.
+ * 3. Attempt it in that mode. A write does all its work here, and a query computes its first rows.
+ * 4. If the attempt has failed for a known reason, undo it, and go back to step 2.
+ * 5. Send the rows.
+ * 6. End the statement. At the end of its batch, `SqlSession.finish` commits the transaction block, unless BEGIN has
+ *    opened it.
+ *
+ * Each layer repeats the work that only it can put right (see `RetryReason`):
+ *
+ * | After | The work is repeated by |
+ * |---|---|
+ * | A conflict of a snapshot, before its first row | the query engine (`QueryRestarts`) |
+ * | A conflict of an optimistic write | `Session.autocommit`, which also commits it. On a hot row, the mode becomes `locking`. |
+ * | A change of a row that the statement has locked | `PessimisticTransaction.runStatement`, which keeps the locks |
+ * | An outdated definition, or a lack of memory | step 4 |
+ * | A deadlock or a serialization failure | the client, as in PostgreSQL. For a request, that is `runJsonStatement`. |
+ *
+ * Invariants:
+ * R1. A statement is not repeated once a row of it has been sent.
+ * R2. The rows of an optimistic write are sent only after its commit, and then no cancellation or limit fails the statement.
+ * R3. Only a write that runs no statements of stored code is optimistic, because a repetition would repeat their effects
+ *     on the session.
+ *
+ * The steps are a `Task`: they read like an async function with `yield` for `await`, but create no promise unless they
+ * have to wait. A statement whose rows are cached therefore runs straight through.
+ */
+import {
+  assert,
+  awaited,
+  backOff,
+  hasCode,
+  perform,
+  throwIfAborted,
+  type Awaitable,
+  type Lease,
+  type Task,
+} from '@themisdb/base';
+import { withRevision, type ResultForRev } from '@themisdb/database';
+import { retryReasonOf } from '@themisdb/protocol';
+import type { QueryWrite } from '@themisdb/query';
+import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
+import { formatTimestamp, type Transaction } from '@themisdb/storage';
+import { isImmediate } from '../ddl/run-ddl.ts';
+import type { Portal, SessionStatement, SqlColumns } from './portal.ts';
+import { mayBeOutdatedDefinition } from './repeatable-errors.ts';
+import { startNearData, type Ship } from './shipping.ts';
+import { haveSameColumns, type Declared, type SqlRow, type StatementResult } from './statement.ts';
+import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
+import { transactionModeOf } from './transaction-mode.ts';
+
+/** The session whose portals a `StatementRunner` runs. */
+export interface RunnerOwner extends BlockOwner {
+  readonly block: TransactionBlock;
+  readonly lease: () => Lease;
+  /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
+  mustBeUsable(parsed: ParsedStatement | undefined): void;
+  /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
+  arrive(mayLag: boolean): void;
+  /** Reports the time for which a statement has waited for locks. */
+  endStatement(statement: SessionStatement): void;
+  syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
+  prepareParsed(
+    source: string,
+    parsed: ParsedStatement | undefined,
+    declared: Declared,
+  ): Awaitable<SessionStatement>;
+  /** Runs a statement on the leader of the catalog shard. Returns undefined if the session is already there. */
+  forward(parsed: ParsedStatement): Promise<StatementResult> | undefined;
+}
+
+/** Receives the result of a portal. */
+export interface RowSink {
+  /** Called before the rows, if the statement returns any. */
+  columns?(columns: NonNullable<SqlColumns>, portal: Portal): void;
+  /** Returns a promise to make the statement wait for a slow client. */
+  rows(rows: readonly SqlRow[], portal: Portal): Awaitable<void>;
+}
+
+/** Receives the results of the statements of a simple query. */
+export interface ResultSink extends RowSink {
+  /** The tag of an empty query is empty. */
+  complete(commandTag: string): void;
+}
+
+/** Called before each attempt of a statement that uses data or changes the schema, also within EXECUTE, DECLARE and COPY. */
+export type BeforeStatement = (
+  kind: 'read' | 'write' | 'schema',
+  text: string,
+) => Promise<void> | undefined;
+
+const attemptsMax = 40;
+/** With `attemptsMax`, a statement waits for memory for about a minute. */
+const backOffMs = { base: 20, max: 4000 };
+
+/** Runs the statements of one session. */
+export class StatementRunner {
+  readonly #owner: RunnerOwner;
+  readonly #beforeStatement: BeforeStatement | undefined;
+  readonly #ship: Ship | undefined;
+  #hasWritten = false;
+  #hasQueried = false;
+  #isLast = false;
+  /** The number of statements of the present batch so far. */
+  #executed = 0;
+
+  constructor(owner: RunnerOwner, beforeStatement?: BeforeStatement, ship?: Ship) {
+    this.#owner = owner;
+    this.#beforeStatement = beforeStatement;
+    this.#ship = ship;
+  }
+
+  /**
+   * Runs a portal, or continues it.
+   *
+   * @param isLast Whether the batch is known to end with this statement.
+   * @returns The command tag, or undefined if the portal has more than `rowsMax` rows.
+   */
+  *run(portal: Portal, rowsMax: number, isLast: boolean, sink: RowSink): Task<string | undefined> {
+    const owner = this.#owner;
+    const { block, access } = owner;
+
+    owner.mustBeUsable(portal.statement.parsed);
+    throwIfAborted(access.caller.cancellation);
+    if (portal.hasStarted && portal.columns === undefined)
+      throw sqlError('55000', 'the portal has already been run');
+    owner.portals.running = portal;
+    this.#isLast = isLast;
+    this.#executed++;
+
+    let isDescribed = false;
+    let count = 0;
+    try {
+      if (block.recovery !== undefined) yield access.caller.wait(block.recovery);
+
+      const mustStart = !portal.hasStarted;
+      for (let attempt = 1; mustStart; attempt++) {
+        const catalogVersion = access.database.store.catalog().version;
+        try {
+          yield* this.#start(portal);
+          yield* this.#fill(portal);
+          break;
+        } catch (error) {
+          if (attempt === attemptsMax || !isRepeatable(portal)) throw error;
+          portal.discardRows();
+          if (!(yield* awaited(this.#prepareRetry(portal, error, attempt, catalogVersion))))
+            throw error;
+        }
+      }
+
+      isDescribed = true;
+      if (portal.columns !== undefined) sink.columns?.(portal.columns, portal);
+      while (count < rowsMax && (portal.isLive || portal.hasBufferedRows)) {
+        if (portal.hasBufferedRows) {
+          const rows = portal.take(rowsMax - count);
+          count += rows.length;
+          const sending = sink.rows(rows, portal);
+          if (sending instanceof Promise) yield sending;
+        } else yield* this.#fill(portal);
+      }
+    } catch (error) {
+      // As in PostgreSQL, the error follows the columns if the portal has started.
+      if (!isDescribed && portal.hasStarted && portal.columns !== undefined)
+        sink.columns?.(portal.columns, portal);
+      // The engine reports a cancellation in its own words.
+      const { cancellation } = portal;
+      throw cancellation.aborted && sqlstateOf(error) === '57014' ? cancellation.reason : error;
+    } finally {
+      owner.portals.running = undefined;
+      owner.endStatement(portal.statement);
+    }
+
+    if (count === rowsMax) return undefined;
+    const isQuery = portal.commandTag.startsWith('SELECT') && portal.columns !== undefined;
+    return isQuery ? `SELECT ${count}` : portal.commandTag;
+  }
+
+  /** Steps 1 to 3. EXECUTE, DECLARE and COPY take them for the statement that they contain. */
+  *#start(portal: Portal): Task<void> {
+    const owner = this.#owner;
+    const { block, commits } = owner;
+    const { prepared, parsed, isSessionCommand } = portal.statement;
+    const { kind } = prepared;
+    if (isSessionCommand) {
+      owner.arrive(false);
+      return yield* startIn(undefined, portal);
+    }
+
+    const observing = kind === 'utility' ? undefined : this.#observe(kind, parsed!.text);
+    if (observing !== undefined) yield observing;
+    owner.arrive(kind === 'read' && !block.isExplicit);
+    this.#admit(portal.statement);
+
+    const mode = transactionModeOf(prepared, owner, this.#isLast);
+    if (mode === 'snapshot') {
+      if (!this.#mayShip(portal)) return yield* startIn(undefined, portal);
+      return yield* this.#startNearData(portal, () => this.#readFirstRows(portal));
+    }
+    if (mode === 'optimistic') {
+      if (block.isBorrowed) return yield* this.#startInBlock(portal);
+      const preparing = commits?.beforeEffects('optimistic');
+      if (preparing !== undefined) yield preparing;
+      if (!this.#mayShip(portal)) return yield* this.#autocommit(portal);
+      return yield* this.#startNearData(portal, () => this.#autocommit(portal));
+    }
+    block.escalate();
+    if (kind === 'ddl') {
+      yield* awaited(owner.access.database.store.syncCatalog());
+      if (isImmediate(parsed!.tree, owner.catalog, this.isAlone))
+        return yield* this.#changeSchemaAtOnce(portal);
+    }
+    return yield* this.#startInBlock(portal);
+  }
+
+  #observe(kind: PreparedKind, text: string): Promise<void> | undefined {
+    const isWrite = kind === 'write' || kind === 'call';
+    return this.#beforeStatement?.(kind === 'ddl' ? 'schema' : isWrite ? 'write' : 'read', text);
+  }
+
+  #admit({ prepared: { kind }, parsed }: SessionStatement): void {
+    const { tree } = parsed!;
+    this.#owner.block.mustNotBeAborted();
+    if ('LockStmt' in tree && this.isAlone)
+      throw sqlError('25P01', 'LOCK TABLE can only be used in transaction blocks');
+    if (kind !== 'read' && kind !== 'utility') {
+      // Stored code is refused only when it tries to write.
+      if (kind !== 'call') this.#mustBeWritable(tree);
+      this.#hasWritten = true;
+    }
+    this.#hasQueried ||= !('LockStmt' in tree);
+  }
+
+  #mustBeWritable(tree: pg.Node): void {
+    if (this.#owner.parameters.get('transaction_read_only') !== 'on') return;
+    const verb = /^(Insert|Update|Delete|Merge)/.exec(Object.keys(tree)[0]!)?.[0].toUpperCase();
+    throw sqlError('25006', `cannot execute ${verb ?? 'a write'} in a read-only transaction`);
+  }
+
+  /** The mode `optimistic`: the statement and its commit. */
+  *#autocommit(portal: Portal): Task<void> {
+    const { access, activity, block, commits } = this.#owner;
+    const { prepared } = portal.statement;
+    assert(prepared.kind === 'write' && prepared.needsLocks !== true, 'R3: the write is plain');
+    const { cancellation: signal, beforeFirstRead } = portal;
+    const query = access.database.queries.beginWrite({ signal, onLockWait: activity.setBlockers });
+    try {
+      const { commit, isLeadershipConfirmed } = yield* awaited(
+        access.autocommit((transaction) => perform(this.#write(transaction, portal, query)), {
+          query,
+          key: commits?.uncheckedKey,
+          beforeCommit:
+            commits && (({ writes }) => (writes > 0 ? commits.beforeCommit(portal) : undefined)),
+          transaction: beforeFirstRead && { beforeFirstRead },
+        }),
+      );
+      commits?.committed(commit!, isLeadershipConfirmed);
+    } catch (error) {
+      // Optimistic retries can run out on a hot row, but READ COMMITTED promises no serialization failures.
+      if (!hasCode(error, 'WRITE_CONFLICT') || !block.isReadCommitted) throw error;
+      yield* this.#startInBlock(portal, true);
+    }
+  }
+
+  *#write(transaction: Transaction, portal: Portal, write: QueryWrite): Task<ResultForRev<void>> {
+    yield* this.#runToEnd(transaction, portal, write);
+    const { provisionalVersion } = transaction;
+    return (rev) =>
+      portal.markCommitted((rows) => withRevision(rows, formatTimestamp(provisionalVersion), rev));
+  }
+
+  /** A write takes its full effect, however few of its rows the client fetches. */
+  *#runToEnd(transaction: Transaction, portal: Portal, write?: QueryWrite): Task<void> {
+    yield* startIn(transaction, portal, write);
+    yield* portal.materialize(this.#owner.lease);
+  }
+
+  /** The mode `locking`, and any mode in a borrowed transaction. */
+  *#startInBlock(portal: Portal, isForOneStatement: boolean = this.isAlone): Task<void> {
+    const owner = this.#owner;
+    const { block, commits } = owner;
+    const { kind, isProcedural } = portal.statement.prepared;
+    const preparing = kind === 'read' ? undefined : commits?.beforeEffects('locking');
+    if (preparing !== undefined) yield preparing;
+    if (!block.hasBegun) {
+      owner.arrive(false);
+      yield* awaited(block.begin(isForOneStatement));
+    }
+    portal.usesTransaction = true;
+    if (kind === 'read' && !block.isReadCommitted)
+      return yield* awaited(block.use((transaction) => perform(startIn(transaction, portal))));
+
+    // Open cursors must see neither the writes nor the snapshot of this statement.
+    yield* this.materializeCursors();
+    if (isProcedural === true) return yield* this.#runProcedural(portal);
+    const attempt = (transaction: Transaction): Awaitable<void> =>
+      perform(
+        kind === 'read' ? startPinned(transaction, portal) : this.#runToEnd(transaction, portal),
+      );
+    const running = block.run(attempt, kind);
+    if (running instanceof Promise) yield running;
+  }
+
+  /** DO and CALL are not statements of the transaction themselves, so that their code can commit. */
+  *#runProcedural(portal: Portal): Task<void> {
+    const { block } = this.#owner;
+    const { statement, params, cancellation: signal } = portal;
+    const mayCommit = !block.isExplicit && !this.isInBatch;
+    const transaction = yield* awaited(block.use((own) => own));
+    const options = { transaction, signal, mayCommit };
+    portal.start(yield* awaited(statement.prepared.execute(params, options)));
+  }
+
+  /** A change such as CREATE DATABASE belongs to no transaction, and runs on the leader of the catalog shard. */
+  *#changeSchemaAtOnce(portal: Portal): Task<void> {
+    const owner = this.#owner;
+    yield* awaited(owner.commits?.beforeEffects('immediate'));
+    const result = yield* awaited(owner.forward(portal.statement.parsed!));
+    if (result === undefined) yield* startIn(undefined, portal);
+    else portal.start(result);
+  }
+
+  #mayShip(portal: Portal): boolean {
+    const { access, portals, catalog } = this.#owner;
+    return (
+      access.database.store.placement !== undefined &&
+      this.#ship !== undefined &&
+      this.isAlone &&
+      portals.running === portal &&
+      portal.statement.prepared.portableSignature !== undefined &&
+      (access.caller.consistency?.maxLagMs ?? 0) === 0 &&
+      catalog.usedTemporarySchema === undefined
+    );
+  }
+
+  /** Starts the statement here, and ships it if its data turns out to be in another region. */
+  *#startNearData(portal: Portal, startHere: () => Task<void>): Task<void> {
+    yield startNearData(this.#owner, portal, this.#ship!, () => perform(startHere()));
+  }
+
+  *#readFirstRows(portal: Portal): Task<void> {
+    yield* startIn(undefined, portal);
+    yield* this.#fill(portal);
+  }
+
+  /** Step 4. Returns whether another attempt may succeed. */
+  async #prepareRetry(
+    portal: Portal,
+    error: unknown,
+    attempt: number,
+    catalogVersion: number,
+  ): Promise<boolean> {
+    const owner = this.#owner;
+    const { caller, database } = owner.access;
+    const { source, parsed, prepared, prepareAsWritten } = portal.statement;
+    if (this.#isOverload(error)) {
+      await caller.wait(backOff(database.env, attempt, backOffMs));
+      return true;
+    }
+    if (retryReasonOf(error) === 'result type changed' && prepareAsWritten !== undefined) {
+      const asWritten = await prepareAsWritten();
+      if (!portal.mayChangeColumns && !haveSameColumns(asWritten.prepared, prepared)) return false;
+      portal.statement = asWritten;
+      return true;
+    }
+    if (retryReasonOf(error) === 'result type changed' && portal.mayChangeColumns) {
+      portal.statement = await owner.prepareParsed(source, parsed, prepared.parameterTypes);
+      return true;
+    }
+    if (!owner.block.isReadCommitted || !mayBeOutdatedDefinition(error)) return false;
+    await owner.syncCatalog(sqlstateOf(error).startsWith('42') ? 'all' : 'known');
+    return database.store.catalog().version !== catalogVersion;
+  }
+
+  /** Whether others hold the memory that a statement has lacked. PostgreSQL's clients do not retry, unlike the SDKs. */
+  #isOverload(error: unknown): boolean {
+    const { isConnection, memory, access } = this.#owner;
+    const lacksMemory = hasCode(error, 'TOO_MANY_REQUESTS') && error.details['limit'] === 'memory';
+    if (!isConnection || !lacksMemory) return false;
+    const shared = access.database.queries.memory;
+    return shared.used - memory.used > Math.max(memory.used, shared.max / 8);
+  }
+
+  /** Computes rows until the portal has some, or has ended. */
+  *#fill(portal: Portal): Task<void> {
+    while (portal.isLive && !portal.hasBufferedRows) {
+      const filling = portal.usesTransaction
+        ? this.#owner.block.use(() => portal.fill())
+        : portal.fill();
+      if (filling instanceof Promise) yield filling;
+    }
+  }
+
+  // The remaining members serve the commands that contain a statement, and the end of a batch or a transaction.
+
+  /** Starts a portal on behalf of the running one. */
+  start(portal: Portal): Awaitable<void> {
+    return perform(this.#start(portal));
+  }
+
+  /** Returns the next rows of another portal than the running one, or undefined at its end. */
+  async fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined> {
+    if (!portal.hasStarted) await this.start(portal);
+    await perform(this.#fill(portal));
+    return portal.hasBufferedRows ? portal.take(rowsMax) : undefined;
+  }
+
+  /** Admits a statement that writes without a portal. */
+  async beginWrite({ text, tree }: ParsedStatement): Promise<void> {
+    await this.#observe('write', text);
+    this.#mustBeWritable(tree);
+    this.#hasWritten = this.#hasQueried = true;
+    await perform(this.materializeCursors());
+  }
+
+  /** Continues a procedure after its COMMIT or ROLLBACK. */
+  beginNextTransaction(): Awaitable<void> {
+    const owner = this.#owner;
+    owner.block.admitStatement(false);
+    owner.arrive(false);
+    this.#hasWritten = true;
+    return owner.block.begin(true);
+  }
+
+  /** Computes the remaining rows of the cursors that read from the session's transaction. */
+  materializeCursors(): Task<void> {
+    return this.#materialize(usesTransaction);
+  }
+
+  /** Before a commit, materializes the cursors `WITH HOLD`, and closes the other portals. */
+  *holdCursors(): Task<void> {
+    yield* this.#materialize(wantsHold);
+    this.#owner.portals.closeWhere(wantsNoHold);
+  }
+
+  *#materialize(matches: (portal: Portal) => boolean): Task<void> {
+    const { access, block, lease, portals } = this.#owner;
+    for (let next = portals.findLive(matches); next; next = portals.findLive(matches)) {
+      const portal = next;
+      const work = (): Awaitable<void> => perform(portal.materialize(lease));
+      portal.cancellation.follow(access.caller.signal);
+      try {
+        yield* awaited(portal.usesTransaction ? block.use(work) : work());
+      } catch (error) {
+        throwIfAborted(portal.cancellation);
+        throw error;
+      } finally {
+        portal.cancellation.end();
+      }
+    }
+  }
+
+  /** Whether the transaction has changed data or the schema. */
+  get hasWritten(): boolean {
+    return this.#hasWritten;
+  }
+
+  /** Whether the transaction has run a statement other than a session command. */
+  get hasQueried(): boolean {
+    return this.#hasQueried;
+  }
+
+  /** Whether the running statement has arrived together with others. */
+  get isInBatch(): boolean {
+    return !this.#isLast || this.#executed > 1;
+  }
+
+  /** Whether the running statement is the only one of its transaction. */
+  get isAlone(): boolean {
+    const { block } = this.#owner;
+    return !block.isExplicit && !this.isInBatch && !block.hasBegun;
+  }
+
+  endBatch(): void {
+    this.#executed = 0;
+  }
+
+  endTransaction(): void {
+    this.#hasQueried = this.#hasWritten = false;
+  }
+}
+
+type PreparedKind = SessionStatement['prepared']['kind'];
+
+const usesTransaction = (portal: Portal): boolean => portal.usesTransaction;
+const wantsHold = ({ hold }: Portal): boolean => hold === 'wanted';
+const wantsNoHold = ({ hold }: Portal): boolean => hold === 'no';
+
+/** Whether a failed attempt has left nothing behind. Commands, DDL, DO and CALL can have. */
+function isRepeatable({ statement: { prepared }, isFinal }: Portal): boolean {
+  const { kind, isProcedural } = prepared;
+  return kind !== 'utility' && kind !== 'ddl' && isProcedural !== true && !isFinal;
+}
+
+function* startIn(
+  transaction: Transaction | undefined,
+  portal: Portal,
+  write?: QueryWrite,
+): Task<void> {
+  const { statement, params, cancellation: signal, beforeFirstRead, isCursor: isLazy } = portal;
+  const options = { transaction, write, signal, beforeFirstRead, isLazy };
+  const starting = statement.prepared.execute(params, options);
+  portal.start(starting instanceof Promise ? yield* awaited(starting) : starting);
+}
+
+/** A query cannot be repeated once rows have been sent (R1), so the later reads of a long result must not conflict. */
+function* startPinned(transaction: Transaction, portal: Portal): Task<void> {
+  yield* startIn(transaction, portal);
+  // The second batch shows whether the first was the last.
+  for (let batches = portal.isCursor ? 1 : 2; batches > 0 && portal.isLive; batches--) {
+    const filling = portal.fill();
+    if (filling instanceof Promise) yield filling;
+  }
+  if (portal.isLive) yield* awaited(transaction.pin());
+}

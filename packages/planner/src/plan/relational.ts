@@ -11,6 +11,8 @@ export interface DerivedNode<Pipeline> {
   /** Receives each value that the bodies return. */
   readonly variable: string;
   readonly bodies: readonly Pipeline[];
+  /** Whether its query is volatile as it was written. See volatility.ts. */
+  readonly isVolatile?: boolean | undefined;
   /** For partitions by range: an attribute of the scanned rows that is never null, and less in each body than in all later ones. */
   readonly ascendingIn?: string | undefined;
   /** If set, the bodies run once, and their rows are joined by a hash table on these keys. There may be none. */

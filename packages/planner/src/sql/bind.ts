@@ -47,6 +47,7 @@ import {
   arrayOf,
   dependence,
   form,
+  isVolatile,
   literal,
   typedForm,
   variable,
@@ -408,7 +409,7 @@ export function compileRowExpression(
     text: isOfSession ? undefined : encodeRowExpression(value.expression),
     constant: stored,
     type: given.type,
-    isVolatile: value.dependence === dependence.volatile,
+    isVolatile: isVolatile(site.nodes ?? [], [value]),
     isImmutable: value.dependence === dependence.immutable && !isOfSession,
     columns: [...read],
   };

@@ -21,6 +21,7 @@ import {
   arrayOf,
   dependence,
   heldBy,
+  isVolatile,
   literal,
   tooComplex,
   variable,
@@ -134,6 +135,13 @@ export interface BoundSelect {
   readonly outputs: readonly Output[];
   /** Whether the nodes work row by row, so that the query can be merged into an outer one. */
   readonly isRowByRow: boolean;
+}
+
+export function isVolatileQuery({ nodes, outputs }: BoundSelect): boolean {
+  return isVolatile(
+    nodes,
+    outputs.map(({ value }) => value),
+  );
 }
 
 /** A bound INSERT, UPDATE or DELETE. It has outputs only with RETURNING. */
@@ -290,8 +298,6 @@ export class BindContext {
     pg.RangeVar,
     { readonly where: pg.Node | undefined; readonly variables: Variables | undefined }
   > = new Map();
-  /** Counts the calls of volatile functions. */
-  volatileCalls = 0;
   /** The work of the calls that were evaluated while binding. */
   foldedUnits = 0;
   /** Whether the statement has a clause such as FOR UPDATE. */

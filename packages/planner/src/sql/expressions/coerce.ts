@@ -79,7 +79,6 @@ export function invoke(
         collation: isCollatable(resultType) ? commonCollation(operands) : undefined,
       };
   }
-  if (volatility === 'volatile') context.volatileCalls++;
   const expression: Expression = {
     type: 'Call',
     span,

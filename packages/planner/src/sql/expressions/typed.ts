@@ -11,6 +11,8 @@ import { form, valueToExpression, noSpan, type FormName } from '@themisdb/expres
 import { type CollationRef, isSameCollation, builtInCollation } from '@themisdb/catalog';
 import { binary } from '../../plan/build.ts';
 import type { Expression, Span } from '../../plan/expression.ts';
+import type { Pipeline } from '../../plan/node.ts';
+import { isVolatileNode } from '../../plan/volatility.ts';
 
 export { binary, form };
 
@@ -134,6 +136,13 @@ export function typed(
     ...more,
     dependence: level,
   };
+}
+
+/** Whether some values are volatile, or the nodes that precede them. A call with a node of its own leaves only a variable in a value. */
+export function isVolatile(nodes: Pipeline, values: readonly Typed[]): boolean {
+  return (
+    values.some((each) => each.dependence === dependence.volatile) || nodes.some(isVolatileNode)
+  );
 }
 
 export function tooComplex(): Error {

@@ -11,13 +11,14 @@ import { resolved, unified } from '../expressions/coerce.ts';
 import { deniedUse, mustRelation, tableOver } from '../collection-table.ts';
 import {
   bind,
+  columnWeight,
+  isVolatileQuery,
   type BindContext,
   type BoundSelect,
   type PolicySubject,
   type Relation,
   type Scope,
   type SystemColumn,
-  columnWeight,
 } from '../context.ts';
 import { compare } from '../expressions/operators.ts';
 import { branchesOf, inRangeOrder, withPartitionColumns, scanTable } from '../partitions.ts';
@@ -261,8 +262,9 @@ function fromSelect(
       : startOfCalls(select.nodes);
   const nodes = select.nodes.map((node, i) => (i < calls ? node : { ...node, isCrossable: true }));
   const bodies = [[...nodes, context.return(exports.result(0))]];
+  const isVolatile = isVolatileQuery(select);
   return relationOf(
-    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies }],
+    [{ type: 'derived', id: context.id(), variable: exports.variable, bodies, isVolatile }],
     { name, columns, isDerived: true },
     alias,
   );

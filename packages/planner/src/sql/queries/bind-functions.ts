@@ -42,6 +42,7 @@ import {
   literal,
   typed,
   variable,
+  isVolatile,
   type Typed,
 } from '../expressions/typed.ts';
 import { declaredAs, hasDomain, inDomain, typeEntryNamed } from '../user-types.ts';
@@ -99,7 +100,7 @@ export function bindFunctions(
   const rowTypes: SqlType[] = [];
   const checks: PlanNode[] = [];
   const columns = items.flatMap((item): Column[] => {
-    const { volatileCalls } = context;
+    const start = nodes.length;
     const { value, columnName, isSet } = bindItem(item, site);
     rowTypes.push(value.type);
     const given = typed(element(variable(inner), calls.length), value.type);
@@ -112,7 +113,7 @@ export function bindFunctions(
     const isChecked = own.length > 0 || hasDomain(value);
     const call = isSet
       ? value
-      : items.length > 1 || isChecked || context.volatileCalls > volatileCalls
+      : items.length > 1 || isChecked || isVolatile(nodes.slice(start), [value])
         ? invokeCall(resolveCall('single_row', [value], context), context)
         : undefined;
     const held = call

@@ -12,6 +12,7 @@ import { bindWith } from './bind-with.ts';
 import { mustBe, resolved } from '../expressions/coerce.ts';
 import {
   bind,
+  isVolatileQuery,
   type BindContext,
   type BoundSelect,
   type Output,
@@ -97,7 +98,6 @@ function bindCompound(select: Select, scope: Scope, context: BindContext): Bound
 }
 
 function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSelect {
-  const volatileCalls = context.volatileCalls;
   noteCondition(select, scope, context);
   noteLockedRanges(select, context);
   const from = bindFrom(select.fromClause, scope, context);
@@ -124,7 +124,7 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
       (node) => node.type === 'limit' && node.offset !== undefined,
     );
     nodes.splice(offsetAt < inputEnd ? nodes.length : offsetAt, 0, ...locking);
-    return { ...result, isRowByRow: result.isRowByRow && context.volatileCalls === volatileCalls };
+    return { ...result, isRowByRow: result.isRowByRow && !isVolatileQuery(result) };
   }
   refuseLocking(select, select.groupClause ? 'GROUP BY clause' : 'aggregate functions');
   const groupSite = { ...input, clause: 'GROUP BY' };

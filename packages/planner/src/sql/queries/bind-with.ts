@@ -1,7 +1,13 @@
 import { commonType, sqlError, unsupported, type pg } from '@themisdb/sql';
 import { coerce, resolved } from '../expressions/coerce.ts';
 import { commonDomain } from '../expressions/domains.ts';
-import type { BindContext, BoundSelect, Cte, Scope } from '../context.ts';
+import {
+  isVolatileQuery,
+  type BindContext,
+  type BoundSelect,
+  type Cte,
+  type Scope,
+} from '../context.ts';
 import { ownKey } from '../expressions/operators.ts';
 import { Scope as NameScope } from '../scope.ts';
 import { addedNames, passingOn, withAddedColumns } from './search-and-cycle.ts';
@@ -91,9 +97,8 @@ function declareQuery(
     isRecursive
       ? bindRecursive(cte, query, scope, context)
       : renamed(context.binders.select(query, scope, context), cte, context);
-  const { volatileCalls } = context;
   let unused: BoundSelect | undefined = bindOnce();
-  const isVolatile = context.volatileCalls > volatileCalls;
+  const isVolatile = isVolatileQuery(unused);
   let once: (() => BoundSelect) | undefined;
   const use = (): BoundSelect => {
     if (once !== undefined) return once();

@@ -8,7 +8,7 @@ import {
   untyped,
   type pg,
 } from '@themisdb/sql';
-import type { SqlAggregate } from '@themisdb/expression';
+import { isMovable, type SqlAggregate } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type {
   CollectNode,
@@ -41,6 +41,7 @@ import {
   type Typed,
 } from '../expressions/typed.ts';
 import { attributeAs } from '../expressions/attributes.ts';
+import { isVolatileNode } from '../../plan/volatility.ts';
 
 const columnIds = new WeakMap<Column, number>();
 let lastColumnId = 0;
@@ -415,7 +416,8 @@ export class Grouping implements Grouped {
     const known = this.#values.get(print);
     if (known !== undefined) return known;
     if (isHypothetical(call)) return this.#hypothetical(call);
-    const { volatileCalls } = this.#site.context;
+    const nodes = this.#site.nodes!;
+    const start = nodes.length;
     scope.grouped = undefined;
     const { name, sql, argument, type, isNullable, countedKey, extreme, collation, declared } =
       bindAggregate(call, {
@@ -428,7 +430,8 @@ export class Grouping implements Grouped {
         ? this.collector.aggregate(name, argument, { sql, extreme })
         : this.#countDistinct(countedKey);
     const value = typed(expression, type, [], { isNullable, collation, declared });
-    if (this.#site.context.volatileCalls === volatileCalls) this.#values.set(print, value);
+    if (isMovable(argument) && !nodes.slice(start).some(isVolatileNode))
+      this.#values.set(print, value);
     return value;
   }
 

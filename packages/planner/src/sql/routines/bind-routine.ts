@@ -263,7 +263,6 @@ function emitCall(
     used.every((each) => /^@(?!written)/.test(each));
   const target = (isFixed ? '@' : '') + context.variable(name);
   context.routines.add(entry);
-  if (volatility === 'volatile') context.volatileCalls++;
   context.placeOfCall(target, value, isFixed ? context.prelude : site.nodes).push({
     type: 'let',
     id: context.id(),

@@ -27,6 +27,7 @@ import {
 import { Scope as NameScope } from '../scope.ts';
 import { walk } from '../tree.ts';
 import { assignedInCode } from './code-assignment.ts';
+import { isVolatile } from '../expressions/typed.ts';
 
 export interface CodeEvaluation {
   readonly context: EvaluationContext;
@@ -119,7 +120,7 @@ export function compileCodeExpression(
     type: value.type,
     definitions: [...context.definitions],
     sessionCalls: context.sessionCalls,
-    isVolatile: context.volatileCalls > 0,
+    isVolatile: isVolatile(nodes, [value]),
     readsSnapshot: [...context.routines].some(({ sql }) => sql!.routine!.volatility === 'stable'),
     evaluate(params, clock, evaluation) {
       const row = hasParameterArray ? [params] : params.slice();

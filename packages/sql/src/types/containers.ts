@@ -20,6 +20,7 @@ import {
   quoted,
   viewOf,
   written,
+  isSpace,
   type TypeSpec,
 } from './define.ts';
 import {
@@ -46,7 +47,7 @@ function parseArray(text: string, element: SqlType, budget: Budget, typmod?: num
   const specials = `"{}${delimiter}`;
   let at = prefix.length;
   const accept = (token: string): boolean => {
-    while (text[at]! <= ' ') at++;
+    while (isSpace(text[at])) at++;
     return text[at] === token && ++at > 0;
   };
   const item = (): string | null => {
@@ -58,7 +59,7 @@ function parseArray(text: string, element: SqlType, budget: Budget, typmod?: num
       at < text.length && !stops.includes(text[at]!);
       at++
     )
-      if (isQuoted || text[at]! > ' ') end = (text[at] === '\\' ? ++at : at) + 1;
+      if (isQuoted || !isSpace(text[at])) end = (text[at] === '\\' ? ++at : at) + 1;
     if (isQuoted ? !accept('"') : start === end) throw malformed();
     const raw = text.slice(start, end);
     return !isQuoted && raw.toUpperCase() === 'NULL' ? null : unescaped(raw, budget);

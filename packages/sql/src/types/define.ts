@@ -90,6 +90,11 @@ function decodeUtf8(bytes: Uint8Array): string {
   throw sqlError('22021', `invalid byte sequence for encoding "UTF8": 0x${hex}`);
 }
 
+/** Only these characters are white space in the text form of a value. All others are data, and need no quotes. */
+export function isSpace(character: string | undefined): boolean {
+  return character === ' ' || (character !== undefined && character >= '\t' && character <= '\r');
+}
+
 /** The forms of a type whose value is its text. `check` validates and normalizes the text. */
 export function textForms(
   check: (text: string) => string = (text) => text,

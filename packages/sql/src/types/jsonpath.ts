@@ -45,7 +45,7 @@ function isPredicate({ kind }: PathNode): boolean {
 }
 
 const methods = ['type', 'size', 'double', 'ceiling', 'floor', 'abs', 'keyvalue', 'datetime'];
-const identifier = /(?:[^\s?%$.[\]{}()|&!=<>@#,*:+/\\"-]|\\u\{\w*\}|\\[^])+/y;
+const identifier = /(?:[^ \t-\r?%$.[\]{}()|&!=<>@#,*:+/\\"-]|\\u\{\w*\}|\\[^])+/y;
 const controls: Readonly<Record<string, string>> = {
   b: '\b',
   f: '\f',

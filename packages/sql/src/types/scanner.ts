@@ -3,7 +3,7 @@ import { utf8Encode } from '@themisdb/base';
 import { LRUCache } from 'lru-cache';
 import { mustFitBudget } from '../budget.ts';
 import { sqlError } from '../errors.ts';
-import { decodeText, invalidBinary, quoted } from './define.ts';
+import { decodeText, invalidBinary, quoted, isSpace } from './define.ts';
 
 export class Scanner {
   readonly text: string;
@@ -26,7 +26,7 @@ export class Scanner {
   }
 
   skipSpace(): this {
-    this.read(/\s*/y);
+    while (isSpace(this.text[this.at])) this.at++;
     return this;
   }
 

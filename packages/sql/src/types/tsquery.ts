@@ -72,7 +72,7 @@ export function parseQuery(
       if (!scanner.accept(')')) throw malformed();
       return inner;
     }
-    const lexeme = scanner.accept(':') ? '' : readLexeme(scanner, /[\s!&|()<:]/);
+    const lexeme = scanner.accept(':') ? '' : readLexeme(scanner, /[ \t-\r!&|()<:]/);
     if (lexeme === '') throw malformed();
     const flags = scanner.read(/:[*a-d]*/iy)?.[0].toUpperCase() ?? '';
     const weights = [0, 1, 2, 3].reduce(

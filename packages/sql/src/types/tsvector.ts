@@ -58,7 +58,7 @@ function parseVector(text: string): Lexemes {
   const malformed = (): Error => sqlError('42601', `syntax error in tsvector: ${quoted(text)}`);
   const [scanner, lexemes]: [Scanner, Lexemes] = [new Scanner(text), new Map()];
   while (!scanner.skipSpace().isAtEnd) {
-    const lexeme = readLexeme(scanner, /[\s:]/);
+    const lexeme = readLexeme(scanner, /[ \t-\r:]/);
     if (lexeme === '') throw malformed();
     const listed =
       scanner

@@ -91,3 +91,45 @@ test('a patch of a jsonb object keeps the digits of its other numbers', () =>
       '{"a": 1, "b": [2.0], "c": {"d": 3.0, "e": 4}}',
     ]);
   }));
+
+test('no writer stores U+0000 in a table, whose dump could not be restored', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE TYPE pair AS (a text, j json);
+      CREATE TABLE t (s text, v varchar(9), a text[], h hstore, p pair, j jsonb)`);
+    const bad = 'a\0b';
+    const rows = [
+      { s: bad },
+      { s: '\0json 1' },
+      { v: bad },
+      { a: [[bad]] },
+      { h: { [bad]: '' } },
+      { p: { a: bad } },
+      { j: [{ k: bad }] },
+    ];
+    for (const row of rows) {
+      const refusal = { code: 'SCHEMA_VIOLATION', details: { sqlstate: '22021' } };
+      await expect(database.collection('t').insert(row)).rejects.toMatchObject(refusal);
+      await expect(database.query('INSERT @row INTO t', { row }).all()).rejects.toMatchObject(
+        refusal,
+      );
+    }
+    for (const type of ['text', 'name', 'citext', 'hstore', 'tsvector'])
+      expect((await new TestSql(open).outcome(`SELECT $1::${type}`, [bad])).sqlstate, type).toBe(
+        '22021',
+      );
+    for (const line of ['a\0b', 'a\\0b', 'a\\x00'])
+      expect(await sql.query('COPY t (s) FROM STDIN', [`${line}\n`])).toBe('ERROR 22021');
+
+    await (await database.createCollection({ name: 'documents' })).insert({ text: bad });
+    for (const statement of [
+      "INSERT INTO t (s) SELECT doc->>'text' FROM documents",
+      "INSERT INTO t (a) SELECT ARRAY[doc->>'text'] FROM documents",
+      'INSERT INTO t (j) SELECT doc FROM documents',
+      "CREATE TABLE copied AS SELECT doc->>'text' FROM documents",
+      "INSERT INTO t (s) SELECT convert_from('\\x00', 'UTF8')",
+      "INSERT INTO t DEFAULT VALUES; UPDATE t SET s = (SELECT doc->>'text' FROM documents)",
+    ])
+      expect(await sql.query(statement), statement).toBe('ERROR 22021');
+    expect(await sql.must('SELECT count(*) FROM t')).toBe('0');
+  }));

@@ -22,7 +22,7 @@ import type {
   EvaluateRow,
   RowExpenses,
 } from '../contract/row-expressions.ts';
-import { columnTypes, tryStored } from './column-types.ts';
+import { columnTypes, tryStored, holdsNul } from './column-types.ts';
 import { convertValue } from './convert-value.ts';
 import { sqlRules, duplicateKey } from './sql-rules.ts';
 import { valueInKey, isAwaited } from './awaited-defaults.ts';
@@ -187,6 +187,13 @@ function stored(collection: CollectionInfo, column: ColumnSpec, value: Value): V
     throw columnError(collection, column, 'must not be null');
   const form = tryStored(value, column);
   if (form !== undefined) return form;
+  if (holdsNul(value, column))
+    throw columnError(
+      collection,
+      column,
+      'cannot hold the character U+0000; remove it, or store bytes',
+      { sqlstate: '22021' },
+    );
   const type = column.sql?.type === 'numeric' ? 'decimal' : column.type;
   const requirement = `must be ${columnTypes[type].requirement(column)}`;
   // The value of an encrypted column must not reach a caller who may not decrypt it.
@@ -223,10 +230,20 @@ function mustNotOverride(
   );
 }
 
-function columnError(collection: CollectionInfo, column: ColumnSpec, requirement: string): Error {
+function columnError(
+  collection: CollectionInfo,
+  column: ColumnSpec,
+  requirement: string,
+  facts?: { readonly sqlstate: string },
+): Error {
   return themisError('SCHEMA_VIOLATION', {
     message: `column ${column.name} (${columnTypeText(column)}) of ${collection.name} ${requirement}`,
-    details: { collection: collection.name, pointer: `/${column.name}`, keyword: column.type },
+    details: {
+      collection: collection.name,
+      pointer: `/${column.name}`,
+      keyword: column.type,
+      ...facts,
+    },
   });
 }
 

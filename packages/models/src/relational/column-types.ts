@@ -1,11 +1,18 @@
-import { isArray, isNumber, isObject, withDigits, type Value } from '@themisdb/base';
-import { decimals } from '@themisdb/sql';
+import {
+  isArray,
+  isNumber,
+  isObject,
+  withDigits,
+  digitsAttribute,
+  type Value,
+} from '@themisdb/base';
+import { decimals, isJsonText } from '@themisdb/sql';
 import { doubleDigits, isWideDecimal, tryUuid } from '@themisdb/protocol';
 import type { ColumnSpec, ColumnType } from '@themisdb/catalog';
 import { formatChecks } from '../document/formats.ts';
 import { significandOf, tryDecimal } from './decimal.ts';
 import { tryStoredTimestamp } from './timestamps.ts';
-import { encodedValue } from './external-values.ts';
+import { encodedValue, encodingOf } from './external-values.ts';
 
 /** The part of a column's declaration that determines its values. */
 export type DeclaredType = Pick<ColumnSpec, 'sql' | 'type' | 'precision' | 'scale'>;
@@ -81,9 +88,28 @@ export function tryStored(given: Value, column: DeclaredType): Value | undefined
     return tryStoredDecimal(value, column);
   if (column.sql !== undefined && nonFinite[column.type]?.includes(value) === true) return value;
   if (value === null) return null;
+  if (holdsNul(value, column)) return undefined;
   const stored = columnTypes[column.type].store(value, column);
   if (stored !== undefined || column.sql === undefined || typeof value !== 'string') return stored;
   return distantYears[column.type]?.test(value) === true ? value : undefined;
+}
+
+/**
+ * Whether a value has U+0000 in a text of SQL, which could not be restored from a dump. Only in a table that was not
+ * declared in SQL may the documents in a column contain that character.
+ */
+export function holdsNul(value: Value, column: DeclaredType): boolean {
+  if (column.sql === undefined && column.type !== 'string') return false;
+  if (typeof value === 'string')
+    return value.includes('\0') && !(isJsonText(value) && encodingOf(column) !== undefined);
+  if (isArray(value)) return value.some((item) => holdsNul(item, column));
+  if (!isObject(value)) return false;
+  for (const name in value) {
+    // The stored forms of jsonb and of nested arrays have these attributes.
+    const isMark = name === '\0' || name === digitsAttribute;
+    if ((!isMark && name.includes('\0')) || holdsNul(value[name]!, column)) return true;
+  }
+  return false;
 }
 
 /** Returns hexadecimal digits in lower case, whose order is that of the bytes. */

@@ -16,7 +16,7 @@ import {
   type ForeignKeySpec,
 } from '@themisdb/catalog';
 import { compileSchema } from '../document/json-schema.ts';
-import { columnTypes, tryStored } from '../relational/column-types.ts';
+import { columnTypes, tryStored, holdsNul } from '../relational/column-types.ts';
 import { decimalDigitsMax } from '../relational/decimal.ts';
 
 const served = ['document', 'relational', 'graph', 'vector', 'timeseries'];
@@ -208,6 +208,8 @@ function checkColumn(column: ColumnSpec): void {
       `column ${name} can have only one of default, defaultExpression and generated`,
     );
   if (tryStored(preset, column) !== undefined) return;
+  if (holdsNul(preset, column))
+    throw invalid('columns', `the default of column ${name} cannot hold the character U+0000`);
   const isCall = typeof preset === 'string' && /^\w+\(\)$/.test(preset);
   const hint = isCall ? `; to compute it for each row, write "defaultExpression": "${preset}"` : '';
   throw invalid(

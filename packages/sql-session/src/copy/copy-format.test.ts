@@ -97,3 +97,8 @@ test('binary rows are read in chunks of any size, and damaged input is refused',
     '22P03',
   );
 });
+
+test.each(['text', 'csv'])('U+0000 from a document is not written as %s', (format) => {
+  const lineOf = lineWriter(copyFormatOf(new Map([['format', format]])));
+  expect(() => lineOf(['before\0after'])).toThrow('0x00');
+});

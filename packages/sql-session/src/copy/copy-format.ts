@@ -2,7 +2,7 @@
 
 import { characterPattern, indexOfText } from '@themisdb/base';
 import { sqlTree } from '@themisdb/planner';
-import { sqlError, tryParseBoolean, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, tryParseBoolean, unsupported, withoutNul, type pg } from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
 
 export interface CopyFormat {
@@ -118,7 +118,10 @@ export const escapes: Readonly<Record<string, string>> = {
 };
 const letters = new Map(Object.entries(escapes).map(([letter, character]) => [character, letter]));
 
-/** Returns a function that formats one line, including its end. */
+/**
+ * Returns a function that formats one line, including its end. It refuses U+0000, which a document can contain, because
+ * psql would join that line with the next one.
+ */
 export function lineWriter({
   isCsv,
   delimiter,
@@ -143,5 +146,5 @@ export function lineWriter({
     return isPlain ? text : quote + text.replace(quoted, (character) => escape + character) + quote;
   };
   return (fields) =>
-    `${fields.map((text, i) => (text === null ? nullText : write(text, i, fields.length === 1))).join(delimiter)}\n`;
+    `${fields.map((text, i) => (text === null ? nullText : write(withoutNul(text), i, fields.length === 1))).join(delimiter)}\n`;
 }

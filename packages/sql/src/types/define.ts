@@ -90,6 +90,14 @@ function decodeUtf8(bytes: Uint8Array): string {
   throw sqlError('22021', `invalid byte sequence for encoding "UTF8": 0x${hex}`);
 }
 
+/** Clients take U+0000 for the end of a text, so no text of SQL contains it. @throws 22021 */
+export function withoutNul(text: string): string {
+  if (!text.includes('\0')) return text;
+  throw sqlError('22021', 'invalid byte sequence for encoding "UTF8": 0x00', {
+    hint: 'Remove the character U+0000, or use the type bytea.',
+  });
+}
+
 /** Only these characters are white space in the text form of a value. All others are data, and need no quotes. */
 export function isSpace(character: string | undefined): boolean {
   return character === ' ' || (character !== undefined && character >= '\t' && character <= '\r');
@@ -100,7 +108,7 @@ export function textForms(
   check: (text: string) => string = (text) => text,
 ): Pick<TypeSpec<string>, 'input' | 'output' | 'receive' | 'send'> {
   return {
-    input: (text) => check(text),
+    input: (text) => check(withoutNul(text)),
     output: (value) => value,
     receive: (bytes) => check(decodeText(bytes)),
     send: utf8Encode,

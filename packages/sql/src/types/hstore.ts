@@ -4,7 +4,7 @@ import { spend } from '../budget.ts';
 import type { SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import type { List } from './containers.ts';
-import { decodeText, defineType, quoted } from './define.ts';
+import { decodeText, defineType, quoted, withoutNul } from './define.ts';
 import { jsonbKeys, objectOf } from './json.ts';
 import { bigEndian, BinaryReader, byteLength, Scanner } from './scanner.ts';
 
@@ -33,7 +33,7 @@ export const hstore: SqlType = defineType<Hstore>({
   extension: 'hstore',
   input(text, context) {
     spend(context, 8 * text.length);
-    const scanner = new Scanner(text);
+    const scanner = new Scanner(withoutNul(text));
     const must = (holds: boolean): void => {
       if (!holds)
         throw sqlError(

@@ -4,7 +4,14 @@ import { budgetOf, decimalUnits, spend, utcContext } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import { negate, parseDecimal, type Decimal } from './decimal.ts';
-import { decodeText, defineType, invalidBinary, invalidInput, quoted } from './define.ts';
+import {
+  decodeText,
+  defineType,
+  invalidBinary,
+  invalidInput,
+  quoted,
+  withoutNul,
+} from './define.ts';
 import { decimalOf, documentText, documentType, exactNumber } from './json.ts';
 import { cachedParser, Scanner } from './scanner.ts';
 
@@ -71,7 +78,7 @@ class PathParser {
   #subscripts = 0;
 
   constructor(text: string) {
-    this.#scanner = new Scanner(text);
+    this.#scanner = new Scanner(withoutNul(text));
   }
 
   parse(): JsonPath {

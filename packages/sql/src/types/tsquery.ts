@@ -3,7 +3,7 @@ import { concatBytes, utf8Encode } from '@themisdb/base';
 import { mustFitBudget, spend } from '../budget.ts';
 import type { SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { defineType, invalidBinary, invalidParameter, quoted } from './define.ts';
+import { defineType, invalidBinary, invalidParameter, quoted, withoutNul } from './define.ts';
 import { bigEndian, BinaryReader, cachedParser, Scanner } from './scanner.ts';
 import { lexemeText, readLexeme, weightNames } from './tsvector.ts';
 
@@ -64,7 +64,7 @@ export function parseQuery(
   convert: (term: QueryTerm) => QueryNode = (term) => term,
 ): QueryNode | undefined {
   const malformed = (): Error => sqlError('42601', `syntax error in tsquery: ${quoted(text)}`);
-  const scanner = new Scanner(text);
+  const scanner = new Scanner(withoutNul(text));
   const operand = (): QueryNode => {
     if (scanner.accept('!')) return { op: '!', operand: operand() };
     if (scanner.accept('(')) {

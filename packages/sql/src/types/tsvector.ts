@@ -3,7 +3,7 @@ import { ByteWriter, compareStrings, utf8Encode } from '@themisdb/base';
 import { spend, utcContext } from '../budget.ts';
 import type { SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { defineType, quoted, textForms, viewOf } from './define.ts';
+import { defineType, quoted, textForms, viewOf, withoutNul } from './define.ts';
 import { bigEndian, BinaryReader, byteLength, Scanner } from './scanner.ts';
 
 /** A position in the lower 14 bits, and its weight, from 0 for D to 3 for A, in the upper two. */
@@ -56,7 +56,7 @@ export function readLexeme(scanner: Scanner, stop: RegExp): string {
 
 function parseVector(text: string): Lexemes {
   const malformed = (): Error => sqlError('42601', `syntax error in tsvector: ${quoted(text)}`);
-  const [scanner, lexemes]: [Scanner, Lexemes] = [new Scanner(text), new Map()];
+  const [scanner, lexemes]: [Scanner, Lexemes] = [new Scanner(withoutNul(text)), new Map()];
   while (!scanner.skipSpace().isAtEnd) {
     const lexeme = readLexeme(scanner, /[ \t-\r:]/);
     if (lexeme === '') throw malformed();

@@ -32,6 +32,7 @@ const errorFields = {
   column: 'c',
   constraint: 'n',
   dataType: 'd',
+  routine: 'R',
 };
 
 /** Small responses share a buffer of this size, in which nothing is overwritten. */

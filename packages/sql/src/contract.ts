@@ -349,6 +349,11 @@ export interface SqlErrorFacts {
   readonly column?: string | undefined;
   readonly constraint?: string | undefined;
   readonly dataType?: string | undefined;
+  /**
+   * The function of PostgreSQL that reports this error. It is set only where drivers read it: postgres.js, asyncpg, JDBC
+   * and Rails recognize by it that they must prepare a statement again.
+   */
+  readonly routine?: string | undefined;
 }
 
 /** The fields of an ErrorResponse. */

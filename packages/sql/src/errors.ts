@@ -35,6 +35,7 @@ const textFields = [
   'column',
   'constraint',
   'dataType',
+  'routine',
 ] as const;
 
 /** Creates an error with a SQLSTATE, which is in `details.sqlstate` beside the other facts. */

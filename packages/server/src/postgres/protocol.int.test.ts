@@ -54,6 +54,31 @@ test('node-postgres runs queries with parameters in text and binary, beside HTTP
   await client.end();
 });
 
+test('errors name the routines by which drivers know to prepare a statement again', async () => {
+  const [client, other] = await Promise.all([connectSql(port), connectSql(port)]);
+  await other.query('create table migrated (a text)');
+  const select = { name: 'select', text: 'select * from migrated' };
+  const insert = { name: 'insert', text: 'insert into migrated values ($1)', values: ['1'] };
+  for (const statement of [select, insert]) await client.query(statement);
+  await other.query('alter table migrated alter a type int using a::int');
+  await expect(client.query(select)).rejects.toMatchObject({
+    code: '0A000',
+    routine: 'RevalidateCachedQuery',
+  });
+  await expect(client.query(insert)).rejects.toMatchObject({
+    code: '42804',
+    routine: 'transformAssignedExpr',
+  });
+  await client.query('deallocate all');
+  await expect(client.query(select)).rejects.toMatchObject({
+    code: '26000',
+    routine: 'FetchPreparedStatement',
+  });
+  for (const statement of [select, insert])
+    await client.query({ ...statement, name: `${statement.name} again` });
+  await Promise.all([client.end(), other.end()]);
+});
+
 test('a temporary table belongs to its session, and ends with it', async () => {
   const [own, other] = await Promise.all([connectSql(port), connectSql(port)]);
   await other.query('create table shadowed as select 1 as a');

@@ -66,7 +66,9 @@ export function prepareCall(
             );
             const procedure = query.procedure!;
             if (procedure.result.type !== described!.result.type)
-              throw sqlError('0A000', 'cached plan must not change result type');
+              throw sqlError('0A000', 'cached plan must not change result type', {
+                routine: 'RevalidateCachedQuery',
+              });
             const result = await query.execute(params, options);
             const rows = await andFinally(
               () => result.next(),

@@ -26,6 +26,7 @@ export class StatementRegistry {
     throw sqlError(
       '26000',
       `${name === '' ? 'unnamed prepared statement' : `prepared statement "${name}"`} does not exist`,
+      { routine: name === '' ? undefined : 'FetchPreparedStatement' },
     );
   }
 

@@ -537,6 +537,7 @@ class PreparedQuery implements PreparedStatement {
     if (bound === undefined || columnsKey(bound.columns) !== columnsKey(this.columns))
       throw retryError('result type changed', 'cached plan must not change result type', {
         sqlstate: '0A000',
+        routine: 'RevalidateCachedQuery',
       });
     return bound;
   }

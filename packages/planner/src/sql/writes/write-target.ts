@@ -357,6 +357,7 @@ export function assigned(
     {
       location: value.location,
       hint: 'You will need to rewrite or cast the expression.',
+      routine: 'transformAssignedExpr',
     },
   );
 }

@@ -16,7 +16,6 @@ import {
 import { sqlColumnType } from '@themisdb/models';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { QualifiedName } from '../system-catalog/names/stored-text.ts';
-import { foreignKeyName } from '../system-catalog/names/relations.ts';
 import { targetIndex } from './tables/alter.ts';
 import { anyRelation, objectNameOf, objectWord, qualifiedNameOf, type Ddl } from './ddl-context.ts';
 import { ownedSequences, ownersOf, withSequenceRenamed, renameInCopies } from './dependencies.ts';
@@ -191,14 +190,10 @@ function renameConstraint(
   const isKey = index?.constraint !== undefined;
   const renamesIndex = kind === 'index' || isKey;
   const renamesConstraint = kind === 'constraint' || isKey;
-  const isConstraint = (name: string): boolean =>
-    draft.checks.some((each) => each.name === name) ||
-    draft.indexes.some((each) => each.name === name && each.constraint !== undefined) ||
-    draft.foreignKeys.some((key) => foreignKeyName(draft.name, key) === name);
-  if (kind === 'index' ? index === undefined : !isConstraint(from))
+  if (kind === 'index' ? index === undefined : !draft.hasConstraint(from))
     throw sqlError('42704', `constraint "${from}" for table "${draft.name}" does not exist`);
   if (renamesIndex) ddl.isNew({ schema: draft.schema, name: to });
-  if (renamesConstraint && isConstraint(to))
+  if (renamesConstraint && draft.hasConstraint(to))
     throw sqlError('42710', `constraint "${to}" for relation "${draft.name}" already exists`);
   const renamed = <Item extends { readonly name?: string | undefined }>(item: Item): Item =>
     item.name === from ? { ...item, name: to } : item;

@@ -113,7 +113,7 @@ function mustBeFreeIndexName(draft: TableDraft, name: string): void {
   const found = draft.ddl.relations.named({ schema: draft.schema, name });
   const isOwn =
     found !== undefined && 'table' in found && found.table.collection.id === draft.old?.id;
-  if (name === draft.name || (found !== undefined && !isOwn))
+  if (name === draft.name || draft.hasIndex(name) || (found !== undefined && !isOwn))
     throw sqlError('42P07', `relation "${name}" already exists`);
 }
 
@@ -187,11 +187,7 @@ export function addIndex(
   const parts = nodesAs(indexParams, 'IndexElem').map(
     ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
   );
-  const name =
-    idxname ??
-    draft.ddl.freeName(draft, distinctNames([...parts, ...(included ?? [])]), 'idx', (each) =>
-      draft.hasConstraint(each),
-    );
+  const name = idxname ?? draft.freeName(distinctNames([...parts, ...(included ?? [])]), 'idx');
   const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
   draft.indexes.push({
     name,

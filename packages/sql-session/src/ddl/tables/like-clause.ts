@@ -83,12 +83,7 @@ export function addIndexes(
           ...index.keys.map(({ column, text }) => column ?? nameOf(text)),
           ...(index.included ?? []),
         ]);
-    const name = ddl.freeName(
-      draft,
-      parts,
-      isPrimary ? 'pkey' : index.constraint ? 'key' : 'idx',
-      (each) => draft.hasConstraint(each),
-    );
+    const name = draft.freeName(parts, isPrimary ? 'pkey' : index.constraint ? 'key' : 'idx');
     draft.indexes.push({
       ...index,
       name,

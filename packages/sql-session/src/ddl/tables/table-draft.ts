@@ -411,18 +411,32 @@ export class TableDraft {
     else this.#unbound.delete(name);
   }
 
+  /** A plain index is no constraint, so it can have the name of a check or of a foreign key. */
   hasConstraint(name: string): boolean {
     return (
       this.checks.some((check) => check.name === name) ||
-      this.indexes.some((index) => index.name === name) ||
+      this.indexes.some((index) => index.name === name && index.constraint !== undefined) ||
       this.foreignKeys.some((key) => foreignKeyName(this.name, key) === name)
+    );
+  }
+
+  hasIndex(name: string): boolean {
+    return this.indexes.some((index) => index.name === name);
+  }
+
+  /** Makes a name that no index or constraint has. */
+  freeName(parts: readonly string[], label: string): string {
+    return this.ddl.freeName(
+      this,
+      parts,
+      label,
+      (name) => this.hasIndex(name) || this.hasConstraint(name),
     );
   }
 
   /** Returns the given name of a new constraint, or makes one. */
   constraintName({ conname }: pg.Constraint, parts: readonly string[], label: string): string {
-    if (conname === undefined)
-      return this.ddl.freeName(this, parts, label, (name) => this.hasConstraint(name));
+    if (conname === undefined) return this.freeName(parts, label);
     if (this.hasConstraint(conname))
       throw sqlError('42710', `constraint "${conname}" for relation "${this.name}" already exists`);
     return conname;
@@ -593,8 +607,8 @@ export class TableDraft {
       checks,
       indexes,
       comment,
-      indexComments: this.#existing(this.indexComments),
-      constraintComments: this.#existing(this.constraintComments),
+      indexComments: existing(this.indexComments, (each) => this.hasIndex(each)),
+      constraintComments: existing(this.constraintComments, (each) => this.hasConstraint(each)),
     };
     const stored = indexes
       .filter(({ isEnforcing }) => isEnforcing)
@@ -612,13 +626,14 @@ export class TableDraft {
       sql,
     };
   }
+}
 
-  /** Leaves out the comments on dropped indexes and constraints. */
-  #existing(comments: readonly SqlComment[]): SqlComment[] | undefined {
-    return comments.length === 0
-      ? undefined
-      : comments.filter(({ name }) => this.hasConstraint(name));
-  }
+/** Leaves out the comments on dropped indexes or constraints. */
+function existing(
+  comments: readonly SqlComment[],
+  exists: (name: string) => boolean,
+): SqlComment[] | undefined {
+  return comments.length === 0 ? undefined : comments.filter(({ name }) => exists(name));
 }
 
 /** Opens the definition of an existing table for a change. */

@@ -58,6 +58,7 @@ import { withWriteQueries } from './writes/write-queries.ts';
 import { restrictSystemScans } from './expressions/system-lookups.ts';
 import { unbindRowExpression, encodeRowExpression } from '../plan/row-expression.ts';
 import { assignedInCode } from './routines/code-assignment.ts';
+import { mustSpoolOnce } from './queries/bind-from.ts';
 
 export const binders: Binders = {
   assignment: assignedInCode,
@@ -137,6 +138,7 @@ export function bindStatement(
       : results
         ? [...nodes, context.return(arrayOf(results))]
         : nodes;
+  mustSpoolOnce(context);
   restrictSystemScans(root, context);
   for (const numbers of context.parametersOfOneType)
     for (const number of numbers)

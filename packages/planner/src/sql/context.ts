@@ -273,6 +273,8 @@ export class BindContext {
   /** By the variable of their rows. */
   readonly systemScans: Map<string, SystemScan> = new Map();
   readonly writeQueries: WriteQuery[] = [];
+  /** The volatile sides of full joins. See `mustSpoolOnce`. */
+  readonly spooledSides: SubqueryNode[] = [];
   /** The calls of stored code that are the same for all rows. They run before the rest of the statement. */
   readonly prelude: PlanNode[] = [];
   /** The functions that it calls, except for those that are inlined. */

@@ -36,3 +36,66 @@ ALTER TABLE parted ADD no bigint DEFAULT nextval('s');
 SELECT count(DISTINCT no), min(no), max(no) FROM parted;
 --> SELECT 1 (count 20, min 20, max 20)
 --> ["4","7","10"]
+-- A subquery runs for each outer row that it names, and otherwise once.
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT i.id, gen_random_uuid() u) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i LEFT JOIN LATERAL (SELECT i.id + 1, token() u) l ON true;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (VALUES (i.id, gen_random_uuid())) l (id, u);
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT u FROM (SELECT i.id, gen_random_uuid() u) inner_l) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT i.id, u FROM gen_random_uuid() u) l;
+--> SELECT 1 (count 20)
+--> ["1"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT gen_random_uuid() u) l;
+--> SELECT 1 (count 20)
+--> ["1"]
+-- Each side of a full join runs once.
+CREATE TABLE log (id int);
+--> CREATE TABLE
+CREATE FUNCTION take() RETURNS SETOF int LANGUAGE sql AS 'INSERT INTO log VALUES (1), (7) RETURNING id';
+--> CREATE FUNCTION
+SELECT id, x FROM invoices FULL JOIN take() x ON x = id;
+--> SELECT 4 (id 23, x 23)
+--> ["1","1"]
+--> ["2",null]
+--> ["3",null]
+--> [null,"7"]
+SELECT * FROM take() a (id) FULL JOIN take() b (id) USING (id) FULL JOIN (SELECT id FROM invoices) i USING (id);
+--> SELECT 4 (id 23)
+--> ["1"]
+--> ["2"]
+--> ["3"]
+--> ["7"]
+SELECT count(*) FROM invoices i, take() x FULL JOIN invoices j ON x = j.id;
+--> SELECT 1 (count 20)
+--> ["12"]
+SELECT count(*) FROM log;
+--> SELECT 1 (count 20)
+--> ["8"]
+SELECT count(a.n), count(b.n), count(*) FROM generate_series(1, 100) a (n) FULL JOIN (SELECT n FROM generate_series(1, 100) n ORDER BY random() LIMIT 40) b ON a.n = b.n;
+--> SELECT 1 (count 20, count 20, count 20)
+--> ["100","40","100"]
+SELECT count(*) - count(a.n) + count(a.n + b.n), count(b.r) FROM generate_series(0, 0) a (n) FULL JOIN (SELECT (random() * 1)::int n, 1 r FROM generate_series(1, 60)) b ON a.n = b.n;
+--> SELECT 1 (?column? 20, count 20)
+--> ["60","60"]
+SELECT i.id, l.id, j IS NULL FROM invoices i FULL JOIN ((SELECT id + 2 AS id, random() FROM invoices) l LEFT JOIN invoices j ON j.id = l.id) ON i.id = l.id;
+--> SELECT 5 (id 23, id 23, ?column? 16)
+--> ["1",null,"t"]
+--> ["2",null,"t"]
+--> ["3","3","f"]
+--> [null,"4","t"]
+--> [null,"5","t"]
+-- So does a WITH query of a write.
+WITH taken AS (SELECT * FROM take()) UPDATE invoices SET no = (SELECT count(*) FROM taken) FROM taken WHERE take = id;
+--> UPDATE 1
+WITH one AS MATERIALIZED (SELECT id FROM invoices LIMIT 1) DELETE FROM invoices WHERE id IN (SELECT id FROM one) AND id NOT IN (SELECT id FROM one);
+--> DELETE 0
+SELECT count(*) FROM log;
+--> SELECT 1 (count 20)
+--> ["10"]

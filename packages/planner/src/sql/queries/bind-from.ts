@@ -49,6 +49,9 @@ import { startOfCalls } from '../../plan/write-events.ts';
 import { storedStatement, printStored } from '../stored/print-stored.ts';
 import { withRecordedReads } from '../column-reads.ts';
 import { noteUse } from '../resolutions.ts';
+import { definitionsOf, isUncorrelated, rowVariablesOf } from '../../plan/variables.ts';
+import { isVolatileNode } from '../../plan/volatility.ts';
+import { readSpool, spoolOf } from './value-lists.ts';
 
 /** The place of an item in a FROM clause. */
 interface FromSite {
@@ -169,6 +172,11 @@ class Exports {
     return element(variable(this.variable), this.#lists[0]!.length - 1);
   }
 
+  /** Makes the only body depend on these variables, whichever columns the outer query uses. */
+  dependOn(names: Iterable<string>): void {
+    for (const name of names) this.#add([variable(name)]);
+  }
+
   /** Returns the outer form of a column. `sources` has its value in each body, or undefined where it is null. */
   column(sources: readonly (Column | undefined)[], isNullable: boolean): Column {
     const first = sources.find((source) => source !== undefined)!;
@@ -263,10 +271,19 @@ function fromSelect(
   const nodes = select.nodes.map((node, i) => (i < calls ? node : { ...node, isCrossable: true }));
   const bodies = [[...nodes, context.return(exports.result(0))]];
   const isVolatile = isVolatileQuery(select);
+  // Such a query runs again for each outer row that it names, even in a column that is not used.
+  if (isVolatile) exports.dependOn(outerVariablesOf(values, select.nodes));
   return relationOf(
     [{ type: 'derived', id: context.id(), variable: exports.variable, bodies, isVolatile }],
     { name, columns, isDerived: true },
     alias,
+  );
+}
+
+function outerVariablesOf(values: readonly Typed[], nodes: readonly PlanNode[]): Set<string> {
+  const own = new Set(nodes.flatMap(definitionsOf));
+  return new Set(
+    values.flatMap(({ expression }) => rowVariablesOf(expression)).filter((name) => !own.has(name)),
   );
 }
 
@@ -519,16 +536,68 @@ interface Sides {
   readonly test: readonly PlanNode[];
   /** The names of the columns of USING or NATURAL. */
   readonly using: readonly string[];
+  /** For a full join: the same once more, with other nodes. */
+  readonly copy?: Sides;
 }
 
 function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
-  const { context, scope, earlier } = site;
+  if (join.jointype === 'JOIN_FULL') return bindFullSides(join, site);
   const left = bindItem(join.larg!, site);
-  const seesLeft = join.jointype === 'JOIN_INNER' || join.jointype === 'JOIN_LEFT';
-  const right = bindItem(
-    join.rarg!,
-    seesLeft ? { ...site, earlier: bothNames(earlier, left) } : site,
+  const earlier = join.jointype === 'JOIN_RIGHT' ? site.earlier : bothNames(site.earlier, left);
+  return withCondition(join, left, bindItem(join.rarg!, { ...site, earlier }), site);
+}
+
+/** A full join reads each side twice, and tests its condition twice. */
+function bindFullSides(join: pg.JoinExpr, site: FromSite): Sides {
+  const [left, leftAgain] = bindTwice(join.larg!, site);
+  const [right, rightAgain] = bindTwice(join.rarg!, site);
+  const sides = withCondition(join, left, right, site);
+  if (sides.test.some(isVolatileNode))
+    throw unsupported(
+      'a volatile function in the condition of FULL JOIN',
+      'Call the function in a subquery on one side of the join.',
+    );
+  return { ...sides, copy: withCondition(join, leftAgain, rightAgain, site) };
+}
+
+/** Returns two relations with the same rows. A volatile item runs once, and both read its rows from a spool. */
+function bindTwice(item: pg.Node, site: FromSite): [Relation, Relation] {
+  const { context } = site;
+  const first = bindItem(item, site);
+  if (!first.nodes.some(isVolatileNode)) return [first, bindItem(item, site)];
+  const exports = new Exports(1, context.variable());
+  const spool = spoolOf([...first.nodes, context.return(exports.result(0))], context);
+  context.spooledSides.push(spool);
+  const names = exports.nullable([first]);
+  const read = (): Relation => ({
+    ...names,
+    nodes: [
+      {
+        type: 'derived',
+        id: context.id(),
+        variable: exports.variable,
+        bodies: [readSpool([spool], spool.variable, context)],
+      },
+    ],
+  });
+  return [read(), read()];
+}
+
+/** Call this after binding, when it is known which columns of the sides are used. @throws 0A000 */
+export function mustSpoolOnce({ spooledSides }: BindContext): void {
+  if (spooledSides.every(isUncorrelated)) return;
+  throw unsupported(
+    'FULL JOIN of a volatile subquery or function that refers to an outer row',
+    'Compute the volatile values outside the join, or move the query into a function.',
   );
+}
+
+function withCondition(
+  join: pg.JoinExpr,
+  left: Relation,
+  right: Relation,
+  { context, scope }: FromSite,
+): Sides {
   const test: PlanNode[] = [];
   bindCondition(join.quals, {
     context,
@@ -600,7 +669,7 @@ function bindJoin(join: pg.JoinExpr, site: FromSite): Relation {
 
 function joinedSides(
   join: pg.JoinExpr,
-  { left, right, test }: Sides,
+  { left, right, test, copy }: Sides,
   site: FromSite,
 ): { nodes: PlanNode[]; left: Names; right: Names } {
   const { context } = site;
@@ -617,7 +686,7 @@ function joinedSides(
   if (join.jointype === 'JOIN_RIGHT') return { nodes, left: nullable, right };
   if (join.jointype === 'JOIN_LEFT') return { nodes, left, right: nullable };
   // A full join is the left join, followed by the rows on the right that have no match.
-  const again = bindSides(join, site);
+  const again = copy!;
   const unmatched = [...again.left.nodes, ...again.test, context.return(literal(true))];
   const all = new Exports(2, context.variable());
   const bodies: PlanNode[][] = [

@@ -57,7 +57,7 @@ export function bindSelect(select: pg.SelectStmt, outer: Scope, context: BindCon
   if (select.intoClause !== undefined)
     throw sqlError('42601', 'SELECT ... INTO is not allowed here');
   const scope: Scope = new NameScope(outer);
-  bindWith(select.withClause, scope, context, select);
+  bindWith(select, scope, context);
   const before: PlanNode[] = [];
   const limited = {
     ...select,

@@ -16,13 +16,13 @@ import { namesOf, nodeAs, nodesAs, walk } from '../tree.ts';
 import { fromBody, fromSpool, materialized, outputsOf, rowOf } from './value-lists.ts';
 import { addWriteQuery } from '../writes/write-queries.ts';
 
-/** Declares the queries of a WITH clause in `scope`. `select` is the query that the clause belongs to. */
+/** Declares the queries of a statement's WITH clause in `scope`. */
 export function bindWith(
-  clause: pg.WithClause | undefined,
+  statement: pg.SelectStmt | pg.DeleteStmt,
   scope: Scope,
   context: BindContext,
-  select?: pg.SelectStmt,
 ): void {
+  const clause = statement.withClause;
   const all = nodesAs(clause?.ctes, 'CommonTableExpr');
   let uses: ReadonlyMap<string, number> | undefined;
   for (const cte of clause?.recursive === true ? inOrderOfUse(all) : all) {
@@ -37,15 +37,16 @@ export function bindWith(
       throw sqlError('42601', 'WITH query is not recursive', { location });
     const isShared = (): boolean =>
       cte.ctematerialized !== 'CTEMaterializeNever' &&
-      (uses ??= relationsIn(select)).get(name)! > 1;
+      (uses ??= relationsIn(statement)).get(name)! > 1;
     // The only table of the main query is read once, and as far as that query needs it.
     const isStreamed = (): boolean => {
-      const { fromClause = [] } = (select ?? {}) as pg.SelectStmt;
+      const { fromClause = [] } = statement as pg.SelectStmt;
       return (
         clause === context.topWithClause &&
+        !('relation' in statement) &&
         fromClause.length === 1 &&
         nodeAs(fromClause[0], 'RangeVar')?.relname === name &&
-        mentions(select, name) === 1
+        mentions(statement, name) === 1
       );
     };
     if ('SelectStmt' in ctequery!)
@@ -203,7 +204,7 @@ function bindRecursive(
       },
     );
   const scope: Scope = new NameScope(outer);
-  bindWith(query.withClause, scope, context);
+  bindWith(query, scope, context);
   const first = renamed(context.binders.select(query.larg!, scope, context), cte, context);
   const hasAdded = addedNames(cte).length > 0;
   // The added columns read the others, which must not be evaluated a second time.

@@ -10,7 +10,7 @@ import {
   type Slot,
 } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
-import type { PlanNode } from '../../plan/node.ts';
+import type { PlanNode, SubqueryNode } from '../../plan/node.ts';
 import { isUncorrelated } from '../../plan/variables.ts';
 import { coerce } from '../expressions/coerce.ts';
 import {
@@ -79,6 +79,15 @@ export function fromSpool(
   like: readonly Output[],
   context: BindContext,
 ): BoundSelect {
+  return fromBody(readSpool(before, spool, context), like, context);
+}
+
+/** A pipeline that returns the rows of a spool. */
+export function readSpool(
+  before: readonly PlanNode[],
+  spool: string,
+  context: BindContext,
+): PlanNode[] {
   const [inner, list] = [context.variable(), variable(spool)];
   const loop: PlanNode = {
     type: 'enumerate',
@@ -87,7 +96,21 @@ export function fromSpool(
     list,
     isSpooled: true,
   };
-  return fromBody([...before, loop, context.return(variable(inner))], like, context);
+  return [...before, loop, context.return(variable(inner))];
+}
+
+/** Runs a pipeline once, at its first use, and keeps its results in a spool. It must not depend on an outer row. */
+export function spoolOf(body: readonly PlanNode[], context: BindContext): SubqueryNode {
+  return {
+    type: 'subquery',
+    id: context.id(),
+    variable: context.variable(),
+    body,
+    when: undefined,
+    once: true,
+    modifies: false,
+    isSpooled: true,
+  };
 }
 
 /**
@@ -98,16 +121,10 @@ export function materialized(
   { nodes, outputs }: BoundSelect,
   context: BindContext,
 ): (() => BoundSelect) | undefined {
-  const node: PlanNode = {
-    type: 'subquery',
-    id: context.id(),
-    variable: context.variable(),
-    body: [...nodes, context.return(rowOf(outputs.map(({ value }) => value)))],
-    when: undefined,
-    once: true,
-    modifies: false,
-    isSpooled: true,
-  };
+  const node = spoolOf(
+    [...nodes, context.return(rowOf(outputs.map(({ value }) => value)))],
+    context,
+  );
   return isUncorrelated(node)
     ? () => fromSpool([node], node.variable, outputs, context)
     : undefined;

@@ -15,7 +15,7 @@ import { isMovable } from '@themisdb/expression';
 import type { BindContext as AqlContext, BindInput } from '../../aql/bind-context.ts';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
-import { bindView } from './bind-from.ts';
+import { bindView, mustSpoolOnce } from './bind-from.ts';
 import { scanPartitions } from '../partitions.ts';
 import { Scope } from '../scope.ts';
 import {
@@ -112,6 +112,7 @@ export function viewBinder(parser: SqlParser): BindInput['bindView'] {
     }
     context.definitions.add(view);
     const { nodes, outputs } = bindView(view, context);
+    mustSpoolOnce(context);
     for (const collection of [view, ...context.reads]) host.noteRead(collection, span);
     const columns = outputs.map(({ value }, i) => {
       const { storeRoutine, type } = sqlColumnType(view.columns![i]!);

@@ -78,7 +78,7 @@ export class Target {
   readonly #attributes = new Map<string, TableColumn>();
 
   constructor(statement: pg.DeleteStmt, verb: string, outer: Scope, context: BindContext) {
-    const { relation, withClause } = statement;
+    const { relation } = statement;
     const { relname, schemaname, alias, location } = relation!;
     if (context.schema.systemTable(schemaname ?? 'pg_catalog', relname!) !== undefined)
       throw sqlError('42501', `permission denied for table ${relname}`);
@@ -110,7 +110,7 @@ export class Target {
     this.#verb = verb;
     context.writes.add(this.collection);
     if (context.schema.resolutions !== undefined) this.table('');
-    bindWith(withClause, this.scope, context);
+    bindWith(statement, this.scope, context);
   }
 
   /** Whether policies hide rows from the statement. A statement that is bound for its resolutions does not run. */

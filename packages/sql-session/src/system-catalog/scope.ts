@@ -71,6 +71,7 @@ export interface SqlScope extends SequenceUser {
   readonly portals: Described;
   readonly activity: {
     readonly query: string;
+    readonly queryMs: number;
     readonly setBlockers: (sessions: readonly string[]) => void;
   };
   readonly sequences: SessionSequences;

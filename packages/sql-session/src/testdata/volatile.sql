@@ -99,3 +99,17 @@ WITH one AS MATERIALIZED (SELECT id FROM invoices LIMIT 1) DELETE FROM invoices 
 SELECT count(*) FROM log;
 --> SELECT 1 (count 20)
 --> ["10"]
+-- statement_timestamp() is stable, also in stored code, and changes between the statements of a transaction.
+CREATE FUNCTION later() RETURNS timestamptz LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(0.002); RETURN statement_timestamp(); END';
+--> CREATE FUNCTION
+CREATE TABLE stamped (at timestamptz DEFAULT statement_timestamp(), other timestamptz);
+--> CREATE TABLE
+BEGIN;
+--> BEGIN
+INSERT INTO stamped (other) SELECT later() FROM invoices;
+--> INSERT 0 3
+SELECT count(DISTINCT at), bool_and(at = other), bool_and(at >= now()), bool_and(at < statement_timestamp()) FROM stamped;
+--> SELECT 1 (count 20, bool_and 16, bool_and 16, bool_and 16)
+--> ["1","t","t","t"]
+COMMIT;
+--> COMMIT

@@ -504,7 +504,7 @@ export function defineDateTime(library: Library): void {
     current,
   );
   library.define(
-    'clock_timestamp statement_timestamp() → timestamptz',
+    'clock_timestamp() → timestamptz',
     (_, context) => timestampValue(fromMillis(context.clockMs())),
     { ...volatile, ...total },
   );

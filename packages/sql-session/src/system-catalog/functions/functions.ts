@@ -113,6 +113,17 @@ define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backend
   needs: 'session',
 });
 define('current_query', '() → text', (_, catalog) => scopeOf(catalog).activity.query);
+define(
+  'statement_timestamp',
+  '() → timestamptz',
+  (_, catalog) => {
+    // The triggers and defaults of a write outside SQL have no statement, but only a transaction.
+    const { activity, context } = scopeOf(catalog);
+    const startMs = Math.max(Math.floor(activity.queryMs), context.nowMs);
+    return types.timestamptz.input(tryFormatIso(startMs)!, utcContext);
+  },
+  { needs: 'session' },
+);
 define('pg_postmaster_start_time pg_conf_load_time', '() → timestamptz', (_, catalog) =>
   types.timestamptz.input(tryFormatIso(scopeOf(catalog).engine.startedMs)!, utcContext),
 );

@@ -20,7 +20,7 @@ import type { PlanNode } from '../plan/node.ts';
 import { callFunction } from './expressions/bind-call.ts';
 import { tryFit } from './expressions/coerce.ts';
 import { readAttribute, tableColumns } from './collection-table.ts';
-import { bind, type BindContext, type Scope, type Site } from './context.ts';
+import { bind, type BindContext, type Scope, type Site, type SqlSchema } from './context.ts';
 import { compare, ownKey, sortKey } from './expressions/operators.ts';
 import { Scope as NameScope, type Table } from './scope.ts';
 import { itemsOf, namesOf, nodeAs, typeOfNode, walk } from './tree.ts';
@@ -39,6 +39,7 @@ import {
   type Typed,
 } from './expressions/typed.ts';
 import { scanAll } from '../plan/build.ts';
+import { callsRoutine } from './routines/routine-overloads.ts';
 
 /** The hidden column that has the id of a row's collection. */
 export const partitionIdColumn = 'partition id';
@@ -62,12 +63,12 @@ const mirrored: Readonly<Record<string, string>> = {
 const listedMax = 100;
 
 /** Whether an expression has one value for the whole statement. */
-function isFixed(node: pg.Node): boolean {
+function isFixed(node: pg.Node, schema: SqlSchema): boolean {
   let result = true;
   walk(node, (each) => {
     result &&=
       'FuncCall' in each
-        ? namesOf(each.FuncCall.funcname).join() === 'now'
+        ? namesOf(each.FuncCall.funcname).join() === 'now' && !callsRoutine(each, schema)
         : /^(A_Const|A_Expr|ParamRef|TypeCast|String|SQLValueFunction)$/.test(typeOfNode(each));
   });
   return result;
@@ -114,8 +115,11 @@ function guardsOf(
   // In a function, `$1` is an argument of that function.
   site.scope.variables = variables;
   const spellings = [column.name, `${range.alias?.aliasname ?? range.relname}\0${column.name}`];
-  const isKey = (node: pg.Node | undefined): boolean =>
-    spellings.includes(namesOf(nodeAs(node, 'ColumnRef')?.fields).join('\0'));
+  const isKey = (node: pg.Node | undefined): boolean => {
+    const parts = namesOf(nodeAs(node, 'ColumnRef')?.fields);
+    if (!spellings.includes(parts.join('\0'))) return false;
+    return variables?.conflict !== 'use_variable' || variables.find(parts) === undefined;
+  };
   const known = (test: Typed): Guard => {
     const value = constantValue(truthOf(test), { bind: () => undefined });
     return value === undefined ? truthOf(test) : value === true;
@@ -176,7 +180,8 @@ function guardsOf(
       : binary('!=', isElsewhere, literal(true));
   };
   const usable = [...comparisons(where, isKey)].filter(
-    ([, values]) => values.length <= listedMax && values.every(isFixed),
+    ([, values]) =>
+      values.length <= listedMax && values.every((value) => isFixed(value, context.schema)),
   );
   return partitions.map((each) =>
     combined(

@@ -286,3 +286,24 @@ SELECT tableoid::regclass::text, count(*), sum(length(s)) FROM h GROUP BY 1 ORDE
 SELECT count(*) FROM h WHERE n IN (1, '512', $1) \bind ["-1"];
 --> SELECT 1 (count 20)
 --> ["3"]
+-- A variable or a function that only has the name of the key or of now() rules out no partition.
+CREATE TABLE named (k int) PARTITION BY LIST (k);
+--> CREATE TABLE
+CREATE TABLE named_1 PARTITION OF named FOR VALUES IN (1);
+--> CREATE TABLE
+CREATE TABLE named_2 PARTITION OF named FOR VALUES IN (2);
+--> CREATE TABLE
+INSERT INTO named VALUES (1), (2);
+--> INSERT 0 2
+CREATE FUNCTION count_named(k int, named named) RETURNS bigint[] LANGUAGE plpgsql AS $$
+#variable_conflict use_variable
+DECLARE updated bigint; BEGIN UPDATE named n SET k = n.k WHERE k = 1; GET DIAGNOSTICS updated = ROW_COUNT; RETURN ARRAY[updated, (SELECT count(*) FROM named WHERE k IN (1)), (SELECT count(*) FROM named WHERE named.k = 1), (SELECT count(*) FROM named n WHERE n.k = 1)]; END $$;
+--> CREATE FUNCTION
+SELECT count_named(1, ROW(1));
+--> SELECT 1 (count_named 1016)
+--> ["{2,2,2,1}"]
+CREATE FUNCTION now(int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT $1); END';
+--> CREATE FUNCTION
+SELECT k FROM named WHERE k = now(2);
+--> SELECT 1 (k 23)
+--> ["2"]

@@ -113,3 +113,26 @@ SELECT count(DISTINCT at), bool_and(at = other), bool_and(at >= now()), bool_and
 --> ["1","t","t","t"]
 COMMIT;
 --> COMMIT
+-- A stable function is not called in advance if a condition on the parameters makes it needless.
+CREATE FUNCTION checked(n int) RETURNS int STABLE LANGUAGE plpgsql AS $$BEGIN IF n IS NULL OR n < 0 THEN RAISE 'invalid'; END IF; RETURN (SELECT n); END$$;
+--> CREATE FUNCTION
+SELECT count(*) FROM invoices WHERE $1::int IS NULL OR id = checked($1) \bind [null];
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(*) FROM invoices WHERE $1::int IS NULL OR id = checked($1) \bind ["2"];
+--> SELECT 1 (count 20)
+--> ["1"]
+SELECT count(*) FROM invoices WHERE id = 1 OR $1::int < 0 OR id = checked($1) \bind ["-1"];
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(*) FROM invoices WHERE $1::int > 0 AND id = checked($1) \bind ["-1"];
+--> SELECT 1 (count 20)
+--> ["0"]
+SELECT count(*) FROM invoices WHERE $1::int > 0 AND id = checked($1) \bind ["1"];
+--> SELECT 1 (count 20)
+--> ["1"]
+SELECT count(*) FROM invoices a JOIN invoices b ON $1::int > 0 AND b.id = checked($1) \bind ["-1"];
+--> SELECT 1 (count 20)
+--> ["0"]
+SELECT count(*) FROM invoices WHERE $1::int < 0 AND id = checked($1) \bind ["-1"];
+--> ERROR P0001

@@ -77,6 +77,7 @@ import { commonDomain, domainOfArray, mustBeStackable } from './domains.ts';
 import { inDomain, rowTypeOf } from '../user-types.ts';
 import { bindItems, bindSlot, type Items } from '../queries/value-lists.ts';
 import { asAttribute, attributeAs } from './attributes.ts';
+import { isKnownInAdvance } from '../routines/bind-routine.ts';
 
 /** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
 export function bindExpression(node: pg.Node, site: Site): Typed {
@@ -412,26 +413,34 @@ function bindBoolean({ boolop, args }: pg.BoolExpr, site: Site): Typed {
   const name = boolop!.replace('_EXPR', '');
   const operands: Typed[] = [];
   for (const node of args!) {
-    // A call is not made once the result is decided, on which recursive functions rely. A condition may compute the
-    // functions without effects in advance.
-    const isLazy =
-      operands.length > 0 &&
-      operands.length < 50 &&
-      (mayHaveEffect(node, site.context.schema) ||
-        (site.clause !== 'WHERE' && callsRoutine(node, site.context.schema)));
-    const own = isLazy
-      ? guarded(
-          site,
-          binary(
-            '!=',
-            connective(name === 'AND' ? 'and' : 'or', [...operands]).expression,
-            literal(name === 'OR'),
-          ),
-        )
-      : site;
+    const deciding = operands.length < 50 ? operandsBefore(node, operands, site) : [];
+    const own =
+      deciding.length === 0
+        ? site
+        : guarded(
+            site,
+            binary(
+              '!=',
+              connective(name === 'AND' ? 'and' : 'or', deciding).expression,
+              literal(name === 'OR'),
+            ),
+          );
     operands.push(mustBe(types.bool, bindExpression(node, own), name, site.context));
   }
   return name === 'NOT' ? not(operands[0]!) : connective(name === 'AND' ? 'and' : 'or', operands);
+}
+
+/** The earlier operands of AND or OR that keep the calls in `node` from being made, on which recursive functions rely. */
+function operandsBefore(
+  node: pg.Node,
+  earlier: readonly Typed[],
+  { context, clause }: Site,
+): Typed[] {
+  if (earlier.length === 0) return [];
+  if (mayHaveEffect(node, context.schema)) return [...earlier];
+  if (!callsRoutine(node, context.schema)) return [];
+  // A condition computes a function without effects in advance if it can, and so cannot wait for a row.
+  return earlier.filter(({ expression }) => clause !== 'WHERE' || isKnownInAdvance(expression));
 }
 
 function mayHaveEffect(tree: pg.Node, schema: SqlSchema): boolean {

@@ -230,6 +230,14 @@ export function pinned(value: Expression, context: BindContext): Expression {
   return { ...immutableCall(identity, [value]), volatility: 'volatile', clock: context.clock };
 }
 
+/** Whether an expression can be evaluated before its statement reads or writes any row. */
+export function isKnownInAdvance(expression: Expression): boolean {
+  return (
+    isMovable(expression) &&
+    [...variablesOf(expression)].every((name) => /^@(?!written)/.test(name))
+  );
+}
+
 function emitCall(
   { entry, parameters, result, aggregate }: RoutineCall,
   operands: readonly Typed[],
@@ -249,18 +257,18 @@ function emitCall(
   }
   const call: RoutineCall = { entry, parameters, result, ...(aggregate && { aggregate }) };
   const args = arrayOf(operands.map(({ expression }) => expression));
-  const value = pinned(
-    guard === undefined ? args : form('case', [guard, args, literal(null)]),
-    context,
-  );
-  const used = [...variablesOf(value)];
+  const guards = guard === undefined ? [] : [guard];
   const isCondition = clause === 'WHERE' || clause === 'JOIN/ON' || clause === 'HAVING';
   // Computed in advance, the value can be looked up in an index.
   const isFixed =
-    isCondition &&
-    volatility !== 'volatile' &&
-    isMovable(args) &&
-    used.every((each) => /^@(?!written)/.test(each));
+    isCondition && volatility !== 'volatile' && [args, ...guards].every(isKnownInAdvance);
+  // The call then precedes the earlier conditions, so it repeats those that can rule out all rows.
+  for (const node of isFixed ? site.nodes : [])
+    if (node.type === 'filter' && isKnownInAdvance(node.condition)) guards.push(node.condition);
+  const value = pinned(
+    guards.length === 0 ? args : form('case', [joined('&&', guards), args, literal(null)]),
+    context,
+  );
   const target = (isFixed ? '@' : '') + context.variable(name);
   context.routines.add(entry);
   context.placeOfCall(target, value, isFixed ? context.prelude : site.nodes).push({

@@ -71,7 +71,7 @@ export class TriggerRows {
     // The column with the whole document is the last.
     for (let i = from.length - 1; i >= 0; i--) {
       const { attribute, rest, store, spec } = this.#columns[i]!;
-      if (from[i] === to[i] || spec?.generated !== undefined) continue;
+      if (Object.is(from[i], to[i]) || spec?.generated !== undefined) continue;
       const value = to[i] === null || store === undefined ? to[i]! : store([to[i]!], utcContext);
       if (rest === undefined) result[attribute] = value;
       else if (isObject(value))

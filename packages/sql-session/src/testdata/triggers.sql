@@ -171,3 +171,18 @@ DROP TRIGGER z ON texts;
 --> ERROR 42704
 DROP TRIGGER y ON texts;
 --> DROP TRIGGER
+-- Zero has two signs.
+CREATE TABLE signed (f float8, r real);
+--> CREATE TABLE
+CREATE FUNCTION unsign() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.f = abs(NEW.f); NEW.r = -NEW.r; RETURN NEW; END';
+--> CREATE FUNCTION
+CREATE TRIGGER unsign BEFORE INSERT OR UPDATE ON signed FOR EACH ROW EXECUTE FUNCTION unsign();
+--> CREATE TRIGGER
+INSERT INTO signed VALUES ('-0', '0') RETURNING *;
+--> INSERT 0 1 (f 701, r 700)
+--> ["0","-0"]
+UPDATE signed SET f = '-0';
+--> UPDATE 1
+SELECT * FROM signed;
+--> SELECT 1 (f 701, r 700)
+--> ["0","0"]

@@ -265,6 +265,12 @@ test('joins adapt to their outer rows, and statistics to updates of any column',
     expect(await estimate()).toContain('rows=2100)');
   }));
 
+test('lower() and ILIKE convert each character on its own', () =>
+  withCountingSql(1, async ({ sql }) => {
+    const query = "SELECT lower('İΟΣ'), 'İstanbul' ILIKE '%istan%', 'İ' ILIKE '_', upper('ßi')";
+    expect(await sql.rows(query)).toEqual(['iοσ|t|t|ßI']);
+  }));
+
 test("AQL's LOWER uses an index on lower() wherever the two agree", () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(

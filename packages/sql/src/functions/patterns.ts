@@ -7,11 +7,11 @@ import { sqlError } from '../errors.ts';
 import { matchLike, parseLike, type LikePart } from '../like.ts';
 import { slow, type Library } from '../routines/definition.ts';
 import { invalidParameter } from '../types/define.ts';
-import { bytesOf, characterCount, sliceCharacters } from '../types/strings.ts';
+import { bytesOf, characterCount, sliceCharacters, foldCase } from '../types/strings.ts';
 import { patternLengthMax, regexOf } from './compile-regex.ts';
 import type { Spans } from './posix-regex.ts';
 import { invalidRegex } from './regex-tree.ts';
-import { joined, lower } from './strings.ts';
+import { joined } from './strings.ts';
 
 const likes = new LRUCache<string, readonly LikePart[]>({
   max: 256,
@@ -185,7 +185,7 @@ export function definePatterns(library: Library): void {
     Record<string, (text: string, pattern: string, context: SqlContext) => boolean>
   > = {
     '~~': like,
-    '~~*': (text, pattern, context) => like(lower(text, context), lower(pattern, context), context),
+    '~~*': (text, pattern, context) => like(foldCase(text), foldCase(pattern), context),
   };
   for (const [symbol, test] of Object.entries(tests)) {
     for (const type of ['text', 'bpchar', 'name']) {

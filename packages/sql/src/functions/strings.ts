@@ -24,7 +24,7 @@ import {
 import { findCast } from '../types/casts.ts';
 import { invalidParameter, quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
-import { characterCount, sliceCharacters, trimPadding } from '../types/strings.ts';
+import { characterCount, sliceCharacters, trimPadding, foldCase } from '../types/strings.ts';
 
 /** The longest string that a function builds. JavaScript allows about twice as much. */
 const lengthMax = 2 ** 28;
@@ -49,21 +49,15 @@ export function concatenate(a: string, b: string, context: SqlContext): string {
   return a + b;
 }
 
-/** Changes the case of each character on its own, as the C library does, so that ß stays ß. */
-function mapCase(text: string, map: (text: string) => string, context: SqlContext): string {
-  // The lower case of Σ depends on its position, and some characters become several.
-  const whole = map(text);
-  if (whole.length === text.length && !text.includes('Σ')) return whole;
+/** Converts each character on its own, as the C library does, so that ß stays ß. */
+function upper(text: string, context: SqlContext): string {
+  const whole = text.toUpperCase();
+  if (whole.length === text.length) return whole;
   spend(context, elementUnits * text.length);
   return text.replace(/[^]/gu, (character) =>
-    map(character).length === character.length ? map(character) : character,
+    character.toUpperCase().length === character.length ? character.toUpperCase() : character,
   );
 }
-
-export const lower = (text: string, context: SqlContext): string =>
-  mapCase(text, (part) => part.toLowerCase(), context);
-const upper = (text: string, context: SqlContext): string =>
-  mapCase(text, (part) => part.toUpperCase(), context);
 
 /** Like `indexOf`, within the budget of the call. */
 export function findText(text: string, wanted: string, from: number, context: SqlContext): number {
@@ -310,12 +304,12 @@ export function defineStrings(library: Library): void {
   };
   for (const [signature, compute] of Object.entries(unary))
     library.define<[string]>(signature, (args) => compute(args[0]), fast);
-  library.define<[string]>('lower(text) → text', (args, context) => lower(args[0], context));
+  library.define<[string]>('lower(text) → text', (args) => foldCase(args[0]));
   library.define<[string]>('upper(text) → text', (args, context) => upper(args[0], context));
   library.define<[string]>(
     'initcap(text) → text',
     ([text], context) =>
-      lower(text, context).replace(/(?<![\p{L}\p{N}])\p{L}/gu, (first) => upper(first, context)),
+      foldCase(text).replace(/(?<![\p{L}\p{N}])\p{L}/gu, (first) => upper(first, context)),
     slow,
   );
   library.define<[string]>('reverse(text) → text', ([text]) => [...text].reverse().join(''), slow);

@@ -14,7 +14,6 @@ import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import { shallow, slow, total, type Library } from '../routines/definition.ts';
 import { decodeText, invalidParameter, quoted } from '../types/define.ts';
-import { typeByName } from '../types/registry.ts';
 import { bytesOf, escapeBytes, parseEscapedBytes, parseHex } from '../types/strings.ts';
 import { concatenate, findText, reserve, substringBounds } from './strings.ts';
 
@@ -164,16 +163,6 @@ export function defineBinary(library: Library): void {
       bytesOf(hex).reduce((sum, byte) => sum + byte.toString(2).replaceAll('0', '').length, 0),
     slow,
   );
-  for (const prefix of 'bool int2 int4 int8 float4 float8 text uuid_ date_ timestamp_ timestamptz_'.split(
-    ' ',
-  )) {
-    const type = typeByName(prefix.replace('_', ''))!;
-    library.define<[Value]>(
-      `${prefix}send(${type.name}) → bytea`,
-      ([value]) => toHex(type.send(value)),
-      total,
-    );
-  }
   library.define<[string]>('md5(text) → text', ([text]) => toHex(md5(utf8Encode(text))), total);
   library.define<[string]>('md5(bytea) → text', ([hex]) => toHex(md5(bytesOf(hex))), total);
   for (const [name, hash] of Object.entries({ sha224, sha256, sha384, sha512 }))

@@ -28,6 +28,7 @@ import { defineTextSearch } from './text-search.ts';
 import { defineVariadicCalls } from './variadic.ts';
 import { defineShapes } from './shapes.ts';
 import type { Signature } from '../contract.ts';
+import { defineInputAndOutput } from './input-output.ts';
 
 let library: Library | undefined;
 /** The signatures that other modules named before the library was loaded. */
@@ -86,6 +87,7 @@ export function builtIns(): Library {
     defineSimilarity,
     defineOperatorClasses,
     defineVariadicCalls,
+    defineInputAndOutput,
   ];
   for (const define of parts) define(routines);
   for (const text of expected) mustDefine(routines, text);

@@ -64,7 +64,7 @@ function* overloadsOf(definition: RoutineDefinition): Generator<Target> {
 
 function* conversionsOf(from: SqlType): Generator<Target> {
   const routines = new Map([['sort key', sortKeyRoutine(from)]]);
-  const isStorable = !/record|unknown|void/.test(from.name);
+  const isStorable = !/record|unknown|void|cstring/.test(from.name);
   if (isStorable) routines.set('store', columnStorage(from, -1).storeRoutine);
   const modifier = { bpchar: [10_000_000], bit: [10_000_000], numeric: [1000, 999] }[
     (from.element ?? from).name

@@ -318,7 +318,7 @@ defineJsonCasts();
 defineVectorCasts();
 
 /** Whether the text form of a type depends on the session. */
-function hasStableText(type: SqlType): boolean {
+export function hasStableText(type: SqlType): boolean {
   const { category, name, fields } = type.element ?? type;
   return category === 'D' || name.startsWith('reg') || fields !== undefined;
 }

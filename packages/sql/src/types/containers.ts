@@ -194,7 +194,7 @@ export function addArrayType(element: SqlType, oid: number): SqlType {
     oid,
     name: `_${element.name}`,
     displayName: `${element.displayName}[]`,
-    category: element.category === 'P' ? 'P' : 'A',
+    category: element.name === 'record' ? 'P' : 'A',
     isComparable: element.isComparable,
     element,
     input: (text, context, typmod) => parseArray(text, element, budgetOf(context), typmod),

@@ -127,6 +127,14 @@ export const unknown: SqlType = defineType({
   category: 'X',
   length: -2,
 });
+export const cstring: SqlType = defineType({
+  ...textForms(),
+  oid: 2275,
+  name: 'cstring',
+  category: 'P',
+  length: -2,
+  isComparable: false,
+});
 export const voidType: SqlType = defineType({
   ...textForms(() => ''),
   oid: 2278,

@@ -92,11 +92,13 @@ export interface SqlContext {
 /** A computation that yields wherever it can be interrupted. */
 export type CallSteps<T = Value> = Generator<void, T, void>;
 
-/** The settings `IntervalStyle`, `bytea_output` and `extra_float_digits`. */
+/** The settings `IntervalStyle`, `bytea_output` and `extra_float_digits`, and the part of `DateStyle` that concerns input. */
 export interface OutputFormats {
   readonly intervalStyle: string;
   readonly byteaOutput: string;
   readonly extraFloatDigits: number;
+  /** `MDY`, `DMY` or `YMD`: the order of the fields in a date such as 01/02/03. */
+  readonly dateOrder: string;
 }
 
 /** `pg_type.typcategory`. */

@@ -38,7 +38,7 @@ export {
   readsWithModifier,
 } from './types/casts.ts';
 export { changesIntervalUnits } from './types/interval.ts';
-export { decodeText, withoutNul } from './types/define.ts';
+export { decodeText, isUtf8Name, withoutNul } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
 export { toDocument, toJsonText } from './types/json-forms.ts';

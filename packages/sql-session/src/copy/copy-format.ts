@@ -2,7 +2,14 @@
 
 import { characterPattern, indexOfText } from '@themisdb/base';
 import { sqlTree } from '@themisdb/planner';
-import { sqlError, tryParseBoolean, unsupported, withoutNul, type pg } from '@themisdb/sql';
+import {
+  sqlError,
+  tryParseBoolean,
+  unsupported,
+  withoutNul,
+  isUtf8Name,
+  type pg,
+} from '@themisdb/sql';
 import { isOn } from '../ddl/ddl-context.ts';
 
 export interface CopyFormat {
@@ -28,8 +35,7 @@ export function copyFormatOf(options: ReadonlyMap<string, string>): CopyFormat {
   const format = options.get('format') ?? 'text';
   for (const [name, value] of options) {
     const isUnsupported =
-      (name === 'header' && /^match$/i.test(value)) ||
-      (name === 'encoding' && !/^utf-?8$/i.test(value));
+      (name === 'header' && /^match$/i.test(value)) || (name === 'encoding' && !isUtf8Name(value));
     if (isUnsupported)
       throw unsupported(
         `COPY with ${name} ${value}`.trim(),

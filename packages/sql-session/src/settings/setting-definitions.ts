@@ -9,6 +9,7 @@ import {
   types,
   unsupported,
   utcContext,
+  isUtf8Name,
   type pg,
 } from '@themisdb/sql';
 import { postgresSettings } from './postgres-settings.ts';
@@ -31,8 +32,8 @@ export interface SettingDefinition {
   readonly isRestricted?: boolean;
 }
 
-/** Returns the usual spelling of a value, or undefined if it is invalid. */
-type Parse = (text: string) => string | undefined;
+/** Returns the usual spelling of a value, or undefined if it is invalid. `current` is the value that it replaces. */
+type Parse = (text: string, current: string) => string | undefined;
 
 /** A number is an offset in hours east of Greenwich. */
 const timeZone: Parse = (text) => {
@@ -41,12 +42,31 @@ const timeZone: Parse = (text) => {
   return `<${offsetText(offsetMs)}>${offsetText(-offsetMs)}`;
 };
 
+const dateOrders = { MDY: /^(mdy|us|noneuro.*)$/, DMY: /^(dmy|euro.*)$/, YMD: /^ymd$/ };
+
+/** A value that names only the style of the output keeps the order of the input. */
+const dateStyle: Parse = (text, current) => {
+  const orders = new Set<string>();
+  for (const word of text
+    .toLowerCase()
+    .split(',')
+    .map((each) => each.trim())) {
+    // These styles are valid, but not supported.
+    if (/^(sql|postgres.*|german)$/.test(word)) return text;
+    const order = Object.entries(dateOrders).find(([, pattern]) => pattern.test(word));
+    if (order !== undefined) orders.add(order[0]);
+    else if (word !== 'iso' && word !== 'default') return undefined;
+  }
+  const [order = /default/i.test(text) ? 'MDY' : current.slice(-3), other] = orders;
+  return other === undefined ? `ISO, ${order}` : undefined;
+};
+
 /** Refuses the values that PostgreSQL accepts but that would change behaviour which is fixed here. */
 const supportedValues: Readonly<Record<string, RegExp>> = {
   array_nulls: /^on$/,
   backslash_quote: /^(on|safe_encoding)$/,
   client_encoding: /^(UTF8|SQL_ASCII)$/,
-  DateStyle: /^ISO, MDY$/,
+  DateStyle: /^ISO, (MDY|DMY|YMD)$/,
   default_table_access_method: /^(heap|document|edge|timeseries|vector)$/,
   default_tablespace: /^(pg_default)?$/,
   default_with_oids: /^off$/,
@@ -65,7 +85,7 @@ const supportedValues: Readonly<Record<string, RegExp>> = {
 
 const parsers: Readonly<Record<string, Parse>> = {
   application_name: (text) => text.replace(/[^ -~]/g, '?').slice(0, 63),
-  client_encoding: (text) => (/^'?(utf-?8|unicode)'?$/i.test(text) ? 'UTF8' : text.toUpperCase()),
+  client_encoding: (text) => (isUtf8Name(text) ? 'UTF8' : text.toUpperCase()),
   client_min_messages: (text) => {
     const level = text
       .toLowerCase()
@@ -73,10 +93,7 @@ const parsers: Readonly<Record<string, Parse>> = {
       .replace(/^(fatal|panic)$/, 'error');
     return messageLevels.find((each) => each === level);
   },
-  DateStyle: (text) =>
-    text.split(',').every((word) => /^(iso|mdy|us|noneuro(pean)?|default)$/i.test(word.trim()))
-      ? 'ISO, MDY'
-      : text,
+  DateStyle: dateStyle,
   'themis.consistency': (text) => (tryConsistencyLevel(text) === undefined ? undefined : text),
   TimeZone: timeZone,
 };
@@ -173,8 +190,9 @@ export function changeableSetting(name: string): SettingDefinition {
 function parsed(
   { name, type, choices, min, max, unit }: SettingDefinition,
   text: string,
+  current: string,
 ): string | undefined {
-  if (name in parsers) return parsers[name]!(text);
+  if (name in parsers) return parsers[name]!(text, current);
   if (type === 'string') return text;
   const flag = { true: 'on', false: 'off', undefined }[`${tryParseBoolean(text)}` as const];
   if (type === 'bool') return flag;
@@ -187,11 +205,15 @@ function parsed(
 const valueLengthMax = 16_384;
 
 /** Returns the usual spelling of a value. @throws 22023, 0A000, 54000 */
-export function settingValue(definition: SettingDefinition, text: string): string {
+export function settingValue(
+  definition: SettingDefinition,
+  text: string,
+  current: string = definition.initial,
+): string {
   const { name, choices, min, max, unit = '' } = definition;
   if (text.length > valueLengthMax)
     throw sqlError('54000', `a setting can have up to ${valueLengthMax} characters`);
-  const value = parsed(definition, text);
+  const value = parsed(definition, text, current);
   if (value === undefined)
     throw sqlError('22023', `invalid value for parameter "${name}": "${text.slice(0, 200)}"`, {
       hint: choices

@@ -134,11 +134,15 @@ export class SqlSettings {
       const intervalStyle = this.get('intervalstyle')!;
       const byteaOutput = this.get('bytea_output')!;
       const extraFloatDigits = Number(this.get('extra_float_digits'));
+      const dateOrder = this.get('datestyle')!.slice(-3);
       const isDefault =
-        intervalStyle === 'postgres' && byteaOutput === 'hex' && extraFloatDigits > 0;
+        dateOrder === 'MDY' &&
+        intervalStyle === 'postgres' &&
+        byteaOutput === 'hex' &&
+        extraFloatDigits > 0;
       this.#formats = [
         this.values,
-        isDefault ? undefined : { intervalStyle, byteaOutput, extraFloatDigits },
+        isDefault ? undefined : { intervalStyle, byteaOutput, extraFloatDigits, dateOrder },
       ];
     }
     return this.#formats[1];
@@ -169,7 +173,7 @@ export class SqlSettings {
       isOfTransaction(key)
         ? this.get(`default_${key}`)!
         : (this.#startup.get(key) ?? definition.initial);
-    const value = text === undefined ? initial() : settingValue(definition, text);
+    const value = text === undefined ? initial() : settingValue(definition, text, this.get(key));
     this.#guard.check(key, value, this);
     if (key === 'session_authorization') this.set('role', 'none', isLocal);
     const [session, local] = [new Map(this.values.session), new Map(this.values.local)];

@@ -13,7 +13,7 @@ import { spend } from '../budget.ts';
 import type { SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
 import { shallow, slow, total, type Library } from '../routines/definition.ts';
-import { decodeText, invalidParameter, quoted } from '../types/define.ts';
+import { decodeText, invalidParameter, quoted, isUtf8Name } from '../types/define.ts';
 import { bytesOf, escapeBytes, parseEscapedBytes, parseHex } from '../types/strings.ts';
 import { concatenate, findText, reserve, substringBounds } from './strings.ts';
 
@@ -59,7 +59,7 @@ function encodingOf(
 }
 
 function checkUtf8(name: string): void {
-  if (!/^utf-?8$/i.test(name)) throw unsupported(`the encoding ${quoted(name)}`, 'Use UTF8.');
+  if (!isUtf8Name(name)) throw unsupported(`the encoding ${quoted(name)}`, 'Use UTF8.');
 }
 
 function checkIndex(index: Numeric, count: number): number {

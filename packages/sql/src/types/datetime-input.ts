@@ -1,4 +1,4 @@
-/** Parses dates and times: ISO 8601, and the common forms that PostgreSQL accepts with `DateStyle` ISO, MDY. */
+/** Parses dates and times: ISO 8601, and the common forms that PostgreSQL accepts with each order of `DateStyle`. */
 import { daysFromCivil, daysInMonth } from '@themisdb/protocol';
 import type { SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
@@ -146,10 +146,13 @@ export function parseDateTime(text: string, type: string, context: SqlContext): 
   if (numbers.length === 0 && month === undefined) return parts;
   if (numbers.length !== (month === undefined ? 3 : 2) || parts.days !== undefined)
     throw malformed();
-  const isYearFirst = numbers[0]!.length > 2;
+  const order = context.formats?.dateOrder;
+  // Beside the name of a month, a long year is recognized in either place.
+  const isYearFirst =
+    numbers[0]!.length > 2 || (order === 'YMD' && (month === undefined || numbers[1]!.length <= 2));
   const digits = isYearFirst ? numbers.shift()! : numbers.pop()!;
   const year = isBc ? 1 - Number(digits) : fullYear(digits);
-  month ??= Number(numbers.shift());
+  month ??= Number(order === 'DMY' && !isYearFirst ? numbers.pop() : numbers.shift());
   const day = Number(numbers[0]);
   if (
     (isBc ? year > 0 : year < 1) ||

@@ -78,6 +78,11 @@ export function decodeText(bytes: Uint8Array, start = 0, end: number = bytes.len
   return at === end ? latin1Slice(bytes, start, end) : decodeUtf8(bytes.subarray(start, end));
 }
 
+/** As in PostgreSQL, only the letters and digits in the name of an encoding count. */
+export function isUtf8Name(name: string): boolean {
+  return /^(utf8|unicode)$/i.test(name.replace(/[^a-z\d]/gi, ''));
+}
+
 function decodeUtf8(bytes: Uint8Array): string {
   try {
     if (!bytes.includes(0)) return utf8Decode(bytes);

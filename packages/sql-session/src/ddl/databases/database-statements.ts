@@ -1,4 +1,4 @@
-import { sqlError, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, unsupported, isUtf8Name, type pg } from '@themisdb/sql';
 import { isName } from '@themisdb/protocol';
 import {
   databaseEntryName,
@@ -68,7 +68,8 @@ export function entryOf(database: SqlDatabase): CollectionSpec {
 
 function propertiesOf(given: ReadonlyMap<string, string>): SqlDatabase {
   // An option with the value DEFAULT reads as `true`.
-  if (!/^(utf-?8|unicode|6|true)$/i.test(given.get('encoding') ?? 'true'))
+  const encoding = given.get('encoding') ?? 'true';
+  if (!isUtf8Name(encoding) && encoding !== '6' && encoding !== 'true')
     throw unsupported('an encoding other than UTF8', 'Leave the option out.');
   if (!/^(-1|true)$/.test(given.get('connection_limit') ?? 'true'))
     throw unsupported(

@@ -64,7 +64,12 @@ function alterableParts(
       retention &&
       types.interval.output(types.interval.input(retention, utcContext), {
         ...utcContext,
-        formats: { intervalStyle: 'iso_8601', byteaOutput: 'hex', extraFloatDigits: 1 },
+        formats: {
+          intervalStyle: 'iso_8601',
+          byteaOutput: 'hex',
+          extraFloatDigits: 1,
+          dateOrder: 'MDY',
+        },
       }),
     schema: schemaOf(options),
     graphs: graphs?.split(';').map((each) => graphOf(each, ddl)),

@@ -14,7 +14,14 @@ import { denial, withResolved } from '@themisdb/database';
 import { identityFunction, sequenceStateFunction } from '@themisdb/planner';
 import { tryFormatIso, version } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import { sqlError, types, unsupported, utcContext, type RoutineDefinition } from '@themisdb/sql';
+import {
+  sqlError,
+  types,
+  unsupported,
+  utcContext,
+  isUtf8Name,
+  type RoutineDefinition,
+} from '@themisdb/sql';
 import { rowLockModes, type LockMode, type WaitPolicy } from '@themisdb/storage';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { tablespaceOid, fixedSchemaOid } from '../names/oids.ts';
@@ -165,9 +172,7 @@ define('pg_current_logfile', '(text?) → text', () => null);
 define('pg_last_xact_replay_timestamp', '() → timestamptz', () => null);
 define('pg_safe_snapshot_blocking_pids', '(int4) → int4[]', () => []);
 define('pg_stat_clear_snapshot', '() → void', () => '');
-define<[string]>('pg_char_to_encoding', '(name) → int4', ([name]) =>
-  /^(utf-?8|unicode)$/i.test(name) ? 6 : -1,
-);
+define<[string]>('pg_char_to_encoding', '(name) → int4', ([name]) => (isUtf8Name(name) ? 6 : -1));
 define('pg_encoding_max_length', '(int4) → int4', ([encoding]) => (encoding === 6 ? 4 : null));
 define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =>
   schema === undefined ? 0 : fixedSchemaOid(schema),

@@ -54,3 +54,15 @@ test('a copy has the publications of its template', () =>
       'insert t 3',
     ]);
   }));
+
+test('a database cannot ask for an order of texts that it would not get', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    for (const option of [
+      "LC_COLLATE 'en_US.UTF-8'",
+      "LOCALE 'de_DE'",
+      "LOCALE_PROVIDER icu ICU_LOCALE 'de'",
+    ])
+      expect(await sql.query(`CREATE DATABASE d TEMPLATE template0 ${option}`)).toBe('ERROR 0A000');
+    await sql.must("CREATE DATABASE d TEMPLATE template0 LOCALE 'C.UTF-8'");
+  }));

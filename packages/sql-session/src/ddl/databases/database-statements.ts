@@ -102,10 +102,9 @@ export async function createDatabase(
     throw sqlError('3D000', `template database "${from}" does not exist`);
   const locale = given.get('icu_locale') ?? given.get('lc_collate') ?? given.get('locale') ?? 'C';
   if (!/^(C|POSIX|C\.utf-?8|true)$/i.test(locale))
-    ddl.scope.notice(
-      'WARNING',
-      '01000',
-      `the database has the collation "C" instead of "${locale}"; declare other collations on its columns`,
+    throw unsupported(
+      `the collation "${locale}" for a whole database`,
+      'Leave the locale out, and declare the collation on the columns that need it, as in name text COLLATE "en-US-x-icu".',
     );
   const rolename = given.get('owner') ?? 'true';
   const owner = rolename === 'true' ? undefined : await tryOwner({ rolename }, ddl);

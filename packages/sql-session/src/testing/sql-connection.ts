@@ -13,6 +13,8 @@ const engines = new WeakMap<OpenDatabase, { readonly engine: SqlEngine; lastPid:
 export class TestConnection {
   readonly session: SqlSession;
   readonly notices: string[] = [];
+  /** The data of the last COPY TO STDOUT. */
+  copied: (string | Uint8Array)[] = [];
   /** The error with which the server would have closed the connection. */
   fatal: Error | undefined;
 
@@ -40,14 +42,18 @@ export class TestConnection {
    *
    * @param input The data of COPY FROM STDIN.
    */
-  async query(text: string, input: Iterable<string> = []): Promise<string> {
+  async query(text: string, input: Iterable<string | Uint8Array> = []): Promise<string> {
     const { session } = this;
     let [rows, outcome]: [string[] | undefined, string] = [undefined, ''];
     session.copyChannel = {
       async *receive() {
-        for (const chunk of input) yield await Promise.resolve(utf8Encode(chunk));
+        for (const chunk of input)
+          yield await Promise.resolve(typeof chunk === 'string' ? utf8Encode(chunk) : chunk);
       },
-      send: () => Promise.reject(new Error('COPY TO needs a socket')),
+      send: async (_columns, _isBinary, batches) => {
+        this.copied = [];
+        for await (const batch of batches) this.copied.push(...batch);
+      },
     };
     try {
       await session.query(text, {

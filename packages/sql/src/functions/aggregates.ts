@@ -195,7 +195,7 @@ export function defineAggregates(library: Library): void {
   defineExactSpreads(library);
   defineFloatStatistics(library);
   defineOrderedSets(library);
-  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval timetz inet citext tid anyarray anyenum'.split(
+  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval timetz inet citext tid xid8 anyarray anyenum'.split(
     ' ',
   )) {
     for (const [name, direction] of [

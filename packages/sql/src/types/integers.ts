@@ -110,6 +110,16 @@ const unsigned: Omit<TypeSpec<number>, 'oid' | 'name'> = {
 export const oid: SqlType = defineType({ ...unsigned, oid: 26, name: 'oid', isPreferred: true });
 export const xid: SqlType = defineType({ ...unsigned, oid: 28, name: 'xid', category: 'U' });
 
+/** PostgreSQL also has the values from 2^63 on, which no transaction reaches. */
+const xid8: SqlType = {
+  ...int8,
+  oid: 5069,
+  name: 'xid8',
+  displayName: 'xid8',
+  category: 'U',
+  input: (text) => parseInteger(text, 'xid8', 0, int8Max),
+};
+
 /** A type whose text is the name of a catalog object. */
 function objectType(typeOid: number, kind: ObjectKind, sqlstate: string, noun: string): SqlType {
   return defineType<number>({
@@ -142,5 +152,5 @@ export const otherSystemTypes: readonly (readonly [SqlType, number])[] = [
   [objectType(3769, 'regdictionary', '42704', 'text search dictionary'), 3770],
   [objectType(4191, 'regcollation', '42704', 'collation'), 4192],
   [defineType({ ...unsigned, oid: 29, name: 'cid', category: 'U' }), 1012],
-  [{ ...int8, oid: 5069, name: 'xid8', displayName: 'xid8', category: 'U' }, 271],
+  [xid8, 271],
 ];

@@ -154,7 +154,16 @@ const arrayOids: readonly (readonly [SqlType, number])[] = [
   [timetz, 1270],
   [jsonpath, 4073],
   [regconfig, 3735],
-  [defineType({ ...textForms(), oid: 1790, name: 'refcursor', category: 'U' }), 2201],
+  [
+    defineType({
+      ...textForms(),
+      oid: 1790,
+      name: 'refcursor',
+      category: 'U',
+      isComparable: false,
+    }),
+    2201,
+  ],
   [cstring, 1263],
   [hstore, 9003],
   [citext, 9005],

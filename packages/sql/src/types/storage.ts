@@ -48,6 +48,8 @@ const plainColumns: Readonly<Record<string, StoredColumn['type']>> = {
   bytea: 'bytes',
   vector: 'array',
   xid: 'int',
+  xid8: 'int',
+  cid: 'int',
   tid: 'int',
   hstore: 'object',
   geometry: 'object',

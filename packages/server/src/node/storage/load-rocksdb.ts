@@ -11,8 +11,16 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/Cannot find/, 'There is no binary for this platform, or a bundler has left it out.'],
 ];
 
+const alternatives = 'The client, openInMemory() and --engine memory work without it.';
+
 /** Loads the native library on first use, because the client and the memory engine work without it. @throws CONFIG_INVALID */
 export async function loadRocksDB(): Promise<typeof RocksDB> {
+  // The binding calls functions of libuv that these runtimes lack, which ends the process.
+  const runtime = 'bun' in process.versions ? 'Bun' : 'deno' in process.versions && 'Deno';
+  if (runtime)
+    throw themisError('CONFIG_INVALID', {
+      message: `RocksDB cannot be loaded under ${runtime}. Run \`npx themisdb start\` with Node.js, and connect to that server. ${alternatives}`,
+    });
   try {
     return await import('@themisdb/kv-rocksdb');
   } catch (error) {
@@ -26,7 +34,7 @@ export function loadFailure(error: Error): Error {
     remedies.find(([pattern]) => pattern.test(reason))?.[1] ??
     'See the platforms in docs/install.md.';
   return themisError('CONFIG_INVALID', {
-    message: `RocksDB cannot be loaded on ${process.platform}-${process.arch} (${reason}). ${remedy} The client, openInMemory() and --engine memory work without it.`,
+    message: `RocksDB cannot be loaded on ${process.platform}-${process.arch} (${reason}). ${remedy} ${alternatives}`,
     cause: error,
   });
 }

@@ -63,6 +63,16 @@ const packedFiles = {
   },
 };
 
+/**
+ * A CommonJS library that is loaded on demand is the default export of its chunk. If it has the mark `__esModule`, then tsx
+ * makes `import()` return the library itself instead of the chunk.
+ */
+const unwrappedByTsx = {
+  name: 'unwrapped-by-tsx',
+  renderChunk: (code) =>
+    code.replaceAll(/(?<=__toESM\()m\.default\b/g, 'm.__esModule ? m : m.default'),
+};
+
 /** Returns the paths of the bundled modules. */
 async function write(options, output) {
   const result = await build({
@@ -73,7 +83,7 @@ async function write(options, output) {
     checks: { pluginTimings: false },
     onLog: (level, log, handle) => handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log),
     ...options,
-    output: { ...outputOptions, ...output },
+    output: { ...outputOptions, plugins: [unwrappedByTsx], ...output },
   });
   return result.output.flatMap(({ moduleIds }) => moduleIds);
 }

@@ -1,4 +1,4 @@
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -15,7 +15,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { needs } from '@themisdb/testing/needs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
@@ -93,6 +94,45 @@ test('an empty project installs one package, and has a server, a client, open() 
   const program = [join(project, 'first-use.js'), url];
   const { stdout } = await run(process.execPath, program, { cwd: project });
   expect(stdout).toBe("[ 'Alien' ]\n[ 'Alien' ]\n");
+});
+
+describe('other runtimes', () => {
+  const tools = join(folder, 'tools');
+  const tsx = join(tools, 'node_modules/.bin/tsx');
+  const env = { ...process.env, FORCE_COLOR: '0', NO_COLOR: '1' };
+  const emptyProject = (type: 'module' | 'commonjs', program: string): string => {
+    const cwd = mkdtempSync(join(project, 'runtime-'));
+    writeFileSync(join(cwd, 'package.json'), JSON.stringify({ type }));
+    writeFileSync(join(cwd, 'main.ts'), program);
+    return cwd;
+  };
+  beforeAll(() => run('npm', ['install', ...flags, '--prefix', tools, 'tsx@4']));
+
+  test("tsx runs the README's first sample", async () => {
+    const cwd = emptyProject('module', embeddedSample!);
+    expect((await run(tsx, ['main.ts'], { cwd, env })).stdout).toBe(liveRows);
+  });
+
+  test('tsx runs it as CommonJS too, like the scripts of a Next.js project', async () => {
+    const [imports, ...body] = embeddedSample!.split('\n');
+    const cwd = emptyProject('commonjs', `${imports}\nvoid (async () => {${body.join('\n')}})();`);
+    expect((await run(tsx, ['main.ts'], { cwd, env })).stdout).toBe(liveRows);
+  });
+
+  for (const [name, command, ...args] of [
+    ['Bun', 'bun'],
+    ['Deno', 'deno', 'run', '--allow-all', '--node-modules-dir=manual'],
+  ] as const) {
+    const isInstalled = spawnSync(command, ['--version']).status === 0;
+    test(`under ${name}, open() says how to start a server`, needs(name, isInstalled), async () => {
+      const program = `import { open, openInMemory } from 'themisdb';
+        await (await openInMemory()).sql('SELECT 1');
+        await open('data').catch(({ message }) => console.log(message));`;
+      const cwd = emptyProject('module', program);
+      const { stdout } = await run(command, [...args, 'main.ts'], { cwd, env });
+      expect(stdout).toContain(`RocksDB cannot be loaded under ${name}. Run \`npx themisdb start`);
+    });
+  }
 });
 
 test('the installed command writes and reads Parquet', async () => {

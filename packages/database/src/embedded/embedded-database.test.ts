@@ -133,6 +133,16 @@ describe('queries', () => {
       expect(database.explain('FOR u IN users RETURN u').planText).toContain('users');
     }));
 
+  test('a bind parameter that is undefined is missing, and not null', () =>
+    withUsers(async ({ database, users }) => {
+      await users.put('ownerless', {});
+      const removal = 'FOR u IN users FILTER u.owner == @owner REMOVE u IN users';
+      await expect(database.query(removal, { owner: undefined }).all()).rejects.toMatchObject({
+        code: 'AQL_BIND_MISSING',
+      });
+      expect(await users.count()).toBe(1);
+    }));
+
   test('errors are thrown when the result is read', () =>
     withUsers(async ({ env, database }) => {
       const wrong = database.query('RETURN UPER(1)');

@@ -122,8 +122,8 @@ export interface Database {
     params?: Readonly<Record<string, unknown>> | readonly unknown[],
     options?: {
       readonly language?: 'aql' | 'sql' | undefined;
-      /** Applies the privileges and policies of an SQL role. */
-      readonly role?: string | undefined;
+      /** Applies the privileges and policies of an SQL role. Undefined is an error. */
+      readonly role?: string;
       readonly signal?: AbortSignal | undefined;
     },
   ): AsyncIterableIterator<Row[]>;

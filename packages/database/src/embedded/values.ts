@@ -62,7 +62,9 @@ export function toParams(
 ): Record<string, Value> | undefined {
   if (input === undefined) return undefined;
   const out = makeObject();
-  for (const name of Object.keys(input)) out[name] = toValue(input[name] ?? null, name);
+  // As in JSON, a parameter that is undefined is missing. Taking it for null would select other documents.
+  for (const name of Object.keys(input))
+    if (input[name] !== undefined) out[name] = toValue(input[name], name);
   return out;
 }
 

@@ -58,6 +58,7 @@ export default defineConfig({
   test: {
     projects,
     pool: 'forks',
+    setupFiles: 'tools/vitest/setup.ts',
     sequence: { sequencer: LongestFirst },
     reporters: isBuilt ? [new SummaryReporter()] : ['default'],
     // Test files in a worker share modules, because reloading them for each file took half of the run time.

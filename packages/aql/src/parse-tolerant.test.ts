@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Prng } from '@themisdb/base';
 import { parseScript } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { parse, parseTolerant, print } from './index.ts';
 
@@ -59,7 +60,7 @@ test('never throws, ends, and reports exactly what parse refuses, seed 11', () =
     const text = readFileSync(new URL(`../testdata/${file}`, import.meta.url), 'utf8');
     return parseScript(text, file).map(({ input }) => input);
   });
-  for (let round = 0; round < 3000; round++) {
+  for (let round = 0; round < byEffort(300, 3000); round++) {
     const text = random.pick(corpus);
     const from = random.below(text.length + 1);
     const cut = text.slice(0, from) + text.slice(from + random.below(6));

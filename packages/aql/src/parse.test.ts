@@ -1,4 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
+import { byEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { parse, parseExpression, parseLimits, positionAt, reservedWords, words } from './index.ts';
 
@@ -141,8 +142,8 @@ describe('hostile size', () => {
     ranges: (n) => `1${'..1'.repeat(n)}`,
   };
 
-  test.each(Object.entries(deep))('%s: 100,000 are refused, 100 are fine', (_, text) => {
-    expect(codeOf(() => parseExpression(text(100_000)))).toBe('AQL_TOO_DEEP');
+  test.each(Object.entries(deep))('%s: thousands are refused, 100 are fine', (_, text) => {
+    expect(codeOf(() => parseExpression(text(byEffort(5000, 100_000))))).toBe('AQL_TOO_DEEP');
     if (text !== deep['open ends'])
       expect(codeOf(() => parseExpression(text(100)))).toBe('accepted');
   });

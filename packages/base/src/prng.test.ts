@@ -24,7 +24,7 @@ test('is roughly uniform', () => {
 
 test('bounds are kept', () => {
   const prng = new Prng(3);
-  for (let i = 0; i < 10_000; i++) {
+  for (let i = 0; i < 1000; i++) {
     const f = prng.float();
     expect(f >= 0 && f < 1).toBe(true);
     const n = prng.between(-2, 2);

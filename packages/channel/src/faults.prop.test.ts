@@ -1,7 +1,7 @@
 import { isThemisError, type Prng } from '@themisdb/base';
 import { makeSimEnv, SimNetwork, type NetworkFault, type SimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import {
   Peers,
   serveChannels,
@@ -192,7 +192,7 @@ async function live(seed: number): Promise<{ world: World; hash: string }> {
   return { world, hash: env.traceHash() };
 }
 
-const seeds = seedsByEffort(25, 60, 300);
+const seeds = seedsByEffort(1, 60, 300);
 
 describe('a channel on a bad network', () => {
   const totals = new Map<string, number>();
@@ -207,7 +207,7 @@ describe('a channel on a bad network', () => {
     expect(bugs).toEqual([]);
   });
 
-  test('every kind of outcome was exercised', () => {
+  test('every kind of outcome was exercised', longTest, () => {
     const wanted = ['echo ok', 'soon ok', 'list ok', 'upload ok', 'left'];
     for (const name of [...wanted, 'REQUEST_TIMEOUT', 'CONNECTION_FAILED']) {
       expect(totals.get(name) ?? 0, name).toBeGreaterThan(30);

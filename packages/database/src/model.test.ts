@@ -20,9 +20,9 @@ const sql: SqlClient = {
 
 // Even seeds use three shards, odd seeds one.
 test.each(seedsByEffort(1, 4, 50))('the database behaves like the model with seed %i', (seed) =>
-  runModel(seed, byEffort(50, 150), sql),
+  runModel(seed, byEffort(20, 150), sql),
 );
 
-test.each(seedsByEffort(1, 2, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
-  runModel(seed, byEffort(50, 100), sql, { isSqlOnly: true }),
+test.each(seedsByEffort(0, 2, 30))('so do SQL tables with a long history, with seed %i', (seed) =>
+  runModel(seed, 100, sql, { isSqlOnly: true }),
 );

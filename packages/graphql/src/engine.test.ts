@@ -13,6 +13,7 @@ import { parseJson } from '@themisdb/protocol';
 import type { QueryStats } from '@themisdb/query';
 import { loadSqlParser } from '@themisdb/sql';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { GraphqlEngine, runMutation, runQuery } from './index.ts';
 
 await loadSqlParser();
@@ -52,15 +53,19 @@ const family = (parents: number): string => `CREATE TABLE parents (id int PRIMAR
   INSERT INTO parents SELECT generate_series(1, ${parents});
   INSERT INTO kids SELECT g, nullif(g % ${parents}, 0), nullif(g % 3, 0), g * 2.5, nullif('K' || g, 'K2'), date '2020-01-01' + g, ARRAY['t' || g % 2] FROM generate_series(1, ${2 * parents}) g`;
 
-test('a nested query over 1,000 parents runs one plan, which reads each row a few times at most', () =>
-  withTables(family(1000), async (run, _, queries) => {
+const parentCount = byEffort(100, 1000);
+
+test('a nested query over many parents runs one plan, which reads each row a few times at most', () =>
+  withTables(family(parentCount), async (run, _, queries) => {
     const { parents } = await run(
       '{ parents(order_by: { id: asc }) { kids(order_by: { id: asc }) { id parent { id } } } }',
     );
-    expect(parents).toHaveLength(1000);
-    expect(parents[0]).toEqual({ kids: [1, 1001].map((id) => ({ id, parent: { id: 1 } })) });
+    expect(parents).toHaveLength(parentCount);
+    expect(parents[0]).toEqual({
+      kids: [1, parentCount + 1].map((id) => ({ id, parent: { id: 1 } })),
+    });
     expect(queries).toHaveLength(1);
-    expect(queries[0]!.scannedFull + queries[0]!.scannedIndex).toBeLessThan(10_000);
+    expect(queries[0]!.scannedFull + queries[0]!.scannedIndex).toBeLessThan(10 * parentCount);
   }));
 
 test('filters select the same rows as SQL', () =>
@@ -117,45 +122,47 @@ const samples: Record<string, [stored: string, operands?: string]> = {
   pair: ['(10,a)|(9,b)|(9,B)'],
 };
 
-test.each(Object.entries(samples))('a column of %s compares as in SQL', (type, [stored, more]) =>
-  withTables(
-    `CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy'); CREATE TYPE pair AS (z numeric, a citext);
+test.each(sampleByEffort(Object.entries(samples), 3))(
+  'a column of %s compares as in SQL',
+  (type, [stored, more]) =>
+    withTables(
+      `CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy'); CREATE TYPE pair AS (z numeric, a citext);
     CREATE TABLE t (id serial PRIMARY KEY, v ${type}); CREATE INDEX ON t (v);
     INSERT INTO t (v) VALUES (NULL), ('${stored.replaceAll('|', "'), ('")}'), (NULL)`,
-    async (run, db) => {
-      const select = async (rest: string) => (await db.sql(`SELECT id FROM t ${rest}`)).rows;
-      const query =
-        'query ($where: t__where, $order: [t__order!] = { id: asc }, $after: String, $limit: Int) { t(where: $where, order_by: $order, after: $after, limit: $limit) { id _cursor } }';
-      const ids = (rows: ValueObject[]) => rows.map(({ id }) => ({ id }));
-      const first = (await run('{ t_by_pk(id: 2) { v } }')).t_by_pk.v;
-      for (const [operand, text] of [
-        [first, stored.split('|')[0]],
-        ...(more?.split('|') ?? []).map((each) => [each, each]),
-      ]) {
-        const value = type === 'pair' ? `'${text}'::pair` : `'${text}'`;
-        for (const [where, sql] of [
-          [{ v: { _eq: operand } }, `v = ${value}`],
-          [{ v: { _gt: operand } }, `v > ${value}`],
-          [{ v: { _in: [operand] } }, `v = ${value}`],
-          [{ v: { _nin: [operand] } }, `v <> ${value}`],
-          [{ _not: { v: { _gte: operand }, id: { _gt: 1 } } }, `NOT (v >= ${value} AND id > 1)`],
-        ] as [ValueObject, string][])
-          expect
-            .soft(ids((await run(query, { where })).t), sql)
-            .toEqual(await select(`WHERE ${sql} ORDER BY id`));
-      }
-      for (const v of ['asc', 'desc']) {
-        const expected = await select(`ORDER BY v ${v}, id ${v}`);
-        const given = { where: {}, order: [{ v }] };
-        const { t: all } = await run(query, given);
-        expect(ids(all)).toEqual(expected);
-        for (const [i, { _cursor: after }] of all.entries())
-          expect(ids((await run(query, { ...given, after, limit: 2 })).t)).toEqual(
-            expected.slice(i + 1, i + 3),
-          );
-      }
-    },
-  ),
+      async (run, db) => {
+        const select = async (rest: string) => (await db.sql(`SELECT id FROM t ${rest}`)).rows;
+        const query =
+          'query ($where: t__where, $order: [t__order!] = { id: asc }, $after: String, $limit: Int) { t(where: $where, order_by: $order, after: $after, limit: $limit) { id _cursor } }';
+        const ids = (rows: ValueObject[]) => rows.map(({ id }) => ({ id }));
+        const first = (await run('{ t_by_pk(id: 2) { v } }')).t_by_pk.v;
+        for (const [operand, text] of [
+          [first, stored.split('|')[0]],
+          ...(more?.split('|') ?? []).map((each) => [each, each]),
+        ]) {
+          const value = type === 'pair' ? `'${text}'::pair` : `'${text}'`;
+          for (const [where, sql] of [
+            [{ v: { _eq: operand } }, `v = ${value}`],
+            [{ v: { _gt: operand } }, `v > ${value}`],
+            [{ v: { _in: [operand] } }, `v = ${value}`],
+            [{ v: { _nin: [operand] } }, `v <> ${value}`],
+            [{ _not: { v: { _gte: operand }, id: { _gt: 1 } } }, `NOT (v >= ${value} AND id > 1)`],
+          ] as [ValueObject, string][])
+            expect
+              .soft(ids((await run(query, { where })).t), sql)
+              .toEqual(await select(`WHERE ${sql} ORDER BY id`));
+        }
+        for (const v of ['asc', 'desc']) {
+          const expected = await select(`ORDER BY v ${v}, id ${v}`);
+          const given = { where: {}, order: [{ v }] };
+          const { t: all } = await run(query, given);
+          expect(ids(all)).toEqual(expected);
+          for (const [i, { _cursor: after }] of all.entries())
+            expect(ids((await run(query, { ...given, after, limit: 2 })).t)).toEqual(
+              expected.slice(i + 1, i + 3),
+            );
+        }
+      },
+    ),
 );
 
 test('keys, relationships and pages compare as in SQL, through indexes', () =>

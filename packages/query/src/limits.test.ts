@@ -1,4 +1,5 @@
 import { objectFrom, type Value } from '@themisdb/base';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test, vi } from 'vitest';
 import { makeQueryEngine } from './engine.ts';
 import type { QueryEngine } from './contract/query-engine.ts';
@@ -23,26 +24,31 @@ async function codeOf(promise: Promise<unknown>): Promise<unknown> {
 }
 
 describe('one expression does not block the event loop', () => {
-  test.each([
-    'RETURN LEVENSHTEIN_DISTANCE(REPEAT("ab", 500000), REPEAT("ba", 500000))',
-    'RETURN NGRAM_POSITIONAL_SIMILARITY(REPEAT("ab", 500000), REPEAT("ba", 500000), 1000)',
-    'RETURN SHA512(REPEAT("ab", 8000000))',
-    'RETURN LENGTH((1..3000000)[* RETURN SHA512(CURRENT)])',
-    'RETURN LENGTH((1..1000)[* RETURN RANDOM_TOKEN(65000)])',
-    'RETURN SUM((1..1000000)[* RETURN DATE_YEAR(DATE_ADD("2020-01-01", CURRENT, "d", "Europe/Berlin"))])',
-    'RETURN LENGTH(UNIQUE(1..5000000))',
-    'LET a = NOOPT(1..1000) LET b = NOOPT(a[* RETURN a]) RETURN HIGHLIGHT(b, "x") == 1',
-    'LET a = NOOPT(1..1000) LET b = NOOPT(a[* RETURN a]) RETURN PHRASE(b, "x")',
-    'RETURN TOKENS(REPEAT("a ", 500000), {type: "text", properties: {locale: "en", stopwords: ["a"]}})',
-    'LET t = NOOPT(REPEAT("1", 1000000)) FOR i IN 1..900 FILTER [t][i - i] + i < 0 RETURN 1',
-    'FOR i IN 1..10 FILTER LENGTH(OUTERSECTION(1..3000000, i..3000001)) > 0 RETURN i',
-    'FOR i IN 1..10 SORT SUM(i..10000000) RETURN i',
-    'FOR i IN 1..10 COLLECT x = MAX(i..10000000) RETURN x',
-    'FOR i IN 1..1000 LET a = (1..100000)[* RETURN [CURRENT]] FILTER a == [i] RETURN i',
-    'FOR d IN docs FILTER d.n IN (1..3000000)[* RETURN CURRENT % 7 == 8 ? 1 : 2] RETURN 1',
-    'FOR n IN notes SEARCH ANALYZER(n.text IN TOKENS(REPEAT("a b ", 500000), "text_en"), "text_en") RETURN 1',
-    'FOR p IN points FILTER p.time > LENGTH(UNIQUE(1..5000000)) RETURN 1',
-  ])('%s', async (text) => {
+  test.each(
+    sampleByEffort(
+      [
+        'RETURN LEVENSHTEIN_DISTANCE(REPEAT("ab", 500000), REPEAT("ba", 500000))',
+        'RETURN NGRAM_POSITIONAL_SIMILARITY(REPEAT("ab", 500000), REPEAT("ba", 500000), 1000)',
+        'RETURN SHA512(REPEAT("ab", 8000000))',
+        'RETURN LENGTH((1..3000000)[* RETURN SHA512(CURRENT)])',
+        'RETURN LENGTH((1..1000)[* RETURN RANDOM_TOKEN(65000)])',
+        'RETURN SUM((1..1000000)[* RETURN DATE_YEAR(DATE_ADD("2020-01-01", CURRENT, "d", "Europe/Berlin"))])',
+        'RETURN LENGTH(UNIQUE(1..5000000))',
+        'LET a = NOOPT(1..1000) LET b = NOOPT(a[* RETURN a]) RETURN HIGHLIGHT(b, "x") == 1',
+        'LET a = NOOPT(1..1000) LET b = NOOPT(a[* RETURN a]) RETURN PHRASE(b, "x")',
+        'RETURN TOKENS(REPEAT("a ", 500000), {type: "text", properties: {locale: "en", stopwords: ["a"]}})',
+        'LET t = NOOPT(REPEAT("1", 1000000)) FOR i IN 1..900 FILTER [t][i - i] + i < 0 RETURN 1',
+        'FOR i IN 1..10 FILTER LENGTH(OUTERSECTION(1..3000000, i..3000001)) > 0 RETURN i',
+        'FOR i IN 1..10 SORT SUM(i..10000000) RETURN i',
+        'FOR i IN 1..10 COLLECT x = MAX(i..10000000) RETURN x',
+        'FOR i IN 1..1000 LET a = (1..100000)[* RETURN [CURRENT]] FILTER a == [i] RETURN i',
+        'FOR d IN docs FILTER d.n IN (1..3000000)[* RETURN CURRENT % 7 == 8 ? 1 : 2] RETURN 1',
+        'FOR n IN notes SEARCH ANALYZER(n.text IN TOKENS(REPEAT("a b ", 500000), "text_en"), "text_en") RETURN 1',
+        'FOR p IN points FILTER p.time > LENGTH(UNIQUE(1..5000000)) RETURN 1',
+      ],
+      4,
+    ),
+  )('%s', async (text) => {
     await TestDatabase.with(async (database) => {
       await database.load('docs', rows);
       await database.load('notes', [{ text: 'c' }], [{ type: 'text', fields: ['text'] }]);
@@ -182,19 +188,24 @@ describe('a runaway query fails alone and the engine lives on', () => {
     });
   });
 
-  test.each([
-    'FOR i IN 1..100000000 COLLECT x = i RETURN x',
-    'FOR i IN 1..100000000 SORT -i RETURN i',
-    'FOR i IN 1..100000000 RETURN DISTINCT i',
-    'LET x = 1..9000000 RETURN LENGTH(x)',
-    'RETURN LENGTH((1..1000)[* RETURN { "999": CURRENT }])',
-    'RETURN LENGTH((1..30000)[* RETURN UPPER(CONCAT(REPEAT("x", 900), CURRENT))])',
-    'RETURN LENGTH((1..30000)[* RETURN { [CURRENT]: 1 }])',
-    'FOR i IN 1..100000000 COLLECT AGGREGATE all0 = PUSH(i) RETURN LENGTH(all0)',
-    'FOR i IN 1..10 LET s = (FOR j IN 1..100000000 RETURN j) RETURN LENGTH(s)',
-    'FOR d IN docs FOR e IN docs SORT d.n LIMIT 10000000 RETURN d',
-    'FOR i IN 1..100000000 INSERT { i } INTO docs RETURN NEW',
-  ])('by memory, if it cannot spill: %s', async (text) => {
+  test.each(
+    sampleByEffort(
+      [
+        'FOR i IN 1..100000000 COLLECT x = i RETURN x',
+        'FOR i IN 1..100000000 SORT -i RETURN i',
+        'FOR i IN 1..100000000 RETURN DISTINCT i',
+        'LET x = 1..9000000 RETURN LENGTH(x)',
+        'RETURN LENGTH((1..1000)[* RETURN { "999": CURRENT }])',
+        'RETURN LENGTH((1..30000)[* RETURN UPPER(CONCAT(REPEAT("x", 900), CURRENT))])',
+        'RETURN LENGTH((1..30000)[* RETURN { [CURRENT]: 1 }])',
+        'FOR i IN 1..100000000 COLLECT AGGREGATE all0 = PUSH(i) RETURN LENGTH(all0)',
+        'FOR i IN 1..10 LET s = (FOR j IN 1..100000000 RETURN j) RETURN LENGTH(s)',
+        'FOR d IN docs FOR e IN docs SORT d.n LIMIT 10000000 RETURN d',
+        'FOR i IN 1..100000000 INSERT { i } INTO docs RETURN NEW',
+      ],
+      4,
+    ),
+  )('by memory, if it cannot spill: %s', async (text) => {
     await TestDatabase.with(
       async (database) => {
         await database.load('docs', rows);

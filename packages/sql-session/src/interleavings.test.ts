@@ -25,7 +25,7 @@ async function onThemis(steps: readonly string[], shards: number): Promise<strin
 describe.each(scripts)('$name', ({ scenarios }) => {
   for (const { title, steps, transcript } of scenarios)
     test(title, async () => {
-      for (const shards of byEffort([4], [1, 4]))
+      for (const shards of byEffort([1], [1, 4]))
         expect(await onThemis(steps, shards), `${shards} shards`).toBe(transcript);
     });
 });

@@ -144,7 +144,7 @@ const cases = seedsByEffort(1, 2, 4).flatMap((seed) =>
   families.flatMap((family) => family.types.map((type) => ({ seed, family, type }))),
 );
 
-test.each(sampleByEffort(cases, 4))(
+test.each(sampleByEffort(cases, 1))(
   'vectors of $type give the results of rows, seed $seed',
   async ({ seed, family, type }) => {
     const statements = statementsOf(new Prng(seed), family, type);

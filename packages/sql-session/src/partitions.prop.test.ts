@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { withDatabase } from '@themisdb/database/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 
@@ -20,7 +20,7 @@ test.each(seedsByEffort(1, 3, 100))(
       const value = (): number => prng.between(0, 8);
       const term = (): string =>
         `${prng.pick(['k', 'k', 'n'])} ${prng.pick(['=', '<', '<=', '>', '>=', '<>'])} ${value()}`;
-      for (let id = 1; id < 40; id++) {
+      for (let id = 1; id < byEffort(6, 40); id++) {
         const where = prng.pick([
           term(),
           `${term()} AND ${term()}`,

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isThemisError } from '@themisdb/base';
 import { testRootKeys, withDatabase, type TestDatabaseOptions } from '@themisdb/database/testing';
 import { alwaysStaged } from '@themisdb/testing';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 import { cellsOf, resultsPath, runCell, type Cell } from './testing/writes/matrix.ts';
@@ -24,32 +24,34 @@ const setups = byEffort([1], [1], [1, 3]).flatMap((shards) => [
 ]);
 
 describe.each(setups)('$name, on $shards shards', (setup) => {
-  test.each(rules.map((rule, i) => [rule.name, rule, i] as const))(
-    'every writer obeys %s',
-    async (_, rule, offset) => {
-      const runs = cellsOf(rule).flatMap((cell) => [
-        { cell, name: 'SQL', other: undefined },
-        ...Object.entries(otherWriters)
-          .filter(
-            ([, { like, accepts }]) =>
-              sqlWriters[like] === cell.writer && (accepts?.(cell.value) ?? true),
-          )
-          .map(([name, other]) => ({ cell, name, other })),
-      ]);
-      const differences = [];
-      for (const { cell, name, other } of runs.filter(
-        (_, i) => (i + offset + 3 * setups.indexOf(setup)) % stride === 0,
-      )) {
-        const ours = await resultOf(setup, cell, other);
-        const stored = expected.get(cell.name);
-        // The other interfaces have error codes of their own.
-        const theirs = other === undefined ? stored : stored?.replace(/^ERROR \w+/, 'ERROR');
-        if (ours !== theirs)
-          differences.push(`${cell.name} by ${name}: ${ours}; PostgreSQL: ${theirs}`);
-      }
-      expect(differences.join('\n')).toBe('');
-    },
-  );
+  test.each(
+    sampleByEffort(
+      rules.map((rule, i) => [rule.name, rule, i] as const),
+      12,
+    ),
+  )('every writer obeys %s', async (_, rule, offset) => {
+    const runs = cellsOf(rule).flatMap((cell) => [
+      { cell, name: 'SQL', other: undefined },
+      ...Object.entries(otherWriters)
+        .filter(
+          ([, { like, accepts }]) =>
+            sqlWriters[like] === cell.writer && (accepts?.(cell.value) ?? true),
+        )
+        .map(([name, other]) => ({ cell, name, other })),
+    ]);
+    const differences = [];
+    for (const { cell, name, other } of runs.filter(
+      (_, i) => (i + offset + 3 * setups.indexOf(setup)) % stride === 0,
+    )) {
+      const ours = await resultOf(setup, cell, other);
+      const stored = expected.get(cell.name);
+      // The other interfaces have error codes of their own.
+      const theirs = other === undefined ? stored : stored?.replace(/^ERROR \w+/, 'ERROR');
+      if (ours !== theirs)
+        differences.push(`${cell.name} by ${name}: ${ours}; PostgreSQL: ${theirs}`);
+    }
+    expect(differences.join('\n')).toBe('');
+  });
 });
 
 async function resultOf(

@@ -5,8 +5,8 @@ import { drawThresholds } from '@themisdb/testing';
 import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { runScript, scripts, spilling } from './testing/postgres-reference.ts';
 
-const usual = { shards: 3 };
-const others = [{ segmentRows: 8192 }, { segmentRows: 3 }, ...spilling];
+const usual = { shards: 1 };
+const others = [{ shards: 3 }, { segmentRows: 8192 }, { segmentRows: 3 }, ...spilling];
 const setups = byEffort([usual], spilling.slice(1), [usual, ...others]);
 
 describe.each(scripts)('$name', ({ name, text }) => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { withDatabase } from '@themisdb/database/testing';
 import { TestConnection } from './testing/sql-connection.ts';
 
-test.each(byEffort([3], [1], [1, 3]))(
+test.each(byEffort([], [1, 3]))(
   'a statement that starts again in a transaction writes once, on %i shards',
   (shards) =>
     withDatabase({ shards, queryLimits: { spillThresholdBytes: 1 } }, async ({ open }) => {

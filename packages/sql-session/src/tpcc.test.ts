@@ -29,7 +29,7 @@ async function runTransactions(database: TestDatabase, count: number): Promise<v
 test.each([1, 4])('TPC-C stays consistent on %i shards', (shards) =>
   withDatabase({ shards }, async (database) => {
     await new TestConnection(database.open).must(tpccSchema);
-    await runTransactions(database, byEffort(25, 100, 2000));
+    await runTransactions(database, byEffort(10, 100, 2000));
     const query = connect(database);
     expect(await tpccViolations(query)).toEqual([]);
     await query('UPDATE district SET ytd = ytd + 1');

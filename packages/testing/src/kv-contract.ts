@@ -1,7 +1,7 @@
 import { Prng, toHex, tryFromHex, utf8Decode, utf8Encode, type Awaitable } from '@themisdb/base';
 import type { KvEngine, KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { seedsByEffort } from './effort.ts';
+import { byEffort, seedsByEffort } from './effort.ts';
 import { runKvAtomicityCheck } from './kv-atomicity.ts';
 import { runKvModelCheck } from './kv-model.ts';
 
@@ -295,11 +295,11 @@ export function runKvContract(
     const seeds = seedsByEffort(1, 3, 20);
 
     test.each(seeds)('readers beside writers see whole batches, seed %i', async (seed) => {
-      await runKvAtomicityCheck(engine, new Prng(seed), 150);
+      await runKvAtomicityCheck(engine, new Prng(seed), byEffort(30, 150));
     });
 
     test.each(seeds)('random operations agree with a sorted array, seed %i', async (seed) => {
-      await runKvModelCheck(engine, new Prng(seed), 2_000);
+      await runKvModelCheck(engine, new Prng(seed), byEffort(400, 2_000));
     });
   });
 }

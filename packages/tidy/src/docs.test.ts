@@ -42,13 +42,14 @@ test('JSON in the documentation is JSON', () => {
 });
 
 test('links into a page lead to a place in it', () => {
+  const anchors = new Map(pages.map((page) => [page, anchorsOf(page)]));
   const broken = pages.flatMap((page) =>
     [...read(page).matchAll(/\]\((?!https?:|mailto:)([^)#\s]*\.md)?#([^)\s]+)\)/g)]
       .map(([, target, anchor]) => ({
         target: target === undefined ? page : normalize(join(dirname(page), target)),
         anchor: anchor!,
       }))
-      .filter(({ target, anchor }) => !anchorsOf(target).has(anchor))
+      .filter(({ target, anchor }) => !(anchors.get(target) ?? anchorsOf(target)).has(anchor))
       .map(({ target, anchor }) => `${page}: ${target}#${anchor}`),
   );
   expect(broken).toEqual([]);

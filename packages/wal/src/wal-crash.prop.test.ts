@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Prng } from '@themisdb/base';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import type { Wal, WalRecord } from './contract.ts';
 import { openWal, type WalOptions } from './index.ts';
 import { Model, readAll, recordText, type Step } from './testing/model.ts';
@@ -12,7 +12,7 @@ import { Model, readAll, recordText, type Step } from './testing/model.ts';
 // reopening, the log must match some prefix of the steps, and that prefix must include every
 // acknowledged step.
 
-const seedsPerTest = 24;
+const seedsPerTest = byEffort(4, 24);
 const seedBlocks = byEffort(1, 4, 60);
 
 class Life {
@@ -194,7 +194,7 @@ describe('a log on a disk that loses what was not synced', () => {
     });
   }
 
-  test('the seeds above did tear, lose and move records', () => {
+  test('the seeds above did tear, lose and move records', longTest, () => {
     expect(coverage.torn).toBeGreaterThan((20 * seedBlocks) / 6);
     expect(coverage.lost).toBeGreaterThan((100 * seedBlocks) / 6);
     expect(coverage.relocated).toBeGreaterThan((100 * seedBlocks) / 6);

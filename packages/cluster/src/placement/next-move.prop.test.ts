@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { firstMembers } from './first-members.ts';
 import {
   afterMove,
@@ -35,7 +35,7 @@ test.each(sampleByEffort([1, 2, 3], 1))(
   'replicas are complete and evenly spread, and a leaving node keeps none; seed %i',
   (seed) => {
     const random = new Prng(seed);
-    for (let round = 0; round < 60; round++) {
+    for (let round = 0; round < byEffort(10, 60); round++) {
       const count = random.between(1, 8);
       const coming = random.between(0, 3);
       const leaving = random.between(0, 3);

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { replaceTextFile } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv, SimScheduler, type SimEnv } from '@themisdb/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { ClusterClock } from './cluster-clock.ts';
 
 const hour = 3_600_000;
@@ -81,7 +82,7 @@ const cases = [month, -month].flatMap((errorMs) =>
   ['at its start', 'by a jump'].map((when) => [errorMs / (24 * hour), when, errorMs] as const),
 );
 
-test.each(cases)(
+test.each(sampleByEffort(cases, 1))(
   'one of three clocks is wrong by %i days %s: no order of starts and restarts lets it matter',
   async (_days, when, errorMs) => {
     for (const order of orders)

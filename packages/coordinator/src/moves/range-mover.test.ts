@@ -3,6 +3,7 @@ import { equalArcs, loadTokenHash, tokensEnd } from '@themisdb/sharding';
 import { runTransaction, verify } from '@themisdb/storage';
 import { rangeOf, space } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 import type { MoveStep, RangeMove } from './range-mover.ts';
@@ -93,7 +94,7 @@ test('a database of one shard spreads over others that have nothing yet', () =>
 test('writers do not notice a move, and each write goes to the current owner of its token', () =>
   withShards(9, 2, async ({ store, env }) => {
     const counters = await store.createCollection('default', { name: 'counters' });
-    const keys = Array.from({ length: 20 }, (_, n) => `c${n}`);
+    const keys = Array.from({ length: byEffort(3, 20) }, (_, n) => `c${n}`);
     for (const key of keys)
       await runTransaction(store, {}, (t) => t.insert(counters, doc({ _key: key, n: 0 })));
     let isOver = false;
@@ -108,7 +109,7 @@ test('writers do not notice a move, and each write goes to the current owner of 
       }
       return n;
     });
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < byEffort(1, 3); round++) {
       await moveAll(store, { from: 1, to: 2, range: all });
       await moveAll(store, { from: 2, to: 1, range: all });
     }

@@ -1,5 +1,6 @@
 import { isThemisError, Prng } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { randomValue } from '../testing/random-value.ts';
 import {
@@ -69,7 +70,7 @@ function outcome(run: () => Evaluated): Evaluated | string {
 test(`what is known while compiling changes nothing, seed ${String(seed)}`, () => {
   const prng = new Prng(seed);
   let warned = 0;
-  for (let i = 0; i < 1_500; i++) {
+  for (let i = 0; i < byEffort(200, 1_500); i++) {
     const text = randomText(prng, 3);
     const around: TestEnvironment = {
       variables: { x: randomValue(prng, 3), y: randomValue(prng, 3) },

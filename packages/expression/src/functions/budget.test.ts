@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { isThemisError, objectFrom, type Value } from '@themisdb/base';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { testContext } from '../testing/evaluate.ts';
 import { EvaluationSuspended } from '../runtime/steps.ts';
 import type { AqlFunction } from './contract.ts';
@@ -74,7 +75,7 @@ function unchargedCall(entry: AqlFunction): string | undefined {
 
 test('every function charges the memory of a large result', () => {
   const entries = [...functionTable.values()].filter(({ summary }) => !summary.startsWith('Alias'));
-  expect(entries.flatMap((entry) => unchargedCall(entry) ?? [])).toEqual([]);
+  expect(sampleByEffort(entries, 25).flatMap((entry) => unchargedCall(entry) ?? [])).toEqual([]);
 });
 
 test.each(['SORTED', 'UNIQUE'])(

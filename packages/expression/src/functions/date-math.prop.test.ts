@@ -15,12 +15,13 @@ import {
   tryParseDate,
 } from '@themisdb/protocol';
 import { mustZone, toLocal, toUtc } from '@themisdb/models';
+import { byEffort } from '@themisdb/testing/effort';
 
 const seed = 20_240_229;
 
 test(`calendar arithmetic equals the platform's, seed ${String(seed)}`, () => {
   const prng = new Prng(seed);
-  for (let i = 0; i < 2_000; i++) {
+  for (let i = 0; i < byEffort(300, 2_000); i++) {
     const instant = Math.floor(instantMin + prng.float() * (instantMax - instantMin));
     const date = new Date(instant);
     const civil = civilDate(instant);

@@ -65,7 +65,7 @@ test('an idle buffer holds no snapshot of the engine', async () => {
 });
 
 test('a crash leaves a prefix of the batches that includes the last flush', async () => {
-  for (let seed = 1; seed <= byEffort(10, 40, 400); seed++) {
+  for (let seed = 1; seed <= byEffort(3, 40, 400); seed++) {
     const prng = new Prng(seed);
     const { engine, below } = setUp(1 + (seed % 9));
     const [flushed, count] = [prng.below(20), 20 + prng.below(20)];

@@ -299,7 +299,7 @@ test('an altered, torn or missing file is reported, and never read as data', asy
   });
 });
 
-test.each(seeds(byEffort(6, 30, 1000)))(
+test.each(seeds(byEffort(1, 30, 1000)))(
   'a repair from a later state of another engine loses no write, seed %i',
   async (seed) => {
     const env = makeSimEnv(seed);

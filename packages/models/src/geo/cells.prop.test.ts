@@ -1,6 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { runToCompletion, unmetered } from '../contract/meter.ts';
 import {
   numberAt,
@@ -24,7 +24,7 @@ test.each(sampleByEffort([1, 2, 3], 1))('no place is missed (seed %i)', (seed) =
     return { shape, numbers: runToCompletion(numbersOf(shape, unmetered)) };
   });
   let found = 0;
-  for (let i = 0; i < 40; i++) {
+  for (let i = 0; i < byEffort(8, 40); i++) {
     const target = randomShape(prng);
     const metres = 10 ** (1 + prng.float() * 6.3);
     const around = rangesAround(target.centroid, metres);
@@ -43,7 +43,7 @@ test.each(sampleByEffort([1, 2, 3], 1))('no place is missed (seed %i)', (seed) =
       }
     }
   }
-  expect(found).toBeGreaterThan(50);
+  expect(found).toBeGreaterThan(byEffort(10, 50));
 });
 
 test('the rim of a circle is within its ranges, anywhere on earth', () => {

@@ -1,6 +1,7 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
 import type { SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { hitsIn, writeSegment } from '../testing/segments.ts';
 import { metrics } from './metric.ts';
@@ -36,7 +37,7 @@ function slotsWhere(end: number, has: (slot: number) => boolean): SlotSet {
   return { end, has, isWhole: false, at: undefined, compare: (a, b) => a - b };
 }
 
-describe.each(metrics)('a merged segment by $name', ({ name }) => {
+describe.each(sampleByEffort(metrics, 1))('a merged segment by $name', ({ name }) => {
   const prng = new Prng(3);
   const normal = (): number => 2 * (prng.float() + prng.float() + prng.float() - 1.5);
   const centres = Array.from({ length: 30 }, () => Array.from({ length: dimension }, normal));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { sampleByEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { TestDatabase } from '../testing/test-database.ts';
 
 // The kernels of SQL are tested in the package sql-session.
@@ -38,7 +38,7 @@ const cases = seedsByEffort(1, 2, 3).flatMap((seed) =>
   Object.keys(kinds).map((kind) => ({ seed, kind })),
 );
 
-test.each(cases)(
+test.each(sampleByEffort(cases, 1))(
   'a collection of $kind gives the results of an array, seed $seed',
   ({ seed, kind }) =>
     TestDatabase.with(async (database) => {

@@ -4,6 +4,7 @@ import { indexKinds } from '@themisdb/models';
 import { stringifyJson } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { ruleNames } from '@themisdb/planner';
+import { byEffort } from '@themisdb/testing/effort';
 import { evaluateNaively } from './naive.ts';
 import { randomDocuments, randomQuery } from './random-query.ts';
 import { TestDatabase } from './test-database.ts';
@@ -29,7 +30,7 @@ const indexes = [
     params: objectFrom({ dimension: 3, metric }),
   })),
 ];
-const queriesPerSeed = 60;
+const queriesPerSeed = byEffort(10, 60);
 
 export function testRandomQueries(seeds: readonly number[]): void {
   test.each(seeds)('rules, indexes and batches do not change results (seed %i)', (seed) =>

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import { loadConfig } from './config.ts';
 import { readStructuredFile } from './structured-file.ts';
 
@@ -65,6 +66,8 @@ const laughs = Array.from(
 );
 
 describe('refused', () => {
+  const hostileDepth = byEffort(1000, 100_000);
+
   test.each<[string, string | Uint8Array, string]>([
     ['a name twice', 'port: 1\ndata: x\nport: 2', 'line 3, column 1: Map keys must be unique'],
     ['a name twice in a flow', 'limits: { depthMax: 1, depthMax: 2 }', 'line 1, column 24'],
@@ -89,9 +92,9 @@ describe('refused', () => {
     ['nothing', '', 'it must hold an object'],
     ['a list', '- 1', 'it must hold an object'],
     ['a text', 'port 8080', 'it must hold an object'],
-    ['10^5 lists', '['.repeat(100_000), 'nested more than 32 deep'],
-    ['10^5 lists in block style', '- '.repeat(100_000), 'nested more than 32 deep'],
-    ['10^5 names', '? '.repeat(100_000), 'nested more than 32 deep'],
+    ['deep lists', '['.repeat(hostileDepth), 'nested more than 32 deep'],
+    ['deep lists in block style', '- '.repeat(hostileDepth), 'nested more than 32 deep'],
+    ['deep names', '? '.repeat(hostileDepth), 'nested more than 32 deep'],
     ['too much', '#'.repeat(256 * 1024 + 1), 'larger than 262144 bytes'],
   ])('%s', (_, text, message) => {
     const path = file(text);

@@ -11,7 +11,7 @@ const seeds = Array.from({ length: byEffort(1, 2, 20) }, (_, i) => ({
   seed: i + 1,
   shards: i % 2 === 0 ? 4 : 1,
 }));
-const rounds = byEffort(6, 30, 90);
+const rounds = byEffort(2, 30, 90);
 
 interface Scenario {
   write(): string[];

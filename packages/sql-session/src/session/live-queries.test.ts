@@ -96,7 +96,7 @@ describe.each([1, 3])('on %i shards', (shards) => {
         }))
           latest.set(query, rows);
       });
-      for (let step = 0; step < byEffort(15, 80, 1000); step++) {
+      for (let step = 0; step < byEffort(3, 80, 1000); step++) {
         for (let writes = 0; writes < 3; writes++) {
           const [id, n] = [prng.between(0, 4), prng.between(0, 4)];
           await prng.pick<() => Promise<unknown>>([

@@ -1,5 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { tryCompilePattern } from '@themisdb/protocol/pattern';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { budgetOf, utcContext, withoutPause } from '../budget.ts';
 import { linearRegex } from './linear-regex.ts';
@@ -8,7 +9,7 @@ test('the interruptible search finds the longest match that RE2 finds', () => {
   const prng = new Prng(1);
   const some = (parts: readonly string[]): string =>
     Array.from({ length: 5 }, () => prng.pick(parts)).join('');
-  for (let i = 0; i < 1_000; i++) {
+  for (let i = 0; i < byEffort(150, 1_000); i++) {
     const pattern = [
       some([
         '',

@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { byEffort } from '@themisdb/testing/effort';
 import snowballStemmers from 'snowball-stemmers';
 import { expect, test } from 'vitest';
 import { snowballStemmer } from './configurations.ts';
@@ -14,7 +15,7 @@ const parts =
 test('English words have the same stems as in the Snowball library', () => {
   const [stem, snowball] = [snowballStemmer('english'), snowballStemmers.newStemmer('english')];
   const prng = new Prng(1);
-  const words = Array.from({ length: 20_000 }, () =>
+  const words = Array.from({ length: byEffort(2000, 20_000) }, () =>
     Array.from({ length: 1 + prng.below(5) }, () => prng.pick(parts)).join(''),
   );
   expect(words.filter((word) => stem(word) !== snowball.stem(word))).toEqual([]);

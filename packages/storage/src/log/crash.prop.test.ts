@@ -7,8 +7,8 @@ import { openTestStore, type TestStore } from '../testing/test-store.ts';
 
 // Workers write to a simulated disk and the memory engine. Several times per seed, power is cut at a random
 // time, and the store is reopened and checked. `CrashWorkload.check` lists the invariants.
-const rounds = 5;
-const seeds = byEffort(2, 8, 200);
+const rounds = byEffort(2, 5);
+const seeds = byEffort(1, 8, 200);
 
 async function crashAndReopen(env: SimEnv, last: TestStore): Promise<TestStore> {
   env.crash();

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import type { Points } from '../contract/series.ts';
 import { decodeBlock, encodeBlock, encodeChunk, pointsIn, summaryOf } from './block.ts';
 import { merge, present } from './points.ts';
@@ -37,7 +37,7 @@ describe.each(seedsByEffort(1, 3, 5))('seed %i', (seed) => {
       () => (prng.below(2) === 0 ? -1 : 1) * prng.below(2 ** 31) * 2 ** prng.below(20),
       () => [Number.MAX_VALUE, Number.MIN_VALUE, 0, 1e300, -5e-324, 2 ** 53][prng.below(6)]!,
     ];
-    for (let round = 0; round < 300; round++) {
+    for (let round = 0; round < byEffort(50, 300); round++) {
       const count = 1 + prng.below(prng.below(10) === 0 ? 1500 : 70);
       const step = 10 ** prng.below(10);
       const make = makers[prng.below(makers.length)]!;

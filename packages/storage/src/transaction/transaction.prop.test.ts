@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { hasCode, invariants, type Awaitable, type ValueObject } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import type { Transaction } from '../contract/transaction.ts';
 import { makeWorld, randomDocument, type Model, type ModelWorld } from '../testing/model.ts';
@@ -29,7 +29,7 @@ test.each(seedsByEffort(1, 4, 8))('random transactions equal a map, seed %i', as
     let collection = await store.createCollection('default', { name: 'c' });
     const specs = world.prng.shuffle([...indexSpecs]);
     let model: Model = new Map();
-    for (let round = 0; round < 60; round++) {
+    for (let round = 0; round < byEffort(20, 60); round++) {
       const spec = specs[round / 10];
       if (spec !== undefined) await tryIndex(store, collection, spec);
       collection = store.catalog().find('default', 'c')!;

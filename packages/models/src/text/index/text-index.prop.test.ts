@@ -1,7 +1,7 @@
 import { isObject, objectFrom, Prng, type Value } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/catalog';
 import type { SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { hitsIn, writeSegment } from '../../testing/segments.ts';
 import { countsOf, scoreTexts } from '../score-text.ts';
@@ -80,7 +80,7 @@ test.each(cases)('a segment %s finds and scores as a scan does, seed %i', (where
   let index: SegmentIndex = memory;
   let documents: Value[] = [];
   const hidden = new Set<number>();
-  for (let round = 0; round < (where === 'on disk' ? 25 : 40); round++) {
+  for (let round = 0; round < byEffort(6, where === 'on disk' ? 25 : 40); round++) {
     const isMerged = where === 'on disk' && round > 0;
     const first = isMerged ? documents.length : 0;
     if (isMerged) memory = kind.create(info);

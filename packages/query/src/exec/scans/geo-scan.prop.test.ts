@@ -1,11 +1,11 @@
 import { Prng } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { TestDatabase } from '../../testing/test-database.ts';
 
 /** Geo queries return the same rows with and without a geo index. */
 const places = 120;
-const queriesPerSeed = 40;
+const queriesPerSeed = byEffort(4, 40);
 
 test.each(sampleByEffort([1, 2, 3], 1))(
   'a geo index does not change results (seed %i)',

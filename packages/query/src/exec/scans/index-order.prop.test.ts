@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { compareValues, Prng, type Value } from '@themisdb/base';
 import type { IndexBound, IndexEntry, IndexRange } from '@themisdb/storage';
+import { byEffort } from '@themisdb/testing/effort';
 import { readInOrder, type ReadRange } from './index-order.ts';
 
 function isInside(values: readonly Value[], { equal, lower, upper }: IndexRange): boolean {
@@ -12,7 +13,7 @@ function isInside(values: readonly Value[], { equal, lower, upper }: IndexRange)
 
 test('an index is read in every combination of directions and positions of null', async () => {
   const prng = new Prng(1);
-  for (let round = 0; round < 200; round++) {
+  for (let round = 0; round < byEffort(40, 200); round++) {
     const value = (count: number): number | null => (prng.chance(0.2) ? null : prng.below(count));
     const counts = [0, 1, 2].map(() => prng.pick([2, 5, 50]));
     const stored = Array.from({ length: 200 }, () => counts.map(value)).sort(compareValues);

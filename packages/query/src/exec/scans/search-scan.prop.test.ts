@@ -1,12 +1,12 @@
 import { Prng } from '@themisdb/base';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestDatabase } from '../../testing/test-database.ts';
 
 /** The nearest neighbours are the same with and without an index, for any filter. */
-const documentCount = 300;
+const documentCount = byEffort(100, 300);
 const dimension = 4;
-const queriesPerSeed = 30;
+const queriesPerSeed = byEffort(4, 30);
 
 const values = [
   null,

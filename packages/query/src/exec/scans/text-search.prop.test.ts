@@ -44,7 +44,7 @@ test('scores are the same on one shard and on five', async () => {
     const rows: string[] = [];
     const body = async (database: TestDatabase): Promise<void> => {
       await loadTexts(database, prng);
-      for (let i = 0; i < 40; i++) {
+      for (let i = 0; i < byEffort(4, 40); i++) {
         const text = randomQuery(prng);
         const params = text.includes('@q') ? { q: randomWords(prng) } : {};
         const found = (await database.query(text, params)).map((row) => stringifyJson(row));

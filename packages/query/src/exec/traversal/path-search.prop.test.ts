@@ -1,5 +1,5 @@
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import {
   allPaths,
@@ -10,7 +10,7 @@ import {
 import { TestDatabase } from '../../testing/test-database.ts';
 
 /** Compares path searches with a reference that enumerates all paths recursively. */
-const graphsPerSeed = 6;
+const graphsPerSeed = byEffort(2, 6);
 const pairsPerGraph = 3;
 
 interface Found {

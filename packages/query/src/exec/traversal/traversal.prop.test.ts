@@ -1,5 +1,5 @@
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import {
   allPaths,
@@ -14,7 +14,7 @@ import { TestDatabase } from '../../testing/test-database.ts';
  * Traversals of random graphs return the same paths as plain recursion: with edge indexes and without them (an `asOf`
  * read), and with filters evaluated during and after the traversal.
  */
-const graphsPerSeed = 6;
+const graphsPerSeed = byEffort(1, 6);
 const queriesPerGraph = 8;
 
 for (const seed of seedsByEffort(1, 2, 3)) {

@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { isIsolatedByDefinition } from '../testing/brute-transactions.ts';
 import { randomTinyTransactions } from '../testing/tiny-transactions.ts';
 import {
@@ -13,7 +13,7 @@ import { checkTransactions } from './check-transactions.ts';
 import { describeTransaction } from './transaction.ts';
 
 const SEED = 20_260_102;
-const SEEDS = byEffort(60, 300);
+const SEEDS = byEffort(20, 300);
 const ROUNDS = byEffort(5000, 20_000);
 
 const levels: IsolationLevel[] = ['snapshot', 'serializable', 'strict-serializable'];
@@ -75,7 +75,7 @@ describe.each([
 // order. It therefore misses about one in 20,000 invalid histories of nine steps. The histories in this test
 // are shorter, and it misses none of them.
 describe('on histories of up to six steps', () => {
-  test.each(levels)(`it says what the definition of %s says, seed ${SEED}`, (level) => {
+  test.each(levels)(`it says what the definition of %s says, seed ${SEED}`, longTest, (level) => {
     const prng = new Prng(SEED);
     const counts = { good: 0, bad: 0 };
     for (let round = 0; round < ROUNDS; round++) {

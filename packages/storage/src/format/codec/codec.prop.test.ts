@@ -1,4 +1,4 @@
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { isObject, makeObject, Prng, type Value, ByteWriter, utf8Decode } from '@themisdb/base';
 import { stringifyLosslessly } from '@themisdb/protocol';
@@ -77,7 +77,7 @@ describe.each(seeds)('seed %i', (seed) => {
       return prng.chance(0.3) ? { ...path, expandAfter: prng.between(1, path.steps.length) } : path;
     });
     const reader = new PathReader(paths);
-    for (let i = 0; i < 300; i++) {
+    for (let i = 0; i < byEffort(40, 300); i++) {
       const document = randomObject(prng, prng.below(20)) as Value;
       const bytes = encode(document);
       const target: Value[] = ['kept'];

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { ByteWriter, makeObject, Prng, type Value } from '@themisdb/base';
 import type { ColumnSpec } from '@themisdb/catalog';
+import { byEffort } from '@themisdb/testing/effort';
 import { firstLayout, nextLayout } from '../../catalog/row-layout.ts';
 import { randomValue } from '../../testing/random-value.ts';
 import { BodyArena } from '../../commit/document.ts';
@@ -33,7 +34,7 @@ test('every document survives the round trip, and paths read the same values', (
     { steps: [name], expandAfter: 1 },
   ]);
   const reader = new PathReader(paths);
-  for (let n = 0; n < 400; n++) {
+  for (let n = 0; n < byEffort(80, 400); n++) {
     const instant = new Date(prng.float() * 2.5e14)
       .toISOString()
       .replace('Z', `${prng.between(100, 999)}Z`);

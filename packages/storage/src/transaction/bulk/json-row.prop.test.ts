@@ -8,7 +8,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import { NdjsonReader, stringifyJson, type NdjsonLine } from '@themisdb/protocol';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { findAttributes } from './find-attributes.ts';
 import type { RowBatch } from '../../commit/encoded-rows.ts';
 import { decodeText } from '../../format/codec/text.ts';
@@ -19,7 +19,7 @@ import { withStore } from '../../testing/test-store.ts';
 // Generates random documents in various JSON spellings, and corrupts some of them. Whenever the fast writer
 // accepts a text, its output must equal that of the parser and the encoder.
 
-const rounds = 1500;
+const rounds = byEffort(150, 1500);
 const wanted = ['a', 'b', '_key', 'n1'];
 
 test.each(sampleByEffort([1, 2, 3, 4], 1))(

@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   startTestServer,
@@ -207,7 +208,7 @@ test('steady counters have the same rate, however the range and the buckets are 
   }));
   await post('/ts/put', { collection: 'steady', series });
   const prng = new Prng(1);
-  for (let round = 0; round < 60; round++) {
+  for (let round = 0; round < byEffort(8, 60); round++) {
     const from = start + prng.between(-100_000, 3_800_000);
     const isGrouped = round % 2 === 0;
     const request = {
@@ -265,15 +266,20 @@ function plainRise(points: readonly Sample[], until: number): number {
   }, 0);
 }
 
-test.each([
-  ['UTC', '2026-12-01'],
-  ['Europe/Berlin', '2026-03-29'],
-  ['Europe/Berlin', '2026-10-25'],
-  ['America/Havana', '2026-11-01'],
-  ['America/Santiago', '2026-09-06'],
-  ['Australia/Lord_Howe', '2026-04-05'],
-  ['Asia/Kathmandu', '2026-12-01'],
-])('random counters match a plain implementation in %s around %s', async (timezone, day) => {
+test.each(
+  sampleByEffort(
+    [
+      ['UTC', '2026-12-01'],
+      ['Europe/Berlin', '2026-03-29'],
+      ['Europe/Berlin', '2026-10-25'],
+      ['America/Havana', '2026-11-01'],
+      ['America/Santiago', '2026-09-06'],
+      ['Australia/Lord_Howe', '2026-04-05'],
+      ['Asia/Kathmandu', '2026-12-01'],
+    ],
+    2,
+  ),
+)('random counters match a plain implementation in %s around %s', async (timezone, day) => {
   const prng = new Prng(Date.parse(day) / 86_400_000 + timezone.length);
   const tags = { host: `${timezone} ${day}` };
   const hour = 60 * minute;

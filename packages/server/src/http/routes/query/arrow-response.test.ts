@@ -1,6 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { tableFromIPC } from '@uwdata/flechette';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 import { arrowType } from '../../transport/media-type.ts';
 
@@ -32,28 +33,33 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-test.each([
-  ['int8', ['-9223372036854775808', '9007199254740993']],
-  ['float8', ['NaN', '-Infinity', 'Infinity', '-0', '1.2345678901234568e18']],
-  ['float4', ['0.1', '-Infinity']],
-  ['float8[]', ['{NaN,-Infinity,NULL,1.5}', '{}']],
-  ['numeric', ['1.500', 'NaN']],
-  ['numeric(10,2)', ['-19.9']],
-  ['numeric(38,10)', ['1234567890123456789012345678.0123456789']],
-  ['numeric(5,2)[]', ['{1.5,NULL}']],
-  ['text', ['', 'ü🙂']],
-  ['bytea', ['\\x00ff', '']],
-  ['uuid', ['a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11']],
-  ['date', ['1969-12-31', '0044-03-15 BC', '12345-01-01']],
-  ['time', ['23:59:59.999999']],
-  ['timestamp', ['9999-12-31 23:59:59.999999']],
-  ['timestamptz', ['1901-01-01 00:00:00.000001+01']],
-  ['interval', ['1 mon -2 days 00:00:03.000004']],
-  ['json', ['{"b": 1.0,  "a": 2}']],
-  ['jsonb', ['{"a": 1.50}', 'null', '"text"']],
-  ['jsonb[]', ['{1.5,"[1]","null",NULL}', '{"{\\"a\\": 1.50}"}']],
-  ['vector(2)', ['[0.1,-2]']],
-])('%s is unchanged by a result and an import', async (type, texts) => {
+test.each(
+  sampleByEffort(
+    [
+      ['int8', ['-9223372036854775808', '9007199254740993']],
+      ['float8', ['NaN', '-Infinity', 'Infinity', '-0', '1.2345678901234568e18']],
+      ['float4', ['0.1', '-Infinity']],
+      ['float8[]', ['{NaN,-Infinity,NULL,1.5}', '{}']],
+      ['numeric', ['1.500', 'NaN']],
+      ['numeric(10,2)', ['-19.9']],
+      ['numeric(38,10)', ['1234567890123456789012345678.0123456789']],
+      ['numeric(5,2)[]', ['{1.5,NULL}']],
+      ['text', ['', 'ü🙂']],
+      ['bytea', ['\\x00ff', '']],
+      ['uuid', ['a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11']],
+      ['date', ['1969-12-31', '0044-03-15 BC', '12345-01-01']],
+      ['time', ['23:59:59.999999']],
+      ['timestamp', ['9999-12-31 23:59:59.999999']],
+      ['timestamptz', ['1901-01-01 00:00:00.000001+01']],
+      ['interval', ['1 mon -2 days 00:00:03.000004']],
+      ['json', ['{"b": 1.0,  "a": 2}']],
+      ['jsonb', ['{"a": 1.50}', 'null', '"text"']],
+      ['jsonb[]', ['{1.5,"[1]","null",NULL}', '{"{\\"a\\": 1.50}"}']],
+      ['vector(2)', ['[0.1,-2]']],
+    ],
+    5,
+  ),
+)('%s is unchanged by a result and an import', async (type, texts) => {
   const values = texts.map((text, i) => `(${i}, '${text}')`).join(', ');
   const query = `select id, v::${type} from (values ${values}, (9, null)) t(id, v)`;
   await sql('drop table if exists copies');

@@ -4,8 +4,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withoutResults } from '@themisdb/testing/stored-results';
+import type { Sessions } from './concurrent-sessions.ts';
 
-export const names: readonly string[] = ['a', 'b', 'c'];
 const setUp = `CREATE TABLE t (id int PRIMARY KEY, n int, code text UNIQUE);
   CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES t);
   INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)`;
@@ -27,12 +27,6 @@ export const scripts: readonly Script[] = readdirSync(folder).map((name) => {
   });
   return { name, path, preface: preface!, scenarios };
 });
-
-interface Sessions {
-  query(session: string, text: string): Promise<string>;
-  /** Resolves when each running statement has ended or is waiting for a lock. */
-  settled(running: ReadonlySet<string>): Promise<void>;
-}
 
 /** Returns a transcript. The outcome of a statement that had to wait follows the step that let it end. */
 export async function play(steps: readonly string[], sessions: Sessions): Promise<string> {

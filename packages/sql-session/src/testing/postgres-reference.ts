@@ -8,6 +8,7 @@ import { assert, Prng } from '@themisdb/base';
 import { withDatabase, type TestDatabaseOptions } from '@themisdb/database/testing';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import { withResults } from '@themisdb/testing/stored-results';
+import { postgresServer, sessionNames, type Server } from './concurrent-sessions.ts';
 import { randomSelect, randomTables } from './random-sql.ts';
 import { ReferenceConnection } from './reference-connection.ts';
 import { TestSql, type SqlOutcome } from './sql.ts';
@@ -26,6 +27,8 @@ export interface PostgresReference {
   runScript(script: string): Promise<string>;
   /** Connects to a new database, until `end`. */
   connect(): Promise<ReferenceConnection>;
+  /** Connects several sessions to a new database, until `end`. */
+  sessions(): Promise<Server>;
   end(): Promise<void>;
 }
 
@@ -66,6 +69,13 @@ export async function startReference({
       const client = await createDatabase(postgres, `test_${++databases}`);
       clients.push(client);
       return new ReferenceConnection(client);
+    },
+    async sessions() {
+      const name = `test_${++databases}`;
+      const own = [await createDatabase(postgres, name)];
+      while (own.length <= sessionNames.length) own.push(await connectTo(postgres, name));
+      clients.push(...own);
+      return postgresServer(own.map((client) => new ReferenceConnection(client)));
     },
     async end() {
       for (const client of clients) await client.end();
@@ -122,6 +132,10 @@ function withParams(entry: string): [string, (string | null)[]] {
 
 async function createDatabase(postgres: PostgresProcess, name: string): Promise<pg.Client> {
   await postgres.execute(`CREATE DATABASE ${name} TEMPLATE template0 LOCALE 'C' ENCODING 'UTF8'`);
+  return await connectTo(postgres, name);
+}
+
+async function connectTo(postgres: PostgresProcess, name: string): Promise<pg.Client> {
   const client = new pg.Client({
     connectionString: postgres.url.replace(/\w+$/, name),
     types: { getTypeParser: () => String },

@@ -52,11 +52,17 @@ export class ReferenceConnection {
     });
   }
 
-  /** Empties the database, which is much faster than creating another, and drops the role `writer`. */
-  async reset(): Promise<void> {
+  /** Ends the transaction, and forgets the state of the session. */
+  async discard(): Promise<void> {
     await this.#client.query('ROLLBACK');
     await this.#client.query('DISCARD ALL');
-    await this.#client.query(`DROP SCHEMA public CASCADE; DROP ROLE IF EXISTS writer;
+  }
+
+  /** Empties the database, which is much faster than creating another, and drops the schema `other` and the role `writer`. */
+  async reset(): Promise<void> {
+    await this.discard();
+    await this.#client
+      .query(`DROP SCHEMA IF EXISTS public, other CASCADE; DROP ROLE IF EXISTS writer;
       CREATE SCHEMA public; GRANT USAGE ON SCHEMA public TO PUBLIC`);
   }
 }

@@ -4,6 +4,7 @@ import type { Thresholds } from '@themisdb/base';
 import { withDatabase } from '@themisdb/database/testing';
 import { drawThresholds } from '@themisdb/testing';
 import type { ReferenceConnection } from '../reference-connection.ts';
+import { removeItems } from '../remove-items.ts';
 import { TestConnection } from '../sql-connection.ts';
 import { randomProgram, type Program, type Step } from './random-program.ts';
 
@@ -169,19 +170,6 @@ export async function shrink(
   );
   await removeItems(trial.schema, (schema) => tryChange({ schema }));
   return [trial, difference];
-}
-
-/** Tries to do without all items, then halves, quarters and so on. Later items go first, because they depend on earlier ones. */
-async function removeItems<Item>(
-  items: readonly Item[],
-  suffices: (rest: readonly Item[]) => Promise<boolean>,
-): Promise<void> {
-  let kept = items;
-  for (let size = kept.length; size >= 1; size >>= 1)
-    for (let end = kept.length; end > 0; end -= size) {
-      const rest = [...kept.slice(0, Math.max(0, end - size)), ...kept.slice(end)];
-      if (await suffices(rest)) kept = rest;
-    }
 }
 
 /** Returns a script for psql, with the rows that only one side has. */

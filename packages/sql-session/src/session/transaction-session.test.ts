@@ -74,3 +74,17 @@ test.each([1, 3])('a schema change can follow a staged write (%i shards)', (shar
     },
   ),
 );
+
+test('a transaction that loses a deadlock is run again', () =>
+  withDatabase({}, async ({ open }) => {
+    const db = makeDatabase(open, 'default', embeddedSql(new SqlEngine(open)));
+    await db.sql('CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0)');
+    const cross = (first: number, second: number): Promise<void> =>
+      db.transaction(async (tx) => {
+        await tx.sql('SELECT FROM t WHERE id = $1 FOR UPDATE', [first]);
+        await open.env.timers.sleep(100);
+        await tx.sql('UPDATE t SET n = n + 1 WHERE id IN ($1, $2)', [first, second]);
+      });
+    await Promise.all([cross(1, 2), cross(2, 1)]);
+    expect((await db.sql('SELECT n FROM t')).rows).toEqual([{ n: 2 }, { n: 2 }]);
+  }));

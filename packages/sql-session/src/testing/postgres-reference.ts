@@ -125,7 +125,7 @@ export function randomStatements(seed: number): string[] {
 }
 
 /** A statement, and the parameters that follow it after `\bind`, as JSON. */
-function withParams(entry: string): [string, (string | null)[]] {
+export function withParams(entry: string): [string, (string | null)[]] {
   const [text, params = '[]'] = entry.split(' \\bind ');
   return [text!, JSON.parse(params) as (string | null)[]];
 }

@@ -220,7 +220,7 @@ export interface CollectionInfo {
   readonly use?: CollectionUse | undefined;
 }
 
-/** The purpose for which a part of an SQL statement uses a collection. It determines the privileges and the policies. */
+/** The purpose for which a part of a statement uses a collection. It determines the privileges and the policies. */
 export interface CollectionUse {
   /** The entry of the catalog. */
   readonly collection: CollectionInfo;
@@ -234,8 +234,19 @@ export interface CollectionUse {
   readonly isResolved?: boolean | undefined;
   /** Whether the statement writes only rows that it has read for the same purpose. */
   readonly isPrefiltered?: boolean | undefined;
+  /** Whether a write outside SQL returns more of a row than its key. See `withReturnedRows`. */
+  readonly returnsRows?: boolean | undefined;
   /** The attributes that the statement reads, inserts and updates, by the letter of the privilege. */
   readonly attributes?: Readonly<Record<string, ReadonlySet<string>>> | undefined;
+}
+
+/**
+ * Names a collection for a write whose caller gets the old or the new row. Like RETURNING, such a write also needs
+ * SELECT, and the row must satisfy the policies for SELECT.
+ */
+export function withReturnedRows(collection: CollectionInfo, catalog: Catalog): CollectionInfo {
+  if (catalog.reader === undefined) return collection;
+  return { ...collection, use: { collection, ...collection.use, returnsRows: true } };
 }
 
 /** The restrictions of the principal for whom a catalog was filtered. */

@@ -117,7 +117,7 @@ export {
 } from './object-kinds.ts';
 export { hasFullIdentity, isPublishable, publicationsOf } from './publications.ts';
 
-export { CatalogIndex, type CatalogChange, type CatalogKey } from './catalog.ts';
+export { CatalogIndex, withReturnedRows, type CatalogChange, type CatalogKey } from './catalog.ts';
 export {
   byOid,
   byOwnedOid,

@@ -187,7 +187,7 @@ export class AuthorizedTransaction
     const { use } = collection;
     const named = use?.parent ?? entryOf(collection);
     const { namespace, name } = named;
-    const wanted = use?.privileges ?? usual;
+    const wanted = (use?.privileges ?? usual) + (use?.returnsRows === true ? 'r' : '');
     if (this.principal.type === 'unrestricted' && isOfOtherSession(this.#authority.caller, name))
       throw sqlError('42501', 'cannot access temporary tables of other sessions');
     // The server reads its system namespace as the unrestricted principal, even when it has users.

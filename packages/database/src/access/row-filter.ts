@@ -361,10 +361,11 @@ export class RowFilter {
     return this.#count(this.#reading);
   }
 
-  /** Outside SQL, every write but an insert reveals the row, and so must also satisfy the policies for SELECT. */
+  /** A write that reads or returns the row must also satisfy the policies for SELECT. Outside SQL, every write but an insert reads it. */
   #commandsFor(command: string): string {
     const { use } = this.#deps.collection;
-    return (use?.privileges?.includes('r') ?? command !== 'a') ? `${command}r` : command;
+    const reads = use?.privileges?.includes('r') ?? command !== 'a';
+    return reads || use?.returnsRows === true ? `${command}r` : command;
   }
 
   #violation(isNewRow: boolean): Error {

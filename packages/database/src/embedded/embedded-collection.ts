@@ -1,6 +1,6 @@
 import type { Entity } from '@themisdb/protocol';
 import { immediateConstraints, type StoredRecord, type WriteOptions } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { withReturnedRows, type CollectionInfo } from '@themisdb/catalog';
 import { externalDocument, mustBeExternal } from '@themisdb/models';
 import { Collections } from '../collections/collections.ts';
 import { documentAfter } from '../entities/written-entity.ts';
@@ -89,7 +89,10 @@ export function makeCollection<T extends object>(
         const collection = mustTable(transaction.catalog, session.namespace, name);
         if (session.joined === undefined) transaction.constraints.modes = immediateConstraints;
         for (const value of values) mustBeExternal(collection, value);
-        const inserted = await transaction.insertMany(collection, values);
+        const inserted = await transaction.insertMany(
+          withReturnedRows(collection, transaction.catalog),
+          values,
+        );
         return () => inserted;
       });
       return results.map((result) =>

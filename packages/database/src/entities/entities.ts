@@ -5,7 +5,7 @@ import { mustBeExternal } from '@themisdb/models';
 import { mustTable } from '../lookup/must-collection.ts';
 import type { ResultCodec, ResultForRev, Session, Written } from '../session/session.ts';
 import { resolveReference, type EntityReference, type Target } from '../lookup/reference.ts';
-import { removedEntity, writtenEntity, type Returns } from './written-entity.ts';
+import { removedEntity, returning, writtenEntity, type Returns } from './written-entity.ts';
 import { writeIn, type WriteEntityOptions } from './write-entity.ts';
 import { responseCodec } from './response-codec.ts';
 
@@ -44,6 +44,7 @@ export function writeEntity(
   return writeOne(
     session,
     reference,
+    how.returns,
     (transaction, target) =>
       andThen(writeIn(transaction, target, document, how), (result) =>
         writtenEntity(result, how.returns),
@@ -58,7 +59,7 @@ export function removeEntity(
   reference: EntityReference,
   { returns = {}, ...options }: WriteOptions & { readonly returns?: Returns } = {},
 ): Promise<Written<WriteResponse>> {
-  return writeOne(session, reference, async (transaction, { collection, uuid, key }) => {
+  return writeOne(session, reference, returns, async (transaction, { collection, uuid, key }) => {
     const result = await transaction.remove(collection, uuid, { ...options, key });
     const removed = removedEntity(result, returns);
     return () => removed;
@@ -74,7 +75,8 @@ export function insertEntity(
 ): Promise<Written<WriteResponse>> {
   return session.write(
     (transaction) => {
-      const info = mustTable(transaction.catalog, session.namespace, collection);
+      const { catalog } = transaction;
+      const info = returning(mustTable(catalog, session.namespace, collection), catalog, returns);
       return andThen(transaction.insert(info, mustBeExternal(info, document)), (result) =>
         writtenEntity(result, returns),
       );
@@ -86,12 +88,20 @@ export function insertEntity(
 function writeOne(
   session: Session,
   reference: EntityReference,
+  returns: Returns | undefined,
   work: (transaction: Transaction, target: Target) => Awaitable<ResultForRev<WriteResponse>>,
   codec?: ResultCodec<WriteResponse>,
 ): Promise<Written<WriteResponse>> {
   return session.write(
-    (transaction) =>
-      work(transaction, resolveReference(transaction.catalog, session.namespace, reference)),
+    (transaction) => {
+      const { catalog } = transaction;
+      const target = resolveReference(catalog, session.namespace, reference);
+      const collection = returning(target.collection, catalog, returns);
+      return work(
+        transaction,
+        collection === target.collection ? target : { ...target, collection },
+      );
+    },
     { entity: reference, codec },
   );
 }

@@ -1,4 +1,5 @@
 import type { ValueObject } from '@themisdb/base';
+import { withReturnedRows, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import type { EntityMeta, WriteResponse } from '@themisdb/protocol';
 import {
   formatTimestamp,
@@ -14,6 +15,17 @@ type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 export interface Returns {
   readonly new?: boolean | undefined;
   readonly old?: boolean | undefined;
+}
+
+/** Names the collection of a write so that its caller must be allowed to read the documents that it gets. */
+export function returning(
+  collection: CollectionInfo,
+  catalog: Catalog,
+  returns: Returns = {},
+): CollectionInfo {
+  return returns.new === true || returns.old === true
+    ? withReturnedRows(collection, catalog)
+    : collection;
 }
 
 /** The result of writing one entity; it has `_old_rev` if the entity existed before. */

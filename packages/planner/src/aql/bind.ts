@@ -34,6 +34,7 @@ import { filterMissingVectors } from '../plan/nearness.ts';
 import type { Pipeline, Plan, PlanNode, PlanSortKey } from '../plan/node.ts';
 import { declare, requireUndeclared, type BindSite } from './bind-site.ts';
 import { conjuncts, substitute } from '../plan/rewrite.ts';
+import { markReturnedRows } from './returned-rows.ts';
 import { Scope } from './scope.ts';
 import { elementOf } from '../plan/static-types.ts';
 import { variablesOf } from '../plan/variables.ts';
@@ -65,7 +66,7 @@ export function bindQuery(query: Query, input: BindInput): BoundQuery {
   return {
     context,
     plan: {
-      root,
+      root: context.writes.size > 0 ? markReturnedRows(root, input.catalog) : root,
       modifies: context.writes.size > 0,
       commitEvery: commitEveryOf(root, context),
       parameters: [...context.runtimeParams, ...context.literals.keys()],

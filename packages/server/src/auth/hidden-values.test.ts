@@ -22,6 +22,34 @@ const hidings: Readonly<Record<string, string>> = {
     GRANT SELECT ON lent TO ann`,
 };
 
+/** Tables whose new rows get hidden values from a default and a trigger. `ann` may insert rows, but not read them. */
+const inboxes: Readonly<Record<string, string>> = {
+  unread: 'GRANT INSERT ON unread TO ann',
+  partly: `GRANT SELECT (id), ${writes} ON partly TO ann`,
+  guarded: `GRANT SELECT, ${writes} ON guarded TO ann; ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
+    CREATE POLICY anyone ON guarded FOR INSERT WITH CHECK (true)`,
+};
+
+/** The requests that insert a row and ask for it. */
+function insertsOn(t: string, flag: number): [string, object][] {
+  const row = (id: number): string => `{ id: ${id}, flag: ${flag} }`;
+  return [
+    ...[
+      `INSERT ${row(1)} INTO ${t} RETURN NEW`,
+      `UPSERT { id: 2 } INSERT ${row(2)} UPDATE {} IN ${t} RETURN NEW`,
+    ].map((query): [string, object] => ['POST /query/aql', { query }]),
+    ['POST /query/sql', { query: `INSERT INTO ${t} VALUES (3, ${flag}) RETURNING *` }],
+    [
+      'POST /graphql',
+      { query: `mutation { insert_${t}(objects: [${row(4)}]) { returning { code stamp } } }` },
+    ],
+    [`POST /entity/${t}?return_new=true`, { id: 5, flag }],
+    [`PUT /entity/${t}/6?return_new=true`, { id: 6, flag }],
+    ['POST /batch/put', { items: [{ collection: t, entity: { id: 7, flag } }] }],
+    [`POST /collections/${t}/import`, { id: 8, flag }],
+  ];
+}
+
 /** Returns a time at which `ann` was still a member of the second row. */
 async function fill({ root }: Tenants, word: string, number: string): Promise<string> {
   await root.sql(
@@ -33,6 +61,12 @@ async function fill({ root }: Tenants, word: string, number: string): Promise<st
       INSERT INTO ${table} SELECT g, g, ${number}, '${word}', ARRAY[${number}] FROM generate_series(2, 150) g`);
     await root.sql(hide);
   }
+  await root.sql(`CREATE TABLE secrets (word text); INSERT INTO secrets VALUES ('${word}');
+    CREATE FUNCTION secret() RETURNS text SECURITY DEFINER LANGUAGE sql AS 'TABLE secrets';
+    CREATE FUNCTION stamp() RETURNS trigger SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN NEW.stamp := (TABLE secrets); RETURN NEW; END'`);
+  for (const [table, hide] of Object.entries(inboxes))
+    await root.sql(`CREATE TABLE ${table} (id int PRIMARY KEY, flag int CHECK (flag < 900), code text DEFAULT secret(), stamp text);
+      CREATE TRIGGER stamp BEFORE INSERT ON ${table} FOR EACH ROW EXECUTE FUNCTION stamp(); ${hide}`);
   await root.sql('INSERT INTO members VALUES (0)');
   return await root.sql(
     'DELETE FROM members WHERE id = 2; ANALYZE; SELECT _rev FROM members WHERE id = 0',
@@ -140,6 +174,18 @@ async function observe(shards: number, word: string, number: string): Promise<Ma
       rowsOf(grpc.query({ query }, { headers })).catch(problemOfCall).then(JSON.stringify),
     );
   }
+  for (const table of Object.keys(inboxes))
+    for (const flag of [999, 1]) {
+      for (const [route, body] of insertsOn(table, flag))
+        await note(
+          `${route} ${JSON.stringify(body)}`,
+          async () => (await ann.http(route, body)).text,
+        );
+      const query = `INSERT { id: 9, flag: ${flag} } INTO ${table} RETURN NEW`;
+      await note(`gRPC ${query}`, () =>
+        rowsOf(grpc.query({ query }, { headers })).catch(problemOfCall).then(JSON.stringify),
+      );
+    }
   for (const view of ['pg_stats', 'pg_statistic', 'pg_class', 'pg_attribute', 'pg_stat_statements'])
     await note(view, () => ann.sql(`TABLE ${view}`));
   await frames.close();

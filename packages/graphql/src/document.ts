@@ -1,6 +1,7 @@
 import {
   getOperationAST,
   GraphQLError,
+  isExecutableDefinitionNode,
   Kind,
   Lexer,
   parse,
@@ -12,6 +13,7 @@ import {
   type OperationDefinitionNode,
   type SelectionSetNode,
 } from 'graphql';
+import { FieldMerger, type ResponseKey } from './field-merger.ts';
 import { invalidRequest, overLimit, withTypedErrors } from './errors.ts';
 
 /** Validation cannot pause, and is quadratic in places. These limits keep it short. */
@@ -21,9 +23,11 @@ const max = {
   brackets: 40,
   fields: 1000,
   depth: 20,
-  repetitions: 20,
   definitions: 100,
 };
+
+/** The search for a similar name is quadratic in the length, and every row of a response repeats its aliases. */
+export const nameLengthMax = 1000;
 
 /** A parsed request text that is within the limits. */
 export class Document {
@@ -38,7 +42,14 @@ export class Document {
       checkTokens(text);
       return parse(text);
     });
+    // The library would scan the text for each node of an error. `invalidRequest` takes the positions from the tokens.
+    this.tree.loc!.source.body = '';
     const { definitions } = this.tree;
+    const foreign = definitions.find((each) => !isExecutableDefinitionNode(each));
+    if (foreign !== undefined)
+      throw invalidRequest([
+        new GraphQLError('A request may define only operations and fragments.', { nodes: foreign }),
+      ]);
     if (definitions.length > max.definitions)
       throw overLimit('operations and fragments', max.definitions);
     this.fragments = new Map(
@@ -46,7 +57,7 @@ export class Document {
         each.kind === Kind.FRAGMENT_DEFINITION ? [[each.name.value, each]] : [],
       ),
     );
-    this.#checkSelections();
+    withTypedErrors(() => this.#checkSelections());
   }
 
   /** @throws GRAPHQL_INVALID */
@@ -60,41 +71,33 @@ export class Document {
     throw invalidRequest([new GraphQLError(message)]);
   }
 
-  /** Counts the selections with all fragments expanded. A cycle of fragments exceeds a limit. */
+  /** Counts and merges the selections with all fragments expanded. A cycle of fragments exceeds a limit. */
   #checkSelections(): void {
     const { definitions } = this.tree;
-    const repetitions = new Map<string, number>();
+    const merger = new FieldMerger();
     const visited = new Set<SelectionSetNode>();
     let fields = 0;
-    const visit = (set: SelectionSetNode | undefined, path: string, depth: number): void => {
+    const visit = (set: SelectionSetNode | undefined, parent: ResponseKey, depth: number): void => {
       if (set === undefined) return;
       if (depth > max.depth) throw overLimit('levels of fields', max.depth);
       visited.add(set);
       for (const node of set.selections) {
         if (++fields > max.fields)
           throw overLimit('fields, with all fragments expanded', max.fields);
-        if (node.kind === Kind.FIELD) {
-          const name = (node.alias ?? node.name).value;
-          const inner = `${path}.${name.slice(0, 200)}`;
-          // Clients add `__typename` to every fragment.
-          const count = (repetitions.get(inner) ?? 0) + (name === '__typename' ? 0.2 : 1);
-          if (count > max.repetitions)
-            throw overLimit('selections of the same field', max.repetitions);
-          repetitions.set(inner, count);
-          visit(node.selectionSet, inner, depth + 1);
-        } else
+        if (node.kind === Kind.FIELD) visit(node.selectionSet, merger.add(node, parent), depth + 1);
+        else
           visit(
             (node.kind === Kind.INLINE_FRAGMENT ? node : this.fragments.get(node.name.value))
               ?.selectionSet,
-            path,
+            parent,
             depth,
           );
       }
     };
     for (const kind of [Kind.OPERATION_DEFINITION, Kind.FRAGMENT_DEFINITION])
-      for (const [i, each] of definitions.entries())
+      for (const each of definitions)
         if (each.kind === kind && 'selectionSet' in each && !visited.has(each.selectionSet))
-          visit(each.selectionSet, String(i), 1);
+          visit(each.selectionSet, { children: new Map() }, 1);
   }
 }
 
@@ -122,7 +125,9 @@ export function withoutLiterals(text: string): string {
 function checkTokens(text: string): void {
   const lexer = new Lexer(new Source(text));
   for (let tokens = 1, depth = 0; lexer.advance().kind !== TokenKind.EOF; tokens++) {
-    const { kind } = lexer.token;
+    const { kind, start, end } = lexer.token;
+    if (kind === TokenKind.NAME && end - start > nameLengthMax)
+      throw overLimit('characters in a name', nameLengthMax);
     if (kind === TokenKind.BRACE_L || kind === TokenKind.BRACKET_L) depth++;
     if (kind === TokenKind.BRACE_R || kind === TokenKind.BRACKET_R) depth--;
     if (depth > max.brackets) throw overLimit('nested brackets', max.brackets);

@@ -1,4 +1,10 @@
-import { buildClientSchema, getIntrospectionQuery, validateSchema } from 'graphql';
+import {
+  buildClientSchema,
+  executeSync,
+  getIntrospectionQuery,
+  parse,
+  validateSchema,
+} from 'graphql';
 import { expect, test } from 'vitest';
 import type { ValueObject } from '@themisdb/base';
 import {
@@ -360,15 +366,21 @@ test('invalid names are converted, and colliding ones are reported', () =>
     },
   ));
 
+const times = (count: number, make: (i: number) => string): string =>
+  Array.from({ length: count }, (_, i) => make(i)).join(' ');
+
 test('bad requests get typed errors', () =>
   withTables(family(1), async (run) => {
-    const times = (count: number, make: (i: number) => string): string =>
-      Array.from({ length: count }, (_, i) => make(i)).join(' ');
     const doubling = times(40, (i) => `fragment F${i} on Query { ...F${i + 1} ...F${i + 1} }`);
     for (const [code, queries] of Object.entries({
       LIMIT_EXCEEDED: [
         `{ ${times(10_000, (i) => `a${i}: kids_count`)} }`,
-        `{ ${'kids_count '.repeat(900)} }`,
+        `{ ${'kids_count '.repeat(1001)} }`,
+        `{ ${'a'.repeat(1001)}: kids_count }`,
+        `{ kids_count(where: { cost: { _in: [${'"1e131000" '.repeat(200)}] } }) }`,
+        `{ __schema { types { inputFields { type { inputFields { ${times(900, (i) => `a${i}: name`)} } } } } } }`,
+        `{ ${times(200, (i) => `a${i}: __schema { types { ...F } }`)} } fragment F on __Type { ${'a'.repeat(1000)}: name }`,
+        `{ ${times(30, (i) => `a${i}: parents { ...F }`)} } fragment F on parents { kids_count(where: { id: { _in: [${'1 '.repeat(8000)}] } }) }`,
         `{ ...F0 } ${doubling}`,
         `{ kids_count } ${doubling}`,
         '{ kids { ...F } } fragment F on kids { parent { kids { ...F } } }',
@@ -378,6 +390,9 @@ test('bad requests get typed errors', () =>
         '',
         '{ nope }',
         'type T { a: Int }',
+        '{ kids_count } type T { a: Int }',
+        '{ kids { a: id } ...F } fragment F on Query { kids { a: n } }',
+        '{ kids(limit: 1) { id } kids(limit: 2) @skip(if: true) { id } }',
         '{ kids(limit: -1) { id } }',
         '{ kids(after: "zz") { id } }',
         '{ kids(order_by: { id: asc, n: asc }) { id } }',
@@ -390,6 +405,70 @@ test('bad requests get typed errors', () =>
       for (const query of queries)
         await expect.soft(run(query), query.slice(0, 80)).rejects.toMatchObject({ code });
   }));
+
+test('each use of a variable counts, and so does the width of a table', () =>
+  withTables(
+    `CREATE TABLE wide (id int PRIMARY KEY ${times(800, (i) => `, c${i} int`)})`,
+    async (run) => {
+      const ids = Array<number>(10_000).fill(1);
+      const counts = (uses: number): string =>
+        `query ($ids: [Int!]) { ${times(uses, (i) => `a${i}: wide_count(where: { id: { _in: $ids } })`)} }`;
+      expect(await run(counts(1), { ids })).toEqual({ a0: 0 });
+      const tooMany = { code: 'LIMIT_EXCEEDED' };
+      await expect(run(counts(21), { ids })).rejects.toMatchObject(tooMany);
+      const insert =
+        'mutation ($rows: [wide__input!]!) { insert_wide(objects: $rows) { affected_rows } }';
+      await expect(run(insert, { rows: ids.map(() => ({})) })).rejects.toMatchObject(tooMany);
+      await expect(run(insert, { rows: [{ ['c'.repeat(1001)]: 1 }] })).rejects.toThrow(
+        'has no name of more than',
+      );
+    },
+  ));
+
+test('equal fields are merged, and an error names the place of a conflict', () =>
+  withTables(family(1), async (run) => {
+    const field = 'kids_count(where: { id: { _gt: -1, _lt: 99 } })';
+    const reordered = 'kids_count(where: { id: { _lt: 99, _gt: -1 } })';
+    expect(await run(`{ ${times(100, () => field)} ${reordered} }`)).toEqual({ kids_count: 2 });
+    const locations = [
+      { line: 1, column: 3 },
+      { line: 2, column: 2 },
+    ];
+    await expect(run(`{ ${field}\n kids_count }`)).rejects.toMatchObject({
+      details: { errors: [{ locations }] },
+    });
+  }));
+
+test("introspection gives the results of the library's executor", () =>
+  withTables(family(1), async (run) => {
+    const full = getIntrospectionQuery({
+      specifiedByUrl: true,
+      directiveIsRepeatable: true,
+      schemaDescription: true,
+      inputValueDeprecation: true,
+      oneOf: true,
+    });
+    const schema = buildClientSchema(await run(full));
+    for (const query of [
+      full,
+      '{ __typename none: __type(name: "none") { name } __type(name: "kids") { __typename fields { name @skip(if: true) } } }',
+    ])
+      expect(await run(query)).toEqual(executeSync({ schema, document: parse(query) }).data);
+  }));
+
+test('aliases of a long value are written in pieces, within the memory for queries', () =>
+  withTables(
+    `CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, repeat('x', 600000)), (2, 'y')`,
+    async (run) => {
+      const long = 'x'.repeat(600_000);
+      expect(await run('{ t(order_by: { id: asc }) { a: v b: v } }')).toEqual({
+        t: [
+          { a: long, b: long },
+          { a: 'y', b: 'y' },
+        ],
+      });
+    },
+  ));
 
 test('an absent variable never widens a condition', () =>
   withTables(family(3), async (run, db) => {

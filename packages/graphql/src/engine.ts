@@ -1,9 +1,13 @@
 import {
-  executeSync,
   getVariableValues,
   GraphQLError,
+  OverlappingFieldsCanBeMergedRule,
+  specifiedRules,
+  typeFromAST,
   validate,
   type GraphQLSchema,
+  type OperationDefinitionNode,
+  type ValidationRule,
 } from 'graphql';
 import { LRUCache } from 'lru-cache';
 import { hasCode, type ValueObject } from '@themisdb/base';
@@ -12,11 +16,13 @@ import { catalogKey } from '@themisdb/query';
 import type { Catalog } from '@themisdb/catalog';
 import { compileField } from './compile.ts';
 import { Document } from './document.ts';
-import { invalidRequest, overLimit, withTypedErrors } from './errors.ts';
+import { invalidRequest, withTypedErrors } from './errors.ts';
+import { Introspection } from './introspection.ts';
 import { Model } from './model.ts';
 import { QueryWriter } from './query-writer.ts';
 import { schemaOf } from './schema.ts';
-import { select } from './selection.ts';
+import { select, type Arguments } from './selection.ts';
+import { ValueBudget } from './value-budget.ts';
 
 export interface GraphqlRequest {
   readonly query: string;
@@ -26,17 +32,17 @@ export interface GraphqlRequest {
 
 export type OperationType = 'query' | 'mutation' | 'subscription';
 
-/** A root field: a query, or the JSON that describes the schema. */
+/** A root field: a query, or the pieces of the JSON that describes the schema. */
 export type Root = { readonly alias: string } & (
   | {
       readonly query: { readonly text: string; readonly params: ValueObject };
       readonly isList: boolean;
     }
-  | { readonly describe: () => string }
+  | { readonly describe: () => Iterable<string> }
 );
 
-/** Coercion cannot pause. */
-const variableValuesMax = 200_000;
+/** The library compares all pairs of fields that have the same name. `Document` checks them in one pass instead. */
+const rules = specifiedRules.filter((rule) => rule !== OverlappingFieldsCanBeMergedRule);
 
 /** Compiles GraphQL requests. It caches their documents, and the schema of each view of the catalog. */
 export class GraphqlEngine {
@@ -80,25 +86,23 @@ export class GraphqlEngine {
           `The namespace "${namespace}" has no table for a ${operation.operation}.`,
         );
       if (!document.validFor.has(schema)) {
-        const errors = validate(schema, document.tree, undefined, { maxErrors: 5 });
+        const errors = validate(schema, document.tree, [limitObjectsRule, ...rules], {
+          maxErrors: 5,
+        });
         if (errors.length > 0) throw invalidRequest(errors, model.omitted);
         document.validFor.add(schema);
       }
-      if (sizeOf(given) > variableValuesMax)
-        throw overLimit('values in its variables', variableValuesMax);
-      const { coerced, errors } = getVariableValues(
-        schema,
-        operation.variableDefinitions ?? [],
-        given ?? {},
-        { maxErrors: 5 },
-      );
-      if (errors !== undefined) throw invalidRequest(errors);
-      const budget = { terms: 0 };
-      const fields = select(type, [operation.selectionSet], document, coerced);
+      const fields = select(type, [operation.selectionSet], {
+        document,
+        variables: variablesOf(schema, operation, given ?? {}),
+        values: new ValueBudget(),
+      });
       if (type === schema.getSubscriptionType() && fields.length !== 1)
         throw new GraphQLError('A subscription must select one field.');
+      const budget = { terms: 0 };
+      const introspection = new Introspection(schema);
       return fields.map((selected): Root => {
-        const { alias, name, nodes } = selected;
+        const { alias, name } = selected;
         const field = model.roots.get(name);
         if (field !== undefined) {
           const writer = new QueryWriter(budget);
@@ -108,17 +112,7 @@ export class GraphqlEngine {
             isList: field.kind === 'list',
           };
         }
-        const only = {
-          ...operation,
-          selectionSet: { ...operation.selectionSet, selections: nodes },
-        };
-        const tree = { ...document.tree, definitions: [only, ...document.fragments.values()] };
-        const describe = (): string => {
-          const result = executeSync({ schema, document: tree, variableValues: given });
-          if (result.errors !== undefined) throw invalidRequest(result.errors);
-          return JSON.stringify(result.data![alias]);
-        };
-        return { alias, describe };
+        return { alias, describe: () => introspection.describe(selected) };
       });
     });
   }
@@ -140,10 +134,22 @@ export class GraphqlEngine {
   }
 }
 
-function sizeOf(value: unknown): number {
-  if (typeof value !== 'object' || value === null) return 1;
-  return (Array.isArray(value) ? value : Object.values(value)).reduce<number>(
-    (sum, each) => sum + sizeOf(each),
-    1,
-  );
+/** Counts the object literals before the library's rules inspect them. */
+const limitObjectsRule: ValidationRule = (context) => {
+  const values = new ValueBudget();
+  return { ObjectValue: () => values.spend({}, context.getInputType() ?? undefined) };
+};
+
+/** Coerces the variables of an operation. @throws GRAPHQL_INVALID, LIMIT_EXCEEDED */
+function variablesOf(
+  schema: GraphQLSchema,
+  { variableDefinitions: definitions = [] }: OperationDefinitionNode,
+  given: ValueObject,
+): Arguments {
+  const values = new ValueBudget();
+  for (const { variable, type } of definitions)
+    values.spend(given[variable.name.value], typeFromAST(schema, type));
+  const { coerced, errors } = getVariableValues(schema, definitions, given, { maxErrors: 5 });
+  if (errors !== undefined) throw invalidRequest(errors);
+  return coerced;
 }

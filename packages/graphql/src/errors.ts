@@ -2,14 +2,20 @@ import { GraphQLError } from 'graphql';
 import type { ThemisError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
+const locationsMax = 10;
+
 /** Converts errors of parsing or validation. `details.errors` has them in GraphQL's format. */
 export function invalidRequest(
   errors: readonly GraphQLError[],
   omitted: readonly string[] = [],
 ): ThemisError {
-  const formatted = errors.map(({ message, locations }) => ({
+  const formatted = errors.map(({ message, nodes, locations }) => ({
     message: message.slice(0, 1000),
-    locations,
+    locations:
+      nodes?.slice(0, locationsMax).map(({ loc }) => {
+        const { line, column } = loc!.startToken;
+        return { line, column };
+      }) ?? locations,
   }));
   return themisError('GRAPHQL_INVALID', {
     message: formatted[0]!.message,

@@ -1,4 +1,4 @@
-import { replaceText } from '@themisdb/base';
+import { isArray, isObject, replaceText, type Value } from '@themisdb/base';
 import {
   holderOf,
   joinedBatches,
@@ -7,12 +7,13 @@ import {
   type Session,
   type Written,
 } from '@themisdb/database';
-import { memoryExhausted, stringifyJson } from '@themisdb/protocol';
+import { jsonUnitsLeft, memoryExhausted, stringifyJson } from '@themisdb/protocol';
 import { formatTimestamp } from '@themisdb/storage';
 import type { GraphqlEngine, GraphqlRequest, Root } from './engine.ts';
 import { withoutLiterals } from './document.ts';
 
 const generated = { hasSqlComparisons: true };
+const pieceLengthMax = 1_000_000;
 
 /** Runs the root fields on one snapshot, and returns the JSON of the response. */
 export function runQuery(session: Session, roots: readonly Root[]): Promise<string> {
@@ -38,30 +39,28 @@ export function subscriptionSource(engine: GraphqlEngine, request: GraphqlReques
       const rows =
         'query' in root
           ? await rowTexts(joinedBatches(session, root.query, generated), liveRowsMax)
-          : [root.describe()];
-      return [`{"data":{${memberOf(root, rows)}}}`];
+          : [[...root.describe()].join('')];
+      return [`{"data":{${memberOf(root, rows.join())}}}`];
     },
   };
 }
 
 async function respond(session: Session, roots: readonly Root[]): Promise<string> {
   const memory = session.database.queries.memory.lease(holderOf(session.caller.principal));
-  const charged = (text: string): string => {
-    // The text exists twice: in pieces, and as the response.
-    if (!memory.tryAdd(2 * text.length)) throw memoryExhausted(memory);
-    return text;
-  };
   const slice = session.timeSlice();
   const members: string[] = [];
   try {
     for (const root of roots) {
-      if (slice.isOver) await slice.next();
       const pieces: string[] = [];
-      if ('describe' in root) pieces.push(charged(root.describe()));
-      else
-        for await (const batch of joinedBatches(session, root.query, generated))
-          pieces.push(charged(stringifyJson(batch).slice(1, -1)));
-      members.push(memberOf(root, pieces));
+      for await (const group of piecesOfRoot(session, root))
+        for (const piece of group) {
+          // The text exists twice: in pieces, and as the response.
+          if (!memory.tryAdd(2 * piece.length)) throw memoryExhausted(memory);
+          pieces.push(piece);
+          if (slice.isOver) await slice.next();
+        }
+      members.push(memberOf(root, pieces.join('')));
+      if (slice.isOver) await slice.next();
     }
     return `{"data":{${members.join()}}}`;
   } finally {
@@ -69,6 +68,42 @@ async function respond(session: Session, roots: readonly Root[]): Promise<string
   }
 }
 
-function memberOf(root: Root, pieces: readonly string[]): string {
-  return `"${root.alias}":${'query' in root && root.isList ? `[${pieces.join()}]` : (pieces[0] ?? 'null')}`;
+/** Yields the JSON of a root field, without the brackets of a list. */
+async function* piecesOfRoot(session: Session, root: Root): AsyncGenerator<Iterable<string>> {
+  if ('describe' in root) return yield root.describe();
+  let isFirst = true;
+  for await (const batch of joinedBatches(session, root.query, generated)) {
+    if (batch.length === 0) continue;
+    if (!isFirst) yield [','];
+    isFirst = false;
+    yield piecesOfItems(batch);
+  }
+}
+
+/** Aliases can repeat a long value, so that the JSON of one row is far larger than its memory. It is written in pieces. */
+function* piecesOfItems(items: readonly Value[]): Generator<string> {
+  if (jsonUnitsLeft(items, pieceLengthMax) >= 0) return yield stringifyJson(items).slice(1, -1);
+  if (items.length === 1) return yield* piecesOfLarge(items[0]!);
+  const half = items.length >> 1;
+  yield* piecesOfItems(items.slice(0, half));
+  yield ',';
+  yield* piecesOfItems(items.slice(half));
+}
+
+function* piecesOfLarge(value: Value): Generator<string> {
+  if (isArray(value)) {
+    yield '[';
+    yield* piecesOfItems(value);
+    yield ']';
+  } else if (isObject(value)) {
+    for (const [i, name] of Object.keys(value).entries()) {
+      yield `${i === 0 ? '{' : ','}${JSON.stringify(name)}:`;
+      yield* piecesOfItems([value[name]!]);
+    }
+    yield '}';
+  } else yield stringifyJson(value);
+}
+
+function memberOf(root: Root, json: string): string {
+  return `"${root.alias}":${'query' in root && root.isList ? `[${json}]` : json || 'null'}`;
 }

@@ -5,13 +5,19 @@ import {
   GraphQLError,
   GraphQLIncludeDirective,
   GraphQLSkipDirective,
+  isLeafType,
   Kind,
+  SchemaMetaFieldDef,
+  TypeMetaFieldDef,
+  TypeNameMetaFieldDef,
   visit,
   type FieldNode,
+  type GraphQLField,
   type GraphQLObjectType,
   type SelectionSetNode,
 } from 'graphql';
 import type { Document } from './document.ts';
+import type { ValueBudget } from './value-budget.ts';
 
 export type Arguments = Readonly<Record<string, unknown>>;
 
@@ -19,18 +25,31 @@ export type Arguments = Readonly<Record<string, unknown>>;
 export interface Selected {
   readonly alias: string;
   readonly name: string;
-  readonly nodes: readonly FieldNode[];
+  readonly field: GraphQLField<unknown, unknown>;
+  readonly parentType: GraphQLObjectType;
+  readonly isLeaf: boolean;
   readonly args: Arguments;
   readonly children: readonly Selected[];
 }
+
+interface Request {
+  readonly document: Document;
+  readonly variables: Arguments;
+  /** Counts the arguments, which fragments and variables can multiply. */
+  readonly values: ValueBudget;
+}
+
+const metaFields = new Map(
+  [SchemaMetaFieldDef, TypeMetaFieldDef, TypeNameMetaFieldDef].map((field) => [field.name, field]),
+);
 
 /** Implements CollectFields of the specification. The schema has no abstract types, so every valid fragment applies. */
 export function select(
   type: GraphQLObjectType,
   sets: readonly SelectionSetNode[],
-  document: Document,
-  variables: Arguments,
+  request: Request,
 ): Selected[] {
+  const { document, variables, values } = request;
   const byAlias = new Map<string, FieldNode[]>();
   const collect = ({ selections }: SelectionSetNode): void => {
     for (const node of selections) {
@@ -51,19 +70,21 @@ export function select(
   for (const [alias, nodes] of byAlias) {
     const first = nodes[0]!;
     const name = first.name.value;
-    const field = type.getFields()[name];
+    const field = metaFields.get(name) ?? type.getFields()[name]!;
     mustHaveConditionVariables(first, variables);
-    const args = field && first.arguments?.length ? getArgumentValues(field, first, variables) : {};
-    const children =
-      field && first.selectionSet
-        ? select(
-            getNamedType(field.type) as GraphQLObjectType,
-            nodes.map((node) => node.selectionSet!),
-            document,
-            variables,
-          )
-        : [];
-    selected.push({ alias, name, nodes, args, children });
+    const args = first.arguments?.length ? getArgumentValues(field, first, variables) : {};
+    for (const argument of field.args)
+      if (argument.name in args) values.spend(args[argument.name], argument.type);
+    const fieldType = getNamedType(field.type);
+    const isLeaf = isLeafType(fieldType);
+    const children = isLeaf
+      ? []
+      : select(
+          fieldType as GraphQLObjectType,
+          nodes.map((node) => node.selectionSet!),
+          request,
+        );
+    selected.push({ alias, name, field, parentType: type, isLeaf, args, children });
   }
   return selected;
 }

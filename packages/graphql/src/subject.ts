@@ -2,6 +2,7 @@ import { GraphQLError } from 'graphql';
 import { isThemisError, type Value } from '@themisdb/base';
 import type { ColumnSpec } from '@themisdb/catalog';
 import { sqlColumnType, sqlOperand } from '@themisdb/models';
+import { stringifyJson } from '@themisdb/protocol';
 import type { Table } from './model.ts';
 
 /** A value that is compared or sorted. SQL compares the columns of tables, and AQL the attributes of documents. */
@@ -53,11 +54,12 @@ const operators: Readonly<Record<string, { readonly sql: string; readonly aql?: 
   _like: { sql: '~~' },
   _ilike: { sql: '~~*' },
 };
+const digitsPerTerm = 1000;
 const negations: Readonly<Record<string, string>> = { _neq: '_eq', _nin: '_in' };
 
 /** The condition that a comparison such as `_gt` is true, or that it is false. For a null it is neither. */
 export function comparison(
-  writer: { bind(value: unknown): string },
+  writer: { bind(value: unknown): string; spend(terms: number): void },
   subject: Subject,
   name: string,
   given: Value,
@@ -67,6 +69,7 @@ export function comparison(
   if (name in negations) return comparison(writer, subject, negations[name]!, given, !truth);
   const { value, column } = subject;
   const { sql, aql = sql } = operators[name]!;
+  if (column !== undefined) writer.spend(longDigitsOf(column.spec, given) / digitsPerTerm);
   const typed = column && operandFor(column.spec, name, given);
   if (typed !== undefined)
     return `SQL::IS(${truth}, ${column!.reference}, "${sql}", ${writer.bind(typed)})`;
@@ -80,6 +83,17 @@ export function comparison(
   // In AQL, null is an ordinary value, which is less than all others.
   if (truth && /^_(eq|gte?|in|has)$/.test(name)) return test;
   return `(${truth ? test : `NOT (${test})`} AND ${isNull(subject, false)})`;
+}
+
+/** Counts the digits of the long decimals in an operand. Converting them is slow, and even 1e99999 is one. */
+function longDigitsOf(spec: ColumnSpec, given: Value): number {
+  const { type } = sqlColumnType(spec);
+  if ((type.element ?? type).name !== 'numeric') return 0;
+  let digits = 0;
+  for (const [text, exponent] of stringifyJson(given).matchAll(/e[+-]?(\d{3,})|\d+/gi))
+    if (exponent !== undefined) digits += Number(exponent);
+    else if (text.length >= 100) digits += text.length;
+  return digits;
 }
 
 /** Returns undefined for the tests that GraphQL adds to SQL's: `_like` on other types than text, and `_has` on JSON. */

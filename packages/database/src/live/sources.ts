@@ -1,5 +1,6 @@
 import { isArray, isObject, type Value, type ValueObject } from '@themisdb/base';
 import {
+  jsonUnitsLeft,
   looksLikeSql,
   sqlObjects,
   stringifyJson,
@@ -83,11 +84,16 @@ export async function rowTexts(
   let length = 0;
   for await (const batch of batches)
     for (const row of batch) {
+      // A row that repeats a long value is small in memory, so it is measured before it is written.
+      if (jsonUnitsLeft(row as Value, resultLengthMax) < 0) throw resultTooLong();
       if (texts.push(stringifyJson(row)) > rowsMax) throw tooManyLiveRows(rowsMax);
-      if ((length += texts.at(-1)!.length) > resultLengthMax)
-        throw themisError('QUERY_MEMORY', {
-          message: `the result of a live query may have at most ${resultLengthMax} characters of JSON; return fewer rows or attributes`,
-        });
+      if ((length += texts.at(-1)!.length) > resultLengthMax) throw resultTooLong();
     }
   return texts;
+}
+
+function resultTooLong(): Error {
+  return themisError('QUERY_MEMORY', {
+    message: `the result of a live query may have at most ${resultLengthMax} characters of JSON; return fewer rows or attributes`,
+  });
 }

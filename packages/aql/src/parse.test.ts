@@ -1,5 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { parse, parseExpression, parseLimits, positionAt, reservedWords, words } from './index.ts';
 
@@ -148,7 +148,7 @@ describe('hostile size', () => {
       expect(codeOf(() => parseExpression(text(100)))).toBe('accepted');
   });
 
-  test('wide lists do not count as depth', () => {
+  test('wide lists do not count as depth', longTest, () => {
     const list = Array.from({ length: 20_000 }, (_, i) => `{ id: ${i}, a: -x.y[0] + f(1) }`);
     expect(codeOf(() => parse(`RETURN [${list.join()}]`))).toBe('accepted');
     expect(codeOf(() => parse(`RETURN f(${list.join()})`))).toBe('accepted');

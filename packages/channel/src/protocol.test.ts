@@ -1,5 +1,6 @@
 import { emptyBytes, Prng, utf8Encode, type NetworkConnection } from '@themisdb/base';
 import { makeSimEnv, SimNetwork, type SimEnv } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import {
   openChannel,
@@ -338,7 +339,7 @@ describe('a peer that overloads this side', () => {
       expect(raw.frames.length).toBe(7);
     }));
 
-  test('and does not read is dropped', () =>
+  test('and does not read is dropped', longTest, () =>
     meet(
       async ({ env, raw, channel, say }) => {
         await say(helloFrame());
@@ -354,7 +355,8 @@ describe('a peer that overloads this side', () => {
         expect(await closed).toMatchObject(error);
       },
       { frameBytesMax: 65_536, messageBytesMax: 65_536, bufferedBytesMax: 400_000 },
-    ));
+    ),
+  );
 
   test('cannot exhaust memory by pinging without reading', () =>
     meet(async ({ env, raw, channel, say }) => {

@@ -19,7 +19,7 @@ import { parseJson } from '@themisdb/protocol';
 import type { QueryStats } from '@themisdb/query';
 import { loadSqlParser } from '@themisdb/sql';
 import { embeddedSql, SqlEngine } from '@themisdb/sql-session';
-import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { GraphqlEngine, runMutation, runQuery } from './index.ts';
 
 await loadSqlParser();
@@ -171,7 +171,7 @@ test.each(sampleByEffort(Object.entries(samples), 3))(
     ),
 );
 
-test('keys, relationships and pages compare as in SQL, through indexes', () =>
+test('keys, relationships and pages compare as in SQL, through indexes', longTest, () =>
   withTables(
     `CREATE TABLE users (mail citext PRIMARY KEY); CREATE TABLE posts (id int PRIMARY KEY, mail citext REFERENCES users, span interval, n int);
     CREATE INDEX ON posts (mail); CREATE INDEX ON posts (span); CREATE INDEX ON posts (n); INSERT INTO users SELECT 'U' || generate_series(1, 600);
@@ -210,7 +210,8 @@ test('keys, relationships and pages compare as in SQL, through indexes', () =>
         },
       );
     },
-  ));
+  ),
+);
 
 test('pages have each row once, also with ties and nulls', () =>
   withTables(family(4), async (run) => {

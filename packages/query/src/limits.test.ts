@@ -1,5 +1,5 @@
 import { objectFrom, type Value } from '@themisdb/base';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test, vi } from 'vitest';
 import { makeQueryEngine } from './engine.ts';
 import type { QueryEngine } from './contract/query-engine.ts';
@@ -179,7 +179,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     });
   });
 
-  test('not by the lists of rows that are done', async () => {
+  test('not by the lists of rows that are done', longTest, async () => {
     await TestDatabase.with(async (database) => {
       const text =
         'FOR i IN 1..1000 LET l = (1..1000)[* RETURN CURRENT + i] FILTER i + 1 IN l && i + 2 IN l RETURN 1';
@@ -340,7 +340,7 @@ describe('long lists in a query are accepted', () => {
     ['FOR d IN docs FILTER d.n IN @list OR d.n == 7 COLLECT WITH COUNT INTO n RETURN n', [2000]],
     ['FOR d IN docs FILTER d.n NOT IN @list COLLECT WITH COUNT INTO n RETURN n', [0]],
     ['RETURN LENGTH(DOCUMENT(docs, @list))', [0]],
-  ])('%.60s', async (text, expected) => {
+  ])('%.60s', longTest, async (text, expected) => {
     await TestDatabase.with(async (database) => {
       await database.load('docs', rows, [{ name: 'n', fields: ['n'] }]);
       const params = text.includes('@list')

@@ -123,7 +123,7 @@ test.each(seedsByEffort(0, 1, 30))(
   },
 );
 
-test('a subscriber stops if its publisher has been a standby', async () => {
+test('a subscriber stops if its publisher has been a standby', longTest, async () => {
   const cluster = new ServerCluster({ seed: 1, nodes: 1, shards: 1 });
   await cluster.run(async () => {
     await cluster.start();
@@ -147,62 +147,66 @@ test('a subscriber stops if its publisher has been a standby', async () => {
   });
 });
 
-test('all copies follow each kind of write and a rename, and notice that their source has gone back in time', async () => {
-  let firstChain = { backups: [] as string[], rows: '' };
-  const { fullBackups } = await withCopies(
-    { seed: 1, nodes: 1, shards: 2 },
-    async (copies, cluster) => {
-      const { sources, standby, subscriber } = copies;
-      const source = sources[0]!;
-      const replicated = async (text: string, query = contents): Promise<void> => {
-        await copies.sql(source, text);
-        for (const copy of [standby, subscriber]) await copies.untilEqual(copy, query);
-        await copies.backUp();
-      };
-      await replicated('INSERT INTO pair VALUES (1, 1), (2, 2)');
-      for (const [n, write] of writes.entries()) await replicated(write(n + 1));
-      for (const [from, to] of [
-        ['log', 'journal'],
-        ['journal', 'log'],
-      ]) {
-        await copies.sql(subscriber, `ALTER TABLE ${from} RENAME TO ${to}`);
-        await replicated(
-          `ALTER TABLE ${from} RENAME TO ${to}; INSERT INTO ${to} VALUES (1)`,
-          `TABLE ${to}`,
-        );
-      }
+test(
+  'all copies follow each kind of write and a rename, and notice that their source has gone back in time',
+  longTest,
+  async () => {
+    let firstChain = { backups: [] as string[], rows: '' };
+    const { fullBackups } = await withCopies(
+      { seed: 1, nodes: 1, shards: 2 },
+      async (copies, cluster) => {
+        const { sources, standby, subscriber } = copies;
+        const source = sources[0]!;
+        const replicated = async (text: string, query = contents): Promise<void> => {
+          await copies.sql(source, text);
+          for (const copy of [standby, subscriber]) await copies.untilEqual(copy, query);
+          await copies.backUp();
+        };
+        await replicated('INSERT INTO pair VALUES (1, 1), (2, 2)');
+        for (const [n, write] of writes.entries()) await replicated(write(n + 1));
+        for (const [from, to] of [
+          ['log', 'journal'],
+          ['journal', 'log'],
+        ]) {
+          await copies.sql(subscriber, `ALTER TABLE ${from} RENAME TO ${to}`);
+          await replicated(
+            `ALTER TABLE ${from} RENAME TO ${to}; INSERT INTO ${to} VALUES (1)`,
+            `TABLE ${to}`,
+          );
+        }
 
-      await replicated('ALTER TABLE t ALTER n TYPE int USING n + 0');
-      firstChain = { backups: [...copies.backups], rows: await copies.sql(source, contents) };
+        await replicated('ALTER TABLE t ALTER n TYPE int USING n + 0');
+        firstChain = { backups: [...copies.backups], rows: await copies.sql(source, contents) };
 
-      const client = copies.client(source);
-      const kept = (await client.readChanges({ after: 'now', waitMs: 0 })).next;
-      const goBack = await source.snapshotDisk();
-      source.start();
-      await copies.untilReady();
-      await replicated('INSERT INTO pair VALUES (3, 3)');
-      const lost = await client.readChanges({ after: kept, waitMs: 0 });
-      await goBack();
-      source.start();
-      await copies.untilReady();
-      await copies.sql(source, 'INSERT INTO pair VALUES (4, 4)');
-      await cluster.sleep(30_000);
+        const client = copies.client(source);
+        const kept = (await client.readChanges({ after: 'now', waitMs: 0 })).next;
+        const goBack = await source.snapshotDisk();
+        source.start();
+        await copies.untilReady();
+        await replicated('INSERT INTO pair VALUES (3, 3)');
+        const lost = await client.readChanges({ after: kept, waitMs: 0 });
+        await goBack();
+        source.start();
+        await copies.untilReady();
+        await copies.sql(source, 'INSERT INTO pair VALUES (4, 4)');
+        await cluster.sleep(30_000);
 
-      expect((await client.readChanges({ after: kept, waitMs: 0 })).changes).toHaveLength(1);
-      for (const after of [lost.next, lost.changes[0]!.token])
-        await expect(client.readChanges({ after, waitMs: 0 })).rejects.toThrow('another history');
-      expect((await copies.statusOf(standby)).problem).toContain('back in time');
-      expect((await copies.statusOf(subscriber)).problem).toContain('can no longer get changes');
-      expect(await copies.statusOf(source)).toMatchObject({ kind: 'slot', state: 'lost' });
-      for (const copy of [standby, subscriber])
-        expect(await copies.sql(copy, 'SELECT id FROM pair')).toBe('1, 2, 3');
-      await copies.follow();
-      await copies.untilEqual(standby, contents);
-    },
-  );
-  expect(fullBackups).toBe(2);
-  expect(await restoredRows(firstChain.backups, contents)).toBe(firstChain.rows);
-});
+        expect((await client.readChanges({ after: kept, waitMs: 0 })).changes).toHaveLength(1);
+        for (const after of [lost.next, lost.changes[0]!.token])
+          await expect(client.readChanges({ after, waitMs: 0 })).rejects.toThrow('another history');
+        expect((await copies.statusOf(standby)).problem).toContain('back in time');
+        expect((await copies.statusOf(subscriber)).problem).toContain('can no longer get changes');
+        expect(await copies.statusOf(source)).toMatchObject({ kind: 'slot', state: 'lost' });
+        for (const copy of [standby, subscriber])
+          expect(await copies.sql(copy, 'SELECT id FROM pair')).toBe('1, 2, 3');
+        await copies.follow();
+        await copies.untilEqual(standby, contents);
+      },
+    );
+    expect(fullBackups).toBe(2);
+    expect(await restoredRows(firstChain.backups, contents)).toBe(firstChain.rows);
+  },
+);
 
 test(
   'all copies notice that a recovery without a majority has lost a transaction',

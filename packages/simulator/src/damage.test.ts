@@ -1,5 +1,5 @@
 import type { IncidentsBody } from '@themisdb/protocol';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { ServerCluster } from './servers/server-cluster.ts';
 import type { SqlConnection } from './sql/connection.ts';
@@ -104,7 +104,7 @@ test('a query that meets damage on another node gets its result, and no node sto
       expect([damage, repairs > 0]).toEqual([[], id === leader.id]);
   }));
 
-test('a paced scrub repairs a cold file without any request', () => {
+test('a paced scrub repairs a cold file without any request', longTest, () => {
   const settings = { 'store.scrubEveryMs': 20_000, 'store.scrubBytesPerSecond': 5000 };
   return withSqlCluster({ settings }, async ({ cluster, leader, followers, connect }) => {
     const cold = followers[0]!;
@@ -129,6 +129,7 @@ test('a paced scrub repairs a cold file without any request', () => {
 
 test.each(Array.from({ length: byEffort(1, 3, 30) }, (_, n) => n + 1))(
   'nothing is lost under load while each row has one readable copy, seed %i',
+  longTest,
   (seed) =>
     withSqlCluster(
       { seed, latencyMs: [0.5, 5], engineMs: 5 },
@@ -164,26 +165,31 @@ test.each([
   [1, 'a bad bit'],
   [1, 'a missing file'],
   [3, 'a bad bit'],
-])('%i node(s) without an intact copy start, and lose only the table with %s', (nodes, fault) =>
-  withSqlCluster({ nodes }, async ({ cluster, connect }) => {
-    const { servers } = cluster;
-    await load(await connect(servers[0]!));
-    await cluster.sleep(1000);
-    for (const server of servers) {
-      await server.shutDown(100);
-      const path = damageRow(server, 7);
-      if (fault === 'a missing file') await server.env.disk.remove(path);
-      server.start();
-      while (!(await cluster.isReady(server))) await cluster.sleep(100);
-    }
-    const sql = await connect(servers[0]!);
-    await expect(sql.query(total)).rejects.toThrow(/^XX001 table "big" cannot be read/);
-    for (const { damage } of await scrub(cluster))
-      expect(damage).toMatchObject([{ data: 'table "big"', namespace: 'default', is_lost: true }]);
-    expect(await countersIn(sql)).toEqual([0, 0, 0]);
-    await sql.query('DROP TABLE big');
-    await load(sql);
-    expect((await sql.query(total)).rows).toEqual([[String(300 * rows)]]);
-    for (const { damage } of await scrub(cluster)) expect(damage).toEqual([]);
-  }),
+])(
+  '%i node(s) without an intact copy start, and lose only the table with %s',
+  longTest,
+  (nodes, fault) =>
+    withSqlCluster({ nodes }, async ({ cluster, connect }) => {
+      const { servers } = cluster;
+      await load(await connect(servers[0]!));
+      await cluster.sleep(1000);
+      for (const server of servers) {
+        await server.shutDown(100);
+        const path = damageRow(server, 7);
+        if (fault === 'a missing file') await server.env.disk.remove(path);
+        server.start();
+        while (!(await cluster.isReady(server))) await cluster.sleep(100);
+      }
+      const sql = await connect(servers[0]!);
+      await expect(sql.query(total)).rejects.toThrow(/^XX001 table "big" cannot be read/);
+      for (const { damage } of await scrub(cluster))
+        expect(damage).toMatchObject([
+          { data: 'table "big"', namespace: 'default', is_lost: true },
+        ]);
+      expect(await countersIn(sql)).toEqual([0, 0, 0]);
+      await sql.query('DROP TABLE big');
+      await load(sql);
+      expect((await sql.query(total)).rows).toEqual([[String(300 * rows)]]);
+      for (const { damage } of await scrub(cluster)) expect(damage).toEqual([]);
+    }),
 );

@@ -1,4 +1,5 @@
 import { Coordinator } from '@themisdb/coordinator';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hashPasswordsAtOnce } from './testing/passwords.ts';
 import { withSqlCluster } from './testing/sql-cluster.ts';
@@ -11,60 +12,70 @@ const settings = {
   'limits.transactionIdleMs': 3000,
 };
 
-test('a dump and an export outlast the limits while they make progress, and end when they are idle', () =>
-  withSqlCluster({ shards: 2, settings }, async ({ cluster, leader, connect }) => {
-    const sql = await connect(leader);
-    await sql.query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 3100) i');
-    const exported = async (options: object): Promise<number> => {
-      let rows = 0;
-      for await (const page of cluster
-        .client()
-        .query('FOR d IN t RETURN d.id', {}, { batchSize: 500, ...options })
-        .pages()) {
-        rows += page.length;
+test(
+  'a dump and an export outlast the limits while they make progress, and end when they are idle',
+  longTest,
+  () =>
+    withSqlCluster({ shards: 2, settings }, async ({ cluster, leader, connect }) => {
+      const sql = await connect(leader);
+      await sql.query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 3100) i');
+      const exported = async (options: object): Promise<number> => {
+        let rows = 0;
+        for await (const page of cluster
+          .client()
+          .query('FOR d IN t RETURN d.id', {}, { batchSize: 500, ...options })
+          .pages()) {
+          rows += page.length;
+          await cluster.sleep(1500);
+        }
+        return rows;
+      };
+      expect(await exported({})).toBe(3100);
+      await expect(exported({ maxRuntimeMs: 1000 })).rejects.toMatchObject({
+        code: 'QUERY_TIMEOUT',
+      });
+      await expect(sql.query('SELECT generate_series(1, 3100)')).rejects.toThrow('rows allowed');
+      await sql.query(`CREATE TABLE whole (id int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF whole FOR VALUES IN (1);
+      CREATE TABLE rest PARTITION OF whole DEFAULT; INSERT INTO whole SELECT generate_series(1, 2001)`);
+      expect((await sql.query('COPY (TABLE whole) TO STDOUT')).tag).toBe('COPY 2001');
+
+      await sql.query('BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY');
+      for (let table = 0; table < 3; table++) {
+        expect((await sql.query('COPY t TO STDOUT')).tag).toBe('COPY 3100');
         await cluster.sleep(1500);
       }
-      return rows;
-    };
-    expect(await exported({})).toBe(3100);
-    await expect(exported({ maxRuntimeMs: 1000 })).rejects.toMatchObject({ code: 'QUERY_TIMEOUT' });
-    await expect(sql.query('SELECT generate_series(1, 3100)')).rejects.toThrow('rows allowed');
-    await sql.query(`CREATE TABLE whole (id int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF whole FOR VALUES IN (1);
-      CREATE TABLE rest PARTITION OF whole DEFAULT; INSERT INTO whole SELECT generate_series(1, 2001)`);
-    expect((await sql.query('COPY (TABLE whole) TO STDOUT')).tag).toBe('COPY 2001');
+      await cluster.sleep(2000);
+      await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
+    }),
+);
 
-    await sql.query('BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY');
-    for (let table = 0; table < 3; table++) {
-      expect((await sql.query('COPY t TO STDOUT')).tag).toBe('COPY 3100');
-      await cluster.sleep(1500);
-    }
-    await cluster.sleep(2000);
-    await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
-  }));
-
-test('a dump and an export that have outlasted the limits end when the disk is filling up', () =>
-  withSqlCluster({ nodes: 1, settings }, async ({ cluster, leader, connect }) => {
-    const sql = await connect(leader);
-    await sql.query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 3100) i');
-    await sql.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY');
-    const isThreatened = vi.spyOn(Coordinator.prototype, 'isDiskThreatened', 'get');
-    onTestFinished(() => isThreatened.mockRestore());
-    const cursor = cluster.client().query('FOR d IN t RETURN d.id', {}, { batchSize: 500 });
-    const pages = cursor.pages()[Symbol.asyncIterator]();
-    for (let page = 0; page < 3; page++) {
-      await pages.next();
+test(
+  'a dump and an export that have outlasted the limits end when the disk is filling up',
+  longTest,
+  () =>
+    withSqlCluster({ nodes: 1, settings }, async ({ cluster, leader, connect }) => {
+      const sql = await connect(leader);
+      await sql.query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 3100) i');
+      await sql.query('BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY');
+      const isThreatened = vi.spyOn(Coordinator.prototype, 'isDiskThreatened', 'get');
+      onTestFinished(() => isThreatened.mockRestore());
+      const cursor = cluster.client().query('FOR d IN t RETURN d.id', {}, { batchSize: 500 });
+      const pages = cursor.pages()[Symbol.asyncIterator]();
+      for (let page = 0; page < 3; page++) {
+        await pages.next();
+        await sql.query('COPY t TO STDOUT');
+        await cluster.sleep(1500);
+      }
+      isThreatened.mockReturnValue(true);
       await sql.query('COPY t TO STDOUT');
-      await cluster.sleep(1500);
-    }
-    isThreatened.mockReturnValue(true);
-    await sql.query('COPY t TO STDOUT');
-    await cluster.sleep(10);
-    await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
-    const rest = async (): Promise<void> => {
-      while ((await pages.next()).done !== true);
-    };
-    await expect(rest()).rejects.toThrow('the disk is filling up');
-  }));
+      await cluster.sleep(10);
+      await expect(sql.query('COPY t TO STDOUT')).rejects.toThrow('25P03');
+      const rest = async (): Promise<void> => {
+        while ((await pages.next()).done !== true);
+      };
+      await expect(rest()).rejects.toThrow('the disk is filling up');
+    }),
+);
 
 test('a slow backup and the copy for a standby end when the disk is filling up', () =>
   withSqlCluster({ nodes: 1, settings }, async ({ cluster, leader }) => {
@@ -134,33 +145,39 @@ test('a slow export, a backup and the copy for a standby end when their user is 
     },
   ));
 
-test('a streamed read outlasts the request timeout on every node, unless the request has its own', () =>
-  withSqlCluster(
-    { settings: { ...settings, 'limits.requestTimeoutMs': 2000 } },
-    async ({ cluster, leader, connect }) => {
-      await (await connect(leader)).query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 8) i');
-      // The client takes a second for each piece.
-      const write = vi.spyOn(SimRequest.prototype, 'write');
-      onTestFinished(() => write.mockRestore());
-      let last = '';
-      write.mockImplementation((piece) => {
-        last = Buffer.from(piece).toString();
-        return cluster.sleep(1000) as never;
-      });
-      const body = JSON.stringify({ query: 'FOR d IN t RETURN d', options: { batchSize: 1 } });
-      const requests = [
-        { method: 'POST', path: '/query/aql', body },
-        { method: 'GET', path: '/collections/t/entities?limit=1' },
-      ];
-      const accepted = { accept: 'application/x-ndjson', 'content-type': 'application/json' };
-      for (const request of requests) {
-        for (const server of cluster.servers)
-          for (const timeout of [{}, { 'x-request-timeout': '60000' }]) {
-            await server.serve({ ...request, headers: { ...accepted, ...timeout } });
-            expect(last).toContain('{"end":');
-          }
-        await leader.serve({ ...request, headers: { ...accepted, 'x-request-timeout': '3000' } });
-        expect(last).toContain('REQUEST_TIMEOUT');
-      }
-    },
-  ));
+test(
+  'a streamed read outlasts the request timeout on every node, unless the request has its own',
+  longTest,
+  () =>
+    withSqlCluster(
+      { settings: { ...settings, 'limits.requestTimeoutMs': 2000 } },
+      async ({ cluster, leader, connect }) => {
+        await (
+          await connect(leader)
+        ).query('INSERT INTO t SELECT i, 0 FROM generate_series(4, 8) i');
+        // The client takes a second for each piece.
+        const write = vi.spyOn(SimRequest.prototype, 'write');
+        onTestFinished(() => write.mockRestore());
+        let last = '';
+        write.mockImplementation((piece) => {
+          last = Buffer.from(piece).toString();
+          return cluster.sleep(1000) as never;
+        });
+        const body = JSON.stringify({ query: 'FOR d IN t RETURN d', options: { batchSize: 1 } });
+        const requests = [
+          { method: 'POST', path: '/query/aql', body },
+          { method: 'GET', path: '/collections/t/entities?limit=1' },
+        ];
+        const accepted = { accept: 'application/x-ndjson', 'content-type': 'application/json' };
+        for (const request of requests) {
+          for (const server of cluster.servers)
+            for (const timeout of [{}, { 'x-request-timeout': '60000' }]) {
+              await server.serve({ ...request, headers: { ...accepted, ...timeout } });
+              expect(last).toContain('{"end":');
+            }
+          await leader.serve({ ...request, headers: { ...accepted, 'x-request-timeout': '3000' } });
+          expect(last).toContain('REQUEST_TIMEOUT');
+        }
+      },
+    ),
+);

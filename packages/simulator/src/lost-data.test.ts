@@ -109,7 +109,7 @@ test('a time that needs the versions which went with lost changes is refused', (
     });
   }));
 
-test('lost old versions expire, but not early, and later ones stay', () =>
+test('lost old versions expire, but not early, and later ones stay', longTest, () =>
   withSqlCluster({ nodes: 1, ...expiring }, async (given) => {
     const sql = await load(given);
     await updateAndLose(given, 'history');
@@ -121,7 +121,8 @@ test('lost old versions expire, but not early, and later ones stay', () =>
     await given.cluster.sleep(0.3 * keptMs);
     expect(await damageAfterScrub(given)).toEqual([]);
     expect(await countAsOf(given, 'big', second)).toBe(rows);
-  }));
+  }),
+);
 
 test('the history keeps to its size limit although a part of it is lost', () =>
   withSqlCluster(
@@ -211,7 +212,7 @@ for (const [remedy, options] of [
     }),
   );
 
-test('a rebuild that meets lost data ends once the table is dropped', () =>
+test('a rebuild that meets lost data ends once the table is dropped', longTest, () =>
   withSqlCluster({}, async (given) => {
     const { leader, followers } = given;
     const [rebuilt, current] = followers as [SimServer, SimServer];
@@ -228,4 +229,5 @@ test('a rebuild that meets lost data ends once the table is dropped', () =>
     expect(await isReadyWithin(given, rebuilt, 3000)).toBe(false);
     await sql.query('DROP TABLE big');
     expect(await isReadyWithin(given, rebuilt, 20_000)).toBe(true);
-  }));
+  }),
+);

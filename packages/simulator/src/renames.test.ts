@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { countersIn, withSqlCluster } from './testing/sql-cluster.ts';
 
 const other = 'CREATE TABLE u (id int PRIMARY KEY, n int); INSERT INTO u VALUES (1, 7)';
@@ -26,7 +27,7 @@ test.each(Object.entries(handovers))(
     }),
 );
 
-test('a shard that was empty while two tables swapped their names takes data again', () =>
+test('a shard that was empty while two tables swapped their names takes data again', longTest, () =>
   withSqlCluster({ shards: 2 }, async ({ cluster, leader, connect }) => {
     const client = cluster.client();
     const reshard = async (kind: string, json: object, shards: number): Promise<void> => {
@@ -42,4 +43,5 @@ test('a shard that was empty while two tables swapped their names takes data aga
     await sql.query(handovers.swap);
     await reshard('split', { from: 'shard-1', to: 'shard-2' }, 2);
     expect(await countersIn(sql)).toEqual([7]);
-  }));
+  }),
+);

@@ -58,7 +58,7 @@ function withMove(body: (move: Move) => Promise<void>): Promise<void> {
   });
 }
 
-test('a moved byte is written once, and hashed once on each side', () =>
+test('a moved byte is written once, and hashed once on each side', longTest, () =>
   withMove(
     async ({
       receiver: {
@@ -76,7 +76,8 @@ test('a moved byte is written once, and hashed once on each side', () =>
         expect(bytes).toBeLessThan(1.2 * dataBytes);
       }
     },
-  ));
+  ),
+);
 
 const restart = (server: SimServer): void => {
   server.stop('power failure');

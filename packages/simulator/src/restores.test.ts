@@ -68,7 +68,7 @@ function restart(server: SimServer): void {
   server.start();
 }
 
-test('a restored byte is hashed once, and written once on each replica', () =>
+test('a restored byte is hashed once, and written once on each replica', longTest, () =>
   withBackup(3, async ({ cluster, leader, restore, sizeAt }) => {
     const update = vi.spyOn(Hash.prototype, 'update');
     const before = cluster.servers.map(({ env }) => env.disk.bytesWritten);
@@ -83,7 +83,8 @@ test('a restored byte is hashed once, and written once on each replica', () =>
     cluster.servers.forEach(restart);
     await cluster.sleep(5000);
     expect(await sizeAt(leader)).toBe(dataBytes);
-  }));
+  }),
+);
 
 test(
   'the restore of a damaged or truncated file fails with its cause, and leaves no table',

@@ -1,6 +1,6 @@
 // Each kind of bulk write, under each fault of the two copies of its run files: the log's and the engine's.
 import type { IncidentsBody } from '@themisdb/protocol';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { SqlConnection } from './sql/connection.ts';
 import { countersIn, withSqlCluster, type SqlCluster } from './testing/sql-cluster.ts';
@@ -168,7 +168,7 @@ for (const { nodes, shards, write, fault, isFlushed } of chosen)
       }
     }));
 
-test("the engine's copies outlast crashes during the start, and are then removed", () =>
+test("the engine's copies outlast crashes during the start, and are then removed", longTest, () =>
   withSqlCluster({ nodes: 1, shards: 2 }, async (given) => {
     const { cluster, leader, connect } = given;
     const sql = await prepare(given);
@@ -188,7 +188,8 @@ test("the engine's copies outlast crashes during the start, and are then removed
     await start(given, leader);
     expect(await resultsOf(await connect(leader))).toEqual(wanted);
     expect(pathsOf(disk, '.mending')).toEqual([]);
-  }));
+  }),
+);
 
 test("a read that meets damage gets its rows from the log's copy", () =>
   withSqlCluster({ nodes: 1 }, async (given) => {
@@ -226,7 +227,7 @@ test('the lost files of an interrupted load leave no damage behind', () =>
     expect(await damageAfterScrub(given)).toEqual([]);
   }));
 
-test('the lost files of a staged update go with their table', () =>
+test('the lost files of a staged update go with their table', longTest, () =>
   withSqlCluster({ nodes: 1, replicaOptions }, async (given) => {
     const { leader, connect } = given;
     const sql = await prepare(given, copy);
@@ -236,7 +237,8 @@ test('the lost files of a staged update go with their table', () =>
     await start(given, leader);
     await (await connect(leader)).query('DROP TABLE big');
     expect(await damageAfterScrub(given)).toEqual([]);
-  }));
+  }),
+);
 
 test('the size of the log includes its run files, also after a restart', () =>
   withSqlCluster({ nodes: 1 }, async (given) => {

@@ -4,8 +4,11 @@ import { Operator } from './servers/operator.ts';
 import { ServerCluster } from './servers/server-cluster.ts';
 import { splitWithCrashes } from './testing/killed-splits.ts';
 
-test('a shard splits in place under load, although a server crashes during each split', () =>
-  splitWithCrashes(1, 3, byEffort(1, 3)));
+test(
+  'a shard splits in place under load, although a server crashes during each split',
+  longTest,
+  () => splitWithCrashes(1, 3, byEffort(1, 3)),
+);
 
 for (const seed of byEffort([], [3], [2, 3, 4, 5]))
   test(`one shard becomes seven while servers crash, seed ${seed}`, () =>

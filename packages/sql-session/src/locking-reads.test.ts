@@ -1,6 +1,7 @@
 // The work that locking reads take. Their outcomes are compared with PostgreSQL's in interleavings/locks.txt.
 import { withDatabase } from '@themisdb/database/testing';
 import { makeMemoryEngine } from '@themisdb/kv';
+import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 
@@ -81,7 +82,7 @@ test('a list of composite keys is one fetch, without an index scan', () => {
   });
 });
 
-test('with eight workers, a job takes at most 0.8 repeats and 20 rows', () => {
+test('with eight workers, a job takes at most 0.8 repeats and 20 rows', longTest, () => {
   const jobs = 160;
   let rowsRead = 0;
   return withDatabase(

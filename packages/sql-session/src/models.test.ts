@@ -15,6 +15,7 @@ import {
   withDatabase,
   type TestDatabase,
 } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { TestSql } from './testing/sql.ts';
 import { systemTables } from './system-catalog/tables/system-tables.ts';
 
@@ -288,44 +289,48 @@ test('the work of a join does not depend on the order in which it is written', (
     }
   }));
 
-test('a table that the user may not see is in no system table, and no statement reaches it', () => {
-  const isAllowed: Authorizer = ({ type }, { collection }) =>
-    type === 'unrestricted' || !/hush|\*/.test(collection ?? '');
-  return withDatabase({ isAllowed }, async ({ open }) => {
-    await new TestSql(open).rows(
-      "CREATE TABLE hush (hush_id serial PRIMARY KEY, hush_name text UNIQUE CHECK (hush_name > 'hush'))",
-      "COMMENT ON TABLE hush IS 'hush'",
-      'CREATE TABLE open (id int PRIMARY KEY, other int CONSTRAINT link REFERENCES hush)',
-      'CREATE VIEW hush_view AS SELECT * FROM hush',
-      'CREATE SCHEMA hush',
-      "CREATE TYPE hush.kind AS ENUM ('hush')",
-      'CREATE TABLE hush.t (kind hush.kind)',
-    );
-    // Plans that are cached for one catalog must not serve another.
-    await new TestSql(open).rows('SELECT * FROM hush', "SELECT 'hush'::regclass");
-    const sql = new TestSql(open, { type: 'user', name: 'ada' });
-    for (const name of systemTables().keys())
-      expect((await sql.rows(`SELECT * FROM ${name}`)).join(), name).not.toContain('hush');
-    const definitions =
-      "SELECT n::regclass, pg_get_indexdef(n), pg_get_constraintdef(n), pg_get_viewdef(n), obj_description(n) FROM (SELECT (oid::int + d)::oid n FROM pg_class, generate_series(-1200, 1200) d WHERE relname = 'open') s";
-    expect((await sql.rows(definitions)).join()).not.toContain('hush');
-    for (const text of [
-      'SELECT * FROM hush',
-      'TABLE hush_view',
-      "SELECT 'hush'::regclass",
-      "SELECT nextval('hush_hush_id_seq')",
-      "SELECT * FROM aql('FOR h IN hush RETURN h')",
-      'DELETE FROM hush',
-      'TRUNCATE hush',
-      'DROP TABLE hush',
-      'DROP SCHEMA hush CASCADE',
-      'ALTER TABLE open SET SCHEMA hush',
-      'TABLE hush.t',
-      'CREATE TABLE hush (a int)',
-    ])
-      expect(['42P01', '42501'], text).toContain((await sql.outcome(text)).sqlstate);
-  });
-});
+test(
+  'a table that the user may not see is in no system table, and no statement reaches it',
+  longTest,
+  () => {
+    const isAllowed: Authorizer = ({ type }, { collection }) =>
+      type === 'unrestricted' || !/hush|\*/.test(collection ?? '');
+    return withDatabase({ isAllowed }, async ({ open }) => {
+      await new TestSql(open).rows(
+        "CREATE TABLE hush (hush_id serial PRIMARY KEY, hush_name text UNIQUE CHECK (hush_name > 'hush'))",
+        "COMMENT ON TABLE hush IS 'hush'",
+        'CREATE TABLE open (id int PRIMARY KEY, other int CONSTRAINT link REFERENCES hush)',
+        'CREATE VIEW hush_view AS SELECT * FROM hush',
+        'CREATE SCHEMA hush',
+        "CREATE TYPE hush.kind AS ENUM ('hush')",
+        'CREATE TABLE hush.t (kind hush.kind)',
+      );
+      // Plans that are cached for one catalog must not serve another.
+      await new TestSql(open).rows('SELECT * FROM hush', "SELECT 'hush'::regclass");
+      const sql = new TestSql(open, { type: 'user', name: 'ada' });
+      for (const name of systemTables().keys())
+        expect((await sql.rows(`SELECT * FROM ${name}`)).join(), name).not.toContain('hush');
+      const definitions =
+        "SELECT n::regclass, pg_get_indexdef(n), pg_get_constraintdef(n), pg_get_viewdef(n), obj_description(n) FROM (SELECT (oid::int + d)::oid n FROM pg_class, generate_series(-1200, 1200) d WHERE relname = 'open') s";
+      expect((await sql.rows(definitions)).join()).not.toContain('hush');
+      for (const text of [
+        'SELECT * FROM hush',
+        'TABLE hush_view',
+        "SELECT 'hush'::regclass",
+        "SELECT nextval('hush_hush_id_seq')",
+        "SELECT * FROM aql('FOR h IN hush RETURN h')",
+        'DELETE FROM hush',
+        'TRUNCATE hush',
+        'DROP TABLE hush',
+        'DROP SCHEMA hush CASCADE',
+        'ALTER TABLE open SET SCHEMA hush',
+        'TABLE hush.t',
+        'CREATE TABLE hush (a int)',
+      ])
+        expect(['42P01', '42501'], text).toContain((await sql.outcome(text)).sqlstate);
+    });
+  },
+);
 
 test('AQL writes only the labels of an enum, and an index serves equality', () =>
   withSql(1, async (sql, { database }) => {
@@ -355,22 +360,26 @@ test('what only PostgreSQL has is refused with 0A000, and a misspelt name is not
       expect((await sql.outcome(text)).sqlstate, text).toBe(sqlstate);
   }));
 
-test('a window partition larger than the memory spills to disk, and an endless recursion fails', () =>
-  withDatabase({ queryLimits: { memoryBytesMax: 1_000_000 } }, async ({ open }) => {
-    const sql = new TestSql(open);
-    const windows = `SELECT n, count(*) OVER () AS total, lead(n, 3000) OVER w, cume_dist() OVER w,
+test(
+  'a window partition larger than the memory spills to disk, and an endless recursion fails',
+  longTest,
+  () =>
+    withDatabase({ queryLimits: { memoryBytesMax: 1_000_000 } }, async ({ open }) => {
+      const sql = new TestSql(open);
+      const windows = `SELECT n, count(*) OVER () AS total, lead(n, 3000) OVER w, cume_dist() OVER w,
         sum(n) OVER (w RANGE BETWEEN 1 PRECEDING AND 1 FOLLOWING)
       FROM generate_series(1, 8000) n WINDOW w AS (ORDER BY n)`;
-    expect(await sql.rows(`SELECT * FROM (${windows}) w WHERE n IN (2000, 8000)`)).toEqual([
-      '2000|8000|5000|0.25|6000',
-      '8000|8000||1|15999',
-    ]);
-    const endless =
-      "WITH RECURSIVE r (s) AS (SELECT 'x' UNION SELECT s || 'x' FROM r) SELECT count(*) FROM r";
-    expect((await sql.outcome(endless)).sqlstate).toBe('53200');
-  }));
+      expect(await sql.rows(`SELECT * FROM (${windows}) w WHERE n IN (2000, 8000)`)).toEqual([
+        '2000|8000|5000|0.25|6000',
+        '8000|8000||1|15999',
+      ]);
+      const endless =
+        "WITH RECURSIVE r (s) AS (SELECT 'x' UNION SELECT s || 'x' FROM r) SELECT count(*) FROM r";
+      expect((await sql.outcome(endless)).sqlstate).toBe('53200');
+    }),
+);
 
-test('a statement whose WITH queries expand exponentially is refused', () =>
+test('a statement whose WITH queries expand exponentially is refused', longTest, () =>
   withSql(1, async (sql) => {
     const levels = Array.from(
       { length: 30 },
@@ -379,7 +388,8 @@ test('a statement whose WITH queries expand exponentially is refused', () =>
     expect(
       (await sql.outcome(`WITH c0 AS (SELECT 1 x), ${levels.join()} TABLE c30`)).sqlstate,
     ).toBe('54001');
-  }));
+  }),
+);
 
 test('AQL treats a numeric without a precision as a decimal, and cannot write a ragged array', () =>
   withSql(1, async (sql, { database }) => {
@@ -474,7 +484,7 @@ test('a view follows the columns of a table that is altered outside SQL', () =>
       );
   }));
 
-test('a column keeps its id when a rewrite frees the slots of dropped ones', () =>
+test('a column keeps its id when a rewrite frees the slots of dropped ones', longTest, () =>
   withSql(1, async (sql) => {
     const spare = (clause: (name: string) => string): string =>
       Array.from({ length: 1598 }, (_, i) => clause(`s${i}`)).join();
@@ -487,4 +497,5 @@ test('a column keeps its id when a rewrite frees the slots of dropped ones', () 
       'ALTER TABLE t DROP a, ADD d serial',
     );
     expect(await sql.rows('TABLE v')).toEqual(['2']);
-  }));
+  }),
+);

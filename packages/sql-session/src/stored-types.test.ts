@@ -1,5 +1,5 @@
 // The types that have a stored form of their own, on the paths that PostgreSQL cannot be asked about.
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { withDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
@@ -27,6 +27,7 @@ const columns: readonly (readonly [string, string, string?, string?])[] = [
 
 test.each(byEffort([3], [1, 3]))(
   'values and indexes survive COPY, renaming and a chain of backups, on %i shards',
+  longTest,
   (shards) =>
     withDatabase({ shards }, async (source) => {
       const own = new TestConnection(source.open);

@@ -37,7 +37,7 @@ export function sampleByEffort<Case>(
   return Array.from({ length: count }, (_, n) => cases[Math.floor((n * cases.length) / count)]!);
 }
 
-/** Options for a scenario that takes seconds and has no small size. `npm test` leaves it to `test:search`; `npx vitest` runs it. */
+/** Options for a costly scenario that has no small size. `npm test` leaves it to `test:search`; `npx vitest` runs it. */
 export const longTest: TestOptions = needs(
   'the time of test:search',
   effort !== 'quick' || process.env['TEST_BUILT'] !== '1',

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
+import { longTest } from '@themisdb/testing/effort';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { FolderTarget } from '../targets/folder-target.ts';
 import { manifestName } from './backup-writer.ts';
@@ -151,21 +152,25 @@ test('a missing or edited manifest is reported, and earlier times stay restorabl
   expect(await partsFor(repository, 150)).toEqual([100, 200]);
 });
 
-test('an encrypted backup needs its passphrase, and its manifest cannot be forged', async () => {
-  const repository = open('the right passphrase');
-  const [full] = await writeChain(repository, [100]);
-  expect(await partsFor(repository)).toEqual([100]);
-  await expect(open().plan(undefined)).rejects.toMatchObject({ code: 'BACKUP_KEY_MISMATCH' });
-  const path = join(folder, manifestName(full!));
-  const forge = (backup: Manifest): void => {
-    const sha256 = createHash('sha256').update(JSON.stringify(backup)).digest('hex');
-    writeFileSync(
-      path,
-      JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), backup, sha256 }),
-    );
-  };
-  forge({ ...full!, files: [] });
-  await expect(repository.plan(undefined)).rejects.toThrow('was altered');
-  forge({ ...full!, encryption: undefined });
-  await expect(repository.plan(undefined)).rejects.toThrow('is not encrypted');
-});
+test(
+  'an encrypted backup needs its passphrase, and its manifest cannot be forged',
+  longTest,
+  async () => {
+    const repository = open('the right passphrase');
+    const [full] = await writeChain(repository, [100]);
+    expect(await partsFor(repository)).toEqual([100]);
+    await expect(open().plan(undefined)).rejects.toMatchObject({ code: 'BACKUP_KEY_MISMATCH' });
+    const path = join(folder, manifestName(full!));
+    const forge = (backup: Manifest): void => {
+      const sha256 = createHash('sha256').update(JSON.stringify(backup)).digest('hex');
+      writeFileSync(
+        path,
+        JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), backup, sha256 }),
+      );
+    };
+    forge({ ...full!, files: [] });
+    await expect(repository.plan(undefined)).rejects.toThrow('was altered');
+    forge({ ...full!, encryption: undefined });
+    await expect(repository.plan(undefined)).rejects.toThrow('is not encrypted');
+  },
+);

@@ -1,6 +1,7 @@
 import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { expect, test } from 'vitest';
 import { objectFrom, type Value } from '@themisdb/base';
+import { longTest } from '@themisdb/testing/effort';
 import { restoreBackup, restoreIntoRunning, takeBackup, type Part } from '../testing/backups.ts';
 import type { BackupHead } from '../format/format.ts';
 import { BackupSnapshot } from '../snapshot/backup.ts';
@@ -23,20 +24,24 @@ async function restored<Result>(
 
 const rowsOf = (query: string) => (copy: TestDatabase) => copy.database.query(query).all();
 
-test('a unique index that is still being built, and will fail, is not part of a backup', () =>
-  withDatabase({}, async (source) => {
-    const big = await source.database.createCollection({ name: 'big' });
-    await source.database.query('FOR i IN 0..3000 INSERT { m: i % 3000 } INTO big').all();
-    const building = big
-      .createIndex({ type: 'persistent', fields: ['m'], unique: true })
-      .catch(() => 'refused');
-    while (big.info().indexes.length === 0) await source.env.timers.yield();
-    const parts = await takeBackup(source);
-    expect(await building).toBe('refused');
-    expect(
-      await restored(source, parts, ({ database }) => database.collections()[0]!.indexes),
-    ).toEqual([]);
-  }));
+test(
+  'a unique index that is still being built, and will fail, is not part of a backup',
+  longTest,
+  () =>
+    withDatabase({}, async (source) => {
+      const big = await source.database.createCollection({ name: 'big' });
+      await source.database.query('FOR i IN 0..3000 INSERT { m: i % 3000 } INTO big').all();
+      const building = big
+        .createIndex({ type: 'persistent', fields: ['m'], unique: true })
+        .catch(() => 'refused');
+      while (big.info().indexes.length === 0) await source.env.timers.yield();
+      const parts = await takeBackup(source);
+      expect(await building).toBe('refused');
+      expect(
+        await restored(source, parts, ({ database }) => database.collections()[0]!.indexes),
+      ).toEqual([]);
+    }),
+);
 
 test('points come back whatever their time, under the retention of the last part', () =>
   withDatabase({}, async (source) => {

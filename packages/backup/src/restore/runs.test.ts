@@ -10,7 +10,7 @@ import { equalArcs } from '@themisdb/sharding';
 import { TestSql } from '@themisdb/sql-session/testing';
 import { tryTimestamp, verify } from '@themisdb/storage';
 import { holdState, space, spaceOf, writesOfRun } from '@themisdb/storage/internal';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
 import { BackupSnapshot, runsOf } from '../snapshot/backup.ts';
 import {
@@ -71,6 +71,7 @@ test.each([1, 3])(
 
 test.each(['t', 'renamed'])(
   'later writes, columns and indexes are replayed over the run files of a table that is restored as %s',
+  longTest,
   (as) =>
     withTable(async (source, sql) => {
       const full = await takeRunBackup(source);
@@ -177,7 +178,7 @@ test('an incremental backup is refused if loaded rows were deleted early, and do
     await expect(takeBackup(source, full)).rejects.toMatchObject({ code: 'CHANGES_TRIMMED' });
   }));
 
-test('many small tables are loaded, restored and moved without a file of their own', () =>
+test('many small tables are loaded, restored and moved without a file of their own', longTest, () =>
   withDatabase({}, async (source) => {
     const tables = byEffort(20, 100, 5000);
     const copy = await openTestDatabase(source.env);
@@ -200,7 +201,8 @@ test('many small tables are loaded, restored and moved without a file of their o
     expect(written.length).toBeGreaterThan(30 * tables);
     expect(written.filter(({ type }) => type === 'ingest')).toHaveLength(0);
     await copy.open.close();
-  }));
+  }),
+);
 
 test('partitions, domains, functions, triggers and policies work after a restore, which fires nothing', () =>
   withDatabase({ shards: 2 }, async (source) => {

@@ -143,6 +143,7 @@ const steps = [
 
 test.each([1, 4, 2, 3, 7].slice(0, byEffort(2, 5, 5)))(
   'a standby follows schema changes, %i in each round',
+  longTest,
   (count) =>
     withPair(async (primary, standby) => {
       await standby.service.follow(address, false, never);
@@ -223,38 +224,42 @@ test('a standby has every model, refuses writes, and starts over if the changes 
       await expect(write()).rejects.toMatchObject({ code: 'READ_ONLY' });
   }));
 
-test('readers see whole transactions on a failing link, and a switchover loses nothing', () =>
-  withPair(async (primary, standby) => {
-    const { prng, timers } = primary.db.env;
-    await primary.run(
-      'CREATE TABLE a (id int PRIMARY KEY, n int, moves int); INSERT INTO a SELECT generate_series(1, 20), 0, 0',
-    );
-    await standby.service.follow(address, false, never);
-    await standby.caughtUp();
-    standby.fault = () =>
-      prng.chance(0.03) ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
-    const move = (): string =>
-      `UPDATE a SET n = n + 1, moves = moves + 1 WHERE id = ${prng.between(1, 20)}; UPDATE a SET n = n - 1 WHERE id = ${prng.between(1, 20)}`;
-    let [moves, promoting] = [0, undefined as Promise<unknown> | undefined];
-    for (
-      let outcome;
-      !(outcome = await primary.connection.query(move())).startsWith('ERROR 25006');
-      await timers.sleep(promoting ? 1 : 100)
-    ) {
-      expect(outcome).toMatch(/^(UPDATE 1|ERROR 40001)/);
-      if (outcome === 'UPDATE 1') expect(++moves).toBeLessThan(500);
-      expect(await standby.connection.query('SELECT sum(n) FROM a')).toBe('0');
-      if (moves === 60) promoting ??= standby.service.promote('switchover', never);
-    }
-    await promoting;
-    expect(await standby.connection.query('SELECT sum(moves) FROM a')).toBe(String(moves));
+test(
+  'readers see whole transactions on a failing link, and a switchover loses nothing',
+  longTest,
+  () =>
+    withPair(async (primary, standby) => {
+      const { prng, timers } = primary.db.env;
+      await primary.run(
+        'CREATE TABLE a (id int PRIMARY KEY, n int, moves int); INSERT INTO a SELECT generate_series(1, 20), 0, 0',
+      );
+      await standby.service.follow(address, false, never);
+      await standby.caughtUp();
+      standby.fault = () =>
+        prng.chance(0.03) ? themisError('BAD_REQUEST', { message: 'cut off' }) : undefined;
+      const move = (): string =>
+        `UPDATE a SET n = n + 1, moves = moves + 1 WHERE id = ${prng.between(1, 20)}; UPDATE a SET n = n - 1 WHERE id = ${prng.between(1, 20)}`;
+      let [moves, promoting] = [0, undefined as Promise<unknown> | undefined];
+      for (
+        let outcome;
+        !(outcome = await primary.connection.query(move())).startsWith('ERROR 25006');
+        await timers.sleep(promoting ? 1 : 100)
+      ) {
+        expect(outcome).toMatch(/^(UPDATE 1|ERROR 40001)/);
+        if (outcome === 'UPDATE 1') expect(++moves).toBeLessThan(500);
+        expect(await standby.connection.query('SELECT sum(n) FROM a')).toBe('0');
+        if (moves === 60) promoting ??= standby.service.promote('switchover', never);
+      }
+      await promoting;
+      expect(await standby.connection.query('SELECT sum(moves) FROM a')).toBe(String(moves));
 
-    await standby.run(move());
-    await expect(primary.service.promote('switchover', never)).rejects.toThrow('has handed over');
-    await expect(primary.service.follow(address, false, never)).rejects.toThrow('--discard-data');
-    await primary.service.follow(address, true, never);
-    await primary.caughtUp();
-  }));
+      await standby.run(move());
+      await expect(primary.service.promote('switchover', never)).rejects.toThrow('has handed over');
+      await expect(primary.service.follow(address, false, never)).rejects.toThrow('--discard-data');
+      await primary.service.follow(address, true, never);
+      await primary.caughtUp();
+    }),
+);
 
 test(
   'a large transaction that permutes unique values arrives whole, or not at all when the primary is lost',

@@ -1,4 +1,5 @@
 import { makeSimEnv, SimNetwork, SimScheduler, type SimEnv } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { Peers, serveChannels, type ChannelHandlers, type Peer } from '../index.ts';
 
@@ -150,7 +151,7 @@ describe('a peer', () => {
       expect([never.state === 'up', warnings()]).toEqual([false, 1]);
     }));
 
-  test('backs off if the channel is lost right after it opens', () =>
+  test('backs off if the channel is lost right after it opens', longTest, () =>
     simulate(async ({ env, network, peers }) => {
       await serveChannels('b:1', {
         env,
@@ -163,7 +164,8 @@ describe('a peer', () => {
       await env.timers.sleep(60_000);
       expect(count(seen, 'up')).toBeGreaterThan(30);
       expect(count(seen, 'up')).toBeLessThan(85);
-    }));
+    }),
+  );
 
   test.each([
     ['another cluster', 'wrong-cluster', 'other', 2],

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestCli, type TestCli } from '../testing/cli.ts';
 
 let cli: TestCli;
@@ -47,14 +48,21 @@ describe('import and export', () => {
     expect(out).toBe('_key,name,people\r\nB,"Berlin, DE",3700000\r\nP,Paris,\r\n');
   });
 
-  test('failed records are named by their line in the file, and the exit code says so', async () => {
-    const path = file('bad.jsonl', [...lines.slice(0, 2000), '{"n": 1e999}', lines[3]].join('\n'));
-    const result = await run(['import', path, '-c', 'bad', '--create', '--chunk', '20000']);
-    expect(result.code).toBe(1);
-    expect(result.out).toBe('2,002 records: 2,000 created, 2 failed\n');
-    expect(result.err).toMatch(/line 2001: NUMBER_OUT_OF_RANGE/);
-    expect(result.err).toMatch(/line 2002: KEY_EXISTS/);
-  });
+  test(
+    'failed records are named by their line in the file, and the exit code says so',
+    longTest,
+    async () => {
+      const path = file(
+        'bad.jsonl',
+        [...lines.slice(0, 2000), '{"n": 1e999}', lines[3]].join('\n'),
+      );
+      const result = await run(['import', path, '-c', 'bad', '--create', '--chunk', '20000']);
+      expect(result.code).toBe(1);
+      expect(result.out).toBe('2,002 records: 2,000 created, 2 failed\n');
+      expect(result.err).toMatch(/line 2001: NUMBER_OUT_OF_RANGE/);
+      expect(result.err).toMatch(/line 2002: KEY_EXISTS/);
+    },
+  );
 
   test('errors of an import say what to do next', async () => {
     const path = file('next.csv', 'a,b\n1,2\n');

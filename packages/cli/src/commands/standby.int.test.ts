@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestCli } from '../testing/cli.ts';
 
-test('a forced promotion tells what becomes of the other cluster', async () => {
+test('a forced promotion tells what becomes of the other cluster', longTest, async () => {
   const [first, second] = [await startTestCli(), await startTestCli()];
   onTestFinished(() => second.stop());
   const until = (command: string, text: RegExp): Promise<void> =>

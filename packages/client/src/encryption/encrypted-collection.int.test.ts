@@ -1,4 +1,5 @@
 import { makeConfig, startServer } from '@themisdb/server';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, onTestFinished, test } from 'vitest';
 import { EncryptedCollection, makeTransport, ThemisClient, type Transport } from '../index.ts';
 
@@ -53,7 +54,7 @@ test('with keys at the client, the server finds and guards values that it never 
   await expect(users.get('ben')).rejects.toThrow(/changed or moved/);
 });
 
-test('prefixes and ranges find by index what they would find in plaintext', async () => {
+test('prefixes and ranges find by index what they would find in plaintext', longTest, async () => {
   const { client, sent } = await start();
   const searched = { name: ['equality', 'prefix'], n: ['range'], day: ['range'] } as const;
   const raw = await client.createCollection({

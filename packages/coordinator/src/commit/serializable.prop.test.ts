@@ -8,7 +8,7 @@ import {
   type Attempt,
 } from '@themisdb/storage/testing';
 import type { SimEnv } from '@themisdb/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 // Strategy: clients run transactions at the same time, in simulated time, over few keys; see `serial-history.ts`.
@@ -20,9 +20,13 @@ test.each(seedsByEffort(1, 3, 6))('histories are serializable, seed %i', async (
   });
 });
 
-test.each(seedsByEffort(1, 3, 6))('so are those over five shards, seed %i', async (seed) => {
-  await withShards(seed, 5, ({ store, env }) => run(store, env));
-});
+test.each(seedsByEffort(1, 3, 6))(
+  'so are those over five shards, seed %i',
+  longTest,
+  async (seed) => {
+    await withShards(seed, 5, ({ store, env }) => run(store, env));
+  },
+);
 
 async function run(store: Store, { prng, timers }: SimEnv): Promise<void> {
   const workplace = await makeWorkplace(store);

@@ -5,7 +5,7 @@ import { runTransaction, verify, type Store, type Transaction } from '@themisdb/
 import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space, spaceOf, type ShardStore } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, mustAgree, nearIndex, plain } from '@themisdb/storage/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 import type { MoveStep } from './range-mover.ts';
@@ -87,6 +87,7 @@ test.each([10, 3000])(
 
 test.each(sampleByEffort([1, 2, 3, 4], 1))(
   'the copy follows writes and schema changes, seed %i',
+  longTest,
   (seed) =>
     withShards(
       seed,

@@ -5,7 +5,7 @@ import { runTransaction, verify, type Store } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
 import { doc, idOf } from '@themisdb/storage/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 type PointsByTime = Map<number, number>;
@@ -59,41 +59,44 @@ async function blocksIn({ context }: ShardStore): Promise<number> {
 
 const seeds = seedsByEffort(1, 2, 20);
 
-test.each(seeds)('points move with their series while they are written: seed %i', (seed) =>
-  withShards(seed, 3, async ({ store, stores, env }) => {
-    const cpu = await store.createCollection('default', { name: 'cpu', model: 'timeseries' });
-    let isOver = false;
-    const writers = hosts.map(async (host, n): Promise<PointsByTime> => {
-      const prng = new Prng(seed * 100 + n);
-      const points: PointsByTime = new Map();
-      while (!isOver) {
-        await writeSome(store, cpu, host, points, prng);
-        await env.timers.sleep(prng.below(20));
+test.each(seeds)(
+  'points move with their series while they are written: seed %i',
+  longTest,
+  (seed) =>
+    withShards(seed, 3, async ({ store, stores, env }) => {
+      const cpu = await store.createCollection('default', { name: 'cpu', model: 'timeseries' });
+      let isOver = false;
+      const writers = hosts.map(async (host, n): Promise<PointsByTime> => {
+        const prng = new Prng(seed * 100 + n);
+        const points: PointsByTime = new Map();
+        while (!isOver) {
+          await writeSome(store, cpu, host, points, prng);
+          await env.timers.sleep(prng.below(20));
+        }
+        return points;
+      });
+      await env.timers.sleep(100);
+      let moved = 0;
+      for (const [from, to] of [
+        [1, 2],
+        [2, 3],
+        [3, 1],
+        [1, 2],
+      ] as const) {
+        const range = { start: 0n, end: tokensEnd };
+        for await (const { entities } of store.moves.moveRange({ from, to, range }))
+          moved += entities;
+        await env.timers.sleep(50);
       }
-      return points;
-    });
-    await env.timers.sleep(100);
-    let moved = 0;
-    for (const [from, to] of [
-      [1, 2],
-      [2, 3],
-      [3, 1],
-      [1, 2],
-    ] as const) {
-      const range = { start: 0n, end: tokensEnd };
-      for await (const { entities } of store.moves.moveRange({ from, to, range }))
-        moved += entities;
-      await env.timers.sleep(50);
-    }
-    isOver = true;
-    const written = await Promise.all(writers);
-    expect(moved).toBeGreaterThan(hosts.length);
-    for (const [n, host] of hosts.entries()) {
-      const expected = [...written[n]!].sort(([a], [b]) => a - b);
-      expect(await readSeries(store, cpu, host)).toEqual(expected);
-    }
-    const blocks = await Promise.all([1, 2, 3].map((n) => blocksIn(stores.get(n)!)));
-    expect(blocks).toEqual([0, expect.any(Number), 0]);
-    expect((await verify(...stores.values())).faults).toEqual([]);
-  }),
+      isOver = true;
+      const written = await Promise.all(writers);
+      expect(moved).toBeGreaterThan(hosts.length);
+      for (const [n, host] of hosts.entries()) {
+        const expected = [...written[n]!].sort(([a], [b]) => a - b);
+        expect(await readSeries(store, cpu, host)).toEqual(expected);
+      }
+      const blocks = await Promise.all([1, 2, 3].map((n) => blocksIn(stores.get(n)!)));
+      expect(blocks).toEqual([0, expect.any(Number), 0]);
+      expect((await verify(...stores.values())).faults).toEqual([]);
+    }),
 );

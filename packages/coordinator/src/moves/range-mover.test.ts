@@ -3,7 +3,7 @@ import { equalArcs, loadTokenHash, tokensEnd } from '@themisdb/sharding';
 import { runTransaction, verify } from '@themisdb/storage';
 import { rangeOf, space } from '@themisdb/storage/internal';
 import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 import type { MoveStep, RangeMove } from './range-mover.ts';
@@ -167,24 +167,28 @@ test('while a step is in doubt, only transactions that use its tokens wait', () 
     expect((await verify(...stores.values())).faults).toEqual([]);
   }));
 
-test('idempotency records move with their expiry entries, and expire on the target shard', () =>
-  withShards(11, 2, async ({ store, stores, env }) => {
-    const keyCount = async (shard: number): Promise<number> => {
-      const { engine, keys } = stores.get(shard)!.context;
-      return (await allOf(engine.scan(rangeOf(keys.whole(space.dedup))))).length;
-    };
-    const records = 20;
-    await runTransaction(store, {}, async (t) => {
-      for (let n = 0; n < records; n++)
-        t.putIdempotencyRecord(`key-${n}`, { fingerprint: 'PUT /x', body: n });
-    });
-    expect(await keyCount(1)).toBeGreaterThan(0);
+test(
+  'idempotency records move with their expiry entries, and expire on the target shard',
+  longTest,
+  () =>
+    withShards(11, 2, async ({ store, stores, env }) => {
+      const keyCount = async (shard: number): Promise<number> => {
+        const { engine, keys } = stores.get(shard)!.context;
+        return (await allOf(engine.scan(rangeOf(keys.whole(space.dedup))))).length;
+      };
+      const records = 20;
+      await runTransaction(store, {}, async (t) => {
+        for (let n = 0; n < records; n++)
+          t.putIdempotencyRecord(`key-${n}`, { fingerprint: 'PUT /x', body: n });
+      });
+      expect(await keyCount(1)).toBeGreaterThan(0);
 
-    await moveAll(store, { from: 1, to: 2, range: all });
-    // Each record has two keys: the record itself and its expiry entry.
-    expect(await keyCount(2)).toBe(2 * records);
+      await moveAll(store, { from: 1, to: 2, range: all });
+      // Each record has two keys: the record itself and its expiry entry.
+      expect(await keyCount(2)).toBe(2 * records);
 
-    await env.timers.sleep(25 * 3_600_000);
-    for (const each of stores.values()) await each.checkpoint();
-    expect([await keyCount(1), await keyCount(2)]).toEqual([0, 0]);
-  }));
+      await env.timers.sleep(25 * 3_600_000);
+      for (const each of stores.values()) await each.checkpoint();
+      expect([await keyCount(1), await keyCount(2)]).toEqual([0, 0]);
+    }),
+);

@@ -4,7 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, verify, type Transaction } from '@themisdb/storage';
 import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import { allOf, doc, idOf } from '@themisdb/storage/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -52,6 +52,7 @@ async function mustAgree(t: Transaction, c: CollectionInfo, prng: Prng): Promise
 
 test.each(sampleByEffort([1, 2, 3, 4], 1))(
   'a global index agrees with a scan during its build, writes, moves and a truncation, seed %i',
+  longTest,
   (seed) =>
     withShards(seed, 3, async ({ store, stores, env }) => {
       const prng = env.prng.fork();

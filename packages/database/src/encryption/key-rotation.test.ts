@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { makeDatabase } from '../embedded/embedded-database.ts';
 import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 import { KeyManager } from './key-rotation.ts';
@@ -32,6 +33,7 @@ test('concurrent rotations lose no key', async () => {
 
 test.each([1, 2])(
   'index tokens change with the key, and lookups, sorting and unique checks work during the rotation; %i shards',
+  longTest,
   (shards) =>
     withDatabase({ rootKeys: () => testRootKeys(1), shards }, async ({ open }) => {
       const changes = new KeyManager(open);

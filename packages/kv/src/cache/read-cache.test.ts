@@ -1,7 +1,7 @@
 import { Prng, utf8Decode, utf8Encode, type Awaitable } from '@themisdb/base';
 import { runKvContract } from '@themisdb/testing/kv-contract';
 import { describe, expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { KvBatch, KvEngine, KvSnapshot, ScanOptions } from '../engine.ts';
 import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { withReadCache } from './read-cache.ts';
@@ -118,7 +118,7 @@ test('a write costs the next scan one gap, not the whole range', async () => {
   expect(below.stats().scans).toBe(scans);
 });
 
-test('writes beside cached ranges never hide a write to one', async () => {
+test('writes beside cached ranges never hide a write to one', longTest, async () => {
   const { engine, below } = await filled();
   const prng = new Prng(1);
   const keyOf = (n: number): Uint8Array => utf8Encode(`k${String(n).padStart(4, '0')}`);
@@ -191,6 +191,7 @@ test('absent keys are cached, and negative hits and evictions are counted', asyn
 
 test.each(sampleByEffort([1, 2, 3], 1))(
   'scans of a queue start behind its deleted keys, seed %i',
+  longTest,
   async (seed) => {
     const prng = new Prng(seed);
     const below = makeMemoryEngine();

@@ -1,7 +1,7 @@
 import { runKvModelCheck } from '@themisdb/testing/kv-contract';
 import { hasCode, toHex, type Prng } from '@themisdb/base';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withApplyBuffer } from '../buffer/apply-buffer.ts';
 import type {
@@ -134,6 +134,7 @@ test.each(seeds(byEffort(1, 3, 100)))(
 
 test.each(seeds(byEffort(1, 3, 200)))(
   'bulk writes, snapshots and a full disk give the results of the memory engine, seed %i',
+  longTest,
   async (seed) => {
     const env = makeSimEnv(seed);
     const { prng } = env;
@@ -226,6 +227,7 @@ test.each(seeds(byEffort(1, 3, 200)))(
 
 test.each(seeds(byEffort(1, 2, 100)))(
   'a power cut at any step leaves a prefix of the batches, and no other file, seed %i',
+  longTest,
   async (seed) => {
     const env = makeSimEnv(seed);
     const { prng } = env;
@@ -262,7 +264,7 @@ test.each(seeds(byEffort(1, 2, 100)))(
   },
 );
 
-test('an altered, torn or missing file is reported, and never read as data', async () => {
+test('an altered, torn or missing file is reported, and never read as data', longTest, async () => {
   const env = makeSimEnv(1);
   await env.run(async () => {
     let inner = makeMemoryEngine({ crashable: true });
@@ -464,7 +466,7 @@ test('few hot keys get no layers, a cached block needs no promise, and pruning w
   });
 });
 
-test('small runs are merged while a large merge is running', () => {
+test('small runs are merged while a large merge is running', longTest, () => {
   const env = makeSimEnv(1);
   return env.run(async () => {
     const engine = await withLayers(makeMemoryEngine(), env, tiny);

@@ -1,4 +1,5 @@
 import type { Coordinator } from '@themisdb/coordinator';
+import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { TestDatabase } from '../testing/test-database.ts';
 
@@ -55,7 +56,7 @@ const queries = [
 ];
 
 describe('a query on several shards', () => {
-  test('returns the same rows with and without pushdown', () =>
+  test('returns the same rows with and without pushdown', longTest, () =>
     onShards(async (database) => {
       const unused: string[] = [];
       for (const text of queries) {
@@ -74,7 +75,8 @@ describe('a query on several shards', () => {
         'FOR e',
         'PUSH',
       ]);
-    }));
+    }),
+  );
 
   test('runs on the shards inside a transaction, until it writes to the collection', () =>
     onShards(async (database) => {

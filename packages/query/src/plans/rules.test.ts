@@ -2,6 +2,7 @@ import { objectFrom } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { indexKinds } from '@themisdb/models';
 import { ruleNames } from '@themisdb/planner';
+import { longTest } from '@themisdb/testing/effort';
 import { TestDatabase } from '../testing/test-database.ts';
 
 const rules = ruleNames(indexKinds);
@@ -146,25 +147,29 @@ describe('every rule', () => {
     });
   });
 
-  test('keeps the result of a hash join whose table is reduced to the outer keys', async () => {
-    await TestDatabase.with(async (database) => {
-      const keyed = (length: number, keys: number): unknown[] =>
-        Array.from({ length }, (_, n) => ({ n, k: n % keys === 0 ? null : n % keys }));
-      await database.load('few', keyed(60, 20));
-      await database.load('many', keyed(5000, 500));
-      const text = 'FOR a IN few FOR b IN many FILTER b.k == a.k RETURN [a.n, b.n]';
-      const run = await database.start(text);
-      const rows = await run.all();
-      const looped = text.replace('b.k == a.k', '[b.k] IN [[a.k]]');
-      expect(rows).toHaveLength(600);
-      expect(rows).toEqual(await database.query(looped));
-      const full = await database.start(
-        text.replace('IN few', 'IN many').replace('b.k == a.k', 'b.k == a.n'),
-      );
-      await full.all();
-      expect(run.stats.peakMemoryUsage).toBeLessThan(full.stats.peakMemoryUsage / 2);
-    });
-  });
+  test(
+    'keeps the result of a hash join whose table is reduced to the outer keys',
+    longTest,
+    async () => {
+      await TestDatabase.with(async (database) => {
+        const keyed = (length: number, keys: number): unknown[] =>
+          Array.from({ length }, (_, n) => ({ n, k: n % keys === 0 ? null : n % keys }));
+        await database.load('few', keyed(60, 20));
+        await database.load('many', keyed(5000, 500));
+        const text = 'FOR a IN few FOR b IN many FILTER b.k == a.k RETURN [a.n, b.n]';
+        const run = await database.start(text);
+        const rows = await run.all();
+        const looped = text.replace('b.k == a.k', '[b.k] IN [[a.k]]');
+        expect(rows).toHaveLength(600);
+        expect(rows).toEqual(await database.query(looped));
+        const full = await database.start(
+          text.replace('IN few', 'IN many').replace('b.k == a.k', 'b.k == a.n'),
+        );
+        await full.all();
+        expect(run.stats.peakMemoryUsage).toBeLessThan(full.stats.peakMemoryUsage / 2);
+      });
+    },
+  );
 
   test('that does not exist raises a warning', async () => {
     await TestDatabase.with(async (database) => {

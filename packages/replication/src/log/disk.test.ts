@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { MessageType } from '@themisdb/raft';
+import { longTest } from '@themisdb/testing/effort';
 import type { Replica } from '../contract/contract.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from '../testing/group-use.ts';
 import { SimGroup } from '../testing/sim-group.ts';
@@ -78,7 +79,7 @@ test('a removed replica on a full disk is deleted when space returns, and can be
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test('a follower on a full disk does not block commits, and catches up later', () =>
+test('a follower on a full disk does not block commits, and catches up later', longTest, () =>
   withGroup(83, [1, 2, 3], async (group, leader) => {
     const follower = [1, 2, 3].find((id) => id !== leader.nodeId)!;
     const { disk } = group.member(follower).env;
@@ -87,9 +88,10 @@ test('a follower on a full disk does not block commits, and catches up later', (
     expect(group.replica(follower).status().failure).toBeUndefined();
     disk.setCapacity(Number.POSITIVE_INFINITY);
     await expectEqual(group, [1, 2, 3]);
-  }));
+  }),
+);
 
-test('a candidate requests votes only after its own vote is durable', () =>
+test('a candidate requests votes only after its own vote is durable', longTest, () =>
   withGroup(89, [1, 2, 3, 4, 5], async (group, leader) => {
     const [full, ...others] = [1, 2, 3, 4, 5].filter((id) => id !== leader.nodeId);
     const { disk } = group.member(full!).env;
@@ -115,7 +117,8 @@ test('a candidate requests votes only after its own vote is durable', () =>
     disk.setCapacity(Number.POSITIVE_INFINITY);
     group.heal();
     await expectEqual(group, [1, 2, 3, 4, 5]);
-  }));
+  }),
+);
 
 test('a failed sync stops that replica alone; it comes back with all it had acknowledged', () =>
   withGroup(84, [1, 2, 3], async (group, leader) => {
@@ -160,7 +163,7 @@ test('a quarantined replica notifies its listeners and stops participating', () 
     await put(await group.leader(others), 'k1', 2);
   }));
 
-test('a follower with a full disk shuts down cleanly', () =>
+test('a follower with a full disk shuts down cleanly', longTest, () =>
   withGroup(83, [1, 2, 3], async (group, leader) => {
     const follower = group.replica(leader.nodeId === 1 ? 2 : 1);
     const { disk, log } = group.member(follower.nodeId).env;
@@ -171,4 +174,5 @@ test('a follower with a full disk shuts down cleanly', () =>
     const closed = follower.close().then(() => 'closed');
     expect(await Promise.race([closed, group.sleep(10_000)])).toBe('closed');
     expect(log.lines.map(({ message }) => message)).not.toContain('the replica stopped');
-  }));
+  }),
+);

@@ -2,10 +2,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Entry } from '@themisdb/raft';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { EntryCache } from './entry-cache.ts';
 
-test('the data of a dropped entry is freed at once', async () => {
+test('the data of a dropped entry is freed at once', longTest, async () => {
   const cache = new EntryCache({ index: 0, term: 0 });
   const kept = [1, 2].map((index) => {
     const data = new Uint8Array(1000);

@@ -1,7 +1,7 @@
 import { invariants } from '@themisdb/base';
 import type { KvEngine } from '@themisdb/kv';
 import { expect, onTestFinished, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { Replica } from '../contract/contract.ts';
 import { expectEqual, get, makeCollection, put, soon, strong } from '../testing/group-use.ts';
 import { SimGroup } from '../testing/sim-group.ts';
@@ -490,7 +490,7 @@ test('consecutive changes succeed with a slow store', () =>
     );
   }));
 
-test('a new member catches up while writes overflow the entry cache', async () => {
+test('a new member catches up while writes overflow the entry cache', longTest, async () => {
   const small = { logCacheBytes: 3000, checkpointBytes: 10_000, snapshotChunkBytes: 1000 };
   const group = new SimGroup(62, small);
   await group.run(async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expectEqual, get, put, soon, strong } from '../testing/group-use.ts';
 import {
   areQuiesced,
@@ -14,7 +14,7 @@ import { defaultTiming } from '../contract/timing.ts';
 
 const { electionMs, heartbeatMs } = defaultTiming;
 
-test('idle groups cost one heartbeat per pair of nodes, and no timer of their own', () =>
+test('idle groups cost one heartbeat per pair of nodes, and no timer of their own', longTest, () =>
   whenIdle(
     1,
     async (group) => {
@@ -30,7 +30,8 @@ test('idle groups cost one heartbeat per pair of nodes, and no timer of their ow
       expect(members.map(({ isActive }) => isActive)).toEqual([true, true, true]);
     },
     { count: 20 },
-  ));
+  ),
+);
 
 test('a write wakes only its group, which quiesces again in the same term', () =>
   whenIdle(2, async (group) => {
@@ -209,17 +210,21 @@ test('followers that confirm reads do not campaign, although node heartbeats are
 
 const manyGroups = byEffort(40, 333);
 
-test(`${manyGroups} groups have leaders three election timeouts after their node died`, () =>
-  whenIdle(
-    7,
-    async (group) => {
-      group.crash(1);
-      await group.sleep(3 * electionMs);
-      expect(leadersOn(group, [2, 3])).toHaveLength(manyGroups);
-      expect(leadersOn(group, [2]).length).toBeGreaterThan(Math.ceil(0.3 * manyGroups));
-      expect(leadersOn(group, [3]).length).toBeGreaterThan(Math.ceil(0.3 * manyGroups));
-      // The remaining replicas go idle (quiesce) even though one node is dead.
-      expect(areQuiesced(group, [2, 3])).toBe(true);
-    },
-    { count: manyGroups },
-  ));
+test(
+  `${manyGroups} groups have leaders three election timeouts after their node died`,
+  longTest,
+  () =>
+    whenIdle(
+      7,
+      async (group) => {
+        group.crash(1);
+        await group.sleep(3 * electionMs);
+        expect(leadersOn(group, [2, 3])).toHaveLength(manyGroups);
+        expect(leadersOn(group, [2]).length).toBeGreaterThan(Math.ceil(0.3 * manyGroups));
+        expect(leadersOn(group, [3]).length).toBeGreaterThan(Math.ceil(0.3 * manyGroups));
+        // The remaining replicas go idle (quiesce) even though one node is dead.
+        expect(areQuiesced(group, [2, 3])).toBe(true);
+      },
+      { count: manyGroups },
+    ),
+);

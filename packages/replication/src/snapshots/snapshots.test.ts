@@ -57,7 +57,7 @@ test.each(
     Array.from({ length: 12 }, (_, i) => 31 + i),
     1,
   ),
-)('a crash at any point of a snapshot transfer is recovered, seed %i', (seed) =>
+)('a crash at any point of a snapshot transfer is recovered, seed %i', longTest, (seed) =>
   withStraggler(seed, async (group, straggler) => {
     for (let crashes = 0; crashes < 4; crashes++) {
       await group.open(straggler, [1, 2, 3]);
@@ -70,7 +70,7 @@ test.each(
   }),
 );
 
-test('an interrupted fetch resumes where it stopped', () =>
+test('an interrupted fetch resumes where it stopped', longTest, () =>
   withStraggler(50, async (group, straggler) => {
     const leader = (await group.leader()).nodeId;
     group.breakSnapshots = 3;
@@ -101,7 +101,8 @@ test('an interrupted fetch resumes where it stopped', () =>
     expect(keys).toEqual([...new Set(keys)].sort());
     expect(keys.length).toBeGreaterThan(150);
     expect(group.replica(leader).status().failure).toBeUndefined();
-  }));
+  }),
+);
 
 // Checks that the replica passes its configured rate limit on. `outgoing-snapshots.test.ts` tests the
 // limit itself.
@@ -158,22 +159,26 @@ test('a replica whose engine is lost gets its state from a peer and keeps its lo
     await expectEqual(group, [1, 2, 3]);
   }));
 
-test('a replica with an empty log is not rebuilt from a peer that lacks what it has acknowledged', () =>
-  withStraggler(51, async (group, straggler) => {
-    const leader = await group.leader();
-    const node = [1, 2, 3].find((id) => id !== straggler && id !== leader.nodeId)!;
-    await group.replica(node).releaseLog(soon);
-    group.cut(leader.nodeId);
-    await group.open(straggler, [1, 2, 3]);
-    group.crash(node);
-    group.loseEngine(node);
-    const opening = group.open(node, [1, 2, 3], { rebuild: true });
-    await group.sleep(10_000);
-    group.heal();
-    await opening;
-    expect(await get(await group.leader(), 'k149')).toBe(150);
-    await expectEqual(group, [1, 2, 3]);
-  }));
+test(
+  'a replica with an empty log is not rebuilt from a peer that lacks what it has acknowledged',
+  longTest,
+  () =>
+    withStraggler(51, async (group, straggler) => {
+      const leader = await group.leader();
+      const node = [1, 2, 3].find((id) => id !== straggler && id !== leader.nodeId)!;
+      await group.replica(node).releaseLog(soon);
+      group.cut(leader.nodeId);
+      await group.open(straggler, [1, 2, 3]);
+      group.crash(node);
+      group.loseEngine(node);
+      const opening = group.open(node, [1, 2, 3], { rebuild: true });
+      await group.sleep(10_000);
+      group.heal();
+      await opening;
+      expect(await get(await group.leader(), 'k149')).toBe(150);
+      await expectEqual(group, [1, 2, 3]);
+    }),
+);
 
 test('the only replica is not rebuilt as empty', async () => {
   const group = new SimGroup(52);
@@ -227,7 +232,7 @@ test.each(['is gone', 'is damaged'])(
     }),
 );
 
-test('an engine that is full for a while is waited for during an installation', () =>
+test('an engine that is full for a while is waited for during an installation', longTest, () =>
   withStraggler(28, async (group, straggler) => {
     group.onFetch = () => group.fillEngine(straggler, 10_000);
     const replica = await group.open(straggler, [1, 2, 3]);
@@ -238,7 +243,8 @@ test('an engine that is full for a while is waited for during an installation', 
     await group.sleep(5000);
     expect(replica.status().failure).toBeUndefined();
     await expectEqual(group, [1, 2, 3]);
-  }));
+  }),
+);
 
 test('what is left of a fetch is removed at the next start; other shards have their own', () =>
   withStraggler(56, async (group, straggler) => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MessageType, type Message } from '@themisdb/raft';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { RaftBatch, Replica } from '../contract/contract.ts';
 import { put, withTrio } from '../testing/group-use.ts';
 
@@ -61,7 +61,7 @@ test.each(sampleByEffort([131, 132, 133, 134], 1))(
     }),
 );
 
-test('a connection that breaks and recovers does not depose a live leader', () =>
+test('a connection that breaks and recovers does not depose a live leader', longTest, () =>
   withTrio(135, async (group, leader) => {
     const { term } = leader.status();
     let isAbandoned = false;
@@ -79,7 +79,8 @@ test('a connection that breaks and recovers does not depose a live leader', () =
     isAbandoned = true;
     await writing;
     expect(leader.status()).toMatchObject({ role: 'leader', term });
-  }));
+  }),
+);
 
 test('a broken connection to a follower starts no election', () =>
   withTrio(136, async (group, leader) => {

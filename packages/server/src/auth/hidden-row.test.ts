@@ -1,6 +1,7 @@
 // A row that a policy hides must make no difference: each probe runs before and after such rows are planted, and both
 // responses must be equal. The same probes of an administrator must differ, which proves that they could reveal the rows.
 import { ThemisClient } from '@themisdb/client';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
 import type pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -293,7 +294,7 @@ test('every route that reaches data has a probe', () => {
   expect(missing.map(({ path }) => path)).toEqual([]);
 });
 
-test('hidden rows change no response, and cannot be changed', async () => {
+test('hidden rows change no response, and cannot be changed', longTest, async () => {
   // The administrator goes first, and so fills the caches of plans, results, columns and edges.
   const observeAll = async (): Promise<Map<string, string>[]> => [
     await observe(root, reads),
@@ -489,6 +490,7 @@ test('people who share a user share neither claims nor cursors', async () => {
 
 test.each(['SELECT id FROM posts ORDER BY id', 'FOR p IN posts SORT p.id RETURN { id: p.id }'])(
   'a live query follows what its policies read: %s',
+  longTest,
   async (query) => {
     await admin.query(`DROP TABLE IF EXISTS posts, members; DROP ROLE IF EXISTS moderator`);
     await admin.query(`CREATE TABLE posts (id int PRIMARY KEY); CREATE TABLE members (name text, post int); CREATE ROLE moderator;

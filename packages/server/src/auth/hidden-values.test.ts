@@ -1,7 +1,7 @@
 // Hidden data makes no difference. A restricted role sends the same requests to two databases that differ only in values that
 // it may not read, and must get the same responses. `hidden-row.test.ts` varies the number of rows under a policy instead.
 import { ThemisClient } from '@themisdb/client';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, onTestFinished, test } from 'vitest';
 import { routes } from '../http/routes/index.ts';
 import { connectGrpc, problemOfCall, rowsOf } from '../testing/grpc-client.ts';
@@ -194,6 +194,7 @@ async function observe(shards: number, word: string, number: string): Promise<Ma
 
 test.each(byEffort([1], [1, 3]))(
   'hidden values change no response on %i shards',
+  longTest,
   async (shards) => {
     const first = await observe(shards, 'apple', '5000');
     const second = await observe(shards, 'lemon', '1000 + g');

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
 import { startTestServer, type TestServer } from '../testing/test-server.ts';
 
@@ -13,6 +13,7 @@ afterAll(() => server.stop());
 
 test.each(sampleByEffort(builtInRoles, 1))(
   '%s can use the routes of its role, in its namespace',
+  longTest,
   (role) => expectRoutesOfRole(server, role),
 );
 

@@ -1,5 +1,6 @@
 // Writing code or choosing its owner allows no privilege escalation.
 import { afterAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { expectDenied, startTenants } from '../testing/tenants.ts';
 
 const { server, root, own, ann, add, connect } = await startTenants();
@@ -227,7 +228,7 @@ test.each([
   await ann.sql('TABLE ruled; DELETE FROM ruled');
 });
 
-test('binding ends once names have expanded to too much text', async () => {
+test('binding ends once names have expanded to too much text', longTest, async () => {
   const define = (n: number, body: string): string =>
     `CREATE FUNCTION deep${n}(x int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN ${body}; END'`;
   await own.sql(`${define(0, `/* ${'x'.repeat(50_000)} */ RETURN x`)}; CREATE TABLE deep (a int)`);

@@ -7,6 +7,7 @@ import { silentLog, type Disk, type DiskFile } from '@themisdb/base';
 import { failShared } from '@themisdb/base/shared-state';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { themisError } from '@themisdb/protocol';
+import { longTest } from '@themisdb/testing/effort';
 import { open, openInMemory } from './open.ts';
 import type { EmbeddedDatabase } from './types.ts';
 import { makeConfig } from '../config/config.ts';
@@ -62,7 +63,7 @@ describe('on disk', () => {
     },
   );
 
-  test('a folder keeps its roles from the library to a server and back', async () => {
+  test('a folder keeps its roles from the library to a server and back', longTest, async () => {
     const data = join(folder, 'shared');
     const first = await open(data);
     await first.sql(`CREATE ROLE ann; CREATE TABLE t AS SELECT 1 AS n; GRANT SELECT ON t TO ann`);
@@ -273,45 +274,50 @@ test('arguments that would be ignored are refused', async () => {
     await expect(call()).rejects.toMatchObject({ code: 'INVALID_FIELD' });
 });
 
-test('a write during close() either succeeds, or is refused and leaves nothing', async () => {
-  const path = mkdtempSync(join(tmpdir(), 'themis-closing-'));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  let db = await open(path);
-  await db.sql('CREATE TABLE t (n int)');
-  const acknowledged: number[] = [];
-  let next = 0;
-  for (const turns of [0, 1, 2, 3, 5, 8]) {
-    const simple = await connect(db.pgConfig());
-    const extended = await connect(db.pgConfig());
-    const writers: ((n: number) => Promise<unknown>)[] = [
-      (n) => simple.query(`BEGIN; INSERT INTO t VALUES (${n}); COMMIT`),
-      (n) => extended.query('INSERT INTO t VALUES ($1)', [n]),
-      (n) => db.sql('INSERT INTO t VALUES ($1)', [n]),
-      (n) => db.sql(`CREATE TABLE t${n} (); INSERT INTO t VALUES (${n})`),
-      (n) =>
-        db.sql(`SELECT pg_sleep(0.02); INSERT INTO t SELECT ${n} FROM (SELECT sum(n) FROM t) s`),
-      () => db.sql('SELECT pg_sleep(1000)'),
-      () => db.query('FOR i IN 1..1000000 FILTER DOCUMENT("t", TO_STRING(i)) RETURN 1').all(),
-      (n) => db.query(`INSERT { n: ${n} } INTO t`).all(),
-      (n) => db.transaction((tx) => tx.collection('t').insert({ n })),
-    ];
-    const writing = Promise.allSettled(
-      writers.map(async (write) => {
-        const n = next++;
-        await write(n);
-        acknowledged.push(n);
-      }),
-    );
-    for (let i = 0; i < turns; i++) await new Promise(setImmediate);
+test(
+  'a write during close() either succeeds, or is refused and leaves nothing',
+  longTest,
+  async () => {
+    const path = mkdtempSync(join(tmpdir(), 'themis-closing-'));
+    onTestFinished(() => rmSync(path, { recursive: true }));
+    let db = await open(path);
+    await db.sql('CREATE TABLE t (n int)');
+    const acknowledged: number[] = [];
+    let next = 0;
+    for (const turns of [0, 1, 2, 3, 5, 8]) {
+      const simple = await connect(db.pgConfig());
+      const extended = await connect(db.pgConfig());
+      const writers: ((n: number) => Promise<unknown>)[] = [
+        (n) => simple.query(`BEGIN; INSERT INTO t VALUES (${n}); COMMIT`),
+        (n) => extended.query('INSERT INTO t VALUES ($1)', [n]),
+        (n) => db.sql('INSERT INTO t VALUES ($1)', [n]),
+        (n) => db.sql(`CREATE TABLE t${n} (); INSERT INTO t VALUES (${n})`),
+        (n) =>
+          db.sql(`SELECT pg_sleep(0.02); INSERT INTO t SELECT ${n} FROM (SELECT sum(n) FROM t) s`),
+        () => db.sql('SELECT pg_sleep(1000)'),
+        () => db.query('FOR i IN 1..1000000 FILTER DOCUMENT("t", TO_STRING(i)) RETURN 1').all(),
+        (n) => db.query(`INSERT { n: ${n} } INTO t`).all(),
+        (n) => db.transaction((tx) => tx.collection('t').insert({ n })),
+      ];
+      const writing = Promise.allSettled(
+        writers.map(async (write) => {
+          const n = next++;
+          await write(n);
+          acknowledged.push(n);
+        }),
+      );
+      for (let i = 0; i < turns; i++) await new Promise(setImmediate);
+      await db.close();
+      for (const outcome of await writing)
+        if (outcome.status === 'rejected')
+          expect(outcome.reason.code).toMatch(/SHUTTING_DOWN|57P01/);
+      db = await open(path);
+    }
+    const { rows } = await closing(db).sql('SELECT n FROM t ORDER BY n');
+    expect(rows.map(({ n }) => n)).toEqual(acknowledged.sort((a, b) => a - b));
     await db.close();
-    for (const outcome of await writing)
-      if (outcome.status === 'rejected') expect(outcome.reason.code).toMatch(/SHUTTING_DOWN|57P01/);
-    db = await open(path);
-  }
-  const { rows } = await closing(db).sql('SELECT n FROM t ORDER BY n');
-  expect(rows.map(({ n }) => n)).toEqual(acknowledged.sort((a, b) => a - b));
-  await db.close();
-});
+  },
+);
 
 // Node.js 20 allows a signal ten listeners by default.
 test('many readers of the change feed cause no warning about a leak', async () => {

@@ -1,7 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { ThreadedSqlParser } from './sql-parser.ts';
 
-test('a text is refused before its parsing would exceed the memory', async () => {
+test('a text is refused before its parsing would exceed the memory', longTest, async () => {
   const parser = new ThreadedSqlParser(2 ** 20);
   onTestFinished(() => parser.close());
   const terms = 'a=a or '.repeat(3000);

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { Code } from '@connectrpc/connect';
 import { expect, onTestFinished, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { connectGrpc, connectHttp2, rowsOf } from '../testing/grpc-client.ts';
 import { addHiddenCollection, root } from '../testing/hidden-collection.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
@@ -88,7 +89,7 @@ test('a write that a trigger suppresses has no key', async () => {
   await expect(db.commit({})).rejects.toThrow('transaction_id is required');
 });
 
-test('SQL streams its rows, and reports an error after some', async () => {
+test('SQL streams its rows, and reports an error after some', longTest, async () => {
   const { db } = await start();
   const query = 'SELECT n, 1 / (n - $1) FROM generate_series(1, 20000) n';
   expect(await rowsOf(db.sql({ query, params: bytes('[0]') }))).toHaveLength(20_000);

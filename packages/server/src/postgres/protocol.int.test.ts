@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { longTest } from '@themisdb/testing/effort';
 import { freePorts } from '@themisdb/testing/server-process';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import {
@@ -268,7 +269,7 @@ test('random messages never cause an internal error', async () => {
   client.socket.destroy();
 });
 
-test('a client that vanishes or stops reading frees its transaction', async () => {
+test('a client that vanishes or stops reading frees its transaction', longTest, async () => {
   const small = await startTestServer({
     'limits-transactions-max': 1,
     'limits-receive-timeout-ms': 300,

@@ -4,6 +4,7 @@ import { AuditLog, AuthState } from '@themisdb/auth';
 import { errorFromProblem, themisError } from '@themisdb/protocol';
 import { sqlstateOf } from '@themisdb/sql';
 import { StoreTransaction } from '@themisdb/storage/internal';
+import { longTest } from '@themisdb/testing/effort';
 import { makeConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
@@ -118,7 +119,7 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
     expect(await viewer('SELECT 1')).toBe(sqlstateOf(cutOff));
   });
 
-  test('take a turn: a large request waits for one, and gives it back', async () => {
+  test('take a turn: a large request waits for one, and gives it back', longTest, async () => {
     const { viewer } = await start();
     const leave = vi.fn();
     const enter = vi.spyOn(LargeRequests.prototype, 'enter').mockResolvedValue(leave);
@@ -242,7 +243,7 @@ describe.each([
     await expect.poll(() => viewer(''), { interval: 1, timeout: 60_000 }).toBe('TOO_MANY_REQUESTS');
   });
 
-  test('authorize, take a turn, audit and record', async () => {
+  test('authorize, take a turn, audit and record', longTest, async () => {
     const collector = await startCollector();
     const { server, viewer, audit, get, lines } = await start({
       'audit-operations': 'read',

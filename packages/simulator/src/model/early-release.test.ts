@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { releaseRules, searchEarlyRelease, type Writer } from './early-release.ts';
 
 const writers: Writer[] = ['blind', 'revealing', 'scanning'];
@@ -9,11 +10,15 @@ const scenes = writers.flatMap((a, i) =>
 // Locking reads meet each kind of writer.
 for (const writer of writers) scenes.unshift(['selecting', 'sharing', writer]);
 
-test('no interleaving of three transactions loses an update or reveals an uncommitted one', () => {
-  const results = scenes.map((scene) => searchEarlyRelease(scene));
-  expect(results.flatMap(({ violation }) => violation ?? [])).toEqual([]);
-  expect(results.reduce((sum, { states }) => sum + states, 0)).toBeGreaterThan(5000);
-});
+test(
+  'no interleaving of three transactions loses an update or reveals an uncommitted one',
+  longTest,
+  () => {
+    const results = scenes.map((scene) => searchEarlyRelease(scene));
+    expect(results.flatMap(({ violation }) => violation ?? [])).toEqual([]);
+    expect(results.reduce((sum, { states }) => sum + states, 0)).toBeGreaterThan(5000);
+  },
+);
 
 test.each(releaseRules)('the rule is needed: %s', (rule) => {
   expect(scenes.some((scene) => searchEarlyRelease(scene, rule).violation !== undefined)).toBe(

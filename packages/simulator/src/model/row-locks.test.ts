@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { nestingRules, searchNestedStatements } from './nested-statements.ts';
 import { lockRules, searchRowLocks, type Actor } from './row-locks.ts';
 
@@ -10,7 +11,7 @@ const scenes = actors.flatMap((a, i) =>
   actors.slice(i).flatMap((b, j) => actors.slice(i + j).map((c) => [a, b, c])),
 );
 
-test('no interleaving of three transactions loses an update or leaves an orphan', () => {
+test('no interleaving of three transactions loses an update or leaves an orphan', longTest, () => {
   const results = scenes.map((scene) => searchRowLocks(scene));
   expect(results.flatMap(({ violation }) => violation ?? [])).toEqual([]);
   expect(results.reduce((sum, { states }) => sum + states, 0)).toBeGreaterThan(10_000);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Credentials } from '@themisdb/client';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { hashPasswordsAtOnce } from '../testing/passwords.ts';
 import { withSqlCluster } from '../testing/sql-cluster.ts';
 import { urlOf } from '../world/sim-server.ts';
@@ -14,6 +14,7 @@ const seeds = Array.from({ length: byEffort(1, 2, 30) }, (_, i) => i + 1);
 
 test.each(seeds)(
   'the guarantee holds through a split, a schema change and failovers: seed %i',
+  longTest,
   (seed) =>
     withSqlCluster({ seed, latencyMs: [0.1, 3] }, async ({ cluster }) => {
       const client = cluster.client();
@@ -36,7 +37,7 @@ test.each(seeds)(
     }),
 );
 
-test('idle subscriptions run no query, and send one keep-alive to each other node', () =>
+test('idle subscriptions run no query, and send one keep-alive to each other node', longTest, () =>
   withSqlCluster({ shards: 6 }, async ({ cluster }) => {
     const client = cluster.client({ urls: [urlOf(1)] });
     const counts = async (): Promise<number[]> => {
@@ -57,7 +58,8 @@ test('idle subscriptions run no query, and send one keep-alive to each other nod
     for (let id = 0; id < 60; id++) await client.live('SELECT n FROM t WHERE id = $1', [id]).next();
     expect(await during10s()).toEqual([0, otherRpcs! + 2 * 5]);
     await client.close();
-  }));
+  }),
+);
 
 test('a subscriber of a node that is cut off moves to another one', () =>
   withSqlCluster({}, async ({ cluster, leader, followers }) => {
@@ -82,32 +84,35 @@ test.each(
     [ms, 1],
     [ms, 3],
   ]),
-)('a first run that times out in an outage of %i ms on %i shards is repeated', (outageMs, shards) =>
-  withSqlCluster(
-    { shards, settings: { 'limits.liveTimeoutMs': 2000 } },
-    async ({ cluster, leader, followers }) => {
-      const client = cluster.client({ urls: [urlOf(followers[0]!.id)] });
-      await client.sql('UPDATE t SET n = 5');
-      const majority = [leader, followers[1]!];
-      for (const server of majority) server.stop('kill');
-      const firsts = [
-        'SELECT max(n) AS n FROM t',
-        'FOR r IN t FILTER r.id == 1 RETURN { n: r.n }',
-      ].map((query) =>
-        client
-          .live(query, undefined, { retryTimeoutMs: Infinity })
-          .next()
-          .then(({ value }): unknown => value, String),
-      );
-      await cluster.sleep(outageMs);
-      for (const server of majority) server.start();
-      expect(await Promise.all(firsts)).toEqual([[{ n: 5 }], [{ n: 5 }]]);
-      await client.close();
-    },
-  ),
+)(
+  'a first run that times out in an outage of %i ms on %i shards is repeated',
+  longTest,
+  (outageMs, shards) =>
+    withSqlCluster(
+      { shards, settings: { 'limits.liveTimeoutMs': 2000 } },
+      async ({ cluster, leader, followers }) => {
+        const client = cluster.client({ urls: [urlOf(followers[0]!.id)] });
+        await client.sql('UPDATE t SET n = 5');
+        const majority = [leader, followers[1]!];
+        for (const server of majority) server.stop('kill');
+        const firsts = [
+          'SELECT max(n) AS n FROM t',
+          'FOR r IN t FILTER r.id == 1 RETURN { n: r.n }',
+        ].map((query) =>
+          client
+            .live(query, undefined, { retryTimeoutMs: Infinity })
+            .next()
+            .then(({ value }): unknown => value, String),
+        );
+        await cluster.sleep(outageMs);
+        for (const server of majority) server.start();
+        expect(await Promise.all(firsts)).toEqual([[{ n: 5 }], [{ n: 5 }]]);
+        await client.close();
+      },
+    ),
 );
 
-test('a revoked permission and an expired token end a subscription on a follower', () =>
+test('a revoked permission and an expired token end a subscription on a follower', longTest, () =>
   withSqlCluster({ settings: { 'limits.passwordCost': 10 } }, async ({ cluster, followers }) => {
     hashPasswordsAtOnce();
     const grants = (role: string, collections?: string[]): object[] => [
@@ -153,4 +158,5 @@ test('a revoked permission and an expired token end a subscription on a follower
     await expect(renewing.next()).rejects.toMatchObject({ code: 'COLLECTION_NOT_FOUND' });
     await root.request('DELETE', '/api/admin/users/ada');
     await expect(constant.next()).rejects.toMatchObject({ kind: 'denied' });
-  }));
+  }),
+);

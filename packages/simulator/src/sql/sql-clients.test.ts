@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { drawSettings } from '../config/settings.ts';
 import { runSeed } from '../run/run-seed.ts';
 import { advisoryLocks, explicitLocks, isolationLevels } from './lists.ts';
@@ -45,6 +45,7 @@ async function run(seed: number): Promise<void> {
 
 test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
   'all kinds of SQL session keep their guarantees under faults: seed %i',
+  longTest,
   (seed) => run(seed),
 );
 

@@ -159,6 +159,7 @@ test.each(Array.from({ length: byEffort(0, 2, 40) }, (_, n) => n + 1))(
 // With 60 rows, the enclosing statement ends by staging all its writes too.
 test.each([2, 60])(
   'an update of %i rows loses no concurrent one when its trigger stages the table',
+  longTest,
   async (rows) => {
     for (const shards of [1, 3])
       await withDatabase({ ...small, shards }, async ({ open, env }) => {
@@ -179,12 +180,13 @@ test.each([2, 60])(
   },
 );
 
-test('a result of few, large rows can exceed the memory', () =>
+test('a result of few, large rows can exceed the memory', longTest, () =>
   withDatabase(small, async ({ open }) => {
     const sql = new TestConnection(open);
     await sql.must(schema(4000));
     expect((await sql.must('SELECT pad FROM t')).match(/x{4000}/g)).toHaveLength(300);
-  }));
+  }),
+);
 
 test.each([
   'a JOIN b USING (id)',
@@ -202,6 +204,7 @@ test.each([
 
 test.each(['t WHERE n = 0', 'generate_series(1, 300) g JOIN t ON id = g'])(
   'large rows are looked up in parts: %s',
+  longTest,
   (from) =>
     withDatabase({ queryLimits: { memoryBytesMax: 8 * 2 ** 20 } }, async ({ open }) => {
       const sql = new TestConnection(open);
@@ -215,17 +218,20 @@ test.each(['t WHERE n = 0', 'generate_series(1, 300) g JOIN t ON id = g'])(
     }),
 );
 
-test.each(['SQL', 'AQL'])('a removal in %s can cascade to any number of rows', (language) =>
-  withDatabase({ ...small, shards: 3 }, async ({ open, database }) => {
-    const sql = new TestConnection(open);
-    await sql.must(`${schema(1)}; INSERT INTO log SELECT id, 1 FROM t; CREATE INDEX ON log (id);
+test.each(['SQL', 'AQL'])(
+  'a removal in %s can cascade to any number of rows',
+  longTest,
+  (language) =>
+    withDatabase({ ...small, shards: 3 }, async ({ open, database }) => {
+      const sql = new TestConnection(open);
+      await sql.must(`${schema(1)}; INSERT INTO log SELECT id, 1 FROM t; CREATE INDEX ON log (id);
       CREATE TABLE p (n int PRIMARY KEY); INSERT INTO p VALUES (0), (1); ${update} WHERE id = 7;
       ALTER TABLE t ADD FOREIGN KEY (n) REFERENCES p ON DELETE CASCADE;
       ALTER TABLE log ADD FOREIGN KEY (id) REFERENCES t ON DELETE CASCADE`);
-    if (language === 'SQL') await sql.must('DELETE FROM p WHERE n = 0');
-    else await database.query('FOR r IN p FILTER r.n == 0 REMOVE r IN p').all();
-    expect(await sql.must(totals)).toBe('1|1|1|7');
-  }),
+      if (language === 'SQL') await sql.must('DELETE FROM p WHERE n = 0');
+      else await database.query('FOR r IN p FILTER r.n == 0 REMOVE r IN p').all();
+      expect(await sql.must(totals)).toBe('1|1|1|7');
+    }),
 );
 
 test.each([

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { withDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
+import { longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 const schema = `CREATE DOMAIN positive AS int CHECK (VALUE > 0);
@@ -29,23 +30,31 @@ const statements = [
   'ALTER TABLE t DROP id; UPDATE t SET top = top + 1',
 ];
 
-test('updates and deletions that decode some columns have the results and errors of those that decode all', async () => {
-  const outcomes: string[][] = [];
-  for (const thresholds of [{ partialRowBytesMax: 0 }, {}, { stagedRowsMin: 3 }])
-    await withDatabase({ thresholds }, async ({ open, stores }) => {
-      const sql = new TestConnection(open);
-      const seen: string[] = [];
-      await sql.must(schema);
-      for (const text of statements)
-        seen.push(await sql.query(text), sql.lastMessage, await sql.must('SELECT _key, * FROM t'));
-      expect((await verify(...stores.values())).faults).toEqual([]);
-      outcomes.push(seen);
-    });
-  expect(outcomes[0]!.filter((each) => each.startsWith('ERROR'))).toEqual(
-    ['23514', '23502', '23505', '23503', '23514'].map((code) => `ERROR ${code}`),
-  );
-  expect(outcomes.slice(1)).toEqual([outcomes[0], outcomes[0]]);
-});
+test(
+  'updates and deletions that decode some columns have the results and errors of those that decode all',
+  longTest,
+  async () => {
+    const outcomes: string[][] = [];
+    for (const thresholds of [{ partialRowBytesMax: 0 }, {}, { stagedRowsMin: 3 }])
+      await withDatabase({ thresholds }, async ({ open, stores }) => {
+        const sql = new TestConnection(open);
+        const seen: string[] = [];
+        await sql.must(schema);
+        for (const text of statements)
+          seen.push(
+            await sql.query(text),
+            sql.lastMessage,
+            await sql.must('SELECT _key, * FROM t'),
+          );
+        expect((await verify(...stores.values())).faults).toEqual([]);
+        outcomes.push(seen);
+      });
+    expect(outcomes[0]!.filter((each) => each.startsWith('ERROR'))).toEqual(
+      ['23514', '23502', '23505', '23503', '23514'].map((code) => `ERROR ${code}`),
+    );
+    expect(outcomes.slice(1)).toEqual([outcomes[0], outcomes[0]]);
+  },
+);
 
 test.each([1, 3])(
   'a load checks its references together, and locks their targets, on %i shards',

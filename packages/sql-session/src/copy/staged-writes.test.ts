@@ -14,7 +14,7 @@ import { verify } from '@themisdb/storage';
 import { rangeOf, regions, space } from '@themisdb/storage/internal';
 import { allOf, longTime } from '@themisdb/storage/testing';
 import { alwaysStaged, makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 /** With these limits, a few dozen rows are a bulk load, and a few hundred outgrow every buffer. */
@@ -109,6 +109,7 @@ function randomStatement(prng: Prng): readonly [text: string, input?: string[]] 
 
 test.each(Array.from({ length: byEffort(1, 2, 60) }, (_, n) => n + 1))(
   'staged writes have the results of buffered ones, seed %i',
+  longTest,
   async (seed) => {
     const [env, prng] = [makeSimEnv(seed), new Prng(seed)];
     await env.run(async () => {
@@ -201,7 +202,7 @@ const spellings = {
   float8: ['1.50', '-Infinity'],
 };
 
-test('COPY stores, indexes and refuses each spelling as INSERT does', () =>
+test('COPY stores, indexes and refuses each spelling as INSERT does', longTest, () =>
   withLayered({ limits: { bulkBytesMin: 1 } }, async ({ sql }) => {
     await sql.must("SET timezone = 'Asia/Tokyo'");
     for (const [type, texts] of Object.entries(spellings)) {
@@ -221,10 +222,12 @@ test('COPY stores, indexes and refuses each spelling as INSERT does', () =>
         await sql.must('DELETE FROM t');
       }
     }
-  }));
+  }),
+);
 
 test.each(byEffort([3], [1, 3], [1, 3]))(
   'a power cut at any point of a load keeps all of it or nothing, and no other file, %i shards',
+  longTest,
   async (shards) => {
     const env = makeSimEnv(shards);
     const cuts = byEffort(3, 20, 100);
@@ -297,6 +300,7 @@ test('a load fails if another program fills the disk after a file has entered th
 
 test.each([1, 3])(
   'a staged statement makes writers wait and lets readers pass, %i shards',
+  longTest,
   (shards) =>
     withLayered({ shards, limits: tiny }, async ({ sql, open, env, database }) => {
       const other = new TestConnection(open);
@@ -329,15 +333,21 @@ test.each([
   }),
 );
 
-test('CREATE TABLE AS, a rewrite and an index build write sorted runs, and a scan reads only those', () =>
-  withLayered({ limits: { bulkBytesMin: 65_536 } }, async ({ sql, inner }) => {
-    await sql.must('CREATE TABLE t AS SELECT g AS id, g % 7 AS n FROM generate_series(1, 8000) g');
-    await sql.must('ALTER TABLE t ADD PRIMARY KEY (id)');
-    await sql.must('CREATE UNIQUE INDEX ON t (n, id)');
-    expect(await sql.must('SELECT count(*), sum(id) FROM t')).toBe('8000|32004000');
-    expect(inner.stats().operations).toBeLessThan(0.01 * 3 * 8000);
-    expect((await allOf(inner.scan({}))).length).toBeLessThan(0.01 * 8000);
-  }));
+test(
+  'CREATE TABLE AS, a rewrite and an index build write sorted runs, and a scan reads only those',
+  longTest,
+  () =>
+    withLayered({ limits: { bulkBytesMin: 65_536 } }, async ({ sql, inner }) => {
+      await sql.must(
+        'CREATE TABLE t AS SELECT g AS id, g % 7 AS n FROM generate_series(1, 8000) g',
+      );
+      await sql.must('ALTER TABLE t ADD PRIMARY KEY (id)');
+      await sql.must('CREATE UNIQUE INDEX ON t (n, id)');
+      expect(await sql.must('SELECT count(*), sum(id) FROM t')).toBe('8000|32004000');
+      expect(inner.stats().operations).toBeLessThan(0.01 * 3 * 8000);
+      expect((await allOf(inner.scan({}))).length).toBeLessThan(0.01 * 8000);
+    }),
+);
 
 test.each([
   ['narrow', 250, 145],
@@ -345,6 +355,7 @@ test.each([
   ['documents', 900, 290],
 ] as const)(
   'a load of %s writes at most %i bytes a row to the log and the runs, and stores %i with an index',
+  longTest,
   (data, writtenMax, storedMax) =>
     withLayered(
       { limits: { bulkBytesMin: 65_536 }, retention: { changesMs: 1, historyMs: 1 } },
@@ -402,6 +413,7 @@ test.each([1, 3])(
 
 test.each(Array.from({ length: byEffort(2, 6, 40) }, (_, i) => i + 1))(
   'a transaction that mixes loads, spills and buffered writes leaves net changes and no garbage, with seed %i',
+  longTest,
   (seed) =>
     withLayered(
       {

@@ -2,7 +2,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { CatalogReads, CatalogIndex } from '@themisdb/catalog';
 import { openTestDatabase, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { encodeStep, CatalogView } from '@themisdb/storage/internal';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { emptyWriteSet } from '@themisdb/storage';
 import { TestSql } from '../testing/sql.ts';
 
@@ -44,6 +44,7 @@ async function visitsOf(work: () => Promise<unknown>): Promise<number> {
 
 test.each(['NONE', 'app'])(
   'a schema change visits as many entries among many tables as among few, with the role %s',
+  longTest,
   (role) =>
     withDatabase({}, async ({ open, env }) => {
       const sql = new TestSql(open);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { withDatabase } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 import { withCountingSql } from '../testing/rows-read.ts';
 
@@ -97,7 +98,7 @@ test('EXPLAIN ANALYZE shows the whole plan in the terms of SQL', () =>
     ]);
   }));
 
-test('an advised index can be created as it is printed, and is then used', () =>
+test('an advised index can be created as it is printed, and is then used', longTest, () =>
   withCountingSql(1, async ({ sql, measure, database }) => {
     await database.createCollection({ name: 'docs' });
     await sql.rows(...shop, 'INSERT INTO docs (doc) SELECT meta FROM orders');
@@ -122,7 +123,8 @@ test('an advised index can be created as it is printed, and is then used', () =>
       await sql.rows(...advice);
       expect.soft((await measure(`SELECT * FROM ${rest}`)).rowsRead, rest).toBeLessThan(20);
     }
-  }));
+  }),
+);
 
 test('EXPLAIN EXECUTE shows the plan of a prepared statement, and does not run it', () =>
   withDatabase({}, async ({ open }) => {

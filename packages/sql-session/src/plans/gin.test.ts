@@ -1,4 +1,4 @@
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withCountingSql } from '../testing/rows-read.ts';
 
@@ -43,6 +43,7 @@ const cases: Readonly<Record<string, readonly [served: string, others?: string]>
 
 test.each(byEffort([1], [1, 3], [1, 3]))(
   'a GIN index reads few rows and changes no result, on %i shards',
+  longTest,
   (shards) =>
     withCountingSql(shards, async ({ sql, measure }) => {
       await sql.rows(

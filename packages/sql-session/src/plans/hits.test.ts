@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 import { withSearchedTable } from '../testing/searched-table.ts';
 
@@ -44,6 +44,7 @@ const queries: Readonly<Record<string, number>> = {
 
 test.each(byEffort([4], [1, 4]))(
   'a search fetches only the records that it needs, on %i shards',
+  longTest,
   (shards) =>
     withSearchedTable(shards, async ({ sql, search, searchAgain, underPolicy }) => {
       const count = async (step: number): Promise<void> => {
@@ -87,7 +88,7 @@ test.each(byEffort([4], [1, 4]))(
     }),
 );
 
-test('the newest matches of a common word are found along the ordered index', () =>
+test('the newest matches of a common word are found along the ordered index', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(
       'CREATE TABLE notes (id int PRIMARY KEY, words tsvector)',
@@ -100,17 +101,19 @@ test('the newest matches of a common word are found along the ordered index', ()
     const { recordsFetched, rowsRead } = await measure(query);
     expect(recordsFetched).toBe(2);
     expect(rowsRead).toBeLessThan(300);
-  }));
+  }),
+);
 
-test('a filter that fails on the columns of an index is still an error', () =>
+test('a filter that fails on the columns of an index is still an error', longTest, () =>
   withSearchedTable(1, async ({ sql, searchAgain }) => {
     const query = (id: number): string => `SELECT id ${from} AND 1 / (id - «${id}») = 1`;
     await searchAgain(query(1000));
     const { message } = await sql.outcome(query(3).replace(/[«»]/g, ''));
     expect(message).toBe('division by zero');
-  }));
+  }),
+);
 
-test('a search can be cancelled in the middle', () =>
+test('a search can be cancelled in the middle', longTest, () =>
   withSearchedTable(1, async ({ sql, search, env, files: { engine } }) => {
     const multiGet = engine.multiGet.bind(engine);
     for (const query of [
@@ -126,9 +129,10 @@ test('a search can be cancelled in the middle', () =>
       expect((await sql.outcome(query.replace(/[«»]/g, ''))).sqlstate).toBe('57014');
       await search(query);
     }
-  }));
+  }),
+);
 
-test('the columns of an index tell numbers apart by their trailing zeros', () =>
+test('the columns of an index tell numbers apart by their trailing zeros', longTest, () =>
   withSearchedTable(1, async ({ sql, searchAgain }) => {
     for (const table of ['posts', 'plain'])
       await sql.rows(
@@ -137,7 +141,8 @@ test('the columns of an index tell numbers apart by their trailing zeros', () =>
       );
     expect((await searchAgain(`SELECT id, price, meta ${from}`)).recordsFetched).toBe(0);
     await searchAgain(`SELECT id, meta->>'a' ${from} AND meta::text LIKE '%1.50}'`);
-  }));
+  }),
+);
 
 test('a vector search compares `_id` under the present name of its table', () =>
   withCountingSql(1, async ({ sql, env }) => {
@@ -153,7 +158,7 @@ test('a vector search compares `_id` under the present name of its table', () =>
     expect(await nearestIn('posts')).toEqual(['1', '2']);
   }));
 
-test("a filter on the columns of an index follows the session's settings", () =>
+test("a filter on the columns of an index follows the session's settings", longTest, () =>
   withSearchedTable(1, async ({ sql, searchAgain }) => {
     for (const table of ['posts', 'plain'])
       await sql.rows(
@@ -172,9 +177,10 @@ test("a filter on the columns of an index follows the session's settings", () =>
       const { result } = await searchAgain(`SELECT id ${from} AND ${filter}`);
       expect.soft(result, filter).toMatch(/^SELECT [1-9]/);
     }
-  }));
+  }),
+);
 
-test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
+test('an index computes the same ranks as ts_rank and ts_rank_cd', longTest, () =>
   withSearchedTable(2, async ({ sql, search }) => {
     const prng = new Prng(1);
     const word = (): string => prng.pick(['cat', 'catfish', 'dog', 'fox', 'the']);
@@ -204,4 +210,5 @@ test('an index computes the same ranks as ts_rank and ts_rank_cd', () =>
         );
         if (!random.includes(given)) expect.soft(recordsFetched, rank).toBeLessThanOrEqual(10);
       }
-  }));
+  }),
+);

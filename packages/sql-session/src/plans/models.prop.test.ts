@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { withCountingSql, type CountingSql } from '../testing/rows-read.ts';
 import { withSearchedTable } from '../testing/searched-table.ts';
 import { TestSql } from '../testing/sql.ts';
@@ -86,26 +86,29 @@ function randomSearch(prng: Prng): string {
   ]);
 }
 
-test.each(seeds)('searches give the rows of a table without indexes: %o', ({ seed, shards }) =>
-  withSearchedTable(shards, (table) => {
-    const prng = new Prng(seed);
-    return besideWriter(table, prng, {
-      underPolicy: table.underPolicy,
-      write() {
-        const id = prng.below(400);
-        const text = prng.pick([
-          `UPDATE posts SET tag = nullif(${prng.below(8)}, 7), meta = '{"a": ${id % 100}}' WHERE id % 50 = ${id % 50}`,
-          `UPDATE posts SET body = 'x1 z ' || body, embedding = ARRAY[id, 150]::vector WHERE id % 50 = ${id % 50}`,
-          `UPDATE posts SET id = id + 1000 WHERE id = ${id}`,
-          `DELETE FROM posts WHERE id % 100 = ${id % 100}`,
-        ]);
-        return [text, text.replace('posts', 'plain')];
-      },
-      async check() {
-        for (let i = 0; i < 3; i++) await table.search(randomSearch(prng));
-      },
-    });
-  }),
+test.each(seeds)(
+  'searches give the rows of a table without indexes: %o',
+  longTest,
+  ({ seed, shards }) =>
+    withSearchedTable(shards, (table) => {
+      const prng = new Prng(seed);
+      return besideWriter(table, prng, {
+        underPolicy: table.underPolicy,
+        write() {
+          const id = prng.below(400);
+          const text = prng.pick([
+            `UPDATE posts SET tag = nullif(${prng.below(8)}, 7), meta = '{"a": ${id % 100}}' WHERE id % 50 = ${id % 50}`,
+            `UPDATE posts SET body = 'x1 z ' || body, embedding = ARRAY[id, 150]::vector WHERE id % 50 = ${id % 50}`,
+            `UPDATE posts SET id = id + 1000 WHERE id = ${id}`,
+            `DELETE FROM posts WHERE id % 100 = ${id % 100}`,
+          ]);
+          return [text, text.replace('posts', 'plain')];
+        },
+        async check() {
+          for (let i = 0; i < 3; i++) await table.search(randomSearch(prng));
+        },
+      });
+    }),
 );
 
 const vertexCount = 8;

@@ -1,56 +1,60 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 
-test.each([1, 3])('an index does not misplace null and zero vectors, on %i shards', (shards) =>
-  withCountingSql(shards, async ({ sql, measure }) => {
-    await sql.rows(
-      'CREATE TABLE m (id int PRIMARY KEY, tag int, e vector(2), at geography)',
-      'CREATE INDEX ON m (tag)',
-      'INSERT INTO m SELECT g, g, ARRAY[g / 2, 100]::vector, ST_MakePoint(g / 10.0, 0) FROM generate_series(3, 600) g',
-      "INSERT INTO m VALUES (1, 1, '[0,0]'), (2, 2, NULL)",
-    );
-    const searches: [string, ...string[]][] = [
-      ['ORDER BY e <=> $1, id DESC LIMIT 3', '[0,1]'],
-      ["ORDER BY '[0,1]' <-> e, id LIMIT 3"],
-      ["ORDER BY e <#> '[1,0]' NULLS LAST LIMIT 1"],
-      ['ORDER BY e <=> (SELECT e FROM m WHERE id = 3) LIMIT 1'],
-      ["WHERE id = 2 ORDER BY e <=> '[1,1]' LIMIT 1"],
-      ["WHERE tag < 4 ORDER BY e <=> '[1,1]' LIMIT 5"],
-      ["ORDER BY at <-> 'POINT(0 0)', id LIMIT 2"],
-    ];
-    const others: typeof searches = [
-      ['ORDER BY e <=> (SELECT e FROM m WHERE id = 2), id LIMIT 3'],
-      ['ORDER BY e <=> $1, id LIMIT 3', '[0,0]'],
-      ["ORDER BY e <=> '[1,1]' NULLS FIRST LIMIT 1"],
-      ["ORDER BY e <=> '[1,1]' USING > LIMIT 2"],
-      ["ORDER BY at <-> 'POINT(0 0)' NULLS FIRST, id LIMIT 3"],
-      ["WHERE id + 0 BETWEEN 2 AND 4 ORDER BY at <-> 'POINT(0 0)' LIMIT 3"],
-    ];
-    const run = async () => {
-      const found = [];
-      for (const [text, ...params] of [...searches, ...others])
-        found.push({ text, ...(await measure(`SELECT id FROM m ${text}`, params)) });
-      return found;
-    };
-    const expected = await run();
-    await sql.rows(
-      'CREATE INDEX ON m USING gist (at)',
-      ...['cosine', 'l2', 'ip'].map(
-        (name) => `CREATE INDEX ON m USING hnsw (e vector_${name}_ops)`,
-      ),
-    );
-    for (const [i, { text, result, rowsRead }] of (await run()).entries()) {
-      expect.soft(result, text).toMatch(/^SELECT [1-9]/);
-      expect.soft(result, text).toBe(expected[i]!.result);
-      if (i < searches.length) expect.soft(rowsRead, text).toBeLessThan(200);
-    }
-    expect(
+test.each([1, 3])(
+  'an index does not misplace null and zero vectors, on %i shards',
+  longTest,
+  (shards) =>
+    withCountingSql(shards, async ({ sql, measure }) => {
       await sql.rows(
-        "INSERT INTO m VALUES (0, 0, '[0,0]')",
-        'SELECT avg(e), sum(e) FROM m WHERE id < 5',
-      ),
-    ).toEqual(['[0.75,50]|[3,200]']);
-  }),
+        'CREATE TABLE m (id int PRIMARY KEY, tag int, e vector(2), at geography)',
+        'CREATE INDEX ON m (tag)',
+        'INSERT INTO m SELECT g, g, ARRAY[g / 2, 100]::vector, ST_MakePoint(g / 10.0, 0) FROM generate_series(3, 600) g',
+        "INSERT INTO m VALUES (1, 1, '[0,0]'), (2, 2, NULL)",
+      );
+      const searches: [string, ...string[]][] = [
+        ['ORDER BY e <=> $1, id DESC LIMIT 3', '[0,1]'],
+        ["ORDER BY '[0,1]' <-> e, id LIMIT 3"],
+        ["ORDER BY e <#> '[1,0]' NULLS LAST LIMIT 1"],
+        ['ORDER BY e <=> (SELECT e FROM m WHERE id = 3) LIMIT 1'],
+        ["WHERE id = 2 ORDER BY e <=> '[1,1]' LIMIT 1"],
+        ["WHERE tag < 4 ORDER BY e <=> '[1,1]' LIMIT 5"],
+        ["ORDER BY at <-> 'POINT(0 0)', id LIMIT 2"],
+      ];
+      const others: typeof searches = [
+        ['ORDER BY e <=> (SELECT e FROM m WHERE id = 2), id LIMIT 3'],
+        ['ORDER BY e <=> $1, id LIMIT 3', '[0,0]'],
+        ["ORDER BY e <=> '[1,1]' NULLS FIRST LIMIT 1"],
+        ["ORDER BY e <=> '[1,1]' USING > LIMIT 2"],
+        ["ORDER BY at <-> 'POINT(0 0)' NULLS FIRST, id LIMIT 3"],
+        ["WHERE id + 0 BETWEEN 2 AND 4 ORDER BY at <-> 'POINT(0 0)' LIMIT 3"],
+      ];
+      const run = async () => {
+        const found = [];
+        for (const [text, ...params] of [...searches, ...others])
+          found.push({ text, ...(await measure(`SELECT id FROM m ${text}`, params)) });
+        return found;
+      };
+      const expected = await run();
+      await sql.rows(
+        'CREATE INDEX ON m USING gist (at)',
+        ...['cosine', 'l2', 'ip'].map(
+          (name) => `CREATE INDEX ON m USING hnsw (e vector_${name}_ops)`,
+        ),
+      );
+      for (const [i, { text, result, rowsRead }] of (await run()).entries()) {
+        expect.soft(result, text).toMatch(/^SELECT [1-9]/);
+        expect.soft(result, text).toBe(expected[i]!.result);
+        if (i < searches.length) expect.soft(rowsRead, text).toBeLessThan(200);
+      }
+      expect(
+        await sql.rows(
+          "INSERT INTO m VALUES (0, 0, '[0,0]')",
+          'SELECT avg(e), sum(e) FROM m WHERE id < 5',
+        ),
+      ).toEqual(['[0.75,50]|[3,200]']);
+    }),
 );
 
 test("distances on a sphere use PostGIS's radius", () =>

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 
-test('a text index evaluates phrases, weights and negations', () =>
+test('a text index evaluates phrases, weights and negations', longTest, () =>
   withCountingSql(2, async ({ sql, measure }) => {
     const prng = new Prng(1);
     const word = (): string => prng.pick(['cat', 'car', 'dog', 'fox', 'the']);
@@ -49,4 +49,5 @@ test('a text index evaluates phrases, weights and negations', () =>
           );
       }
     await sql.rows('COMMIT');
-  }));
+  }),
+);

@@ -1,76 +1,85 @@
 // The plans that the corpus cannot compare with PostgreSQL's: other data models, AQL, statistics and the plan cache.
 import { expect, test, vi } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 
-test("an index on a document's attribute serves every operator, whatever the types of the values", () =>
-  withCountingSql(1, async ({ sql, measure, database }) => {
-    const people = await database.createCollection({ name: 'people' });
-    await people.insertMany([
-      ...Array.from({ length: 600 }, (_, n) => ({ city: `c${1000 + n}`, age: n, tags: [`t${n}`] })),
-      ...[7, true, ['x'], { a: 1 }, null].map((city, n) => ({ city, age: `${n}` })),
-    ]);
-    const where = (condition: string): string => `SELECT _key FROM people WHERE ${condition}`;
-    const queries: [string, ...string[]][] = [
-      [where("doc->>'city' IN ('c1007', '7')")],
-      [where("doc->>'city' = ANY ($1)"), '{c1007,true}'],
-      [where("doc->>'city' > $1"), 'c1590'],
-      [where("doc->>'city' < 'c1005'")],
-      [where("doc->>'city' BETWEEN '5' AND 'c1005'")],
-      [where("doc->>'city' LIKE $1"), 'c101%'],
-      [where("doc->>'city' IS NULL")],
-      [where("(doc->>'age')::int < 10")],
-      [where("(doc->>'age')::int = $1"), '3'],
-      [where("(doc->>'age')::numeric > 590.5")],
-      [where("upper(doc->>'city') = 'C1007'")],
-      [where('doc->>$1 = $2'), 'city', 'c1007'],
-      [where('doc->>$1 = $2'), 'age', '7'],
-      [where('doc @> $1'), '{"city": "c1007"}'],
-      [where('doc @> $1'), '{"tags": ["t9"]}'],
-      [where('doc @> $1'), '{"city": "c1008"}'],
-      ["SELECT doc->>'city' FROM people ORDER BY 1 DESC LIMIT 8"],
-      ["SELECT (doc->>'age')::int FROM people ORDER BY 1 LIMIT 8"],
-      ["SELECT min(doc->>'city') FROM people"],
-      [
-        "SELECT p._key FROM (VALUES ('c1007'), ('7')) v (city) JOIN people p ON p.doc->>'city' = v.city",
-      ],
-    ];
-    const expected: string[] = [];
-    for (const [text, ...params] of queries) expected.push((await measure(text, params)).result);
-    for (const field of ['city', 'age', 'tags[*]'])
-      await people.createIndex({ type: 'persistent', fields: [field] });
-    await sql.rows(
-      "CREATE INDEX ON people (upper(doc->>'city'))",
-      "CREATE INDEX exact ON people (((doc->>'age')::numeric))",
-    );
-    await sql.rows(
-      'DROP INDEX exact',
-      ...(await sql.rows("SELECT pg_get_indexdef('exact'::regclass)")),
-    );
-    for (const [i, [text, ...params]] of queries.entries()) {
-      const { result, rowsRead } = await measure(text, params);
-      expect.soft(result, text).toMatch(/^SELECT [1-9]/);
-      expect.soft(result, text).toBe(expected[i]);
-      expect.soft(rowsRead, text).toBeLessThan(50);
-    }
-    for (const [text, rows] of [
-      [
-        'FOR p IN people COLLECT AGGREGATE a = MIN(p.age), b = MAX(p.age) RETURN [a, b]',
-        [[0, '4']],
-      ],
-      ['RETURN MIN(FOR p IN people RETURN p.age)', [0]],
-      ['FOR p IN people FILTER p.city LIKE "7%" RETURN p.city', [7]],
-      [
-        'FOR q IN people FOR p IN people FILTER p._key == q._key SORT p.age, q.city LIMIT 1 RETURN q.city',
-        ['c1000'],
-      ],
-    ] as const) {
-      const run = await database.query(text).run();
-      expect(await run.all(), text).toEqual(rows);
-      expect(run.stats.scannedFull + run.stats.scannedIndex, text).toBeLessThan(50);
-    }
-  }));
+test(
+  "an index on a document's attribute serves every operator, whatever the types of the values",
+  longTest,
+  () =>
+    withCountingSql(1, async ({ sql, measure, database }) => {
+      const people = await database.createCollection({ name: 'people' });
+      await people.insertMany([
+        ...Array.from({ length: 600 }, (_, n) => ({
+          city: `c${1000 + n}`,
+          age: n,
+          tags: [`t${n}`],
+        })),
+        ...[7, true, ['x'], { a: 1 }, null].map((city, n) => ({ city, age: `${n}` })),
+      ]);
+      const where = (condition: string): string => `SELECT _key FROM people WHERE ${condition}`;
+      const queries: [string, ...string[]][] = [
+        [where("doc->>'city' IN ('c1007', '7')")],
+        [where("doc->>'city' = ANY ($1)"), '{c1007,true}'],
+        [where("doc->>'city' > $1"), 'c1590'],
+        [where("doc->>'city' < 'c1005'")],
+        [where("doc->>'city' BETWEEN '5' AND 'c1005'")],
+        [where("doc->>'city' LIKE $1"), 'c101%'],
+        [where("doc->>'city' IS NULL")],
+        [where("(doc->>'age')::int < 10")],
+        [where("(doc->>'age')::int = $1"), '3'],
+        [where("(doc->>'age')::numeric > 590.5")],
+        [where("upper(doc->>'city') = 'C1007'")],
+        [where('doc->>$1 = $2'), 'city', 'c1007'],
+        [where('doc->>$1 = $2'), 'age', '7'],
+        [where('doc @> $1'), '{"city": "c1007"}'],
+        [where('doc @> $1'), '{"tags": ["t9"]}'],
+        [where('doc @> $1'), '{"city": "c1008"}'],
+        ["SELECT doc->>'city' FROM people ORDER BY 1 DESC LIMIT 8"],
+        ["SELECT (doc->>'age')::int FROM people ORDER BY 1 LIMIT 8"],
+        ["SELECT min(doc->>'city') FROM people"],
+        [
+          "SELECT p._key FROM (VALUES ('c1007'), ('7')) v (city) JOIN people p ON p.doc->>'city' = v.city",
+        ],
+      ];
+      const expected: string[] = [];
+      for (const [text, ...params] of queries) expected.push((await measure(text, params)).result);
+      for (const field of ['city', 'age', 'tags[*]'])
+        await people.createIndex({ type: 'persistent', fields: [field] });
+      await sql.rows(
+        "CREATE INDEX ON people (upper(doc->>'city'))",
+        "CREATE INDEX exact ON people (((doc->>'age')::numeric))",
+      );
+      await sql.rows(
+        'DROP INDEX exact',
+        ...(await sql.rows("SELECT pg_get_indexdef('exact'::regclass)")),
+      );
+      for (const [i, [text, ...params]] of queries.entries()) {
+        const { result, rowsRead } = await measure(text, params);
+        expect.soft(result, text).toMatch(/^SELECT [1-9]/);
+        expect.soft(result, text).toBe(expected[i]);
+        expect.soft(rowsRead, text).toBeLessThan(50);
+      }
+      for (const [text, rows] of [
+        [
+          'FOR p IN people COLLECT AGGREGATE a = MIN(p.age), b = MAX(p.age) RETURN [a, b]',
+          [[0, '4']],
+        ],
+        ['RETURN MIN(FOR p IN people RETURN p.age)', [0]],
+        ['FOR p IN people FILTER p.city LIKE "7%" RETURN p.city', [7]],
+        [
+          'FOR q IN people FOR p IN people FILTER p._key == q._key SORT p.age, q.city LIMIT 1 RETURN q.city',
+          ['c1000'],
+        ],
+      ] as const) {
+        const run = await database.query(text).run();
+        expect(await run.all(), text).toEqual(rows);
+        expect(run.stats.scannedFull + run.stats.scannedIndex, text).toBeLessThan(50);
+      }
+    }),
+);
 
-test('vector and text indexes deliver their order through joins and windows', () =>
+test('vector and text indexes deliver their order through joins and windows', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(
       'CREATE TABLE docs (id int PRIMARY KEY, title text)',
@@ -101,9 +110,10 @@ test('vector and text indexes deliver their order through joins and windows', ()
       expect.soft(result, text).toBe(expected[i]);
       expect.soft(rowsRead, text).toBeLessThan(100);
     }
-  }));
+  }),
+);
 
-test('a plan is shared by similar values, and replaced after the data has changed', () =>
+test('a plan is shared by similar values, and replaced after the data has changed', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(
       'CREATE TABLE t (id int PRIMARY KEY, state int)',
@@ -126,7 +136,8 @@ test('a plan is shared by similar values, and replaced after the data has change
       });
     await sql.rows('UPDATE t SET state = 1 WHERE id > 5');
     expect(await measure(byState, ['0'])).toMatchObject({ isPlanCached: false, rowsRead: 2 });
-  }));
+  }),
+);
 
 test('the sample is uniform under a shard key', () =>
   withCountingSql(2, async ({ sql }) => {
@@ -156,25 +167,29 @@ test('a partial index holds only the rows of its predicate, and a unique one als
     expect((await sql.outcome('UPDATE t SET b = 3 WHERE a = 1')).sqlstate).toBe('23505');
   }));
 
-test('a join of 30 tables starts from its selective end, and its planning obeys the timeout', () =>
-  withCountingSql(1, async ({ sql, measure, env }) => {
-    await sql.rows(
-      'CREATE TABLE t (id int PRIMARY KEY, next int)',
-      'INSERT INTO t SELECT i, i + 1 FROM generate_series(1, 500) i',
-    );
-    const joins = Array.from(
-      { length: 29 },
-      (_, n) => `JOIN t t${n + 1} ON t${n + 1}.next = t${n}.id`,
-    );
-    const text = `SELECT t0.id FROM t t0 ${joins.join(' ')}`;
-    expect(await measure(`${text} WHERE t29.id = 7`)).toMatchObject({ rowsRead: 30 });
-    // Each step of the search now takes a second.
-    let nowMs = env.clock.monotonicMs();
-    const clock = vi.spyOn(env.clock, 'monotonicMs').mockImplementation(() => (nowMs += 1000));
-    const { sqlstate } = await sql.outcome(`EXPLAIN ${text}`);
-    clock.mockRestore();
-    expect(sqlstate).toBe('57014');
-  }));
+test(
+  'a join of 30 tables starts from its selective end, and its planning obeys the timeout',
+  longTest,
+  () =>
+    withCountingSql(1, async ({ sql, measure, env }) => {
+      await sql.rows(
+        'CREATE TABLE t (id int PRIMARY KEY, next int)',
+        'INSERT INTO t SELECT i, i + 1 FROM generate_series(1, 500) i',
+      );
+      const joins = Array.from(
+        { length: 29 },
+        (_, n) => `JOIN t t${n + 1} ON t${n + 1}.next = t${n}.id`,
+      );
+      const text = `SELECT t0.id FROM t t0 ${joins.join(' ')}`;
+      expect(await measure(`${text} WHERE t29.id = 7`)).toMatchObject({ rowsRead: 30 });
+      // Each step of the search now takes a second.
+      let nowMs = env.clock.monotonicMs();
+      const clock = vi.spyOn(env.clock, 'monotonicMs').mockImplementation(() => (nowMs += 1000));
+      const { sqlstate } = await sql.outcome(`EXPLAIN ${text}`);
+      clock.mockRestore();
+      expect(sqlstate).toBe('57014');
+    }),
+);
 
 test('the first and last time of a series are read from its ends', () =>
   withCountingSql(1, async ({ sql, measure, database }) => {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { countRecordReads, withCountingSql } from '../testing/rows-read.ts';
 
 const rowCount = byEffort(1200, 6000, 30_000);
@@ -22,59 +22,62 @@ const cases: readonly (readonly [policy: string, filter?: string])[] = [
   ['tenant = 7 AND EXISTS (SELECT FROM groups g WHERE g.id = tenant)', '1 / (tenant / 7) = 1'],
 ];
 
-test.each(byEffort([1], [1, 4]))('a policy narrows a vector search, on %i shards', (shards) =>
-  withCountingSql(
-    shards,
-    async (scene) => {
-      const { sql, env } = scene;
-      const prng = new Prng(1);
-      const vector = (): string =>
-        `[${Array.from({ length: dimension }, () => prng.between(-99, 99)).join()}]`;
-      const rows = Array.from(
-        { length: rowCount },
-        (_, id) => `(${id}, ${id % 50}, '${id % 41 === 0 ? 'reader' : 'other'}', '${vector()}')`,
-      );
-      await sql.rows(
-        `CREATE TABLE docs (id int PRIMARY KEY, tenant int, author text, e vector(${dimension}))`,
-        `INSERT INTO docs VALUES ${rows.join()}`,
-        'CREATE INDEX ON docs USING hnsw (e vector_l2_ops)',
-        "CREATE TABLE groups AS SELECT 7 AS id, 'reader' AS member",
-        "CREATE FUNCTION own_tenant() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN 7; END'",
-        'CREATE ROLE reader',
-        'GRANT SELECT ON docs, groups TO reader',
-        'ALTER TABLE docs ENABLE ROW LEVEL SECURITY',
-        'CREATE POLICY visible ON docs USING (true)',
-        "SET app.tenant = '7'",
-      );
-      const reads = countRecordReads(scene);
-      for (const [policy, filter = 'true'] of cases) {
-        await sql.rows(
-          'RESET ROLE',
-          `ALTER POLICY visible ON docs USING (${policy})`,
-          'SET ROLE reader',
+test.each(byEffort([1], [1, 4]))(
+  'a policy narrows a vector search, on %i shards',
+  longTest,
+  (shards) =>
+    withCountingSql(
+      shards,
+      async (scene) => {
+        const { sql, env } = scene;
+        const prng = new Prng(1);
+        const vector = (): string =>
+          `[${Array.from({ length: dimension }, () => prng.between(-99, 99)).join()}]`;
+        const rows = Array.from(
+          { length: rowCount },
+          (_, id) => `(${id}, ${id % 50}, '${id % 41 === 0 ? 'reader' : 'other'}', '${vector()}')`,
         );
-        const nearest = (target: string, suffix = ''): Promise<string[]> =>
-          sql.rows(
-            `SELECT id FROM docs WHERE ${filter} ORDER BY (e <-> '${target}')${suffix} LIMIT 10`,
+        await sql.rows(
+          `CREATE TABLE docs (id int PRIMARY KEY, tenant int, author text, e vector(${dimension}))`,
+          `INSERT INTO docs VALUES ${rows.join()}`,
+          'CREATE INDEX ON docs USING hnsw (e vector_l2_ops)',
+          "CREATE TABLE groups AS SELECT 7 AS id, 'reader' AS member",
+          "CREATE FUNCTION own_tenant() RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN 7; END'",
+          'CREATE ROLE reader',
+          'GRANT SELECT ON docs, groups TO reader',
+          'ALTER TABLE docs ENABLE ROW LEVEL SECURITY',
+          'CREATE POLICY visible ON docs USING (true)',
+          "SET app.tenant = '7'",
+        );
+        const reads = countRecordReads(scene);
+        for (const [policy, filter = 'true'] of cases) {
+          await sql.rows(
+            'RESET ROLE',
+            `ALTER POLICY visible ON docs USING (${policy})`,
+            'SET ROLE reader',
           );
-        await nearest(vector());
-        await env.timers.sleep(100);
-        let found = 0;
-        for (let i = 0; i < targetCount; i++) {
-          const target = vector();
-          const exact = await nearest(target, ' * 2');
-          reads.count = 0;
-          const ids = await nearest(target);
-          expect.soft(reads.count, policy).toBeGreaterThanOrEqual(10);
-          expect.soft(reads.count, policy).toBeLessThanOrEqual(100);
-          expect.soft(ids, policy).toHaveLength(10);
-          found += ids.filter((id) => exact.includes(id)).length;
+          const nearest = (target: string, suffix = ''): Promise<string[]> =>
+            sql.rows(
+              `SELECT id FROM docs WHERE ${filter} ORDER BY (e <-> '${target}')${suffix} LIMIT 10`,
+            );
+          await nearest(vector());
+          await env.timers.sleep(100);
+          let found = 0;
+          for (let i = 0; i < targetCount; i++) {
+            const target = vector();
+            const exact = await nearest(target, ' * 2');
+            reads.count = 0;
+            const ids = await nearest(target);
+            expect.soft(reads.count, policy).toBeGreaterThanOrEqual(10);
+            expect.soft(reads.count, policy).toBeLessThanOrEqual(100);
+            expect.soft(ids, policy).toHaveLength(10);
+            found += ids.filter((id) => exact.includes(id)).length;
+          }
+          expect.soft(found / (10 * targetCount), policy).toBeGreaterThanOrEqual(0.95);
         }
-        expect.soft(found / (10 * targetCount), policy).toBeGreaterThanOrEqual(0.95);
-      }
-    },
-    { segmentLimits: { memoryEntities: 256 } },
-  ),
+      },
+      { segmentLimits: { memoryEntities: 256 } },
+    ),
 );
 
 test('the filter of a policy follows the session, and fails only where the policy does', () =>

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 import { withSearchedTable } from '../testing/searched-table.ts';
 
@@ -28,27 +28,30 @@ const unions = [
   `SELECT * FROM aql('FOR p IN posts FILTER p.id == 3 || GEO_DISTANCE(p.location, [3, 0]) < @m RETURN p.id', «'{"m": 3000}'»)`,
 ];
 
-test.each(shardCounts)('indexes serve a search however it is written, on %i shards', (shards) =>
-  withSearchedTable(shards, async ({ sql, search, underPolicy }) => {
-    await sql.rows(
-      `CREATE FUNCTION query_of(t text) RETURNS tsquery LANGUAGE sql STABLE RETURN websearch_to_tsquery('english', t)`,
-    );
-    const check = async (queries: readonly string[]): Promise<void> => {
-      for (const query of queries)
-        expect.soft((await search(query)).rowsRead, query).toBeLessThan(50);
-    };
-    await check([...spellings, ...unions]);
-    await sql.rows(
-      'BEGIN',
-      ...['posts', 'plain'].map(
-        (table) => `UPDATE ${table} SET body = 'w1' WHERE words @@ 'w5' AND id < 100 OR id = 7`,
-      ),
-    );
-    await check(unions);
-    await sql.rows('COMMIT');
-    await underPolicy();
-    await check([spellings[0]!, ...unions]);
-  }),
+test.each(shardCounts)(
+  'indexes serve a search however it is written, on %i shards',
+  longTest,
+  (shards) =>
+    withSearchedTable(shards, async ({ sql, search, underPolicy }) => {
+      await sql.rows(
+        `CREATE FUNCTION query_of(t text) RETURNS tsquery LANGUAGE sql STABLE RETURN websearch_to_tsquery('english', t)`,
+      );
+      const check = async (queries: readonly string[]): Promise<void> => {
+        for (const query of queries)
+          expect.soft((await search(query)).rowsRead, query).toBeLessThan(50);
+      };
+      await check([...spellings, ...unions]);
+      await sql.rows(
+        'BEGIN',
+        ...['posts', 'plain'].map(
+          (table) => `UPDATE ${table} SET body = 'w1' WHERE words @@ 'w5' AND id < 100 OR id = 7`,
+        ),
+      );
+      await check(unions);
+      await sql.rows('COMMIT');
+      await underPolicy();
+      await check([spellings[0]!, ...unions]);
+    }),
 );
 
 function codeBlocksIn(page: string, language: string): string[] {
@@ -65,7 +68,7 @@ function searchesIn(page: string): string[] {
     .filter((each) => /^\s*(SELECT|WITH)/.test(each) && /@@|<=>|<->|ST_DWithin/.test(each));
 }
 
-test('the searches in the documentation use their indexes with parameters', () =>
+test('the searches in the documentation use their indexes with parameters', longTest, () =>
   withSearchedTable(1, async ({ sql }) => {
     await sql.rows(
       'CREATE VIEW shops AS SELECT title AS name, location FROM posts',
@@ -88,10 +91,12 @@ test('the searches in the documentation use their indexes with parameters', () =
         expect.soft(rows?.join('\n'), text).not.toMatch(/Seq Scan on posts/);
       }
     }
-  }));
+  }),
+);
 
 test.each(shardCounts)(
   'searches in AQL use their indexes with parameters, on %i shards',
+  longTest,
   (shards) =>
     withCountingSql(shards, async ({ sql, measure, open: { store } }) => {
       const papers = await store.createCollection('default', {

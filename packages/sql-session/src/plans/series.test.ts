@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
 
 const before = "time < «'1970-01-01 09:00Z'»";
@@ -27,6 +27,7 @@ const others = [
 
 test.each(byEffort([1], [1, 4]))(
   'a time series reads only the points that matter, on %i shards',
+  longTest,
   (shards) =>
     withCountingSql(shards, async ({ sql, measure }) => {
       await sql.rows(

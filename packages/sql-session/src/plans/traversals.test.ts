@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { MemoryBudget } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 import { withCountingSql, withLiterals, withParameters } from '../testing/rows-read.ts';
 
@@ -131,6 +131,7 @@ const edgeCount = byEffort(4000, 20_000, 300_000);
 
 test.each(byEffort([1], [1, 4]))(
   `the lists of ${edgeCount} edges fit on the smallest node, on %i shards`,
+  longTest,
   (shards) => {
     // A node of 640 MiB has 32 MiB for indexes and 80 MiB for queries, which must suffice for 300,000 edges.
     const scaled = (mebibytes: number): number => (mebibytes * 2 ** 20 * edgeCount) / 300_000;
@@ -189,7 +190,7 @@ test.each([1, 4])('adjacency lists follow changes of the tables, on %i shards', 
   }),
 );
 
-test('a traversal can be cancelled in the middle', () =>
+test('a traversal can be cancelled in the middle', longTest, () =>
   withCountingSql(1, async ({ sql, env }) => {
     await sql.rows(...graph(12), `INSERT INTO e SELECT ${squares}`, lightest);
     await env.timers.sleep(1000);
@@ -198,7 +199,8 @@ test('a traversal can be cancelled in the middle', () =>
     sql.session.cancel(sqlError('57014', 'cancelled'));
     expect((await running).sqlstate).toBe('57014');
     expect(await sql.rows(lightest)).toEqual(['11']);
-  }));
+  }),
+);
 
 test('a recursion looks up a few edges, and builds a hash table for many', () =>
   withCountingSql(1, async ({ sql, measure }) => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 
 const define = (body: string): string =>
@@ -20,7 +21,7 @@ test('an index on a function serves queries, also after a rename, and binds ever
     });
   }));
 
-test('a function that needs a session or does not end cannot be indexed', () =>
+test('a function that needs a session or does not end cannot be indexed', longTest, () =>
   withCountingSql(1, async ({ sql }) => {
     await sql.rows('CREATE TABLE t AS SELECT 1 AS n');
     for (const [body, sqlstate] of [
@@ -36,4 +37,5 @@ test('a function that needs a session or does not end cannot be indexed', () =>
       await sql.rows(define(body));
       expect(await sql.outcome('CREATE INDEX ON t (f(n))'), body).toMatchObject({ sqlstate });
     }
-  }));
+  }),
+);

@@ -2,6 +2,7 @@ import { withDatabase } from '@themisdb/database/testing';
 import type { Lsn } from '@themisdb/pgwire';
 import { expect, test } from 'vitest';
 import { alwaysStaged } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { followPublication } from '../testing/follow-publication.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -69,6 +70,7 @@ test.each([
   [3, alwaysStaged],
 ])(
   'a publication sends each write in order, under the definition of its time (%i shards, %j)',
+  longTest,
   (shards, thresholds) =>
     withDatabase({ shards, thresholds }, async ({ open }) => {
       const sql = new TestConnection(open);

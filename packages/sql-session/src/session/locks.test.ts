@@ -188,36 +188,40 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
     return hasMore ? [...changes, ...(await changesOf(fixture, next))] : changes;
   };
 
-  test('COPY loads more rows than a transaction can hold, and a bad last row leaves nothing', () =>
-    withAccounts({ shards, limits: { transactionWritesMax: 2500 } }, async (fixture) => {
-      const { a, b, env, store } = fixture;
-      await a.must('CREATE UNIQUE INDEX ON t (n) WHERE n > 0');
-      const start = await store.changesEnd();
-      for (const [last, sqlstate] of [
-        ['x\t0\n', '22P02'],
-        ['0\t21\n', '23505'],
-      ])
-        expect(await a.query('COPY t FROM STDIN', [...lines(21, 3100), last!])).toBe(
-          `ERROR ${sqlstate}`,
+  test(
+    'COPY loads more rows than a transaction can hold, and a bad last row leaves nothing',
+    longTest,
+    () =>
+      withAccounts({ shards, limits: { transactionWritesMax: 2500 } }, async (fixture) => {
+        const { a, b, env, store } = fixture;
+        await a.must('CREATE UNIQUE INDEX ON t (n) WHERE n > 0');
+        const start = await store.changesEnd();
+        for (const [last, sqlstate] of [
+          ['x\t0\n', '22P02'],
+          ['0\t21\n', '23505'],
+        ])
+          expect(await a.query('COPY t FROM STDIN', [...lines(21, 3100), last!])).toBe(
+            `ERROR ${sqlstate}`,
+          );
+        await b.must(`BEGIN; ${bump(1)}; ROLLBACK`);
+        await env.timers.sleep(2000);
+        expect([store.catalog().migrating, await changesOf(fixture, start)]).toEqual([[], []]);
+        await a.must(
+          `BEGIN; DELETE FROM t WHERE id = 1; COPY t FROM STDIN; DELETE FROM t WHERE n = 21`,
+          lines(21, 3100),
         );
-      await b.must(`BEGIN; ${bump(1)}; ROLLBACK`);
-      await env.timers.sleep(2000);
-      expect([store.catalog().migrating, await changesOf(fixture, start)]).toEqual([[], []]);
-      await a.must(
-        `BEGIN; DELETE FROM t WHERE id = 1; COPY t FROM STDIN; DELETE FROM t WHERE n = 21`,
-        lines(21, 3100),
-      );
-      expect(await b.must('SELECT count(*) FROM t')).toBe('20');
-      await a.must('COMMIT');
-      expect(
-        await b.must('SELECT count(*), sum(id), (SELECT count(*) FROM t WHERE id < 30) FROM t'),
-      ).toBe(`3098|${1550 * 3101 - 22}|27`);
-      expect(await b.query('INSERT INTO t VALUES (0, 3000)')).toBe('ERROR 23505');
-      const { changes } = await store.readChanges({ after: start, limit: 10_000 });
-      const countOf = (operation: string): number =>
-        changes.filter((change) => change.operation === operation).length;
-      expect([countOf('insert'), countOf('rewrite')]).toEqual([3079, 0]);
-    }));
+        expect(await b.must('SELECT count(*) FROM t')).toBe('20');
+        await a.must('COMMIT');
+        expect(
+          await b.must('SELECT count(*), sum(id), (SELECT count(*) FROM t WHERE id < 30) FROM t'),
+        ).toBe(`3098|${1550 * 3101 - 22}|27`);
+        expect(await b.query('INSERT INTO t VALUES (0, 3000)')).toBe('ERROR 23505');
+        const { changes } = await store.readChanges({ after: start, limit: 10_000 });
+        const countOf = (operation: string): number =>
+          changes.filter((change) => change.operation === operation).length;
+        expect([countOf('insert'), countOf('rewrite')]).toEqual([3079, 0]);
+      }),
+  );
 
   // The lower limit makes the load leave the write buffer.
   const max = shards === 1 ? 2500 : 100_000;

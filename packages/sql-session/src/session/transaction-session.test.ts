@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { makeDatabase } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
 import { loadSqlParser } from '@themisdb/sql';
+import { longTest } from '@themisdb/testing/effort';
 import { SqlEngine } from './engine.ts';
 import { embeddedSql } from './json-statement.ts';
 
@@ -41,7 +42,7 @@ test('an aborted signal releases the locks of a transaction whose callback never
     expect((await db.sql(`SET lock_timeout = '1s'; LOCK t; TABLE t`)).rows).toEqual([]);
   }));
 
-test.each([1, 3])('a schema change can follow a staged write (%i shards)', (shards) =>
+test.each([1, 3])('a schema change can follow a staged write (%i shards)', longTest, (shards) =>
   withDatabase(
     {
       shards,

@@ -1,4 +1,5 @@
 import { withDatabase } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withAccounts } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
@@ -48,7 +49,7 @@ test('a delete from a reloaded table excludes the writers of a referring table t
 test.each([
   'ALTER TABLE t ALTER n TYPE text; DELETE FROM t WHERE id <= 6',
   'DELETE FROM t WHERE id > 0',
-])('no row can refer to one that is being deleted by %s', async (deletion) => {
+])('no row can refer to one that is being deleted by %s', longTest, async (deletion) => {
   for (const [shards, begin] of [
     [1, 'BEGIN;'],
     [3, ''],

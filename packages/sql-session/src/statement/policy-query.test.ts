@@ -1,4 +1,5 @@
 import { withDatabase } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -11,6 +12,7 @@ const insert = (
 
 test.each(["who = 'ann'", 'id IN (SELECT g FROM generate_series(1, 600) g WHERE g % 3 > 0)'])(
   'a scan under the policy %s has the results of that condition',
+  longTest,
   (condition) =>
     withDatabase({ shards: 1 }, async ({ open }) => {
       const sql = new TestConnection(open);

@@ -10,7 +10,7 @@ import {
   type RelationMessage,
 } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { CopyData, RemoteConnection } from '../replication/publisher.ts';
 import { SqlEngine } from '../session/engine.ts';
@@ -141,7 +141,7 @@ test('each transaction is applied once and fires no trigger, although connection
     expect(await sql.query('SELECT count(*), count(DISTINCT id) FROM t')).toBe(`${count}|${count}`);
   }));
 
-test('a transaction can outgrow the write buffer, and update an identity column', () =>
+test('a transaction can outgrow the write buffer, and update an identity column', longTest, () =>
   withDatabase(
     { shards: 2, limits: { bulkBytesMin: 512, transactionWritesMax: 200 } },
     async (database) => {
@@ -159,7 +159,8 @@ test('a transaction can outgrow the write buffer, and update an identity column'
       await subscribe(database, [[], many('update', 3)], {});
       expect(await sql.query('SELECT sum(n) FROM t')).toBe('750');
     },
-  ));
+  ),
+);
 
 test('the code of a table runs as its owner, whose own policies hide no row from the subscription', () =>
   withDatabase({ shards: 1 }, async (database) => {

@@ -2,7 +2,7 @@
 // it is defined.
 
 import { isThemisError, type Value } from '@themisdb/base';
-import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { callUnitsMax } from '../budget.ts';
 import { resolveFunction, implementationOf, sqlError, sqlstateOf, types } from '../index.ts';
@@ -55,7 +55,7 @@ function faultOf(target: Target, args: readonly Value[]): string | undefined {
     : undefined;
 }
 
-test('every routine counts its work and its memory', () => {
+test('every routine counts its work and its memory', longTest, () => {
   const adversary = new Adversary(size);
   const faults = sampleByEffort(allTargets(), 60).flatMap((target) =>
     [...adversary.argumentsFor(target)].flatMap(([shown, args]) => {

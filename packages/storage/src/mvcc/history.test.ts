@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { makeSimEnv } from '@themisdb/testing';
 import type { MemoryEngine } from '@themisdb/kv';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { Timestamp } from '../contract/transaction.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import {
@@ -170,7 +170,7 @@ test('a read at a timestamp between the last commit and now is repeatable', asyn
   });
 });
 
-test('history above its size limit loses its oldest versions, and no more', () =>
+test('history above its size limit loses its oldest versions, and no more', longTest, () =>
   withStore(
     1,
     async ({ store, env, engine }) => {
@@ -201,7 +201,8 @@ test('history above its size limit loses its oldest versions, and no more', () =
       t.rollback();
     },
     { retention: { historyBytesMax: () => 500_000 } },
-  ));
+  ),
+);
 
 test('history expires in a database that receives no more writes', () =>
   withStore(1, async ({ store, env, engine }) => {

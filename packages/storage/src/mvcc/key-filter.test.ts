@@ -2,13 +2,14 @@ import { KeyFilter } from '@themisdb/kv';
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { uuidFromBytes } from '@themisdb/protocol';
+import { longTest } from '@themisdb/testing/effort';
 import { KeySpace, space } from '../format/keys.ts';
 import { doc, withStore, write } from '../testing/test-store.ts';
 import { KeyFilters } from './key-filter.ts';
 
 const keys = new KeySpace(1);
 
-test('has no false negatives and few false positives, across all layers', () => {
+test('has no false negatives and few false positives, across all layers', longTest, () => {
   const prng = new Prng(1);
   const key = (): Uint8Array =>
     keys.record(1, BigInt(prng.u32()) << 20n, uuidFromBytes(prng.bytes(16)));

@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { MemoryBudget, Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import type { KeyText } from '../format/keys.ts';
 import { RecentWrites, writtenKeyBytes, type Written, type WrittenKeys } from './recent-writes.ts';
 
@@ -84,18 +84,22 @@ test('past the limit the oldest commits are forgotten', () => {
   expect(recent.changedSince('5.0' as KeyText, 4)).toBe(true);
 });
 
-test('the buffers of bulk writes count against the budget, and are freed with their commit', async () => {
-  const recent = new RecentWrites(new MemoryBudget(2_500_000));
-  const commits = [1, 2, 3].map((index) => {
-    const all = { count: 1, bytes: 1_000_000, has: () => false, forEach: () => {} };
-    recent.record(index, [{ text: 'k' as KeyText, all }], []);
-    return new WeakRef(all);
-  });
-  expect([recent.isForgotten(0), recent.isForgotten(1)]).toEqual([true, false]);
-  // A weak reference keeps its target until the current task ends.
-  await setImmediate();
-  setFlagsFromString('--expose-gc');
-  (runInNewContext('gc') as () => void)();
-  expect(commits.map((each) => each.deref() !== undefined)).toEqual([false, true, true]);
-  expect(recent.size).toBe(2);
-});
+test(
+  'the buffers of bulk writes count against the budget, and are freed with their commit',
+  longTest,
+  async () => {
+    const recent = new RecentWrites(new MemoryBudget(2_500_000));
+    const commits = [1, 2, 3].map((index) => {
+      const all = { count: 1, bytes: 1_000_000, has: () => false, forEach: () => {} };
+      recent.record(index, [{ text: 'k' as KeyText, all }], []);
+      return new WeakRef(all);
+    });
+    expect([recent.isForgotten(0), recent.isForgotten(1)]).toEqual([true, false]);
+    // A weak reference keeps its target until the current task ends.
+    await setImmediate();
+    setFlagsFromString('--expose-gc');
+    (runInNewContext('gc') as () => void)();
+    expect(commits.map((each) => each.deref() !== undefined)).toEqual([false, true, true]);
+    expect(recent.size).toBe(2);
+  },
+);

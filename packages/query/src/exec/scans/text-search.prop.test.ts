@@ -2,7 +2,7 @@ import { Prng } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import { expect, test } from 'vitest';
-import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { TestDatabase, toValue } from '../../testing/test-database.ts';
 
 /**
@@ -23,20 +23,24 @@ test.each(
     ],
     2,
   ),
-)('a text index does not change results (seed $seed, $shards shards)', async ({ seed, shards }) => {
-  const prng = new Prng(seed);
-  const body = async (database: TestDatabase): Promise<void> => {
-    await loadTexts(database, prng);
-    for (let round = 0; round < byEffort(1, 4); round++) {
-      await compare(database, prng);
-      const transaction = database.store.begin();
-      for (let i = 0; i < 10; i++) await change(transaction, database, prng);
-      await compare(database, prng, transaction);
-      await transaction.commit();
-    }
-  };
-  await TestDatabase.with(body, {}, shards);
-});
+)(
+  'a text index does not change results (seed $seed, $shards shards)',
+  longTest,
+  async ({ seed, shards }) => {
+    const prng = new Prng(seed);
+    const body = async (database: TestDatabase): Promise<void> => {
+      await loadTexts(database, prng);
+      for (let round = 0; round < byEffort(1, 4); round++) {
+        await compare(database, prng);
+        const transaction = database.store.begin();
+        for (let i = 0; i < 10; i++) await change(transaction, database, prng);
+        await compare(database, prng, transaction);
+        await transaction.commit();
+      }
+    };
+    await TestDatabase.with(body, {}, shards);
+  },
+);
 
 test('scores are the same on one shard and on five', async () => {
   const rowsOn = async (shards: number): Promise<string[]> => {

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { withThresholds } from '@themisdb/testing';
 import type { QueryLimits, QueryRun } from '../../contract/query-engine.ts';
 import { spillDocuments, spillQueries } from '../../testing/spill-cases.ts';
@@ -35,6 +35,7 @@ async function expectNoFiles(database: TestDatabase): Promise<void> {
 
 test.each(byEffort([3], [1, 3]))(
   'a query that spills returns the same rows in the same order, on %i shards',
+  longTest,
   async (shards) => {
     const expected: Value[][] = [];
     await withDocuments(
@@ -124,6 +125,7 @@ test('open cursors of sorts leave room for the rows that each has in flight', ()
 
 test.each(byEffort([3], [1, 3]))(
   'the large values of a batch do not add up, on %i shards',
+  longTest,
   (shards) =>
     withDocuments(
       async (database) => {
@@ -198,7 +200,7 @@ test('the input of a write needs no file, and does not see the writes', () =>
     { spillThresholdBytes: 50_000 },
   ));
 
-test('graph algorithms read their edges from disk', async () => {
+test('graph algorithms read their edges from disk', longTest, async () => {
   const edges = Array.from({ length: 2000 }, (_, i) => ({
     _from: `v/${i % 31}`,
     _to: `v/${(i * i) % 47}`,
@@ -222,7 +224,7 @@ test('graph algorithms read their edges from disk', async () => {
   expect(results[1]).toEqual(results[0]);
 });
 
-test('graph algorithms keep the ids of their vertices on disk', async () => {
+test('graph algorithms keep the ids of their vertices on disk', longTest, async () => {
   // Some endpoints are dangling.
   const vertices = Array.from({ length: 9000 }, (_, i) => ({ _key: `k${i}` }));
   const edges = Array.from({ length: 5000 }, (_, i) => ({

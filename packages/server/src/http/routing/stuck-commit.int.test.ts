@@ -3,6 +3,7 @@ import { request, type ClientRequest } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { makeFakeTime, type FakeTime } from '../../testing/fake-time.ts';
 import { StuckDisk } from '../../testing/stuck-disk.ts';
 import {
@@ -121,7 +122,7 @@ test('a change whose audit entry cannot be written times out without any effect'
   expect((await put('a', 2)).status).toBe(200);
 });
 
-test('an import has a timeout per commit, but none overall', async () => {
+test('an import has a timeout per commit, but none overall', longTest, async () => {
   disk.stick();
   const type = { 'content-type': 'application/x-ndjson' };
   const body = '{"n":1}\n';
@@ -168,12 +169,16 @@ async function pausedImport(more = {}): Promise<{
   return { outgoing, response, passedMs };
 }
 
-test('an import waits for a paused client indefinitely, unless the client set a timeout', async () => {
-  const { outgoing, response } = await pausedImport();
-  time.advance(1_000_000);
-  outgoing.end('{"n":1}\n');
-  expect((await response).json).toMatchObject({ created: 9001 });
-});
+test(
+  'an import waits for a paused client indefinitely, unless the client set a timeout',
+  longTest,
+  async () => {
+    const { outgoing, response } = await pausedImport();
+    time.advance(1_000_000);
+    outgoing.end('{"n":1}\n');
+    expect((await response).json).toMatchObject({ created: 9001 });
+  },
+);
 
 test('an import ends at the timeout of the client, even while the client pauses', async () => {
   const { response, passedMs } = await pausedImport({ 'x-request-timeout': '400000' });

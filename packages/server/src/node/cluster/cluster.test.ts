@@ -1,4 +1,5 @@
 import { beforeAll, describe, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { SimulatedCluster, type SimulatedNode } from '../../testing/simulated-cluster.ts';
 
 let cluster: SimulatedCluster;
@@ -56,7 +57,7 @@ describe('a write at any node', () => {
     expect(get.json.text).toBe(text);
   });
 
-  test('streams, when it is an import', async () => {
+  test('streams, when it is an import', longTest, async () => {
     const lines = Array.from({ length: 5000 }, (_, n) => JSON.stringify({ _key: `i${n}`, n }));
     const response = await follower.send('POST', '/collections/c/import', {
       body: lines.join('\n'),

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { SimulatedCluster, type SimulatedNode } from '../../testing/simulated-cluster.ts';
 
 let cluster: SimulatedCluster;
@@ -105,25 +106,29 @@ test('a commit that finds no quorum ends as unknown within the time of its reque
   }
 });
 
-test('a leader that may have been deposed reveals no state, in reads or in writes', async () => {
-  await follower.send('PUT', '/entity/c%2Fa', { json: {} });
-  cluster.cutOff(leader);
-  const headers = { 'x-request-timeout': '200' };
-  const requests = [
-    ['GET', '/entity/c%2Fa', undefined],
-    ['DELETE', '/entity/c%2Fmissing', undefined],
-    ['PUT', '/entity/c%2Fa', {}],
-    ['POST', '/query/aql', { query: 'FOR d IN c FILTER d.x == 1 REMOVE d IN c' }],
-    ['POST', '/transaction/begin', { read_only: true }],
-    ['POST', '/collections', { name: 'c' }],
-  ] as const;
-  const responses = await Promise.all(
-    requests.map(([method, path, json]) =>
-      leader.send(method, path, {
-        headers: { ...headers, ...(method === 'PUT' ? { 'if-none-match': '*' } : {}) },
-        ...(json === undefined ? {} : { json }),
-      }),
-    ),
-  );
-  expect(responses.map(({ status }) => status)).toEqual(requests.map(() => 503));
-});
+test(
+  'a leader that may have been deposed reveals no state, in reads or in writes',
+  longTest,
+  async () => {
+    await follower.send('PUT', '/entity/c%2Fa', { json: {} });
+    cluster.cutOff(leader);
+    const headers = { 'x-request-timeout': '200' };
+    const requests = [
+      ['GET', '/entity/c%2Fa', undefined],
+      ['DELETE', '/entity/c%2Fmissing', undefined],
+      ['PUT', '/entity/c%2Fa', {}],
+      ['POST', '/query/aql', { query: 'FOR d IN c FILTER d.x == 1 REMOVE d IN c' }],
+      ['POST', '/transaction/begin', { read_only: true }],
+      ['POST', '/collections', { name: 'c' }],
+    ] as const;
+    const responses = await Promise.all(
+      requests.map(([method, path, json]) =>
+        leader.send(method, path, {
+          headers: { ...headers, ...(method === 'PUT' ? { 'if-none-match': '*' } : {}) },
+          ...(json === undefined ? {} : { json }),
+        }),
+      ),
+    );
+    expect(responses.map(({ status }) => status)).toEqual(requests.map(() => 503));
+  },
+);

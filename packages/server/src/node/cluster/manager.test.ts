@@ -29,26 +29,30 @@ test('a job is paused, outlives its manager, and is undone', longTest, async () 
   await operator.expectAllItems();
 });
 
-test('a query that changes a whole collection ends while ranges move, also on another node than the manager', async () => {
-  const operator = await Operator.simulate({ 'cluster.shards': 2 });
-  await operator.addNode();
-  await operator.node.aql(
-    `FOR n IN 1..${byEffort(300, 3000)} INSERT {pad: REPEAT("x", 2000)} INTO items`,
-  );
-  const manager = await operator.cluster.leader();
-  const other = operator.cluster.nodes.find((node) => node !== manager)!;
-  await operator.order('/api/v1/reshard/merge', {
-    from: 'shard-001',
-    to: 'shard-002',
-    bytes_per_second: 40_000,
-  });
-  await operator.until('jobs/1', ({ progress }) => progress.bytes > 0);
-  const { status, text } = await other.aql('FOR i IN items UPDATE i WITH {seen: true} IN items');
-  expect(status, text).toBe(200);
-  await operator.order('rebalance/throttle', { bytes_per_second: 1e8 });
-  await operator.untilBalanced();
-  await operator.expectAllItems();
-});
+test(
+  'a query that changes a whole collection ends while ranges move, also on another node than the manager',
+  longTest,
+  async () => {
+    const operator = await Operator.simulate({ 'cluster.shards': 2 });
+    await operator.addNode();
+    await operator.node.aql(
+      `FOR n IN 1..${byEffort(300, 3000)} INSERT {pad: REPEAT("x", 2000)} INTO items`,
+    );
+    const manager = await operator.cluster.leader();
+    const other = operator.cluster.nodes.find((node) => node !== manager)!;
+    await operator.order('/api/v1/reshard/merge', {
+      from: 'shard-001',
+      to: 'shard-002',
+      bytes_per_second: 40_000,
+    });
+    await operator.until('jobs/1', ({ progress }) => progress.bytes > 0);
+    const { status, text } = await other.aql('FOR i IN items UPDATE i WITH {seen: true} IN items');
+    expect(status, text).toBe(200);
+    await operator.order('rebalance/throttle', { bytes_per_second: 1e8 });
+    await operator.untilBalanced();
+    await operator.expectAllItems();
+  },
+);
 
 test(
   'replicas move to other datacenters, away from a dead node, and back to it',
@@ -86,6 +90,7 @@ test('a removed node says so instead of letting clients wait, until it is added 
 
 test.each([false, true])(
   'a hot shard is split on suggestion, or automatically: %s',
+  longTest,
   async (isOn) => {
     const flags = {
       'cluster.hotRequestsPerSecond': 5,
@@ -114,7 +119,7 @@ test.each([false, true])(
   },
 );
 
-test('two cold shards are merged automatically', async () => {
+test('two cold shards are merged automatically', longTest, async () => {
   const flags = { 'cluster.hotRequestsPerSecond': 5, 'cluster.autoReshard': 'all' };
   const operator = await Operator.simulate({ 'cluster.shards': 6, ...flags });
   const { node } = operator;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { restoreInto } from './restore.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../../testing/test-server.ts';
 
@@ -91,103 +92,118 @@ test('the hits of a search are decrypted', async () => {
   expect([json.results, json.stats.scannedFull]).toEqual([['ada'], 0]);
 });
 
-test('a key rotation resumes after a restart, after which the old root key is not needed', async () => {
-  const versions = async (): Promise<Set<number | undefined>> => {
-    const { text } = await server.send('GET', '/api/admin/backup');
-    const all = [...text.matchAll(/"\$encrypted":"(.{4})/g)];
-    return new Set(all.map(([, start]) => Buffer.from(start!, 'base64url')[0]));
-  };
-  expect(await versions()).toEqual(new Set([1]));
-  const full = (await server.send('GET', '/api/admin/backup')).text;
-  // Key rotation must also re-encrypt entities that violate a schema added after they were written.
-  const schema = { rule: { required: ['missing'] }, level: 'moderate' };
-  expect((await server.send('PATCH', '/collections/people', { json: { schema } })).status).toBe(
-    200,
-  );
-  writeFileSync(keys, key(1) + key(2));
-  expect((await post('/api/admin/encryption/rotate', { namespace: 'default' })).status).toBe(200);
-  await server.stop();
-  writeFileSync(keys, key(2));
-  server = await start();
-  let writes = 0;
-  const count =
-    'FOR u IN users FILTER u.email == @email UPDATE u WITH { n: u.n + 1 } IN users RETURN NEW.n';
-  while ((await server.send('GET', '/api/admin/encryption')).text.includes('rewriting')) {
-    const { json, text } = await server.aql(count, { email: secrets[9] });
-    expect(json.results, text).toEqual([++writes]);
-    await sleep(50);
-  }
-  expect(await versions()).toEqual(new Set([2]));
+test(
+  'a key rotation resumes after a restart, after which the old root key is not needed',
+  longTest,
+  async () => {
+    const versions = async (): Promise<Set<number | undefined>> => {
+      const { text } = await server.send('GET', '/api/admin/backup');
+      const all = [...text.matchAll(/"\$encrypted":"(.{4})/g)];
+      return new Set(all.map(([, start]) => Buffer.from(start!, 'base64url')[0]));
+    };
+    expect(await versions()).toEqual(new Set([1]));
+    const full = (await server.send('GET', '/api/admin/backup')).text;
+    // Key rotation must also re-encrypt entities that violate a schema added after they were written.
+    const schema = { rule: { required: ['missing'] }, level: 'moderate' };
+    expect((await server.send('PATCH', '/collections/people', { json: { schema } })).status).toBe(
+      200,
+    );
+    writeFileSync(keys, key(1) + key(2));
+    expect((await post('/api/admin/encryption/rotate', { namespace: 'default' })).status).toBe(200);
+    await server.stop();
+    writeFileSync(keys, key(2));
+    server = await start();
+    let writes = 0;
+    const count =
+      'FOR u IN users FILTER u.email == @email UPDATE u WITH { n: u.n + 1 } IN users RETURN NEW.n';
+    while ((await server.send('GET', '/api/admin/encryption')).text.includes('rewriting')) {
+      const { json, text } = await server.aql(count, { email: secrets[9] });
+      expect(json.results, text).toEqual([++writes]);
+      await sleep(50);
+    }
+    expect(await versions()).toEqual(new Set([2]));
 
-  const since = /"to":"([^"]+)"/.exec(full)![1];
-  const later = (await server.send('GET', `/api/admin/backup?after=${since}`)).text;
-  const data = join(folder, 'rotated');
-  const parts = [full, later].map((part) => () => Readable.from([Buffer.from(part)]));
-  await restoreInto(data, parts);
-  const copy = await start({ data, 'encryption-keys': keys });
-  const emails = await copy.aql('FOR u IN users RETURN u.email');
-  await copy.stop();
-  expect(emails.json.results.sort()).toEqual(secrets.toSorted());
+    const since = /"to":"([^"]+)"/.exec(full)![1];
+    const later = (await server.send('GET', `/api/admin/backup?after=${since}`)).text;
+    const data = join(folder, 'rotated');
+    const parts = [full, later].map((part) => () => Readable.from([Buffer.from(part)]));
+    await restoreInto(data, parts);
+    const copy = await start({ data, 'encryption-keys': keys });
+    const emails = await copy.aql('FOR u IN users RETURN u.email');
+    await copy.stop();
+    expect(emails.json.results.sort()).toEqual(secrets.toSorted());
 
-  // Restore to a point before the key rotation. The entities were then indexed with the first key,
-  // although the later backup lists only the new key as being in use.
-  const upTo: string = JSON.parse(full.split('\n', 1)[0]!).$backup.version;
-  await restoreInto(`${data}-early`, parts, { upTo });
-  const early = await start({ data: `${data}-early`, 'encryption-keys': keys });
-  const found = await early.aql(count, { email: secrets[8] });
-  await early.stop();
-  expect(found.json.results).toEqual([1]);
-});
+    // Restore to a point before the key rotation. The entities were then indexed with the first key,
+    // although the later backup lists only the new key as being in use.
+    const upTo: string = JSON.parse(full.split('\n', 1)[0]!).$backup.version;
+    await restoreInto(`${data}-early`, parts, { upTo });
+    const early = await start({ data: `${data}-early`, 'encryption-keys': keys });
+    const found = await early.aql(count, { email: secrets[8] });
+    await early.stop();
+    expect(found.json.results).toEqual([1]);
+  },
+);
 
-test('destroying the keys of a tenant erases its data, and destroying its root key erases its backups', async () => {
-  const headers = { 'x-themis-namespace': 'tenant' };
-  const read = (from: TestServer): Promise<TestResponse> =>
-    from.send('GET', '/entity/notes/a', { headers });
-  writeFileSync(keys, `${key(2)}tenant ${key(3)}`);
-  await post('/collections', { name: 'notes', encryption: { fields: { '*': [] } } }, headers);
-  const written = await post('/entity/notes', { _key: 'a', text: 'secret-note' }, headers);
-  expect((await read(server)).text).toContain('secret-note');
-  const backup = Buffer.from((await server.send('GET', '/api/admin/backup')).text);
+test(
+  'destroying the keys of a tenant erases its data, and destroying its root key erases its backups',
+  longTest,
+  async () => {
+    const headers = { 'x-themis-namespace': 'tenant' };
+    const read = (from: TestServer): Promise<TestResponse> =>
+      from.send('GET', '/entity/notes/a', { headers });
+    writeFileSync(keys, `${key(2)}tenant ${key(3)}`);
+    await post('/collections', { name: 'notes', encryption: { fields: { '*': [] } } }, headers);
+    const written = await post('/entity/notes', { _key: 'a', text: 'secret-note' }, headers);
+    expect((await read(server)).text).toContain('secret-note');
+    const backup = Buffer.from((await server.send('GET', '/api/admin/backup')).text);
 
-  expect((await post('/api/admin/encryption/destroy', { namespace: 'tenant' })).status).toBe(200);
-  const earlier = {
-    query: 'FOR n IN notes RETURN n',
-    options: { asOf: written.headers['x-themis-commit-token'] },
-  };
-  const refused = [
-    await read(server),
-    await post('/query/aql', earlier, headers),
-    await post('/entity/notes', { text: 'new' }, headers),
-  ];
-  expect(refused.map(({ code }) => code)).toEqual(Array(3).fill('ENCRYPTION_KEY_DESTROYED'));
+    expect((await post('/api/admin/encryption/destroy', { namespace: 'tenant' })).status).toBe(200);
+    const earlier = {
+      query: 'FOR n IN notes RETURN n',
+      options: { asOf: written.headers['x-themis-commit-token'] },
+    };
+    const refused = [
+      await read(server),
+      await post('/query/aql', earlier, headers),
+      await post('/entity/notes', { text: 'new' }, headers),
+    ];
+    expect(refused.map(({ code }) => code)).toEqual(Array(3).fill('ENCRYPTION_KEY_DESTROYED'));
 
-  writeFileSync(keys, key(2));
-  const data = join(folder, 'erased');
-  await restoreInto(data, [() => Readable.from([backup])]);
-  const copy = await start({ data, 'encryption-keys': keys });
-  const [his, others] = [await read(copy), await copy.aql('FOR u IN users LIMIT 1 RETURN u.email')];
-  await copy.stop();
-  expect(his.code).toBe('ENCRYPTION_KEY_MISSING');
-  expect(others.text).toContain('secret-');
-});
+    writeFileSync(keys, key(2));
+    const data = join(folder, 'erased');
+    await restoreInto(data, [() => Readable.from([backup])]);
+    const copy = await start({ data, 'encryption-keys': keys });
+    const [his, others] = [
+      await read(copy),
+      await copy.aql('FOR u IN users LIMIT 1 RETURN u.email'),
+    ];
+    await copy.stop();
+    expect(his.code).toBe('ENCRYPTION_KEY_MISSING');
+    expect(others.text).toContain('secret-');
+  },
+);
 
-test('a restored backup is read with the same keys, and an import is encrypted, too', async () => {
-  const backup = Buffer.from((await server.send('GET', '/api/admin/backup')).text);
-  const restored = join(folder, 'restored');
-  await restoreInto(restored, [() => Readable.from([backup])]);
-  const copy = await start({ data: restored, 'encryption-keys': keys });
-  const find = 'FOR u IN users FILTER u.email == @email RETURN u.note';
-  const found = await copy.aql(find, { email: secrets[3] });
-  const rows = '{"_key": "new", "email": "secret-new@example.org"}\n';
-  const headers = { 'content-type': 'application/x-ndjson' };
-  const imported = await copy.send('POST', '/collections/users/import', { body: rows, headers });
-  const again = await copy.send('GET', '/api/admin/backup');
-  await copy.stop();
-  expect(found.json.results).toEqual([`note of ${secrets[3]}`]);
-  expect(imported.status, imported.text).toBe(200);
-  expect(again.text).toContain('"new"');
-  expect(again.text).not.toMatch(/secret-/);
-});
+test(
+  'a restored backup is read with the same keys, and an import is encrypted, too',
+  longTest,
+  async () => {
+    const backup = Buffer.from((await server.send('GET', '/api/admin/backup')).text);
+    const restored = join(folder, 'restored');
+    await restoreInto(restored, [() => Readable.from([backup])]);
+    const copy = await start({ data: restored, 'encryption-keys': keys });
+    const find = 'FOR u IN users FILTER u.email == @email RETURN u.note';
+    const found = await copy.aql(find, { email: secrets[3] });
+    const rows = '{"_key": "new", "email": "secret-new@example.org"}\n';
+    const headers = { 'content-type': 'application/x-ndjson' };
+    const imported = await copy.send('POST', '/collections/users/import', { body: rows, headers });
+    const again = await copy.send('GET', '/api/admin/backup');
+    await copy.stop();
+    expect(found.json.results).toEqual([`note of ${secrets[3]}`]);
+    expect(imported.status, imported.text).toBe(200);
+    expect(again.text).toContain('"new"');
+    expect(again.text).not.toMatch(/secret-/);
+  },
+);
 
 test('without the key, encrypted data can be neither read nor written, and other data is unaffected', async () => {
   await server.stop();

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { clusterVersions, silentLog } from '@themisdb/base';
+import { longTest } from '@themisdb/testing/effort';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { makeConfig } from '../../config/config.ts';
 import { startServer } from '../../server.ts';
@@ -38,7 +39,7 @@ test.each([
   expect(stamps()).toEqual(before);
 });
 
-test('a single server keeps its old version until the upgrade is finalized', async () => {
+test('a single server keeps its old version until the upgrade is finalized', longTest, async () => {
   const next = newest + 1;
   Object.assign(clusterVersions, { newest: next });
   onTestFinished(() => void Object.assign(clusterVersions, { newest }));

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { NodeReplicas, type RaftTransport } from '@themisdb/replication';
+import { longTest } from '@themisdb/testing/effort';
 import { envOf, openData } from './open.ts';
 
 // These tests use RocksDB in a real folder.
@@ -13,6 +14,7 @@ test.each([
   ['DISK_FULL', 'no room to rebuild'],
 ] as const)(
   'a damaged node asks the nodes of its configuration, and keeps its old files after %s',
+  longTest,
   async (code, message) => {
     const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));
     const mark = join(folder, 'state.damaged');

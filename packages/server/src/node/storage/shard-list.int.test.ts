@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import type { NodeData } from '../../contract/node-data.ts';
 import { openData, type OpenDataOptions } from './open.ts';
 
@@ -11,7 +12,7 @@ let folder: string;
 beforeEach(() => void (folder = mkdtempSync(join(tmpdir(), 'themis-shards-'))));
 afterEach(() => rmSync(folder, { recursive: true }));
 
-test('data keeps its original number of shards, and its catalog', async () => {
+test('data keeps its original number of shards, and its catalog', longTest, async () => {
   const created = await openData(folder, { shards: 4 });
   await created.store.createCollection('default', { name: 'films' });
   await created.close();

@@ -2,6 +2,7 @@ import { isThemisError, type ThemisError, type Thresholds } from '@themisdb/base
 import { embeddedCaller, Session, unrestricted, type OpenDatabase } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
 import { loadSqlParser, toSqlError } from '@themisdb/sql';
+import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { embeddedSql } from '../../session/json-statement.ts';
 import { withCountingSql } from '../../testing/rows-read.ts';
@@ -98,7 +99,7 @@ test('after two statements of a shape, the others are neither parsed nor planned
     expect(parsed.size).toBe(statements(0).length);
   }));
 
-test('sharing a plan changes no row, type, error or position', async () => {
+test('sharing a plan changes no row, type, error or position', longTest, async () => {
   const statements = [
     `INSERT INTO t (id, s) VALUES («30|31», «1|99999»)`,
     `INSERT INTO t (id, v) VALUES («32|33», «E'\\\\'''|'long'»)`,

@@ -1,4 +1,5 @@
 import { withDatabase } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
 import { TestConnection } from '../../testing/sql-connection.ts';
 
@@ -15,20 +16,24 @@ const lookups = [
   "SELECT c.table_name FROM information_schema.table_constraints c JOIN information_schema.constraint_column_usage u USING (constraint_name) WHERE u.table_name = 't'",
 ];
 
-test('looking up one table finds the rows of a full scan, without touching any other table', () =>
-  withDatabase({}, async ({ open }) => {
-    const sql = new TestConnection(open);
-    await sql.must(
-      'CREATE TABLE t (id serial PRIMARY KEY); CREATE TABLE u (t int REFERENCES t); CREATE TABLE other (id serial PRIMARY KEY)',
-    );
-    const other = sql.session.catalog.relations.ofCollection('other')!;
-    const touched = vi.spyOn(other, 'kind', 'get').mockReturnValue('r');
-    for (const text of lookups) {
-      touched.mockClear();
-      const found = await sql.must(text);
-      expect(touched, text).not.toHaveBeenCalled();
-      expect(found, text).not.toBe('');
-      expect(await sql.must(`${text} OR random() > 1`)).toBe(found);
-      expect(touched, text).toHaveBeenCalled();
-    }
-  }));
+test(
+  'looking up one table finds the rows of a full scan, without touching any other table',
+  longTest,
+  () =>
+    withDatabase({}, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must(
+        'CREATE TABLE t (id serial PRIMARY KEY); CREATE TABLE u (t int REFERENCES t); CREATE TABLE other (id serial PRIMARY KEY)',
+      );
+      const other = sql.session.catalog.relations.ofCollection('other')!;
+      const touched = vi.spyOn(other, 'kind', 'get').mockReturnValue('r');
+      for (const text of lookups) {
+        touched.mockClear();
+        const found = await sql.must(text);
+        expect(touched, text).not.toHaveBeenCalled();
+        expect(found, text).not.toBe('');
+        expect(await sql.must(`${text} OR random() > 1`)).toBe(found);
+        expect(touched, text).toHaveBeenCalled();
+      }
+    }),
+);

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { MemoryBudget, type Value } from '@themisdb/base';
 import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import type { SearchRequest } from '../../contract/search-index.ts';
 import { isRecordKey, rangeOf } from '../../format/keys.ts';
 import { nearIndex } from '../../testing/near-index.ts';
@@ -132,7 +133,7 @@ test('a search does not wait for a column, and its second run fetches nothing', 
     engine.write = writeBatch;
   }));
 
-test('columns last through sealings, merges and restarts, without a second load', () =>
+test('columns last through sealings, merges and restarts, without a second load', longTest, () =>
   new Scene().run(800, async (scene) => {
     await scene.insert(300);
     await scene.settle();
@@ -153,7 +154,8 @@ test('columns last through sealings, merges and restarts, without a second load'
     expect(await scene.fetchedBy(2010)).toBe(0);
     // The restart has indexed these again.
     expect(scene.recordReads).toBe(10);
-  }));
+  }),
+);
 
 test('a merge reads the records for the pages that its inputs lack', () =>
   new Scene().run(300, async (scene) => {

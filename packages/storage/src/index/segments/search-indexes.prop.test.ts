@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Prng } from '@themisdb/base';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { LogEntry } from '../../contract/command-log.ts';
 import type { Transaction } from '../../contract/transaction.ts';
@@ -96,38 +96,42 @@ async function writeMuch(store: OneShard, c: CollectionInfo, prng: Prng): Promis
   for (let i = 0; i < 20; i++) await runTransaction(store, {}, (t) => change(t, c, prng));
 }
 
-test('superseded versions are dropped, while older transactions still read them', async () => {
-  const env = makeSimEnv(9);
-  await env.run(async () => {
-    const options = { indexKinds, segmentLimits: { memoryEntities: 150, builtEntities: 2400 } };
-    const { store, wal } = await openTestStore(env, undefined, options);
-    const c = await store.createCollection('default', { name: 'c' });
-    const index = await store.createIndex(c, spec);
-    const rewrite = (to: number): Promise<void> =>
-      write(store, async (t) => {
-        for (let i = 0; i < 100; i++) await t.put(c, doc({ _key: String(i), n: i * to }));
+test(
+  'superseded versions are dropped, while older transactions still read them',
+  longTest,
+  async () => {
+    const env = makeSimEnv(9);
+    await env.run(async () => {
+      const options = { indexKinds, segmentLimits: { memoryEntities: 150, builtEntities: 2400 } };
+      const { store, wal } = await openTestStore(env, undefined, options);
+      const c = await store.createCollection('default', { name: 'c' });
+      const index = await store.createIndex(c, spec);
+      const rewrite = (to: number): Promise<void> =>
+        write(store, async (t) => {
+          for (let i = 0; i < 100; i++) await t.put(c, doc({ _key: String(i), n: i * to }));
+        });
+      await rewrite(1);
+      const before = store.statistics.indexStatistics(index).inMemory!.bytes;
+      const early = store.begin({ readOnly: true });
+      for (let to = 2; to < 40; to++) {
+        await rewrite(to);
+        const late = store.begin({ readOnly: true });
+        await Promise.all([mustAgree(early, c, 50), mustAgree(late, c, 50)]);
+        late.rollback();
+      }
+      early.rollback();
+      for (let to = 1; to < 4; to++) await rewrite(to);
+      expect(store.statistics.indexStatistics(index).inMemory).toMatchObject({
+        state: 'ready',
+        entities: 100,
       });
-    await rewrite(1);
-    const before = store.statistics.indexStatistics(index).inMemory!.bytes;
-    const early = store.begin({ readOnly: true });
-    for (let to = 2; to < 40; to++) {
-      await rewrite(to);
-      const late = store.begin({ readOnly: true });
-      await Promise.all([mustAgree(early, c, 50), mustAgree(late, c, 50)]);
-      late.rollback();
-    }
-    early.rollback();
-    for (let to = 1; to < 4; to++) await rewrite(to);
-    expect(store.statistics.indexStatistics(index).inMemory).toMatchObject({
-      state: 'ready',
-      entities: 100,
+      // Without sealing, the 42 versions of each entity would take far more memory.
+      expect(store.statistics.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 5);
+      await store.close();
+      await wal.close();
     });
-    // Without sealing, the 42 versions of each entity would take far more memory.
-    expect(store.statistics.indexStatistics(index).inMemory!.bytes).toBeLessThan(before * 5);
-    await store.close();
-    await wal.close();
-  });
-});
+  },
+);
 
 test.each(sampleByEffort([1, 2, 4], 1))(
   'a replica has the index of the commands it applies, and of a snapshot, seed %i',

@@ -4,6 +4,7 @@ import { makeMemoryEngine, type KvBatch, type KvEngine, type KvEntry } from '@th
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv } from '@themisdb/testing';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { longTest } from '@themisdb/testing/effort';
 import { rangeOf, space, spaceOf } from '../../format/keys.ts';
 import { openMachine } from '../../open.ts';
 import { mustAgree, nearIndex } from '../../testing/near-index.ts';
@@ -114,70 +115,76 @@ function countReads(engine: KvEngine): { count: number } {
   return reads;
 }
 
-test('the index is complete after a crash at any write of a build, a sealing or a merge', async () => {
-  const batches: KvBatch[] = [];
-  const engine = makeMemoryEngine();
-  const writeBatch = engine.write.bind(engine);
-  engine.write = (batch) => (batches.push(batch), writeBatch(batch));
-  let first = 0;
-  await withIndex(
-    async ({ env, store, c }) => {
-      const prng = new Prng(1);
-      const change = (): Promise<unknown> =>
-        runTransaction(store, {}, async (t) => {
-          for (const key of Array.from({ length: 4 }, () => String(prng.below(150)))) {
-            if (prng.chance(0.8)) await t.put(c, doc({ _key: key, n: prng.below(100) }));
-            else await Promise.resolve(t.remove(c, idOf(c, key))).catch(() => undefined);
-          }
-        });
-      await store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);
-      await insert(store, c, 100);
-      const creation = store.createIndex(c, spec);
-      for (let i = 0; i < 5; i++) await change();
-      await creation;
-      first = batches.findLastIndex((batch) =>
-        batch.some((each) => each.type === 'deleteRange' && each.gte.length === 9),
-      );
-      for (let i = 0; i < 25; i++) await change();
-      c = await store.truncateCollection(c);
-      for (let i = 0; i < 3; i++) await change();
-      await settle(env);
-    },
-    { engine },
-  );
-  let checked = 0;
-  for (let end = first + 1; end <= batches.length; end++) {
-    const env = makeSimEnv(end);
-    await env.run(async () => {
-      const recovered = makeMemoryEngine();
-      await recovered.write(batches.slice(0, end).flat());
-      const store = new OneShard((await openMachine({ env, engine: recovered, ...options })).store);
-      const [index] = store.catalog().find('default', 'c')!.indexes;
-      if (index !== undefined) {
-        await store.context.searchIndexes.loaded(index);
-        const t = store.begin({ readOnly: true });
-        const measuring = store.context.indexReader.measure(
-          store.context.views.current,
-          index,
-          0,
-          [],
+test(
+  'the index is complete after a crash at any write of a build, a sealing or a merge',
+  longTest,
+  async () => {
+    const batches: KvBatch[] = [];
+    const engine = makeMemoryEngine();
+    const writeBatch = engine.write.bind(engine);
+    engine.write = (batch) => (batches.push(batch), writeBatch(batch));
+    let first = 0;
+    await withIndex(
+      async ({ env, store, c }) => {
+        const prng = new Prng(1);
+        const change = (): Promise<unknown> =>
+          runTransaction(store, {}, async (t) => {
+            for (const key of Array.from({ length: 4 }, () => String(prng.below(150)))) {
+              if (prng.chance(0.8)) await t.put(c, doc({ _key: key, n: prng.below(100) }));
+              else await Promise.resolve(t.remove(c, idOf(c, key))).catch(() => undefined);
+            }
+          });
+        await store.dropIndex(c, store.catalog().byId(c.id)!.indexes[0]!);
+        await insert(store, c, 100);
+        const creation = store.createIndex(c, spec);
+        for (let i = 0; i < 5; i++) await change();
+        await creation;
+        first = batches.findLastIndex((batch) =>
+          batch.some((each) => each.type === 'deleteRange' && each.gte.length === 9),
         );
-        let step = await measuring.next();
-        while (step.done !== true) step = await measuring.next();
-        expect(step.value[0]).toBe(
-          (await allOf(t.scan(t.catalog.byId(index.collectionId)!))).length,
-        );
-        t.rollback();
-        if (index.state === 'ready') await check(store);
+        for (let i = 0; i < 25; i++) await change();
+        c = await store.truncateCollection(c);
+        for (let i = 0; i < 3; i++) await change();
         await settle(env);
-        await mustHaveNoOrphans(recovered, store);
-        checked++;
-      }
-      await store.close();
-    });
-  }
-  expect(checked).toBeGreaterThan(60);
-});
+      },
+      { engine },
+    );
+    let checked = 0;
+    for (let end = first + 1; end <= batches.length; end++) {
+      const env = makeSimEnv(end);
+      await env.run(async () => {
+        const recovered = makeMemoryEngine();
+        await recovered.write(batches.slice(0, end).flat());
+        const store = new OneShard(
+          (await openMachine({ env, engine: recovered, ...options })).store,
+        );
+        const [index] = store.catalog().find('default', 'c')!.indexes;
+        if (index !== undefined) {
+          await store.context.searchIndexes.loaded(index);
+          const t = store.begin({ readOnly: true });
+          const measuring = store.context.indexReader.measure(
+            store.context.views.current,
+            index,
+            0,
+            [],
+          );
+          let step = await measuring.next();
+          while (step.done !== true) step = await measuring.next();
+          expect(step.value[0]).toBe(
+            (await allOf(t.scan(t.catalog.byId(index.collectionId)!))).length,
+          );
+          t.rollback();
+          if (index.state === 'ready') await check(store);
+          await settle(env);
+          await mustHaveNoOrphans(recovered, store);
+          checked++;
+        }
+        await store.close();
+      });
+    }
+    expect(checked).toBeGreaterThan(60);
+  },
+);
 
 test('a restart reads little, and memory stays within the budget, whatever the size', async () => {
   const indexMemoryBytes = new MemoryBudget(40_000);

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
 import { makeMemoryEngine, withReadCache } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScannedColumns } from '../../contract/columns.ts';
 import type { Transaction } from '../../contract/transaction.ts';
@@ -43,6 +43,7 @@ async function scanEqualsGets(
 
 test.each(seedsByEffort(1, 3, 6))(
   'scans of old and new views are right under writers, seed %i',
+  longTest,
   (seed) =>
     withStore(
       seed,
@@ -190,7 +191,7 @@ test('a row of nine numbers and four categories, as in TPC-H, is cached in 110 b
     expect(store.context.catalogShard.columns.bytes / rows.length).toBeLessThanOrEqual(110);
   }));
 
-test('large records are read a few at a time', () =>
+test('large records are read a few at a time', longTest, () =>
   withStore(10, async ({ store }) => {
     const c = await store.createCollection('default', { name: 'c' });
     for (let i = 0; i < 40; i++)
@@ -201,7 +202,8 @@ test('large records are read a few at a time', () =>
     for await (const batch of t.scan(c, { limit: 20 })) sizes.push(batch.length);
     expect(Math.max(...sizes)).toBeLessThanOrEqual(3);
     t.rollback();
-  }));
+  }),
+);
 
 test.each([1, 5, 31, 32, 33])(
   'a scan is complete after one with a limit of %i has filled the read cache',

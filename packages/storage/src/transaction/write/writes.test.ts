@@ -3,6 +3,7 @@ import { hasCode, type ValueObject } from '@themisdb/base';
 import { tryUuid, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { longTest } from '@themisdb/testing/effort';
 import type { RulesFactory } from '../../contract/rules.ts';
 import type { Transaction } from '../../contract/transaction.ts';
 import { allOf, doc, idOf, plain, withStore, write } from '../../testing/test-store.ts';
@@ -258,7 +259,7 @@ describe('limits', () => {
       { limits: { transactionWritesMax: 3 } },
     ));
 
-  test('a transaction of several log records', () =>
+  test('a transaction of several log records', longTest, () =>
     withStore(4, async ({ store }) => {
       const c = await store.createCollection('default', { name: 'c' });
       const t = store.begin();
@@ -270,7 +271,8 @@ describe('limits', () => {
       const u = store.begin();
       expect(await u.count(c)).toBe(4);
       u.rollback();
-    }));
+    }),
+  );
 });
 
 test('insertMany gives results and errors in input order, and keeps what was good', () =>

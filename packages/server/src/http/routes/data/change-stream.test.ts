@@ -3,6 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { makeFakeTime, type FakeTime } from '../../../testing/fake-time.ts';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
@@ -212,7 +213,7 @@ test('ends when the server stops, without holding it up', async () => {
   expect(follower.message.complete).toBe(true);
 });
 
-test('applies backpressure: does not read ahead of the client', async () => {
+test('applies backpressure: does not read ahead of the client', longTest, async () => {
   const own = await startTestServer({ 'limits.receiveTimeoutMs': 200 });
   await own.send('POST', '/collections', { json: { name: 'c' } });
   const pad = 'x'.repeat(100_000);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { compiledMark } from '@themisdb/catalog';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
 let server: TestServer;
@@ -235,7 +236,7 @@ test('a refused change is visible neither in the collections nor in the change f
   expect(await get('/collections/child')).toMatchObject({ schemaVersion: 4 });
 });
 
-test('the progress of a text index counts the entities that it has loaded', async () => {
+test('the progress of a text index counts the entities that it has loaded', longTest, async () => {
   await server.send('POST', '/collections', { json: { name: 'essays' } });
   await server.aql('FOR i IN 1..20000 INSERT { text: CONCAT("word", i, " and ", i) } INTO essays');
   let isBuilt = false;

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
 let server: TestServer;
@@ -368,16 +369,20 @@ test.each([
   expect((await server.send('GET', '/collections/roads')).status).toBe(404);
 });
 
-test('a batch get ends as soon as its entities are too large for one response', async () => {
-  await server.send('POST', '/collections', { json: { name: 'large' } });
-  await server.aql('INSERT {_key: "k", text: REPEAT("\\u0001", 1000000)} INTO large');
-  const get = (count: number) =>
-    server.send('POST', '/batch/get', {
-      json: { items: Array.from({ length: count }, () => 'large/k') },
-    });
-  expect((await get(2)).json.found).toBe(2);
-  // The stored form of twenty would fit, but their JSON does not.
-  expect((await get(20)).code).toBe('LIMIT_EXCEEDED');
-  const { message } = (await get(10_000)).json.error;
-  expect(Number(/at least (\d+) bytes/.exec(message)![1])).toBeLessThan(100_000_000);
-});
+test(
+  'a batch get ends as soon as its entities are too large for one response',
+  longTest,
+  async () => {
+    await server.send('POST', '/collections', { json: { name: 'large' } });
+    await server.aql('INSERT {_key: "k", text: REPEAT("\\u0001", 1000000)} INTO large');
+    const get = (count: number) =>
+      server.send('POST', '/batch/get', {
+        json: { items: Array.from({ length: count }, () => 'large/k') },
+      });
+    expect((await get(2)).json.found).toBe(2);
+    // The stored form of twenty would fit, but their JSON does not.
+    expect((await get(20)).code).toBe('LIMIT_EXCEEDED');
+    const { message } = (await get(10_000)).json.error;
+    expect(Number(/at least (\d+) bytes/.exec(message)![1])).toBeLessThan(100_000_000);
+  },
+);

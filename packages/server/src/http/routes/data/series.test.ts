@@ -1,5 +1,5 @@
 import { Prng } from '@themisdb/base';
-import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   startTestServer,
@@ -390,7 +390,7 @@ test('a tag of more than 53 bits is refused', async () => {
   expect(body.error.code).toBe('INVALID_POINT');
 });
 
-test('the points of one very large write can be read', async () => {
+test('the points of one very large write can be read', longTest, async () => {
   await post('/collections', { name: 'dense', model: 'timeseries' });
   const times = Array.from({ length: 200_000 }, (_, i) => start + ((i * 7919) % 200_000));
   await post('/ts/put', { collection: 'dense', series: [{ tags: {}, times, values: times }] });

@@ -1,7 +1,7 @@
 import { buffer } from 'node:stream/consumers';
 import { tableFromIPC } from '@uwdata/flechette';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 import { arrowType } from '../../transport/media-type.ts';
 
@@ -118,7 +118,7 @@ test.each([
   expect(status).toBeLessThan(500);
 });
 
-test('a late error leaves a stream that readers refuse', async () => {
+test('a late error leaves a stream that readers refuse', longTest, async () => {
   const bytes = await streamOf('sql', {
     query: "select repeat('x', 1000), 1 / (9000 - n) from generate_series(1, 9000) n",
   });

@@ -1,5 +1,6 @@
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { addHiddenCollection, carla, root } from '../../../testing/hidden-collection.ts';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
@@ -62,7 +63,7 @@ test('the number of subscriptions is limited', async () => {
   });
 });
 
-test('a subscriber that never reads is disconnected, while writes continue', async () => {
+test('a subscriber that never reads is disconnected, while writes continue', longTest, async () => {
   const server = await start({ 'limits-receive-timeout-ms': 1000 });
   const query = 'FOR d IN open FOR i IN 1..100 RETURN REPEAT(d._rev, 2000)';
   const response = await server.open('POST', '/live', {

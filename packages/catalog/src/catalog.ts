@@ -267,8 +267,11 @@ export interface CatalogReader {
   readonly whole: Catalog;
   /** The whole catalog, if errors may tell the reader that a hidden object exists. */
   readonly disclosed: Catalog | undefined;
-  /** The catalog in which the query of a view is bound. @throws PERMISSION_DENIED unless the reader may read the view. */
-  within(view: CollectionInfo): Catalog;
+  /**
+   * The catalog in which the query of a view is bound.
+   * @throws PERMISSION_DENIED unless the reader may read the view, and also update it if its rows are to be locked.
+   */
+  within(view: CollectionInfo, locksRows: boolean): Catalog;
 }
 
 /** The positions of a table's values in its packed rows. A later layout of a table can read all its earlier rows. */

@@ -156,13 +156,16 @@ class VisibleCatalog implements Catalog, CatalogReader {
   }
 
   /** A view lends the privileges of its owner only to the roles to which it was granted. */
-  within(view: CollectionInfo): Catalog {
+  within(view: CollectionInfo, locksRows: boolean): Catalog {
     const { principal, namespace } = this.#owner;
     mustBeAllowed(this.#owner, 'entity:read', this.#privileges.isAllowed, view.name);
+    const granted = this.#privileges.granted(principal, view);
+    if (locksRows && !granted.includes('w'))
+      mustBeAllowed(this.#owner, 'entity:write', this.#privileges.isAllowed, view.name);
     this.mustBeCurrent(view);
     if (view.sql?.tuning?.options?.some((each) => /^security_invoker=(t|y|on|1)/i.test(each)))
       return this.#invoker;
-    if (!this.#privileges.granted(principal, view).includes('r')) return this;
+    if (!granted.includes('r') || (locksRows && !granted.includes('w'))) return this;
     const owner = {
       principal: actingAs(principal, this.#privileges.definerOf(view), namespace),
       namespace,

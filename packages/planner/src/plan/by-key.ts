@@ -49,6 +49,15 @@ export function keepsFirstRow(node: PlanNode): boolean {
   return count.type === 'Number' && Number.isInteger(count.value) && (count.value as number) >= 1;
 }
 
+/** Whether a node requests the lock on a row for a clause such as FOR UPDATE. */
+export function isLockCall(node: PlanNode): boolean {
+  return (
+    node.type === 'let' &&
+    node.value.type === 'Call' &&
+    node.value.routine.signature.name === 'lock_row'
+  );
+}
+
 /** Returns the mode of a locking clause without NOWAIT and SKIP LOCKED. See bind-locking.ts. */
 function awaitedMode(
   root: Pipeline,
@@ -59,9 +68,7 @@ function awaitedMode(
   if (node?.type !== 'let' || otherCalls.length > 0) return undefined;
   if (condition.type !== 'Reference' || condition.name !== node.variable) return undefined;
   const call = node.value;
-  if (call.type !== 'Call' || call.routine.signature.name !== 'lock_row') return undefined;
-  // A statement that calls the function itself has not been checked for the privilege.
-  if (collection.use?.privileges?.includes('w') === false) return undefined;
+  if (call.type !== 'Call' || !isLockCall(node)) return undefined;
   const [id, , mode, policy] = call.arguments.map((each) =>
     each.type === 'Number' || each.type === 'String' ? each.value : undefined,
   );

@@ -12,6 +12,7 @@ import {
 } from '@themisdb/sql';
 import type { Catalog, CollectionInfo, CollationRef } from '@themisdb/catalog';
 import type { Statement } from '@themisdb/expression';
+import type { LockMode, WaitPolicy } from '@themisdb/storage';
 import type { Pruning } from '../plan/bound-plan.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, SubqueryNode } from '../plan/node.ts';
@@ -135,6 +136,19 @@ export interface BoundSelect {
   readonly outputs: readonly Output[];
   /** Whether the nodes work row by row, so that the query can be merged into an outer one. */
   readonly isRowByRow: boolean;
+  /** The rows that the outer query has to lock. See bind-locking.ts. */
+  readonly lockedRows?: readonly LockedRow[] | undefined;
+}
+
+/** The row of one table to which a clause such as FOR UPDATE applies. */
+export interface LockedRow {
+  /** The id of the table, or of the row's partition. */
+  readonly table: Typed;
+  readonly key: Typed;
+  readonly mode: LockMode;
+  readonly policy: WaitPolicy;
+  /** Whether the table is read with the privileges of a view's owner. */
+  readonly isOfViewOwner: boolean;
 }
 
 export function isVolatileQuery({ nodes, outputs }: BoundSelect): boolean {
@@ -293,8 +307,6 @@ export class BindContext {
   subject: PolicySubject | undefined;
   /** The values of `subject.paths`. */
   subjectValues: Expression[] | undefined;
-  /** The tables in FROM to which a clause such as FOR UPDATE applies. */
-  readonly lockedRanges: Set<pg.RangeVar> = new Set();
   /** For each table in FROM, the WHERE clause that can rule out partitions. */
   readonly conditions: Map<
     pg.RangeVar,

@@ -24,8 +24,6 @@ export interface Table extends SourcedTable {
   readonly view?: CollectionInfo | undefined;
   /** Set for a function that returns a composite type, which the whole row then has. */
   readonly rowType?: SqlType | undefined;
-  /** Whether the item is a subquery, a view or a WITH query. */
-  readonly isDerived?: boolean | undefined;
   /** The positions of the columns that determine all others. */
   readonly primaryKey?: readonly number[] | undefined;
   /** For a function that returns scalars: whether the table's name stands for its only column. */

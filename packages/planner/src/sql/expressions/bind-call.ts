@@ -42,6 +42,8 @@ export const windowFunctionNames: readonly string[] =
 export const identityFunction = 'nextval:identity';
 /** Reads a sequence in FROM. It checks no privilege, so users cannot call it either. */
 export const sequenceStateFunction = 'sequence_state';
+/** The functions of bind-locking.ts can skip the check of privileges too. */
+const internalFunctions = [identityFunction, sequenceStateFunction, 'lock_row', 'is_row_available'];
 
 export interface ResolvedCall {
   readonly routine: Routine;
@@ -173,10 +175,7 @@ export function bindFuncCall(
     (call as MarkedCall).isProcedure === true || routinesFor(call, site.context.schema).length > 0;
   const own = isOfUser ? bindUserCall(call, site, onSet) : undefined;
   if (own !== undefined) return own;
-  if (
-    (name === identityFunction || name === sequenceStateFunction) &&
-    (call as MarkedCall).isStored !== true
-  )
+  if (internalFunctions.includes(name) && (call as MarkedCall).isStored !== true)
     throw noSuchRoutine(call, bindRoutineArguments(call, site));
   if (schema !== undefined && !site.context.schema.hasRoutines(schema) && !isOfUser)
     throw noSuchRoutine(call, bindRoutineArguments(call, site));

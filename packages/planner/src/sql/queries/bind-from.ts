@@ -6,6 +6,7 @@ import { type PlanNode } from '../../plan/node.ts';
 import { invokeCall, resolveCall, sequenceStateFunction } from '../expressions/bind-call.ts';
 import { coalesce } from '../expressions/bind-expression.ts';
 import { bindFunctions, noteRowTypes } from './bind-functions.ts';
+import { inheriting, type Locking } from './bind-locking.ts';
 import { bindCondition } from '../expressions/bind-subquery.ts';
 import { resolved, unified } from '../expressions/coerce.ts';
 import { deniedUse, mustRelation, tableOver } from '../collection-table.ts';
@@ -45,6 +46,7 @@ import {
   variable,
   type Typed,
 } from '../expressions/typed.ts';
+import { isLockCall } from '../../plan/by-key.ts';
 import { startOfCalls } from '../../plan/write-events.ts';
 import { storedStatement, printStored } from '../stored/print-stored.ts';
 import { withRecordedReads } from '../column-reads.ts';
@@ -60,6 +62,9 @@ interface FromSite {
   readonly scope: Scope;
   /** The earlier items, which a LATERAL item can see. */
   readonly earlier: Names;
+  readonly locking?: Locking | undefined;
+  /** Whether the item is on the nullable side of an outer join. */
+  readonly isNullable: boolean;
 }
 
 const noRelation: Relation = { nodes: [], tables: [], columns: [] };
@@ -69,10 +74,11 @@ export function bindFrom(
   items: readonly pg.Node[] | undefined,
   scope: Scope,
   context: BindContext,
-  first: Relation = noRelation,
+  { first = noRelation, locking }: { readonly first?: Relation; readonly locking?: Locking } = {},
 ): Relation {
   return (items ?? []).reduce(
-    (earlier, item) => crossJoin(earlier, bindItem(item, { context, scope, earlier })),
+    (earlier, item) =>
+      crossJoin(earlier, bindItem(item, { context, scope, earlier, locking, isNullable: false })),
     first,
   );
 }
@@ -125,12 +131,9 @@ function bindAnyItem(item: pg.Node, site: FromSite): Relation {
       hint: 'For example, FROM (SELECT ...) [AS] foo.',
     });
   const outer = lateral === true ? new NameScope(scope, earlier) : scope;
-  return fromSelect(
-    context.binders.select(nodeAs(subquery, 'SelectStmt')!, outer, context),
-    alias.aliasname!,
-    alias,
-    context,
-  );
+  const clause = site.locking?.clauseFor(alias.aliasname!, site.isNullable);
+  const query = inheriting(nodeAs(subquery, 'SelectStmt')!, clause);
+  return fromSelect(context.binders.select(query, outer, context), alias.aliasname!, alias, site);
 }
 
 /** Makes one table the only one of a relation, under its alias. */
@@ -238,19 +241,21 @@ class Exports {
 
 /**
  * Turns a query into a table. One that works row by row is merged into the outer query. As in PostgreSQL, outer filters can
- * precede the calls in its select list, unless it is a query of WITH.
+ * precede its locks and the calls in its select list, unless it is a query of WITH.
  */
 function fromSelect(
   select: BoundSelect,
   name: string,
   alias: pg.Alias | undefined,
-  context: BindContext,
+  { context, locking }: FromSite,
   isCte = false,
 ): Relation {
+  const { lockedRows = [] } = select;
   const values = select.outputs.map(({ value }) => resolved(value, context));
   if (select.isRowByRow && values.every((value) => value.dependence < dependence.volatile)) {
     const nodes = [...select.nodes];
     const small = values.map((value) => (value.size > 100 ? context.let(value, nodes) : value));
+    locking?.addRows(lockedRows);
     return relationOf(
       nodes,
       {
@@ -264,18 +269,25 @@ function fromSelect(
   const columns = select.outputs.map((each, i) =>
     exports.column([{ name: each.name, get: () => values[i]! }], false),
   );
+  const exported = (value: Typed): Typed =>
+    exports.column([{ name: '', get: () => value }], false).get();
+  locking?.addRows(
+    lockedRows.map((row) => ({ ...row, table: exported(row.table), key: exported(row.key) })),
+  );
   const calls =
     isCte || select.nodes.some(({ type }) => type === 'limit')
       ? Infinity
       : startOfCalls(select.nodes);
-  const nodes = select.nodes.map((node, i) => (i < calls ? node : { ...node, isCrossable: true }));
+  const nodes = select.nodes.map((node, i) =>
+    i >= calls || (calls < Infinity && isLockCall(node)) ? { ...node, isCrossable: true } : node,
+  );
   const bodies = [[...nodes, context.return(exports.result(0))]];
   const isVolatile = isVolatileQuery(select);
   // Such a query runs again for each outer row that it names, even in a column that is not used.
   if (isVolatile) exports.dependOn(outerVariablesOf(values, select.nodes));
   return relationOf(
     [{ type: 'derived', id: context.id(), variable: exports.variable, bodies, isVolatile }],
-    { name, columns, isDerived: true },
+    { name, columns },
     alias,
   );
 }
@@ -287,12 +299,13 @@ function outerVariablesOf(values: readonly Typed[], nodes: readonly PlanNode[]):
   );
 }
 
-function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
+function bindNamed(range: pg.RangeVar, site: FromSite): Relation {
+  const { context, scope } = site;
   const { schemaname, relname, alias, location } = range;
   const name = relname!;
   if (range === context.subject?.range) return fromSubject(context.subject, context);
   const cte = schemaname === undefined ? scope.findCte(name) : undefined;
-  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, context, true);
+  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, site, true);
   const transition =
     schemaname === undefined &&
     scope.variables &&
@@ -330,6 +343,7 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
       alias,
     );
   }
+  const clause = site.locking?.clauseFor(alias?.aliasname ?? name, site.isNullable);
   const system = context.schema.systemTable(schemaname ?? 'pg_catalog', name);
   if (system !== undefined)
     return fromSystemTable(`${schemaname ?? 'pg_catalog'}.${name}`, system, range, context);
@@ -340,7 +354,9 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
       location,
     );
   const collection = mustRelation(range, context.schema);
-  const relation = fromEntry(collection, range, context);
+  const relation = fromEntry(collection, range, clause, site);
+  if (clause !== undefined && relation.tables[0]!.collection !== undefined)
+    site.locking!.addTable(relation.tables[0]!, clause, context);
   const table = {
     ...relation.tables[0]!,
     schema: alias ? undefined : sqlSchemaOf(collection),
@@ -350,7 +366,13 @@ function bindNamed(range: pg.RangeVar, { context, scope }: FromSite): Relation {
   return { ...relation, tables: [table] };
 }
 
-function fromEntry(collection: CollectionInfo, range: pg.RangeVar, context: BindContext): Relation {
+function fromEntry(
+  collection: CollectionInfo,
+  range: pg.RangeVar,
+  clause: pg.LockingClause | undefined,
+  site: FromSite,
+): Relation {
+  const { context } = site;
   const { alias } = range;
   const name = range.relname!;
   if (context.viewDepth === 0) context.named.add(collection);
@@ -366,11 +388,14 @@ function fromEntry(collection: CollectionInfo, range: pg.RangeVar, context: Bind
       'Copy its rows to a table first, and read that.',
     );
   if (sqlKindOf(collection) === 'view')
-    return fromSelect(bindView(collection, context), name, alias, context);
+    return fromSelect(bindView(collection, context, clause), name, alias, site);
+  if (collection.sql?.kind === 'sequence' && clause !== undefined)
+    throw sqlError('42809', `cannot lock rows in sequence "${name}"`);
   if (collection.sql?.kind === 'sequence')
-    return fromSelect(bindSequence(collection, context), name, alias, context);
+    return fromSelect(bindSequence(collection, context), name, alias, site);
   context.reads.add(collection);
-  const used = context.using(collection, context.lockedRanges.has(range) ? 'rw' : 'r');
+  // Rows can be locked only if the policies for UPDATE allow them.
+  const used = context.using(collection, clause === undefined ? 'r' : 'rw');
   if (collection.sql?.partitioning !== undefined) return fromPartitions(used, range, context);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(
@@ -463,7 +488,11 @@ function bindSequence(sequence: CollectionInfo, context: BindContext): BoundSele
 
 const viewDepthMax = 50;
 
-export function bindView(view: CollectionInfo, context: BindContext): BoundSelect {
+export function bindView(
+  view: CollectionInfo,
+  context: BindContext,
+  clause?: pg.LockingClause,
+): BoundSelect {
   if (++context.viewDepth > viewDepthMax)
     throw sqlError(
       '42P17',
@@ -471,10 +500,13 @@ export function bindView(view: CollectionInfo, context: BindContext): BoundSelec
     );
   const { schema } = context;
   if (schema.catalog.reader !== undefined)
-    context.schema = { ...schema, catalog: schema.catalog.reader.within(view) };
+    context.schema = {
+      ...schema,
+      catalog: schema.catalog.reader.within(view, clause !== undefined),
+    };
   const text = printStored(view.sql!.view!.text, schema);
   context.countExpansion(text.length);
-  const query = nodeAs(storedStatement(text, schema), 'SelectStmt')!;
+  const query = inheriting(nodeAs(storedStatement(text, schema), 'SelectStmt')!, clause);
   // No condition of the outer query moves past OFFSET.
   const isBarrier = view.sql!.tuning?.options?.some((each) =>
     /^security_barrier=(t|y|on|1)/i.test(each),
@@ -541,10 +573,12 @@ interface Sides {
 }
 
 function bindSides(join: pg.JoinExpr, site: FromSite): Sides {
-  if (join.jointype === 'JOIN_FULL') return bindFullSides(join, site);
-  const left = bindItem(join.larg!, site);
+  const nullable = { ...site, isNullable: true };
+  if (join.jointype === 'JOIN_FULL') return bindFullSides(join, nullable);
+  const left = bindItem(join.larg!, join.jointype === 'JOIN_RIGHT' ? nullable : site);
   const earlier = join.jointype === 'JOIN_RIGHT' ? site.earlier : bothNames(site.earlier, left);
-  return withCondition(join, left, bindItem(join.rarg!, { ...site, earlier }), site);
+  const rightSite = join.jointype === 'JOIN_LEFT' ? nullable : site;
+  return withCondition(join, left, bindItem(join.rarg!, { ...rightSite, earlier }), site);
 }
 
 /** A full join reads each side twice, and tests its condition twice. */

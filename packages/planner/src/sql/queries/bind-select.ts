@@ -4,7 +4,7 @@ import type { PlanNode, PlanSortKey } from '../../plan/node.ts';
 import { isAggregateCall, ownerOfAggregate } from '../expressions/bind-call.ts';
 import { expandStar } from '../expressions/bind-expression.ts';
 import { bindFrom } from './bind-from.ts';
-import { bindLocking, noteLockedRanges, refuseLocking } from './bind-locking.ts';
+import { Locking, refuseLocking } from './bind-locking.ts';
 import { isUserAggregate } from '../routines/bind-routine.ts';
 import { bindCondition } from '../expressions/bind-subquery.ts';
 import { Analytic, windowBinder } from './bind-window.ts';
@@ -99,8 +99,8 @@ function bindCompound(select: Select, scope: Scope, context: BindContext): Bound
 
 function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSelect {
   noteCondition(select, scope, context);
-  noteLockedRanges(select, context);
-  const from = bindFrom(select.fromClause, scope, context);
+  const locking = new Locking(select);
+  const from = bindFrom(select.fromClause, scope, context, { locking });
   scope.names = from;
   const nodes = [...from.nodes];
   const input: Site = { context, scope, nodes, clause: 'WHERE' };
@@ -116,15 +116,16 @@ function bindPlain(select: Select, scope: Scope, context: BindContext): BoundSel
   };
   if (!isAggregating(select, scope, context)) {
     if (hasWindowCall(select.targetList)) refuseLocking(select, 'window functions');
-    const locking = bindLocking(select, input);
+    const locks = locking.bind(input);
     const inputEnd = nodes.length;
     const result = finish(select, targets, site, true);
     // As in PostgreSQL, the rows that OFFSET skips are locked too.
     const offsetAt = nodes.findLastIndex(
       (node) => node.type === 'limit' && node.offset !== undefined,
     );
-    nodes.splice(offsetAt < inputEnd ? nodes.length : offsetAt, 0, ...locking);
-    return { ...result, isRowByRow: result.isRowByRow && !isVolatileQuery(result) };
+    nodes.splice(offsetAt < inputEnd ? nodes.length : offsetAt, 0, ...locks);
+    const isRowByRow = result.isRowByRow && !isVolatileQuery(result);
+    return { ...result, isRowByRow, lockedRows: locking.deferred };
   }
   refuseLocking(select, select.groupClause ? 'GROUP BY clause' : 'aggregate functions');
   const groupSite = { ...input, clause: 'GROUP BY' };

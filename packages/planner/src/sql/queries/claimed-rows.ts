@@ -15,7 +15,8 @@ export function bindClaimed(
   own: Relation,
 ): Relation & { readonly sorting: PlanNode[] } {
   const aliasname = from?.length === 1 ? nameIfTopRows(from[0]!, scope) : undefined;
-  if (aliasname === undefined) return { ...bindFrom(from, scope, context, own), sorting: [] };
+  if (aliasname === undefined)
+    return { ...bindFrom(from, scope, context, { first: own }), sorting: [] };
   const numbered = nodeAs(
     context.schema.parse('SELECT *, pg_catalog.row_number() OVER ()'),
     'SelectStmt',
@@ -25,7 +26,7 @@ export function bindClaimed(
     [{ RangeSubselect: { subquery, alias: { aliasname } } }],
     scope,
     context,
-    own,
+    { first: own },
   );
   const position = columns.at(-1)!;
   const keys = [{ expression: position.get().expression, descending: false }];

@@ -22,7 +22,7 @@ import {
   isUtf8Name,
   type RoutineDefinition,
 } from '@themisdb/sql';
-import { rowLockModes, type LockMode, type WaitPolicy } from '@themisdb/storage';
+import type { LockMode, WaitPolicy } from '@themisdb/storage';
 import type { AdvisoryLock, SessionAdvisoryLocks } from './advisory-locks.ts';
 import { tablespaceOid, fixedSchemaOid } from '../names/oids.ts';
 import { availableExtensions } from '../extensions.ts';
@@ -227,17 +227,17 @@ defineAwaited<[[number, number, Numeric]]>(
   { needs: 'session' },
 );
 
-// Locks. The binder calls the first two for FOR UPDATE and SKIP LOCKED.
+// Locks. Only the binder calls the first two, for FOR UPDATE and SKIP LOCKED.
 
-define<[number, string, LockMode, WaitPolicy]>(
+define<[number, string, LockMode, WaitPolicy, boolean?]>(
   'lock_row',
-  '(int8, text, text, text) → bool',
-  ([id, key, mode, policy], catalog) => {
+  '(int8, text, text, text, bool?) → bool',
+  ([id, key, mode, policy, isOfViewOwner], catalog) => {
     const { statement, whole } = catalog;
     const table = statement!.transaction && whole.byId(id);
-    if (table !== undefined && rowLockModes.includes(mode))
+    if (table !== undefined)
       statement!.transaction!.lockRow(
-        asLockable(table, catalog),
+        asLockable(table, isOfViewOwner, catalog),
         uuidOfKey(table, key),
         mode,
         policy,
@@ -246,15 +246,15 @@ define<[number, string, LockMode, WaitPolicy]>(
   },
   { volatility: 'volatile', needs: 'session' },
 );
-define<[number, string, LockMode]>(
+define<[number, string, LockMode, boolean?]>(
   'is_row_available',
-  '(int8, text, text) → bool',
-  ([id, key, mode], catalog) => {
+  '(int8, text, text, bool?) → bool',
+  ([id, key, mode, isOfViewOwner], catalog) => {
     const { statement, whole } = catalog;
     const table = statement!.transaction && whole.byId(id);
-    if (table === undefined || !rowLockModes.includes(mode)) return true;
+    if (table === undefined) return true;
     return !statement!.transaction!.isSkipped(
-      asLockable(table, catalog),
+      asLockable(table, isOfViewOwner, catalog),
       uuidOfKey(table, key),
       mode,
     );
@@ -265,8 +265,11 @@ define<[number, string, LockMode]>(
 /** The rows of a partition can also be locked with the privileges on its ancestors. */
 function asLockable(
   collection: CollectionInfo,
+  isOfViewOwner: boolean | undefined,
   { whole, session: { privileges, caller } }: SessionCatalog,
 ): CollectionInfo {
+  // The scan that has found the row has checked that the owner may update it.
+  if (isOfViewOwner === true) return { ...collection, use: { collection, privileges: '' } };
   if (caller.principal.type === 'unrestricted') return collection;
   for (
     let parent = parentOf(collection, whole);

@@ -367,7 +367,7 @@ export const errorCatalog = {
     kind: 'conflict',
     status: 409,
     meaning:
-      'A collection cannot be dropped or renamed while another object of SQL, such as a view, depends on it.',
+      'A collection cannot be dropped, renamed or truncated while another object of SQL, such as a view or a trigger, depends on it.',
   },
   FOREIGN_KEY_VIOLATION: {
     kind: 'conflict',

@@ -198,6 +198,7 @@ export class Collections {
       if (this.#handlesDependents) {
         mustNotBeMaterialized(mustHoldEntities(collection));
         mustBeTruncatable(schema.catalog(), collection);
+        mustHaveNoTruncateTrigger(collection);
       }
       return schema.truncateCollection(collection);
     });
@@ -316,5 +317,17 @@ export function refuseTransaction({ caller, joined }: Session): void {
   throw themisError('NOT_IMPLEMENTED', {
     message:
       'collections, indexes and graphs cannot be changed inside a transaction, and neither can data be imported',
+  });
+}
+
+/** Only the TRUNCATE of SQL fires these triggers. */
+function mustHaveNoTruncateTrigger({ name, sql }: CollectionInfo): void {
+  const trigger = sql?.triggers?.find(
+    ({ events, enabled }) => events.includes('truncate') && enabled !== 'D',
+  );
+  if (trigger === undefined) return;
+  throw themisError('COLLECTION_IN_USE', {
+    message: `truncating ${name} must fire the trigger "${trigger.name}"; use the SQL statement TRUNCATE`,
+    details: { collection: name, trigger: trigger.name },
   });
 }

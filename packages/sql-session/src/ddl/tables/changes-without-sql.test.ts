@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { TestConnection } from '../../testing/sql-connection.ts';
 
 const insert = 'INSERT INTO t (n) VALUES (1)';
+const addTrigger =
+  "CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; CREATE TRIGGER g BEFORE TRUNCATE ON t EXECUTE FUNCTION f()";
 const drop = (database: Database) => database.collection('t').drop();
 const truncate = (database: Database) => database.collection('t').truncate();
 
@@ -13,6 +15,7 @@ test.each<[string, string, (database: Database) => Promise<unknown>, string]>([
   ['dropIndex', insert, (database) => database.collection('t').dropIndex('extra'), 'done'],
   ['drop', 'CREATE VIEW v AS TABLE t', drop, 'COLLECTION_IN_USE'],
   ['truncate', 'CREATE TABLE c (id int REFERENCES t)', truncate, 'FOREIGN_KEY_VIOLATION'],
+  ['truncate', addTrigger, truncate, 'COLLECTION_IN_USE'],
   [
     'create',
     'CREATE TABLE c ()',

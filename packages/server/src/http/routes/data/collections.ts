@@ -266,7 +266,7 @@ export const collectionRoutes: readonly Route[] = [
     summary: 'Remove all entities of a collection, keeping its indexes.',
     params: name,
     responses: { 204: { description: 'Emptied.' } },
-    errors: [...notFound, 'FOREIGN_KEY_VIOLATION'],
+    errors: [...notFound, 'FOREIGN_KEY_VIOLATION', 'COLLECTION_IN_USE'],
     async handle(ctx, { params }) {
       await collectionsOf(ctx).truncate(params['name']!);
       return done;

@@ -66,7 +66,7 @@ import type { ShardStates } from './read/shard-states.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import type { LockHolder } from './locks/lock-holder.ts';
-import { awaitRemovalsOptimistically } from './locks/await-removals.ts';
+import { mustNotBeLocked } from './locks/await-rows.ts';
 import { awaitTables } from './locks/await-tables.ts';
 import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
 import { RangeMoves } from './moves/range-moves.ts';
@@ -585,8 +585,8 @@ export class Coordinator implements Store, ChangeFeed {
       runOnShards,
       collectionVersion,
       scanColumns,
-      awaitRemovals: (state, keys) =>
-        awaitRemovalsOptimistically(this.#pessimisticDeps, state, keys),
+      mustNotBeLocked: (state, rows) =>
+        mustNotBeLocked(this.#pessimisticDeps, state, rows, this.#holderOf(state)),
       awaitTables: (state, writes) => awaitTables(this.#replicas, state, writes),
       bulk: {
         shards: this.#shards,

@@ -41,13 +41,14 @@ import {
   tableKey,
   textOnShard,
   type KeyText,
+  type LockModes,
   type TransactionContext,
   type TransactionState,
 } from '@themisdb/storage/internal';
 import { catalogShardId } from '@themisdb/sharding';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';
-import { awaitRemovals } from './locks/await-removals.ts';
+import { awaitRows } from './locks/await-rows.ts';
 import {
   areLocksLost,
   isLockError,
@@ -94,9 +95,9 @@ const migrationPollMs = 20;
  * the schema (see `SchemaTransaction`). The locks are in the memory of the shards' leaders (see `LockTable`).
  *
  * 1. At READ COMMITTED, each statement reads a new snapshot, together with the transaction's write buffer.
- * 2. The statement runs without waiting. It then locks the rows and unique values that it wrote, and the targets
- *    of its foreign keys. Each leader waits for conflicting holders and prepared transactions, and then reports
- *    whether a newly locked key has changed since the snapshot.
+ * 2. The statement runs without waiting. It then locks the rows and unique values that it wrote, the rows that it chose
+ *    but did not write, and the targets of its foreign keys. It does so before it reports an error, too. Each leader waits for
+ *    conflicting holders and prepared transactions, and then reports whether a newly locked key has changed since the snapshot.
  * 3. If the statement has removed a row, the key ranges in which it looked for dependent rows are checked too. This
  *    comes after step 2, because only the lock on the row keeps new dependents away.
  * 4. After a change, the statement is undone and repeated. It keeps its locks, so it cannot starve.
@@ -212,6 +213,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       this.#deps.queuedLocksOf(state)?.close();
     }
     this.#holder.joinSession(lockSession);
+    state.guardConstraintReads();
     // Each statement clears these, and a rollback to a savepoint would release their locks.
     this.unlockedReads = { guards: new Set(state.guards), constraintReads: state.constraintReads };
     state.guards.clear();
@@ -231,9 +233,12 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#rows.beginStatement(wait);
     if (isRevealing && this.#proposedVersion > 0n)
       return this.#confirmReads().then(() => this.runStatement(work, wait));
+    const lastCall = state.options.advisoryLocks?.lastCall;
     // An attempt reports every failure as a rejection.
     const first = this.#attempt(work, false);
-    return first instanceof Promise ? first.catch((this.#repeat<Result>).bind(this, work)) : first;
+    return first instanceof Promise
+      ? first.catch((this.#repeat<Result>).bind(this, work, lastCall))
+      : first;
   }
 
   *#runNested<Result>(work: () => Awaitable<Result>, wait: LockWait): Task<Result> {
@@ -332,8 +337,17 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#proposedVersion = 0n;
   }
 
-  /** Repeats a statement whose attempt has failed, for as long as that may help. */
-  async #repeat<Result>(work: () => Awaitable<Result>, firstError: unknown): Promise<Result> {
+  /**
+   * Repeats a statement whose attempt has failed, for as long as that may help.
+   * @param lastCall See `SessionLocks.lastCall`.
+   */
+  async #repeat<Result>(
+    work: () => Awaitable<Result>,
+    lastCall: object | undefined,
+    firstError: unknown,
+  ): Promise<Result> {
+    const { advisoryLocks } = this.transactionState.options;
+    const releases: (() => void)[] = [];
     const wait = this.#rows.wait;
     let migrationLimit: WaitLimit | undefined;
     let conflicts = 0;
@@ -364,6 +378,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       for (let error = firstError; ;) {
         await prepareRetry(error);
         this.#deps.counts.repeats++;
+        if (lastCall !== undefined) releases.push(advisoryLocks!.undoCalls(lastCall));
         const attempt = this.#attempt(work, conflicts >= 2);
         try {
           return await attempt;
@@ -373,6 +388,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       }
     } finally {
       migrationLimit?.end();
+      for (const release of releases) release();
     }
   }
 
@@ -457,10 +473,10 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     super.rollback();
   }
 
-  protected override async awaitRemovals(keys: readonly KeyText[]): Promise<void> {
-    if (this.locks === undefined) await super.awaitRemovals(keys);
+  protected override async awaitRows(rows: ReadonlyMap<KeyText, LockModes>): Promise<void> {
+    if (this.locks === undefined) await super.awaitRows(rows);
     else if (this.#isReadCommitted && this.#rows.isActive)
-      await awaitRemovals(this.#holder, this.#view, keys, this.#rows.wait);
+      await awaitRows(this.#holder, this.#view, rows, this.#rows.wait);
   }
 
   protected override get isEmpty(): boolean {
@@ -535,14 +551,22 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     thenReturn(settle(this.#settle, this.#endAttempt, this.#failAttempt, mark), result);
 
   readonly #failAttempt = async (thrown: unknown, mark: Mark): Promise<never> => {
-    const error = await validatedError(
-      this,
-      this.#isStaleCollision(thrown) ? schemaChanged() : thrown,
-    );
+    const cause = this.#isStaleCollision(thrown) ? schemaChanged() : await this.#confirmed(thrown);
+    const error = await validatedError(this, cause);
     if (this.transactionState.status === 'open') this.#rollbackTo(mark);
     this.#endAttempt();
     throw error;
   };
+
+  /** Takes step 2 for a statement that has failed because of its rows. Returns the error with which the attempt ends. */
+  async #confirmed(error: unknown): Promise<unknown> {
+    const isOfWait = isLockError(error, '55P03') || isLockError(error, '40P01');
+    if (!revealsState(error) || isOfWait || this.transactionState.status !== 'open') return error;
+    return await this.#rows.lockAfterError().then(
+      () => error,
+      (failure: unknown) => failure,
+    );
+  }
 
   readonly #endAttempt = (): void => {
     this.transactionState.forgetMark();

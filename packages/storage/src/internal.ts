@@ -150,3 +150,4 @@ export {
 } from './changes/row-events.ts';
 export { bufferedEvents } from './commit/write-buffer.ts';
 export { recordTableEvent } from './transaction/write/record-event.ts';
+export { modeOfRecord } from './commit/row-lock-modes.ts';

@@ -85,7 +85,7 @@ export function splitByShard(
   const drafts = new Map<number, Draft>();
   const at = (shard: number): Draft => {
     let draft = drafts.get(shard);
-    if (draft === undefined) drafts.set(shard, (draft = emptyDraft(view, shard, after)));
+    if (draft === undefined) drafts.set(shard, (draft = emptyDraft(view, state, shard, after)));
     return draft;
   };
   const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
@@ -250,11 +250,17 @@ function addDefinitions(
       );
 }
 
-function emptyDraft(view: DistributedView, shard: number, after: Timestamp): Draft {
+function emptyDraft(
+  view: DistributedView,
+  state: TransactionState,
+  shard: number,
+  after: Timestamp,
+): Draft {
   return {
     since: view.since(shard),
     reads: undefined,
     guards: [],
+    ignoresLocksOnReads: state.ignoresLocksOnReads,
     records: [],
     entries: [],
     idempotencyRecords: [],

@@ -120,6 +120,7 @@ export class TransactionCommitter {
       writeBuffer,
       reads,
       guards,
+      ignoresLocksOnReads: state.ignoresLocksOnReads,
       counts,
       idempotencyRecords,
       points,

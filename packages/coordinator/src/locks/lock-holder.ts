@@ -101,6 +101,7 @@ export class LockHolder {
   /** The locks that were requested, in order, with only the modes that were new. */
   #log: (KeyLock & { readonly shard: number })[] = [];
   #sequence = 0;
+  #waits = 0;
   #heartbeat: TimerHandle | undefined;
   #lease: { readonly sinceMs: number; readonly timer: TimerHandle } | undefined;
   #isVictim = false;
@@ -135,6 +136,11 @@ export class LockHolder {
   /** The position for `releaseTo`, which is also the number of locks that were requested. */
   get mark(): number {
     return this.#log.length;
+  }
+
+  /** Grows whenever a request has had to wait for another session. */
+  get waits(): number {
+    return this.#waits;
   }
 
   /** The locks of the requests that have been told to wait. */
@@ -335,6 +341,7 @@ export class LockHolder {
         if (this.#isClosed) throw ended();
         const { status, blockers, waitedMs } = result;
         if (waitedMs > 0) onWait?.(blockers, waitedMs);
+        if (waitedMs > 0) this.#waits++;
         if (status !== 'waiting') return result;
         if (request.sequence !== here.sequence)
           throw lockError('55P03', 'the request for a lock was withdrawn');

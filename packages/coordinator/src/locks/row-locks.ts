@@ -4,6 +4,7 @@ import {
   keyBytes,
   keyText,
   lockModes,
+  modeOfRecord,
   modeOfWrite,
   space,
   spaceOf,
@@ -38,8 +39,9 @@ export class WantedLocks {
     this.hasRemoval ||= (modes & lockModes.remove) !== 0;
   }
 
-  readonly addRecord = ({ text, parts }: PendingRecord): void =>
-    this.add(text, modeOfWrite(parts.body === undefined));
+  readonly addModes = (modes: LockModes, key: KeyText): void => this.add(key, modes);
+
+  readonly addRecord = (record: PendingRecord): void => this.add(record.text, modeOfRecord(record));
 
   /** Of the index entries, only unique values need a lock. The lock on their row covers the others. */
   readonly addEntry = (entry: PendingEntry): void => {
@@ -91,7 +93,7 @@ const firstTimeoutMs = 50;
  */
 export async function queueForLocks(
   deps: LockHolderDeps,
-  { writeBuffer, view, options, lockedKey, heldTables }: TransactionState,
+  { writeBuffer, view, options, lockedKey, heldTables, statements }: TransactionState,
   wait: LockWait,
   wanted: WantedLocks = new WantedLocks(),
 ): Promise<LockHolder> {
@@ -99,6 +101,7 @@ export async function queueForLocks(
   if (tables.length === 0) {
     writeBuffer.records.forEach(wanted.addRecord);
     writeBuffer.entries.forEach(wanted.addEntry);
+    statements.awaited?.forEach(wanted.addModes);
   }
   const groups = wanted.byShard(view);
   if (

@@ -62,7 +62,7 @@ interface Owner
   };
 }
 
-/** Locks the rows that a statement has written or requested: steps 2 and 3 of `PessimisticTransaction`. */
+/** Locks the rows that a statement has written, chosen or requested: steps 2 and 3 of `PessimisticTransaction`. */
 export class StatementLocks implements TableLocks {
   /** The shards whose locks must last until the commit. Other locks only delay. */
   readonly essential: Set<number> = new Set();
@@ -127,7 +127,7 @@ export class StatementLocks implements TableLocks {
   /** Sets the running statement aside, after `lockAll`. Returns the function that resumes it. */
   suspend(): () => void {
     const state = this.#owner.transactionState;
-    const { lockedRow, conflictingRows } = state.statements;
+    const { lockedRow, awaited: awaitedRows } = state.statements;
     const [wait, skipped] = [this.wait, this.#skipped];
     const nested = (this.nested ??= { keys: new Set(), depth: 0, hasReturned: false });
     const hasRemoval = this.#hasRemoval;
@@ -138,7 +138,7 @@ export class StatementLocks implements TableLocks {
       nested.hasReturned = true;
       this.#hasRemoval = hasRemoval;
       [this.wait, this.#skipped, this.#settled] = [wait, skipped, undefined];
-      Object.assign(state.statements, { lockedRow, conflictingRows });
+      Object.assign(state.statements, { lockedRow, awaited: awaitedRows });
       this.beginAttempt();
     };
   }
@@ -151,7 +151,7 @@ export class StatementLocks implements TableLocks {
     const state = this.#owner.transactionState;
     this.#unlocked =
       state.statements.lockedRow =
-      state.statements.conflictingRows =
+      state.statements.awaited =
       this.#seenLocked =
         undefined;
     if (this.nested?.depth === 0) this.nested = undefined;
@@ -300,8 +300,24 @@ export class StatementLocks implements TableLocks {
     const isLocked =
       (this.#requested ?? constraintReads) === undefined &&
       guards.size === 0 &&
+      (statements.chosen?.size ?? 0) === 0 &&
       writeBuffer.onlyUpdates(statements.lockedRow, unlocked);
     return isLocked ? undefined : perform(this.#lockSince(unlocked));
+  }
+
+  /**
+   * Locks the rows that have led a statement to an error, which may not hold for their newest versions.
+   * @throws WRITE_CONFLICT if the statement has to be repeated.
+   */
+  async lockAfterError(): Promise<void> {
+    const state = this.#owner.transactionState;
+    const { waits } = this.#holder;
+    // Nothing is going to refer to the targets of its foreign keys.
+    state.constraintReads = undefined;
+    await this.lockAll();
+    // The holder may also have changed other rows on which the error depends.
+    if (this.#holder.waits > waits && state.options.isolation === 'read committed')
+      throw restart('row changed');
   }
 
   get #view(): DistributedView {
@@ -311,13 +327,13 @@ export class StatementLocks implements TableLocks {
   #forgetRequests(): void {
     const state = this.#owner.transactionState;
     if (state.guards.size > 0) state.guards.clear();
-    this.#requested = state.constraintReads = undefined;
+    this.#requested = state.constraintReads = state.statements.chosen = undefined;
   }
 
   *#lockSince(unlocked: WriteBufferMark): Task<void> {
     const {
       schema,
-      transactionState: { writeBuffer, guards, constraintReads },
+      transactionState: { writeBuffer, guards, constraintReads, statements },
     } = this.#owner;
     const {
       wait: wanted = new WantedLocks(),
@@ -325,6 +341,7 @@ export class StatementLocks implements TableLocks {
       'skip locked': skippable,
     } = this.#requested?.rows ?? {};
     writeBuffer.forEachSince(unlocked, wanted.addRecord, wanted.addEntry);
+    statements.chosen?.forEach(wanted.addModes);
     const hasRemoval = (this.#hasRemoval ||= wanted.hasRemoval);
     const dependents: TextRange[] = [];
     for (const key of guards) wanted.add(key, lockModes.share);

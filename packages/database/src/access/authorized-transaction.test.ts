@@ -48,6 +48,7 @@ const required: Record<
   removePoints: 'entity:write',
   lockByKey: 'entity:write',
   lockRow: 'entity:write',
+  chooseRow: 'entity:write',
   noteConflictingRow: 'entity:write',
   mustSeeCommitted: null,
   isSkipped: 'entity:write',

@@ -612,6 +612,10 @@ export class AuthorizedTransaction
     return this.inner.isSkipped(this.#checked(collection, 'w', noItems), uuid, mode);
   }
 
+  chooseRow(collection: CollectionInfo, uuid: Uuid, assigned: readonly string[] | undefined): void {
+    this.inner.chooseRow(this.#checked(collection, '?'), uuid, assigned);
+  }
+
   noteConflictingRow(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
     this.inner.noteConflictingRow(this.#checked(collection, '?'), uuid, document);
   }

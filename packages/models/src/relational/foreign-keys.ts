@@ -295,7 +295,11 @@ async function targetExists(
   match: Match,
 ): Promise<boolean> {
   const value = targetKeyOf(key, match);
-  if (value === undefined) return (await findMatching(transaction, key.to, match, 1)).length > 0;
+  if (value === undefined) {
+    const [uuid] = await findMatching(transaction, key.to, match, 1);
+    // The row is locked because it is read. A lock on its unique value alone would not yield to FOR UPDATE.
+    return uuid !== undefined && (await transaction.get(key.to, uuid)) !== undefined;
+  }
   if (typeof value !== 'string') return false;
   const target = await transaction.get(key.to, uuidOfKey(key.to, value));
   // A lookup by a key that is a UUID ignores letter case. Require an exact match anyway. Otherwise,

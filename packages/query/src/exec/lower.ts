@@ -397,6 +397,7 @@ class Lowering implements LoweringTools {
         const search = this.chain(node.search);
         const insert = this.compile(node.insert);
         const old = layout.declare(node.old);
+        const [, update] = writeEventsOf([node]);
         return makeUpsert({
           nodeId: node.id,
           collection: node.collection,
@@ -405,7 +406,8 @@ class Lowering implements LoweringTools {
           old,
           modify: this.chain(node.modify),
           modifyKind: node.modifyKind,
-          onlyInserts: writeEventsOf([node]).length === 1,
+          onlyInserts: update === undefined,
+          assigned: update?.columns,
           options: node.options,
           new: layout.declare(node.new),
         });

@@ -60,6 +60,22 @@ test('a long queue of waiters is no deadlock, and a wait ends with lock_timeout 
     expect(await a.must('SELECT n FROM t WHERE id = 1')).toBe('3');
   }));
 
+test.each(['BEGIN; ', ''])(
+  '%san upsert that skips more rows than it could write locks their table instead',
+  (begin) =>
+    withAccounts({ shards: 3, limits: { transactionWritesMax: 25 } }, async ({ a, b, env }) => {
+      await a.must(`BEGIN; ${bump(3)}`);
+      const upsert = b.must(`${begin}INSERT INTO t SELECT generate_series(1, 20)
+        ON CONFLICT (id) DO UPDATE SET n = 7 WHERE t.n > 0 RETURNING id`);
+      await env.timers.sleep(1000);
+      await a.must('COMMIT');
+      expect(await upsert).toBe('3');
+      expect(await a.query(`SET lock_timeout = 100; INSERT INTO t VALUES (21)`)).toBe(
+        begin === '' ? 'INSERT 0 1' : 'ERROR 55P03',
+      );
+    }),
+);
+
 test('a transaction whose locked row has moved fails with 40001, and others are not affected', () =>
   withAccounts({ shards: 2 }, async ({ a, b, c, store, shardOf }) => {
     const [moving, staying] = [1, 2].map((shard) => ids.find((id) => shardOf(id) === shard)!);

@@ -18,8 +18,10 @@ export interface Effects {
   readonly writeBuffer: WriteBuffer;
   /** Undefined if reads are not validated. */
   readonly reads: ReadSet | undefined;
-  /** Keys that must be unchanged at commit, at any isolation level. */
+  /** Keys that must be unchanged at commit, at any isolation level. They conflict with the same locks as `key share`. */
   readonly guards: ReadonlySet<KeyText>;
+  /** Set if no constraint relies on a key outside `guards`, so that the other reads need not yield to a removal. */
+  readonly ignoresLocksOnReads?: boolean | undefined;
   /** The change in the number of entities, by collection. */
   readonly counts: ReadonlyMap<number, number>;
   readonly idempotencyRecords: ReadonlyMap<string, IdempotencyRecord>;
@@ -94,15 +96,15 @@ export class Validation {
       if (recent.changedSince(text, from))
         this.#conflict('the definition of a collection it wrote to was changed');
     }
-    for (const text of guards) {
-      if (recent.changedSince(text, from))
-        this.#conflict('a series it wrote to was removed, or an index was being built');
-    }
     for (const key of idempotencyRecords.keys()) {
       const text = keyText(keys.idempotencyRecord(idempotencySuffix(key)));
       if (recent.changedSince(text, from)) this.#conflict('its idempotency key was used');
     }
     if (reads?.conflicts(recent, from)) this.#conflict('something it read was changed');
+    for (const text of guards) {
+      if (recent.changedSince(text, from))
+        this.#conflict('a row or series on which it relies was changed');
+    }
   }
 
   /** Returns the ids of the collections that the transaction writes to. */

@@ -45,9 +45,9 @@ export interface LockWait {
  */
 export interface TransactionLocks {
   /**
-   * Runs a statement, validates its reads, and locks the rows that it has written or passed to `lockRow`. If one
-   * of them has changed since the statement's snapshot, `read committed` undoes the statement and runs it again
-   * on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
+   * Runs a statement, validates its reads, and locks the rows that it has written, chosen or passed to `lockRow`, also
+   * if it fails. If one of them has changed since the statement's snapshot, `read committed` undoes the statement and
+   * runs it again on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
    * `work` can run further statements, each of which has its own snapshot and its locks when it returns.
    *
    * @param isRevealing Set if `work` is sure to call `mustSeeCommitted`. The statement then waits before its first attempt.
@@ -80,6 +80,17 @@ export interface AdvisoryLocks {
   release(name: string, mode: 'share' | 'update'): void;
   /** Releases all locks. The object cannot be used afterwards. */
   close(): void;
+}
+
+/** The advisory locks of the session to which a pessimistic transaction belongs. */
+export interface SessionLocks extends Pick<AdvisoryLocks, 'grant'> {
+  /** Marks the session's calls so far, for `undoCalls`. */
+  readonly lastCall: object;
+  /**
+   * Keeps the calls after a mark from counting twice, before their statement is repeated. The locks that they have taken
+   * stay until the result is called, which releases those that the statement has not taken again.
+   */
+  undoCalls(mark: object): () => void;
 }
 
 /** The schema changes that can be part of a transaction. See `Store` for their meaning. */

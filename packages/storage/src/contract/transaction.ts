@@ -10,7 +10,7 @@ import type {
 } from '@themisdb/catalog';
 import type { EdgeLists, EdgeRequest, LinkValueOf } from './adjacency.ts';
 import type {
-  AdvisoryLocks,
+  SessionLocks,
   LockMode,
   LockWaitListener,
   TransactionLocks,
@@ -78,7 +78,7 @@ export interface TransactionOptions {
    */
   readonly snapshotOf?: Transaction | undefined;
   /** The advisory locks of that session. The commit fails if they are lost. */
-  readonly advisoryLocks?: Pick<AdvisoryLocks, 'grant'> | undefined;
+  readonly advisoryLocks?: SessionLocks | undefined;
   /** At READ COMMITTED: whether the writes to a table may still commit after a REVOKE on it. Default: no. */
   readonly keepsPrivileges?:
     ((before: CollectionInfo, after: CollectionInfo) => boolean) | undefined;
@@ -537,6 +537,13 @@ interface TransactionWrites {
    * returns its newest version, so that the statement need not be repeated. It has no effect otherwise.
    */
   lockByKey(collection: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void>;
+  /**
+   * Notes a row that an SQL statement is about to update. It is locked like a written one, also if the statement then skips it
+   * or fails. An optimistic transaction waits for its holders where possible, and validates it at the commit.
+   *
+   * @param assigned The attributes that the update sets.
+   */
+  chooseRow(collection: CollectionInfo, uuid: Uuid, assigned: readonly string[] | undefined): void;
   /**
    * Notes a row because of which an SQL statement fails or skips a write. If an open transaction has removed it, or one of
    * the unique values of `document`, validation waits for that transaction and has the statement repeated, where possible.

@@ -10,6 +10,7 @@ import {
   optimisticTableConflicts,
   type LockModes,
 } from '../commit/lock-modes.ts';
+import { modeOfRecord } from '../commit/row-lock-modes.ts';
 import type { Effects } from '../commit/validation.ts';
 import { HoldersByMode } from './holders-by-mode.ts';
 import type { LockRequest } from './shard.ts';
@@ -259,7 +260,8 @@ export class LockTable {
    * Enforces invariant L2 for a write set.
    * @throws WRITE_CONFLICT with `details.lockedKey`, or if the write set's own locks are gone.
    */
-  mustAllow({ writeBuffer, reads, guards, points, locking }: Effects): void {
+  mustAllow(effects: Effects): void {
+    const { writeBuffer, reads, guards, points, locking } = effects;
     const own = locking?.grant === undefined ? undefined : this.mustHold(locking.grant);
     if (locking?.advisoryGrant !== undefined) this.mustHold(locking.advisoryGrant);
     if (this.isEmpty || (own !== undefined && this.#holders.size === 1)) return;
@@ -270,9 +272,10 @@ export class LockTable {
       if (this.isHeldByOther(key, conflicting, own?.session)) throw lockedOut(key);
     };
     const tables = new Set<number>();
-    writeBuffer.records.forEach(({ text, parts }) => {
-      check(text, conflictsOf(modeOfWrite(parts.body === undefined)));
-      tables.add(parts.collection.id);
+    writeBuffer.records.forEach((record) => {
+      if (this.isHeldByOther(record.text, ~0, own?.session))
+        check(record.text, conflictsOf(modeOfRecord(record)));
+      tables.add(record.parts.collection.id);
     });
     writeBuffer.entries.forEach((entry) => {
       if (entry.isClaim) check(entry.text, conflictsOf(modeOfWrite(entry.value === undefined)));
@@ -280,11 +283,12 @@ export class LockTable {
     // A pessimistic transaction has its intent lock on one shard only, and must be able to commit on the others.
     if (locking?.isPessimistic !== true)
       for (const id of tables) check(tableKey(this.#keys, id), optimisticTableConflicts);
-    // Readers are never blocked. A writer must not rely on a row that is being deleted, such as the target of a
-    // foreign key, because the deleting transaction has already looked for dependent rows.
+    // Readers are never blocked. A writer must not rely on a row that is being deleted, because the deleting transaction
+    // has already looked for dependent rows. The target of a foreign key is a guard, which FOR UPDATE keeps away too.
     if (locking === undefined && tables.size === 0 && points === undefined) return;
+    for (const key of guards) check(key, conflictsOf(lockModes['key share']));
+    if (effects.ignoresLocksOnReads === true) return;
     const scanned: { gte: KeyText; lt: KeyText }[] = [];
-    for (const key of guards) check(key, lockModes.remove);
     reads?.forEach(
       (key) => check(key, lockModes.remove),
       (range) => scanned.push(range),

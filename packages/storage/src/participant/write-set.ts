@@ -55,6 +55,8 @@ export interface ShardWriteSet {
   readonly reads:
     { readonly keys: readonly KeyText[]; readonly ranges: readonly TextRange[] } | undefined;
   readonly guards: readonly KeyText[];
+  /** See `Effects.ignoresLocksOnReads`. */
+  readonly ignoresLocksOnReads?: boolean | undefined;
   /** Written keys that were not read, and that must not exist. */
   readonly absent?: readonly Uint8Array[] | undefined;
   readonly records: readonly RecordWrite[];
@@ -130,7 +132,14 @@ export function writesAnything(writeSet: ShardWriteSet): boolean {
   );
 }
 
-const flag = { reads: 1, locking: 2, absent: 4, staged: 8, events: 16 } as const;
+const flag = {
+  reads: 1,
+  locking: 2,
+  absent: 4,
+  staged: 8,
+  events: 16,
+  ignoresLocksOnReads: 32,
+} as const;
 
 export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
   const out = new ByteWriter(pooledBytes(768));
@@ -141,7 +150,8 @@ export function encodeWriteSet(writeSet: ShardWriteSet): Uint8Array {
       (locking === undefined ? 0 : flag.locking) |
       (absent === undefined ? 0 : flag.absent) |
       (staged === undefined ? 0 : flag.staged) |
-      (events === undefined ? 0 : flag.events),
+      (events === undefined ? 0 : flag.events) |
+      (writeSet.ignoresLocksOnReads === true ? flag.ignoresLocksOnReads : 0),
   );
   if (locking !== undefined) {
     out.u8(locking.isPessimistic ? 1 : 0);
@@ -213,6 +223,7 @@ export function decodeWriteSet(bytes: Uint8Array): ShardWriteSet {
     locking,
     reads: hasReads ? { keys, ranges } : undefined,
     guards: listOf(from, text),
+    ignoresLocksOnReads: (flags & flag.ignoresLocksOnReads) === 0 ? undefined : true,
     absent: (flags & flag.absent) === 0 ? undefined : listOf(from, () => from.sized()),
     records: listOf(from, () => ({
       key: from.sized(),
@@ -322,6 +333,7 @@ export function effectsOf(catalog: CatalogView, writeSet: ShardWriteSet): Effect
     writeBuffer,
     reads: writeSet.reads && readSetOf(writeSet.reads),
     guards: new Set(writeSet.guards),
+    ignoresLocksOnReads: writeSet.ignoresLocksOnReads,
     locking: writeSet.locking,
     staged: writeSet.staged,
     events: writeSet.events,

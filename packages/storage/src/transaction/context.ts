@@ -8,12 +8,13 @@ import type { TransactionState } from './state.ts';
 import type { WriteEvent } from '../contract/stored-code.ts';
 import type { Stager } from '../contract/staging.ts';
 import type { WriteBufferMark } from '../commit/write-buffer.ts';
+import type { LockModes } from '../commit/lock-modes.ts';
 import type { StorageContext } from '../commit/context.ts';
 
 /** The dependencies of a transaction, whether it runs on one shard or across several. */
 export interface TransactionContext extends StorageContext {
-  /** See `Transaction.noteConflictingRow`. @throws WRITE_CONFLICT after a wait. */
-  awaitRemovals?(state: TransactionState, keys: readonly KeyText[]): Promise<void>;
+  /** Checks `StatementState.awaited` for an optimistic transaction. @throws WRITE_CONFLICT if its retry has to wait. */
+  mustNotBeLocked?(state: TransactionState, rows: ReadonlyMap<KeyText, LockModes>): Promise<void>;
   /** Waits for the locks on tables that a statement is about to write. @throws WRITE_CONFLICT if it has to start again. */
   awaitTables?(state: TransactionState, writes: readonly WriteEvent[]): Awaitable<void>;
   /** Returns the version of the writes. */

@@ -52,8 +52,12 @@ export class TransactionState {
   readonly options: TransactionOptions;
   /** The read set, or undefined if the transaction's reads are not validated. */
   reads: ReadSet | undefined;
-  /** The reads of constraint checks at snapshot isolation, which the commit validates. */
+  /** The reads of constraint checks, which are locked or validated at any isolation level. If `reads` has them too, only keys. */
   constraintReads: ReadSet | undefined;
+  /** Whether `runChecks` is reading. */
+  isChecking = false;
+  /** Set at the commit if checks have relied on ranges of keys. */
+  declare private hasUnguardedChecks?: true;
   readonly statements: StatementState = new StatementState();
   readonly origin: WriteOrigin = { writer: undefined, clock: undefined };
   /** Set once the transaction has run a function or a trigger. */
@@ -139,8 +143,9 @@ export class TransactionState {
 
   /** Runs checks of constraints, whose reads are validated at any isolation level. */
   async runChecks(checks: readonly (() => Awaitable<void>)[]): Promise<void> {
-    const { reads } = this;
+    const { reads, isChecking } = this;
     this.reads ??= this.constraintReads ??= new ReadSet();
+    this.isChecking = true;
     try {
       for (const check of checks) {
         await check();
@@ -148,7 +153,21 @@ export class TransactionState {
       }
     } finally {
       this.reads = reads;
+      this.isChecking = isChecking;
     }
+  }
+
+  /** Makes the commit yield to the locks with which `key share` conflicts on the targets of foreign keys. */
+  guardConstraintReads(): void {
+    this.constraintReads?.forEach(
+      (key) => this.guards.add(key),
+      () => (this.hasUnguardedChecks = true),
+    );
+  }
+
+  /** See `Effects.ignoresLocksOnReads`. A single statement should wait only where it would in a transaction block. */
+  get ignoresLocksOnReads(): boolean {
+    return this.options.isAutocommit === true && this.hasUnguardedChecks !== true;
   }
 
   get hasWrites(): boolean {
@@ -323,6 +342,7 @@ export class TransactionState {
   noteRead(text: KeyText): void {
     if (this.reads === undefined) return;
     this.reads.addKey(text);
+    if (this.isChecking) (this.constraintReads ??= new ReadSet()).addKey(text);
     this.#charge(0);
   }
 

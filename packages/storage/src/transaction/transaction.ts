@@ -58,6 +58,8 @@ import {
 import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
 import type { TransactionContext } from './context.ts';
 import { footprintOf, writesInto, type Footprint } from '../commit/footprint.ts';
+import type { LockModes } from '../commit/lock-modes.ts';
+import { modeOfAssignment } from '../commit/row-lock-modes.ts';
 import { readPoints, readTotals } from './read-points.ts';
 import { readCollectionVersion } from './reader.ts';
 import { readEdges } from './edges.ts';
@@ -231,10 +233,18 @@ export class StoreTransaction implements Transaction {
   validate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
-    const { conflictingRows } = state.statements;
-    if (conflictingRows === undefined) return state.view.validate?.();
-    state.statements.conflictingRows = undefined;
-    return this.awaitRemovals(conflictingRows).then(() => this.validate());
+    const { awaited } = state.statements;
+    if (awaited === undefined) return state.view.validate?.();
+    state.statements.awaited = undefined;
+    return this.awaitRows(awaited).then(() => this.validate());
+  }
+
+  chooseRow(collection: CollectionInfo, uuid: Uuid, assigned: readonly string[] | undefined): void {
+    const state = this.#state;
+    state.statements.choose(
+      state.placeOf(collection, uuid).text,
+      modeOfAssignment(collection, assigned),
+    );
   }
 
   noteConflictingRow(collection: CollectionInfo, uuid: Uuid, document?: ValueObject): void {
@@ -249,8 +259,8 @@ export class StoreTransaction implements Transaction {
     }
   }
 
-  protected async awaitRemovals(keys: readonly KeyText[]): Promise<void> {
-    await this.#state.context.awaitRemovals?.(this.#state, keys);
+  protected async awaitRows(rows: ReadonlyMap<KeyText, LockModes>): Promise<void> {
+    await this.#state.context.mustNotBeLocked?.(this.#state, rows);
   }
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
@@ -466,7 +476,7 @@ export class StoreTransaction implements Transaction {
   async commit(): Promise<Timestamp> {
     const state = this.#state;
     if (state.violations !== undefined) await this.#checkDeferred();
-    if (state.statements.conflictingRows !== undefined) await this.validate();
+    if (state.statements.awaited !== undefined) await this.validate();
     if (state.hasLayers) await this.#keepNetChanges();
     state.mustBeOpen();
     if (state.awaitedLock !== undefined) {
@@ -482,6 +492,7 @@ export class StoreTransaction implements Transaction {
       state.end('committed');
       return this.readTimestamp;
     }
+    state.guardConstraintReads();
     state.status = 'committing';
     try {
       if (state.points !== undefined) await state.points.encode(state.context.env);

@@ -33,6 +33,8 @@ export interface UpsertDeps {
   readonly modifyKind: 'update' | 'replace';
   /** Set for ON CONFLICT DO NOTHING. */
   readonly onlyInserts: boolean;
+  /** The attributes that the update sets, if they are known. */
+  readonly assigned: readonly string[] | undefined;
   readonly options: ModifyOptions;
   /** The register for OLD, which holds the matched document while `modify` runs. */
   readonly old: number;
@@ -87,8 +89,10 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Execution): Promise<Ou
     (await transaction.snapshot!.writerOf(collection, uuid)) !== undefined
   )
     throw affectedTwice('ON CONFLICT DO UPDATE');
+  // As in PostgreSQL, DO UPDATE locks the row before it looks at the condition.
+  if (isSql && deps.onlyInserts) transaction.noteConflictingRow(collection, uuid, found);
+  else if (isSql) transaction.chooseRow(collection, uuid, deps.assigned);
   if (hidden !== undefined) {
-    transaction.noteConflictingRow(collection, uuid, found);
     if (hidden.isTestable && (await firstResult(deps.modify, row, run)) === undefined)
       return undefined;
     throw sqlError(
@@ -98,8 +102,7 @@ async function upsertRow(row: Row, deps: UpsertDeps, run: Execution): Promise<Ou
   }
   const { writes } = transaction;
   const result = await firstResult(deps.modify, row, run);
-  if (result === undefined)
-    return void (isSql && transaction.noteConflictingRow(collection, uuid, found));
+  if (result === undefined) return undefined;
   if (
     isSql &&
     transaction.writes !== writes &&

@@ -1,4 +1,4 @@
-import type { AdvisoryLocks, LockWait } from '@themisdb/storage';
+import type { AdvisoryLocks, LockWait, SessionLocks } from '@themisdb/storage';
 import { sqlError } from '@themisdb/sql';
 import type { SessionMemory } from '../../settings/session-memory.ts';
 
@@ -16,12 +16,20 @@ interface Held extends AdvisoryLock {
   isHeldByTransaction: boolean;
 }
 
+/** A call that has changed the locks. The calls form a list, which only a running statement keeps in memory. */
+interface Call {
+  readonly key: string;
+  /** The change of `Held.session`, or 0 if the transaction has got the lock. */
+  readonly count: number;
+  next?: Call | undefined;
+}
+
 const locksMax = 10_000;
 /** The memory of a lock, at its holder and at its leader together. */
 export const lockBytes = 600;
 
 /** The advisory locks of a session. A lock that was acquired several times must be released as often. */
-export class SessionAdvisoryLocks {
+export class SessionAdvisoryLocks implements SessionLocks {
   readonly #open: () => AdvisoryLocks;
   #locks: AdvisoryLocks | undefined;
   readonly #memory: SessionMemory;
@@ -29,6 +37,9 @@ export class SessionAdvisoryLocks {
   /** In the order of their first acquisition. */
   readonly #ofTransaction: Held[] = [];
   #awaited: AdvisoryLock | undefined;
+  #lastCall: Call = { key: '', count: 0 };
+  /** By key, the releases that a repeated statement has made already. Others may have the lock by now. */
+  readonly #earlyReleases = new Map<string, number>();
 
   constructor(open: () => AdvisoryLocks, memory: SessionMemory) {
     this.#open = open;
@@ -72,8 +83,11 @@ export class SessionAdvisoryLocks {
       this.#held.set(keyOf(lock), { ...lock, session: 0, isHeldByTransaction: false });
     }
     const held = this.#held.get(keyOf(lock))!;
-    if (!lock.isOfTransaction) held.session++;
-    else if (!held.isHeldByTransaction) {
+    if (!lock.isOfTransaction) {
+      held.session++;
+      this.#record(lock, 1);
+    } else if (!held.isHeldByTransaction) {
+      this.#record(lock, 0);
       held.isHeldByTransaction = true;
       this.#ofTransaction.push(held);
     }
@@ -82,18 +96,60 @@ export class SessionAdvisoryLocks {
 
   /** Returns false if the session does not hold the lock. */
   release(lock: AdvisoryLock): boolean {
-    const held = this.#held.get(keyOf(lock));
-    if (held === undefined || held.session === 0) return false;
-    held.session--;
-    this.#releaseIfUnused(held);
+    const key = keyOf(lock);
+    const early = this.#earlyReleases.get(key) ?? 0;
+    const held = this.#held.get(key);
+    if (early > 0) this.#earlyReleases.set(key, early - 1);
+    else if (held === undefined || held.session === 0) return false;
+    else {
+      held.session--;
+      this.#releaseIfUnused(held);
+    }
+    this.#record(lock, -1);
     return true;
   }
 
   releaseSessionLocks(): void {
     for (const held of this.#held.values()) {
+      if (held.session > 0) this.#record(held, -held.session);
       held.session = 0;
       this.#releaseIfUnused(held);
     }
+  }
+
+  #record(lock: AdvisoryLock, count: number): void {
+    const call = { key: keyOf(lock), count };
+    this.#lastCall.next = call;
+    this.#lastCall = call;
+  }
+
+  get lastCall(): object {
+    return this.#lastCall;
+  }
+
+  undoCalls(mark: object): () => void {
+    const counts = new Map<string, number>();
+    this.#lastCall = mark as Call;
+    for (let call = this.#lastCall.next; call !== undefined; call = call.next) {
+      counts.set(call.key, (counts.get(call.key) ?? 0) + call.count);
+      const held = this.#held.get(call.key);
+      if (call.count !== 0 || held?.isHeldByTransaction !== true) continue;
+      held.isHeldByTransaction = false;
+      this.#ofTransaction.splice(this.#ofTransaction.lastIndexOf(held), 1);
+    }
+    this.#lastCall.next = undefined;
+    for (const [key, count] of counts) {
+      const held = this.#held.get(key);
+      if (count < 0) this.#earlyReleases.set(key, (this.#earlyReleases.get(key) ?? 0) - count);
+      else if (held !== undefined) held.session -= count;
+    }
+    return () => {
+      for (const key of counts.keys()) {
+        this.#earlyReleases.delete(key);
+        const held = this.#held.get(key);
+        if (held !== undefined) this.#releaseIfUnused(held);
+      }
+    };
   }
 
   /** The position for `releaseTransactionLocks`. */

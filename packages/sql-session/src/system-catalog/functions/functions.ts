@@ -290,6 +290,11 @@ function advisoryLocksOf(catalog: SessionCatalog): SessionAdvisoryLocks {
   throw unsupported('an advisory lock without a connection', 'Connect a PostgreSQL client.');
 }
 
+/** A release cannot be undone, so it must not depend on a row that makes its statement run again. */
+async function lockRowsSoFar({ statement }: SessionCatalog): Promise<void> {
+  await statement?.transaction?.locks?.settle();
+}
+
 for (const keys of ['int8', 'int4, int4'])
   for (const [suffix, mode] of [
     ['', 'update'],
@@ -321,26 +326,28 @@ for (const keys of ['int8', 'int4, int4'])
         { needs: 'session' },
       );
     }
-    define<Numeric[]>(
+    defineAwaited<Numeric[]>(
       `pg_advisory_unlock${suffix}`,
       `(${keys}) → bool`,
-      (key, catalog) => {
+      async (key, catalog) => {
+        await lockRowsSoFar(catalog);
         if (advisoryLocksOf(catalog).release(lockOf(key, catalog))) return true;
         const type = mode === 'share' ? 'ShareLock' : 'ExclusiveLock';
         scopeOf(catalog).notice('WARNING', '01000', `you don't own a lock of type ${type}`);
         return false;
       },
-      { volatility: 'volatile', needs: 'session' },
+      { needs: 'session' },
     );
   }
-define(
+defineAwaited(
   'pg_advisory_unlock_all',
   '() → void',
-  (_, catalog) => {
+  async (_, catalog) => {
+    await lockRowsSoFar(catalog);
     scopeOf(catalog).advisoryLocks.releaseSessionLocks();
     return '';
   },
-  { volatility: 'volatile', needs: 'session' },
+  { needs: 'session' },
 );
 
 // Monitoring.

@@ -7,6 +7,7 @@ import { tombstonesSpace } from '../../contract/staging.ts';
 import type { ChangeRecord } from '../../format/change-codec.ts';
 import { isTombstone, stagedEnvelope } from '../../format/envelope.ts';
 import {
+  keyBytes,
   ownedPrefixBytes,
   ownerOf,
   space,
@@ -38,6 +39,8 @@ export function makeRoom(
   state: TransactionState,
   collection: CollectionInfo,
 ): Promise<void> | undefined {
+  if (hasManyChosenRows(state))
+    return lockChosenTables(state).then(() => makeRoom(state, collection));
   const spilling = state.spillQueues();
   if (isStagingDue(state))
     return spilling === undefined ? stageLargest(state) : spilling.then(() => stageLargest(state));
@@ -49,6 +52,24 @@ export function makeRoom(
     return spilling;
   state.hasTriedStaging = true;
   return stageIfScanned(state, collection);
+}
+
+function hasManyChosenRows({ statements: { chosen }, context }: TransactionState): boolean {
+  return (
+    chosen !== undefined &&
+    chosen.size >= thresholds.stagedShare * context.limits.transactionWritesMax &&
+    context.bulk !== undefined
+  );
+}
+
+/** A statement that skips more rows than it could write locks their tables instead, as if it had staged them. */
+async function lockChosenTables(state: TransactionState): Promise<void> {
+  const tables = new Set([...state.statements.chosen!.keys()].map((key) => ownerOf(keyBytes(key))));
+  for (const id of tables) {
+    await state.tableLocks.lock(id);
+    await state.tableLocks.mustBeUnchanged(id);
+  }
+  state.statements.chosen = undefined;
 }
 
 /**

@@ -9,7 +9,8 @@ import type { TransactionState } from '../state.ts';
 import { holderOf, valueTaken } from './value-taken.ts';
 import { readRecord } from '../reader.ts';
 import { deferrableOn } from '../../catalog/keys.ts';
-import { BufferedRecord } from '../../format/record.ts';
+import { lockModes } from '../../commit/lock-modes.ts';
+import { BufferedRecord, type AnyRecord } from '../../format/record.ts';
 
 /**
  * An index entry that a write puts or removes. It may be a claim, the entry that reserves a value of a unique
@@ -150,6 +151,7 @@ export function checkOwners(
     readonly key: string;
     readonly uuid: Uuid;
     readonly body: Uint8Array | undefined;
+    readonly before: AnyRecord | undefined;
   },
   recordKey: Uint8Array,
   stored: ReadonlyMap<KeyText, Uint8Array | undefined>,
@@ -171,6 +173,8 @@ export function checkOwners(
       if (tryDeferClaim(state, draft, change)) return false;
       state.noteRead(text);
       state.statements.noteConflictingRow(text);
+      // The duplicate may have been computed from a version of the row that is being replaced.
+      if (draft.before !== undefined) state.statements.choose(keyText(recordKey), lockModes.update);
       const holderKey = holderOf(state, draft.collection, holder, stored);
       throw valueTaken(change, draft, holderKey);
     }
@@ -242,7 +246,7 @@ async function claimValue(
   if (holder === undefined) return bufferChanges(state, [claim], false);
   if (equalBytes(holder, claim.value!)) return;
   state.noteRead(text);
-  (state.statements.conflictingRows ??= []).push(text);
+  state.statements.await(text, lockModes.probe);
   throw (
     state.rulesOf(collection)?.duplicate?.(declared, row) ??
     valueTaken(claim, { collection, key: row['_key'] as string }, undefined)

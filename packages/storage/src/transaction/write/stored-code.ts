@@ -24,6 +24,8 @@ import {
 import type { InsertOptions, Transaction, WriteResult } from '../../contract/transaction.ts';
 import { keyText } from '../../format/keys.ts';
 import { BufferedRecord, type AnyRecord } from '../../format/record.ts';
+import { lockModes } from '../../commit/lock-modes.ts';
+import { modeOfAssignment } from '../../commit/row-lock-modes.ts';
 import { ReadSet } from '../../commit/read-set.ts';
 import type { TransactionState } from '../state.ts';
 import { isStagingDue, stageLargest } from '../bulk/stage-writes.ts';
@@ -104,6 +106,12 @@ export class StoredCode implements TransactionCode {
     const statement = state.statements.writing!;
     const { collection, step } = write;
     const { writes } = state;
+    // As in PostgreSQL, a row is locked before its BEFORE triggers see it.
+    if (write.before !== undefined && hasBeforeRowTrigger(write))
+      state.statements.choose(
+        state.placeOf(collection, write.before.uuid).text,
+        write.event === 'delete' ? lockModes.update : modeOfAssignment(collection, write.columns),
+      );
     this.#rowsInProgress++;
     try {
       const row =
@@ -172,11 +180,13 @@ export class StoredCode implements TransactionCode {
     const {
       statements: { writing: statement },
       reads,
+      isChecking,
       origin: { clock, writer },
     } = state;
     // In a cascade, reads count as those of a constraint, and would be locked.
-    const isChecking = reads !== undefined && reads === state.constraintReads;
-    if (isChecking) state.reads = undefined;
+    const readsOnlyForChecks = reads !== undefined && reads === state.constraintReads;
+    if (readsOnlyForChecks) state.reads = undefined;
+    state.isChecking = false;
     state.statements.writing = undefined;
     const { catalog } = state.view;
     const checked = (result: Result): Result => {
@@ -188,7 +198,8 @@ export class StoredCode implements TransactionCode {
     return andFinally(
       () => andThen(work(), checked),
       () => {
-        if (isChecking) state.reads = state.constraintReads ??= new ReadSet();
+        if (readsOnlyForChecks) state.reads = state.constraintReads ??= new ReadSet();
+        state.isChecking = isChecking;
         state.statements.writing = statement;
         state.origin.clock = clock;
         state.origin.writer = writer;
@@ -199,6 +210,12 @@ export class StoredCode implements TransactionCode {
   close(): void {
     this.#runner.close();
   }
+}
+
+function hasBeforeRowTrigger({ collection, event }: WriteEvent): boolean {
+  return (collection.sql!.triggers ?? []).some(
+    ({ timing, level, events }) => timing === 'before' && level === 'row' && events.includes(event),
+  );
 }
 
 const bodyOf = ({ bytes, bodyStart }: AnyRecord): Uint8Array => bytes.subarray(bodyStart);

@@ -21,6 +21,8 @@ import {
   hasTransitionTable,
 } from '../../contract/stored-code.ts';
 import type { StatementOptions, WriteResult } from '../../contract/transaction.ts';
+import { modeOfRecord } from '../../commit/row-lock-modes.ts';
+import { awaitedRowsMax } from '../statement-state.ts';
 import type { TransactionState } from '../state.ts';
 import type { TransactionWriter } from './writer.ts';
 import { ActionQueue, type QueuedRow, type Action } from './action-queue.ts';
@@ -73,6 +75,7 @@ export class WriteStatement {
   #running: QueuedRow | undefined;
   #triggers: StatementTriggers | undefined;
   #writes: readonly OpenWrite[] = noItems;
+  #hasSucceeded = false;
 
   constructor(state: TransactionState, writer: TransactionWriter, options: StatementOptions) {
     this.command = ++state.statements.lastCommand;
@@ -248,6 +251,7 @@ export class WriteStatement {
 
   static #finish<Result>(result: Result, statement: WriteStatement): Awaitable<Result> {
     const isDone = statement.#queue === undefined && statement.#writes.length === 0;
+    statement.#hasSucceeded = isDone;
     return isDone ? result : thenReturn(statement.#runActions(), result);
   }
 
@@ -262,6 +266,7 @@ export class WriteStatement {
     if (this.#writes.length > 0 && this.#queue !== undefined) await this.#endWrites(this.#done);
     await this.#drain();
     if (this.#writes.length > 0) await this.#endWrites(Infinity);
+    this.#hasSucceeded = true;
   }
 
   async #drain(): Promise<void> {
@@ -323,5 +328,20 @@ export class WriteStatement {
     this.#queue?.close();
     this.#late?.queue.close();
     this.#triggers?.close();
+    if (this.isSql && !this.#writer.locksRows) this.#standInForLocks();
+  }
+
+  /** Makes an optimistic transaction wait for the rows that a pessimistic one would lock, and that no commit will check. */
+  #standInForLocks(): void {
+    const state = this.#state;
+    const { statements, writeBuffer } = state;
+    statements.chosen?.forEach((modes, key) => {
+      statements.await(key, modes);
+      state.guards.add(key);
+    });
+    statements.chosen = undefined;
+    if (this.#hasSucceeded || state.options.isAutocommit !== true) return;
+    if (writeBuffer.items <= awaitedRowsMax)
+      writeBuffer.records.forEach((record) => statements.await(record.text, modeOfRecord(record)));
   }
 }

@@ -49,6 +49,7 @@ import {
   precomputeEntries,
   type EntryChange,
 } from './index-changes.ts';
+import { modeOfWrite } from '../../commit/lock-modes.ts';
 import { PendingRecord } from '../../commit/write-buffer.ts';
 import { beingChanged } from '../../catalog/migrations.ts';
 import { readRecord } from '../reader.ts';
@@ -147,6 +148,10 @@ export class TransactionWriter {
 
   get schema(): Transaction['schema'] {
     return this.#transaction.schema;
+  }
+
+  get locksRows(): boolean {
+    return this.#transaction.locks !== undefined;
   }
 
   get code(): StoredCode {
@@ -903,6 +908,7 @@ export class TransactionWriter {
     const superseded = pending === undefined ? (committed?.envelope.length ?? 0) : 0;
     state.writeBuffer.bytes += recordKey.length + (body?.length ?? 0) + superseded + 110;
     state.writes++;
+    if (before !== undefined) state.statements.noteWritten(text!, modeOfWrite(body === undefined));
     const delta = (body === undefined ? 0 : 1) - (before === undefined ? 0 : 1);
     if (delta !== 0) state.addCount(collection.id, delta);
     return item;

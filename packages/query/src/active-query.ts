@@ -1,6 +1,7 @@
 import { partialStandbyWarning } from '@themisdb/catalog';
 import { Columns, fieldsOf, Values } from '@themisdb/columnar';
 import {
+  andThen,
   awaited,
   isThemisError,
   perform,
@@ -125,7 +126,7 @@ export class ActiveQuery implements QueryRun, Attempt {
     if (this.#stream !== undefined)
       return this.#stream.next().then(({ value }) => value as Value[] | undefined);
     if (this.#idleSinceMs !== undefined) this.#resume();
-    if (this.#result === undefined) return perform(this.#readSingleRow());
+    if (this.#result === undefined) return this.#readSingleRow();
     const from = this.#rows;
     if (from < this.#result.length)
       return this.#handOver(this.#result.slice(from, from + this.#deps.settings.batchSize));
@@ -133,22 +134,30 @@ export class ActiveQuery implements QueryRun, Attempt {
     return undefined;
   }
 
-  *#readSingleRow(): Task<Value[] | undefined> {
-    while (this.#result === undefined) {
-      if (this.#killed) throw killed(this.#abortReason);
-      this.#busy = true;
-      try {
-        const values = yield* this.#allValues(this.#execution!);
-        // If the caller supplied the transaction, validating its reads is up to the caller.
-        const isOwn = this.#deps.request.transaction === undefined;
-        const validating = isOwn ? this.#transaction!.validate() : undefined;
-        if (validating !== undefined) yield validating;
-        this.#result = values;
-      } catch (thrown) {
-        yield this.#restartAfter(thrown).catch((error: unknown) => this.#fail(error));
-      }
+  /** A row that is cached and needs no validation is returned without a promise. */
+  #readSingleRow(): Awaitable<Value[] | undefined> {
+    if (this.#killed) throw killed(this.#abortReason);
+    this.#busy = true;
+    let reading: Awaitable<Value[]>;
+    try {
+      // If the caller supplied the transaction, validating its reads is up to the caller.
+      const own = this.#deps.request.transaction === undefined ? this.#transaction : undefined;
+      reading = andThen(this.#allValues(this.#execution!), validated, own);
+    } catch (error) {
+      reading = Promise.reject(error as Error);
     }
-    return this.next() as Value[] | undefined;
+    if (reading instanceof Promise) return this.#awaitSingleRow(reading);
+    this.#result = reading;
+    return this.next();
+  }
+
+  async #awaitSingleRow(reading: Promise<Value[]>): Promise<Value[] | undefined> {
+    try {
+      this.#result = await reading;
+    } catch (thrown) {
+      await this.#restartAfter(thrown).catch((error: unknown) => this.#fail(error));
+    }
+    return this.next();
   }
 
   batches(): AsyncIterableIterator<Value[]> {
@@ -420,13 +429,10 @@ export class ActiveQuery implements QueryRun, Attempt {
   }
 
   /** Computes the whole result, and charges its memory. */
-  *#allValues(execution: QueryExecution): Task<Value[]> {
+  #allValues(execution: QueryExecution): Awaitable<Value[]> {
     const { chain } = this.prepared.program;
-    if (!isSingleRow(chain, execution)) return yield* awaited(this.#collect(execution));
-    const computing = singleResult(this.#firstRow(), chain, execution);
-    const values = computing instanceof Promise ? yield* awaited(computing) : computing;
-    if (values.length > 0) execution.memory.charge(bytesOf(values));
-    return values;
+    if (!isSingleRow(chain, execution)) return this.#collect(execution);
+    return andThen(singleResult(this.#firstRow(), chain, execution), charged, execution);
   }
 
   async #collect(execution: QueryExecution): Promise<Value[]> {
@@ -449,15 +455,15 @@ export class ActiveQuery implements QueryRun, Attempt {
       const savepoint = joinableSubqueries.length > 0 ? transaction.savepoint() : undefined;
       try {
         const execution = this.#newExecution();
-        const work = (): Awaitable<Value[]> => perform(this.#allValues(execution));
-        const values = yield* awaited(
+        const work = (): Awaitable<Value[]> => this.#allValues(execution);
+        const writing =
           statement === undefined
             ? work()
             : execution.transaction.statement(
                 Object.assign(codeCallerOf(execution), statement),
                 work,
-              ),
-        );
+              );
+        const values = writing instanceof Promise ? yield* awaited(writing) : writing;
         if (this.#pendingWrite !== undefined) execution.checkpoint();
         this.#result = values;
       } catch (error) {
@@ -692,6 +698,15 @@ function bytesOf(values: readonly Value[]): number {
   let bytes = 0;
   for (const value of values) bytes += 8 + valueBytes(value);
   return bytes;
+}
+
+function charged(values: Value[], execution: QueryExecution): Value[] {
+  if (values.length > 0) execution.memory.charge(bytesOf(values));
+  return values;
+}
+
+function validated(values: Value[], transaction: Transaction | undefined): Awaitable<Value[]> {
+  return transaction?.validate()?.then(() => values) ?? values;
 }
 
 /** Whether a pipeline gives at most one row for each row of one table, or of the partitions of one. */

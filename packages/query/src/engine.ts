@@ -1,5 +1,4 @@
 import {
-  andThen,
   assert,
   InFlightList,
   isThemisError,
@@ -207,13 +206,15 @@ class Engine implements QueryEngine {
     const planMs = settings.env.clock.monotonicMs() - startMs;
     const deps = { request, prepared, settings, cached: cachedRunOf?.(prepared), planMs, startMs };
     const query = new ActiveQuery(this.#host, deps);
-    const fail = (error: unknown): never => {
-      throw withPosition(asQueryError(error), request.text);
-    };
     try {
-      return query.start()?.then(() => query, fail) ?? query;
+      return (
+        query.start()?.then(
+          () => query,
+          (error: unknown) => failQuery(error, request),
+        ) ?? query
+      );
     } catch (error) {
-      return fail(error);
+      return failQuery(error, request);
     }
   }
 
@@ -224,17 +225,18 @@ class Engine implements QueryEngine {
     return new WriteAttempts(this.#running, { id, startMs, attemptsMax }, observer);
   }
 
-  batchesOf(request: QueryRequest): Awaitable<WriteBatches | undefined> {
+  batchesOf(request: QueryRequest): Promise<WriteBatches | undefined> | undefined {
     // Most writes have no options, and are planned only when they start.
-    if (!/options/i.test(request.text)) return undefined;
+    return /options/i.test(request.text) ? this.#planBatches(request) : undefined;
+  }
+
+  async #planBatches(request: QueryRequest): Promise<WriteBatches | undefined> {
     const settings = this.#settings(request, this.#options.env.clock.monotonicMs());
-    const planning = this.#plans.findCached(request) ?? this.#prepare(request, settings);
-    return andThen(planning, ({ plan: { commitEvery, writes }, ast }) => {
-      this.#scheduler.end();
-      return commitEvery === undefined || ast.mode === 'explain'
-        ? undefined
-        : { commitEvery, collectionId: writes[0]!.id };
-    });
+    const { plan, ast } =
+      this.#plans.findCached(request) ?? (await this.#prepare(request, settings));
+    this.#scheduler.end();
+    if (plan.commitEvery === undefined || ast.mode === 'explain') return undefined;
+    return { commitEvery: plan.commitEvery, collectionId: plan.writes[0]!.id };
   }
 
   preparse({
@@ -457,6 +459,10 @@ class Engine implements QueryEngine {
 }
 
 const noOptions: QueryOptions = {};
+
+function failQuery(error: unknown, { text }: QueryRequest): never {
+  throw withPosition(asQueryError(error), text);
+}
 
 function batchesInTransaction(): Error {
   return themisError('AQL_INVALID_OPTION', {

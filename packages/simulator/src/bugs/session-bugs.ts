@@ -25,8 +25,8 @@ export const sessionBugs: readonly PlantedBug[] = [
   ]),
   sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
     runner,
-    'yield* this.materializeCursors();',
-    '',
+    'materializing = this.materializeCursors()',
+    'materializing = undefined',
   ]),
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
     runner,

@@ -410,13 +410,15 @@ export const prepareCommand: typeof commandOf = (target, source, parsed, declare
   const prepared = commandOf(target, source, parsed, declared);
   const name = prepared && lastingCommands[sqlTree.typeOfNode(parsed.tree)];
   if (name === undefined) return prepared;
-  return andThen(prepared!, (inner): PreparedStatement => ({
+  // None of these commands has to wait before it is prepared.
+  const inner = prepared as PreparedStatement;
+  return {
     ...inner,
     execute(params, options) {
       target.roles.mustNotBeRestricted(`execute ${name}`);
       return inner.execute(params, options);
     },
-  }));
+  };
 };
 
 function commandOf(

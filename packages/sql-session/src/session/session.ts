@@ -266,19 +266,19 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (this.activity.isBusy) return work();
     this.activity.isBusy = true;
     this.block.stopIdling();
-    const result = andFinally(work, () => this.#endWork());
+    const result = andFinally(work, this.#endWork);
     if (result instanceof Promise && !this.timeout.isRunning) this.timeout.restart();
     return result;
   }
 
-  #endWork(): void {
+  readonly #endWork = (): void => {
     this.activity.pause();
     this.timeout.stop();
     if (this.#caller.cancellation.aborted) this.#caller.cancellation = new Cancellation();
     this.memory.release(this.#transientBytes);
     this.#transientBytes = 0;
     this.block.startIdling();
-  }
+  };
 
   #chargeTransient(bytes: number, what: string): void {
     this.memory.charge(bytes, what);
@@ -323,11 +323,13 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** Like `prepare`, for a statement that is used once. It can share its plan with those that have other literals. */
   prepareOnce(text: string, declared: Declared): Awaitable<SessionStatement> {
     if (declared.length > 0) return this.prepare(text, declared);
-    return this.work(() =>
-      andThen(this.parse(text, this.engine.cache.parseAdHoc(text)), (all) =>
-        all.length > 1 ? this.prepare(text, declared) : perform(this.prepareAdHoc(text, all, 0)),
-      ),
-    );
+    return this.work(() => perform(this.#prepareOnce(text)));
+  }
+
+  *#prepareOnce(text: string): Task<SessionStatement> {
+    const all = yield* awaited(this.parse(text, this.engine.cache.parseAdHoc(text)));
+    if (all.length > 1) throw severalCommands();
+    return yield* this.prepareAdHoc(text, all, 0);
   }
 
   /** Prepares one of the statements of a text, by means of its template if it can. See statement/shapes/shape.ts. */
@@ -393,8 +395,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   *#prepareOnly(text: string, declared: Declared): Task<SessionStatement> {
     const [parsed, second] = yield* awaited(this.parse(text));
-    if (second !== undefined)
-      throw sqlError('42601', 'cannot insert multiple commands into a prepared statement');
+    if (second !== undefined) throw severalCommands();
     return yield* awaited(this.prepareParsed(text, parsed, declared));
   }
 
@@ -527,8 +528,10 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (checking instanceof Promise) yield checking;
     if (this.runner.hasWritten)
       for (const action of commitActions(this.catalog)) yield this.#runInternal(action);
-    yield* this.runner.holdCursors();
-    yield* this.block.finishCommit();
+    const holding = this.runner.holdCursors();
+    if (holding !== undefined) yield holding;
+    const committing = this.block.finishCommit();
+    if (committing !== undefined) yield committing;
     this.#endTransaction(true);
     const notifying = this.listener.awaitOwn();
     if (notifying instanceof Promise) yield notifying;
@@ -614,4 +617,8 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (this.engine.sessions.delete(this)) this.counters.numbackends--;
     this.engine.database.env.heap?.forget(this);
   }
+}
+
+function severalCommands(): Error {
+  return sqlError('42601', 'cannot insert multiple commands into a prepared statement');
 }

@@ -1,4 +1,4 @@
-import { hasCode, isThemisError, perform, type Awaitable } from '@themisdb/base';
+import { hasCode, isThemisError, type Awaitable } from '@themisdb/base';
 import {
   abortedTransaction,
   type Caller,
@@ -87,7 +87,7 @@ export class TransactionSession extends RequestSession implements TransactionSql
     return await this.serve(caller, undefined, async () => {
       block.admitStatement(false);
       session.arrive(false);
-      await perform(runner.materializeCursors());
+      await runner.materializeCursors();
       const transaction = block.transaction!;
       const { writes } = transaction;
       let result: Result;

@@ -3,10 +3,10 @@ import {
   appended,
   Cancellation,
   noItems,
+  repeatWhile,
   throwIfAborted,
   type Awaitable,
   type Lease,
-  type Task,
   type Value,
 } from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
@@ -159,12 +159,9 @@ export class Portal {
   }
 
   /** Computes all remaining rows, so that they no longer depend on the transaction. */
-  *materialize(lease: () => Lease): Task<void> {
+  materialize(lease: () => Lease): Awaitable<void> {
     this.#lease = lease;
-    while (this.isLive) {
-      const filling = this.fill();
-      if (filling instanceof Promise) yield filling;
-    }
+    return repeatWhile<Portal>(isLive, fill, this);
   }
 
   discardRows(): void {
@@ -179,3 +176,6 @@ export class Portal {
     this.#memory?.close();
   }
 }
+
+const isLive = (portal: Portal): boolean => portal.isLive;
+const fill = (portal: Portal): Awaitable<void> => portal.fill();

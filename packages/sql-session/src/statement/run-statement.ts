@@ -27,10 +27,12 @@
  * R3. Only a write that runs no statements of stored code is optimistic, because a repetition would repeat their effects
  *     on the session.
  *
- * The steps are a `Task`: they read like an async function with `yield` for `await`, but create no promise unless they
- * have to wait. A statement whose rows are cached therefore runs straight through.
+ * `run` is a `Task`: it reads like an async function with `yield` for `await`, but creates no promise unless it has to wait.
+ * A query whose rows are cached therefore runs straight through. Each task allocates, so the steps that such a query takes
+ * within `run` are plain functions.
  */
 import {
+  andThen,
   assert,
   awaited,
   backOff,
@@ -142,8 +144,10 @@ export class StatementRunner {
       for (let attempt = 1; mustStart; attempt++) {
         const catalogVersion = access.database.store.catalog().version;
         try {
-          yield* this.#start(portal);
-          yield* this.#fill(portal);
+          const starting = this.start(portal);
+          if (starting instanceof Promise) yield starting;
+          const filling = this.#fill(portal);
+          if (filling instanceof Promise) yield filling;
           break;
         } catch (error) {
           if (attempt === attemptsMax || !isRepeatable(portal)) throw error;
@@ -161,7 +165,10 @@ export class StatementRunner {
           count += rows.length;
           const sending = sink.rows(rows, portal);
           if (sending instanceof Promise) yield sending;
-        } else yield* this.#fill(portal);
+        } else {
+          const filling = this.#fill(portal);
+          if (filling instanceof Promise) yield filling;
+        }
       }
     } catch (error) {
       // As in PostgreSQL, the error follows the columns if the portal has started.
@@ -181,43 +188,42 @@ export class StatementRunner {
   }
 
   /** Steps 1 to 3. EXECUTE, DECLARE and COPY take them for the statement that they contain. */
-  *#start(portal: Portal): Task<void> {
-    const owner = this.#owner;
-    const { block, commits } = owner;
+  start(portal: Portal): Awaitable<void> {
     const { prepared, parsed, isSessionCommand } = portal.statement;
-    const { kind } = prepared;
     if (isSessionCommand) {
-      owner.arrive(false);
-      return yield* startIn(undefined, portal);
+      this.#owner.arrive(false);
+      return startIn(undefined, portal);
     }
+    const observing = this.#observe(prepared.kind, parsed!.text);
+    return observing === undefined
+      ? this.#attempt(portal)
+      : observing.then(() => this.#attempt(portal));
+  }
 
-    const observing = kind === 'utility' ? undefined : this.#observe(kind, parsed!.text);
-    if (observing !== undefined) yield observing;
-    owner.arrive(kind === 'read' && !block.isExplicit);
+  #attempt(portal: Portal): Awaitable<void> {
+    const owner = this.#owner;
+    const { block } = owner;
+    const { prepared } = portal.statement;
+    owner.arrive(prepared.kind === 'read' && !block.isExplicit);
     this.#admit(portal.statement);
 
-    const mode = transactionModeOf(prepared, owner, this.#isLast);
-    if (mode === 'snapshot') {
-      if (!this.#mayShip(portal)) return yield* startIn(undefined, portal);
-      return yield* this.#startNearData(portal, () => this.#readFirstRows(portal));
+    switch (transactionModeOf(prepared, owner, this.#isLast)) {
+      case 'snapshot':
+        if (!this.#mayShip(portal)) return startIn(undefined, portal);
+        return startNearData(owner, portal, this.#ship!, () => this.#readFirstRows(portal));
+      case 'optimistic':
+        if (block.isBorrowed) return perform(this.#startInBlock(portal));
+        if (!this.#mayShip(portal)) return perform(this.#autocommit(portal));
+        return startNearData(owner, portal, this.#ship!, () => perform(this.#autocommit(portal)));
+      case 'locking':
+        block.escalate();
+        if (prepared.kind === 'ddl') return this.#changeSchema(portal);
+        return perform(this.#startInBlock(portal));
     }
-    if (mode === 'optimistic') {
-      if (block.isBorrowed) return yield* this.#startInBlock(portal);
-      const preparing = commits?.beforeEffects('optimistic');
-      if (preparing !== undefined) yield preparing;
-      if (!this.#mayShip(portal)) return yield* this.#autocommit(portal);
-      return yield* this.#startNearData(portal, () => this.#autocommit(portal));
-    }
-    block.escalate();
-    if (kind === 'ddl') {
-      yield* awaited(owner.access.database.store.syncCatalog());
-      if (isImmediate(parsed!.tree, owner.catalog, this.isAlone))
-        return yield* this.#changeSchemaAtOnce(portal);
-    }
-    return yield* this.#startInBlock(portal);
   }
 
   #observe(kind: PreparedKind, text: string): Promise<void> | undefined {
+    if (kind === 'utility') return undefined;
     const isWrite = kind === 'write' || kind === 'call';
     return this.#beforeStatement?.(kind === 'ddl' ? 'schema' : isWrite ? 'write' : 'read', text);
   }
@@ -246,6 +252,8 @@ export class StatementRunner {
     const { access, activity, block, commits } = this.#owner;
     const { prepared } = portal.statement;
     assert(prepared.kind === 'write' && prepared.needsLocks !== true, 'R3: the write is plain');
+    const preparing = commits?.beforeEffects('optimistic');
+    if (preparing !== undefined) yield preparing;
     const { cancellation: signal, beforeFirstRead } = portal;
     const query = access.database.queries.beginWrite({ signal, onLockWait: activity.setBlockers });
     try {
@@ -267,16 +275,17 @@ export class StatementRunner {
   }
 
   *#write(transaction: Transaction, portal: Portal, write: QueryWrite): Task<ResultForRev<void>> {
-    yield* this.#runToEnd(transaction, portal, write);
+    yield* awaited(this.#runToEnd(transaction, portal, write));
     const { provisionalVersion } = transaction;
     return (rev) =>
       portal.markCommitted((rows) => withRevision(rows, formatTimestamp(provisionalVersion), rev));
   }
 
   /** A write takes its full effect, however few of its rows the client fetches. */
-  *#runToEnd(transaction: Transaction, portal: Portal, write?: QueryWrite): Task<void> {
-    yield* startIn(transaction, portal, write);
-    yield* portal.materialize(this.#owner.lease);
+  #runToEnd(transaction: Transaction, portal: Portal, write?: QueryWrite): Awaitable<void> {
+    return andThen(startIn(transaction, portal, write), () =>
+      portal.materialize(this.#owner.lease),
+    );
   }
 
   /** The mode `locking`, and any mode in a borrowed transaction. */
@@ -292,15 +301,16 @@ export class StatementRunner {
     }
     portal.usesTransaction = true;
     if (kind === 'read' && !block.isReadCommitted)
-      return yield* awaited(block.use((transaction) => perform(startIn(transaction, portal))));
+      return yield* awaited(block.use((transaction) => startIn(transaction, portal)));
 
     // Open cursors must see neither the writes nor the snapshot of this statement.
-    yield* this.materializeCursors();
+    const materializing = this.materializeCursors();
+    if (materializing !== undefined) yield materializing;
     if (isProcedural === true) return yield* this.#runProcedural(portal);
     const attempt = (transaction: Transaction): Awaitable<void> =>
-      perform(
-        kind === 'read' ? startPinned(transaction, portal) : this.#runToEnd(transaction, portal),
-      );
+      kind === 'read'
+        ? perform(startPinned(transaction, portal))
+        : this.#runToEnd(transaction, portal);
     const running = block.run(attempt, kind);
     if (running instanceof Promise) yield running;
   }
@@ -316,11 +326,15 @@ export class StatementRunner {
   }
 
   /** A change such as CREATE DATABASE belongs to no transaction, and runs on the leader of the catalog shard. */
-  *#changeSchemaAtOnce(portal: Portal): Task<void> {
+  async #changeSchema(portal: Portal): Promise<void> {
     const owner = this.#owner;
-    yield* awaited(owner.commits?.beforeEffects('immediate'));
-    const result = yield* awaited(owner.forward(portal.statement.parsed!));
-    if (result === undefined) yield* startIn(undefined, portal);
+    const parsed = portal.statement.parsed!;
+    await owner.access.database.store.syncCatalog();
+    if (!isImmediate(parsed.tree, owner.catalog, this.isAlone))
+      return await perform(this.#startInBlock(portal));
+    await owner.commits?.beforeEffects('immediate');
+    const result = await owner.forward(parsed);
+    if (result === undefined) await startIn(undefined, portal);
     else portal.start(result);
   }
 
@@ -337,14 +351,9 @@ export class StatementRunner {
     );
   }
 
-  /** Starts the statement here, and ships it if its data turns out to be in another region. */
-  *#startNearData(portal: Portal, startHere: () => Task<void>): Task<void> {
-    yield startNearData(this.#owner, portal, this.#ship!, () => perform(startHere()));
-  }
-
-  *#readFirstRows(portal: Portal): Task<void> {
-    yield* startIn(undefined, portal);
-    yield* this.#fill(portal);
+  async #readFirstRows(portal: Portal): Promise<void> {
+    await startIn(undefined, portal);
+    await this.#fill(portal);
   }
 
   /** Step 4. Returns whether another attempt may succeed. */
@@ -386,26 +395,22 @@ export class StatementRunner {
   }
 
   /** Computes rows until the portal has some, or has ended. */
-  *#fill(portal: Portal): Task<void> {
+  #fill(portal: Portal): Awaitable<void> {
     while (portal.isLive && !portal.hasBufferedRows) {
       const filling = portal.usesTransaction
         ? this.#owner.block.use(() => portal.fill())
         : portal.fill();
-      if (filling instanceof Promise) yield filling;
+      if (filling instanceof Promise) return filling.then(() => this.#fill(portal));
     }
+    return undefined;
   }
 
   // The remaining members serve the commands that contain a statement, and the end of a batch or a transaction.
 
-  /** Starts a portal on behalf of the running one. */
-  start(portal: Portal): Awaitable<void> {
-    return perform(this.#start(portal));
-  }
-
   /** Returns the next rows of another portal than the running one, or undefined at its end. */
   async fetch(portal: Portal, rowsMax: number): Promise<readonly SqlRow[] | undefined> {
     if (!portal.hasStarted) await this.start(portal);
-    await perform(this.#fill(portal));
+    await this.#fill(portal);
     return portal.hasBufferedRows ? portal.take(rowsMax) : undefined;
   }
 
@@ -414,7 +419,7 @@ export class StatementRunner {
     await this.#observe('write', text);
     this.#mustBeWritable(tree);
     this.#hasWritten = this.#hasQueried = true;
-    await perform(this.materializeCursors());
+    await this.materializeCursors();
   }
 
   /** Continues a procedure after its COMMIT or ROLLBACK. */
@@ -427,24 +432,25 @@ export class StatementRunner {
   }
 
   /** Computes the remaining rows of the cursors that read from the session's transaction. */
-  materializeCursors(): Task<void> {
-    return this.#materialize(usesTransaction);
+  materializeCursors(): Promise<void> | undefined {
+    return this.#owner.portals.findLive(usesTransaction) && this.#materialize(usesTransaction);
   }
 
-  /** Before a commit, materializes the cursors `WITH HOLD`, and closes the other portals. */
-  *holdCursors(): Task<void> {
-    yield* this.#materialize(wantsHold);
-    this.#owner.portals.closeWhere(wantsNoHold);
+  /** Before a commit, computes the remaining rows of the cursors `WITH HOLD`, and closes the other portals. */
+  holdCursors(): Promise<void> | undefined {
+    const { portals } = this.#owner;
+    if (portals.findLive(wantsHold) === undefined) return void portals.closeWhere(wantsNoHold);
+    return this.#materialize(wantsHold).then(() => portals.closeWhere(wantsNoHold));
   }
 
-  *#materialize(matches: (portal: Portal) => boolean): Task<void> {
+  async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
     const { access, block, lease, portals } = this.#owner;
     for (let next = portals.findLive(matches); next; next = portals.findLive(matches)) {
       const portal = next;
-      const work = (): Awaitable<void> => perform(portal.materialize(lease));
+      const work = (): Awaitable<void> => portal.materialize(lease);
       portal.cancellation.follow(access.caller.signal);
       try {
-        yield* awaited(portal.usesTransaction ? block.use(work) : work());
+        await (portal.usesTransaction ? block.use(work) : work());
       } catch (error) {
         throwIfAborted(portal.cancellation);
         throw error;
@@ -496,20 +502,22 @@ function isRepeatable({ statement: { prepared }, isFinal }: Portal): boolean {
   return kind !== 'utility' && kind !== 'ddl' && isProcedural !== true && !isFinal;
 }
 
-function* startIn(
+function startIn(
   transaction: Transaction | undefined,
   portal: Portal,
   write?: QueryWrite,
-): Task<void> {
+): Awaitable<void> {
   const { statement, params, cancellation: signal, beforeFirstRead, isCursor: isLazy } = portal;
   const options = { transaction, write, signal, beforeFirstRead, isLazy };
-  const starting = statement.prepared.execute(params, options);
-  portal.start(starting instanceof Promise ? yield* awaited(starting) : starting);
+  return andThen(statement.prepared.execute(params, options), startPortal, portal);
 }
+
+const startPortal = (result: StatementResult, portal: Portal): void => portal.start(result);
 
 /** A query cannot be repeated once rows have been sent (R1), so the later reads of a long result must not conflict. */
 function* startPinned(transaction: Transaction, portal: Portal): Task<void> {
-  yield* startIn(transaction, portal);
+  const starting = startIn(transaction, portal);
+  if (starting instanceof Promise) yield starting;
   // The second batch shows whether the first was the last.
   for (let batches = portal.isCursor ? 1 : 2; batches > 0 && portal.isLive; batches--) {
     const filling = portal.fill();

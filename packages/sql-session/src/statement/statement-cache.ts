@@ -5,7 +5,6 @@ import {
   type Task,
   andThen,
   isThemisError,
-  orElse,
   thresholds,
   type Awaitable,
 } from '@themisdb/base';
@@ -152,11 +151,19 @@ export class StatementCache {
     for (const part of parts) {
       const parsed = part.isQuery
         ? await perform(this.withTemplate(part, true))
-        : (await orElse(() => this.parse(part.text), ignoreInvalid))?.[0];
+        : await this.#tryParse(part.text);
       if (parsed === undefined) return await this.parse(text);
       statements.push({ ...parsed, offset: part.offset });
     }
     return statements;
+  }
+
+  async #tryParse(text: string): Promise<ParsedStatement | undefined> {
+    try {
+      return (await this.parse(text))[0];
+    } catch (error) {
+      return ignoreInvalid(error);
+    }
   }
 
   /** @param variant Identifies everything besides the text and the catalog on which the description depends. */

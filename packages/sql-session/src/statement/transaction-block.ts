@@ -470,11 +470,19 @@ export class TransactionBlock implements ConstraintModes {
     return this.#checkDeferred('all');
   }
 
-  *finishCommit(): Task<void> {
+  /** Returns a promise only if the database's transaction has begun. */
+  finishCommit(): Promise<void> | undefined {
     this.mustNotBeAborted();
     const { schemaTransaction } = this.#owner.access;
-    if (schemaTransaction !== undefined) yield this.#commitSchema(schemaTransaction);
-    else if (this.#begun !== undefined) yield this.#send(this.#begun.transaction);
+    if (this.#begun === undefined) return void this.#committed();
+    const sending =
+      schemaTransaction === undefined
+        ? this.#send(this.#begun.transaction)
+        : this.#commitSchema(schemaTransaction);
+    return sending.then(() => this.#committed());
+  }
+
+  #committed(): void {
     this.#on('committed');
     this.#end();
   }

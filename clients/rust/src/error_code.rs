@@ -137,8 +137,8 @@ pub enum ErrorCode {
     SchemaViolation,
     /// The schema is invalid or uses an unsupported keyword.
     InvalidSchema,
-    /// A collection cannot be dropped or renamed while another object of SQL, such as a view,
-    /// depends on it.
+    /// A collection cannot be dropped, renamed or truncated while another object of SQL, such as
+    /// a view or a trigger, depends on it.
     CollectionInUse,
     /// A foreign key refers to a row that does not exist, or the removed data is still
     /// referenced.

@@ -392,8 +392,8 @@ class InvalidSchema(InvalidError):
 
 
 class CollectionInUse(ConflictError):
-    """A collection cannot be dropped or renamed while another object of SQL, such as a view,
-    depends on it."""
+    """A collection cannot be dropped, renamed or truncated while another object of SQL, such as
+    a view or a trigger, depends on it."""
 
     code = "COLLECTION_IN_USE"
 

@@ -222,8 +222,8 @@ public enum ErrorCode {
   INVALID_SCHEMA(ErrorKind.INVALID, false),
 
   /**
-   * A collection cannot be dropped or renamed while another object of SQL, such as a view,
-   * depends on it.
+   * A collection cannot be dropped, renamed or truncated while another object of SQL, such as
+   * a view or a trigger, depends on it.
    */
   COLLECTION_IN_USE(ErrorKind.CONFLICT, false),
 

@@ -34,11 +34,13 @@ export interface RestoreRequest {
   readonly to_ms?: number | undefined;
   /** Whether to restore collections of which a partial backup may lack rows. */
   readonly partial?: boolean | undefined;
+  /** The identity of the cluster whose backups to read, or its beginning. Default: this cluster. */
+  readonly source?: string | undefined;
 }
 
 export type BackupJobRequest =
   | { readonly type: 'backup'; readonly full: boolean }
-  | { readonly type: 'verify'; readonly latest: boolean }
+  | { readonly type: 'verify'; readonly latest: boolean; readonly source?: string | undefined }
   | ({ readonly type: 'restore' } & RestoreRequest);
 
 export interface BackupResult {
@@ -52,3 +54,8 @@ export interface BackupResult {
 
 /** Its progress counts bytes while `verifying`, and records while `writing` or `copying`. */
 export type BackupJob = JobRecord<BackupJobRequest, BackupResult>;
+
+/** Returns the beginning of a cluster's identity, by which users name the source of a backup. */
+export function shortSource(source: string): string {
+  return source.slice(0, 8);
+}

@@ -28,7 +28,7 @@ export { version } from './version.ts';
 export { asBodyTooLarge, asStringTooLong, chargeBody, memoryExhausted } from './memory-errors.ts';
 export * from './columns.ts';
 export { jsonUnitsLeft } from './json-size.ts';
-export type * from './backups.ts';
+export * from './backups.ts';
 export type * from './jobs.ts';
 export type * from './recovery.ts';
 export * from './live.ts';

@@ -5,6 +5,7 @@ export {
   type BackupRepository,
   type ChainSummary,
   type Manifest,
+  type Origin,
 } from '@themisdb/backup/repository';
 export { scavengeBuffers, tuneGarbageCollector } from './env/tune-gc.ts';
 export { openRepository } from './node/open-repository.ts';

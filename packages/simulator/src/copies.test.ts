@@ -496,7 +496,7 @@ test(
       ]);
       await sql.query('INSERT INTO b VALUES (8, 82)');
       await cluster.sleep(5000);
-      const { parts } = await repository.plan(undefined);
+      const { parts } = await repository.plan();
       const bytes = await Promise.all(parts.map((part) => buffer(part())));
       for (const server of cluster.in('eu')) server.start();
       expect(await stateAfter(30_000)).toEqual(['complete', undefined]);

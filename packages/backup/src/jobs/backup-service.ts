@@ -25,11 +25,12 @@ import {
 import { partialBackupText } from '../format/format.ts';
 import type { Manifest } from '../repository/manifest.ts';
 import type { BackupRepository } from '../repository/repository.ts';
+import type { SourceChoice } from '../repository/sources.ts';
 import { ageMsMaxOf, failureOf, withFullBackup, type BackupState } from './backup-state.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
 import { restore, type OnlineRestore } from '../restore/restore.ts';
-import { checkRestore } from '../restore/selection.ts';
+import { checkRestore, usedNamespace } from '../restore/selection.ts';
 
 export interface BackupServiceDeps extends Pick<BackupDeps, 'database'> {
   readonly env: Env;
@@ -48,6 +49,7 @@ type RequestOf<Type> = Extract<BackupJobRequest, { readonly type: Type }>;
 interface RestoreCheckpoint {
   /** Every attempt must restore the same time, although newer backups may exist by then. */
   readonly timeMs: number;
+  readonly source: string;
   readonly savedIds?: OnlineRestore['savedIds'];
 }
 
@@ -89,7 +91,7 @@ export class BackupService {
   constructor(deps: BackupServiceDeps) {
     this.#deps = deps;
     this.#store = new StoredState(deps.stateStore, 'backups', () => ({
-      source: toHex(deps.env.random.bytes(16)),
+      source: this.#newSource(),
     }));
     this.pieces = new ShardPieces({ ...deps, openRepository: (signal) => this.repository(signal) });
     // Without a target, recorded jobs wait for a leader that has one.
@@ -106,6 +108,15 @@ export class BackupService {
     throw themisError('CONFIG_INVALID', {
       message: `node ${cluster.nodes.nodeId} has no backup target; start every node with the setting backup.target, or name a target in the command`,
     });
+  }
+
+  /** Returns the identity that this cluster's backups carry. */
+  async source(): Promise<string> {
+    return (await this.#store.change((state) => state)).source;
+  }
+
+  #newSource(): string {
+    return toHex(this.#deps.env.random.bytes(16));
   }
 
   /** Returns the schedule and the latest results according to this node's replica of shard 1. */
@@ -208,7 +219,12 @@ export class BackupService {
 
   #incremental(signal: AbortSignal): Promise<Manifest | undefined> {
     return this.#incrementals.run(async () => {
-      const manifest = await takeIncremental(await this.#backupDeps(signal));
+      const deps = await this.#backupDeps(signal);
+      const manifest = await takeIncremental(deps).catch(async (error: unknown) => {
+        if (!hasCode(error, 'INVALID_FIELD')) throw error;
+        await this.#leaveSource(deps.source);
+        return undefined;
+      });
       if (manifest !== undefined)
         await this.#store.change((state) => ({
           ...state,
@@ -219,9 +235,23 @@ export class BackupService {
     });
   }
 
+  /**
+   * Takes a new identity, because the backups of the present one show another history. A copy of this cluster's disks
+   * has written them, or this cluster has since gone back to an earlier state.
+   */
+  async #leaveSource(previous: string): Promise<void> {
+    const fresh = this.#newSource();
+    const { source } = await this.#store.change((state) =>
+      state.source === previous ? { ...state, source: fresh } : state,
+    );
+    const message =
+      'the newest backup belongs to another history, so further backups get a new source';
+    this.#deps.env.log.write('warn', message, { previous, source });
+  }
+
   async #backupDeps(signal: AbortSignal): Promise<BackupDeps> {
     signal.throwIfAborted();
-    const { source } = await this.#store.change((state) => state);
+    const source = await this.source();
     return {
       ...this.#deps,
       log: this.#deps.env.log,
@@ -236,6 +266,9 @@ export class BackupService {
     const onBytes = (more: number): void => report({ phase: 'verifying', done: (bytes += more) });
     const count = await this.repository(signal).verify({
       isLatestOnly: job.request.latest,
+      named: job.request.source,
+      own: await this.source(),
+      needsOwn: !this.#isEmpty,
       signal,
       onBytes,
     });
@@ -276,13 +309,16 @@ export class BackupService {
     const { repository, source } = deps;
     // Only an operator may change the passphrase, so that a misconfigured node cannot turn the encryption off.
     if (job.is_scheduled)
-      await repository.lastOf(source).catch((error: unknown) => {
+      await repository.lastOf({ source }).catch((error: unknown) => {
         if (!hasCode(error, 'BACKUP_CORRUPT')) throw error;
       });
     const onProgress = (done: number, total: number): void =>
       report({ phase: 'writing', done, total });
     // The previous chain must reach the start of the new one, or the time between them cannot be restored.
-    const manifest = await takeFull({ ...deps, onProgress }, () => this.#flush(signal));
+    const manifest = await takeFull({ ...deps, onProgress }, async () => {
+      await this.#flush(signal);
+      return this.source();
+    });
     // Wait for the incremental backup that may be running, because its verdict concerns the previous chain.
     await this.#incrementals.run(() => Promise.resolve());
     this.#needsFull = false;
@@ -290,7 +326,7 @@ export class BackupService {
     if (schedule === undefined) return manifest;
     const nowMs = retentionNowMs(this.#deps.env.clock);
     await repository
-      .prune(source, { keepFromMs: nowMs - schedule.keep_ms, nowMs })
+      .prune(manifest.source, { keepFromMs: nowMs - schedule.keep_ms, nowMs })
       .catch(async (error: unknown) => {
         const fullFailure = this.#deps.jobs.report('expired backups could not be removed', error);
         await this.#store.change((state) => ({ ...state, fullFailure }));
@@ -306,11 +342,16 @@ export class BackupService {
     report,
   }: JobAttempt<RestoreRequest, RestoreCheckpoint>): Promise<JobOutcome> {
     if (checkpoint === undefined) await this.#flush(signal);
-    const plan = await this.repository(signal).plan(checkpoint?.timeMs ?? request.to_ms, signal);
-    if (checkpoint === undefined) await save({ timeMs: plan.timeMs });
+    const plan = await this.repository(signal).plan(
+      checkpoint === undefined
+        ? { ...(await this.#sourceChoiceFor(request)), toMs: request.to_ms, signal }
+        : { named: checkpoint.source, toMs: checkpoint.timeMs, signal },
+    );
+    const chosen = { timeMs: plan.timeMs, source: plan.source };
+    if (checkpoint === undefined) await save(chosen);
     const online: OnlineRestore = {
       savedIds: checkpoint?.savedIds,
-      saveIds: (savedIds) => save({ timeMs: plan.timeMs, savedIds }),
+      saveIds: (savedIds) => save({ ...chosen, savedIds }),
       restoreUsers: (records) =>
         this.#deps.users.change(async (change) => {
           if (change.users().some(({ leavesOpen }) => !leavesOpen)) return false;
@@ -326,6 +367,17 @@ export class BackupService {
       onProgress: (done) => report({ phase: 'copying', done, total: plan.count }),
     });
     return { result: { count, time_ms: plan.timeMs }, warnings: [...plan.warnings, ...warnings] };
+  }
+
+  async #sourceChoiceFor({ source: named, namespace }: RestoreRequest): Promise<SourceChoice> {
+    // A whole backup goes into an empty cluster, whose own backups are no more likely to be meant than others.
+    if (namespace === undefined) return { named };
+    return { named, own: await this.source(), needsOwn: !this.#isEmpty };
+  }
+
+  /** An empty cluster has no history of its own, and may take over the only one in its target. */
+  get #isEmpty(): boolean {
+    return usedNamespace(this.#deps.database.store.catalog()) === undefined;
   }
 
   #nowMs(): number {

@@ -34,23 +34,26 @@ export interface BackupDeps {
 
 const callMsMax = 15_000;
 
-/** Continues the newest chain. Returns undefined if a full backup is needed instead. */
+/**
+ * Continues the newest chain. Returns undefined if a full backup is needed instead.
+ * @throws INVALID_FIELD if the chain has changes that this cluster has never had, or has lost.
+ */
 export async function takeIncremental({
   database,
   repository,
   source,
   signal,
 }: BackupDeps): Promise<Manifest | undefined> {
-  const previous = await repository.lastOf(source);
+  const previous = await repository.lastOf({ source });
   if (previous === undefined) return undefined;
   let snapshot: BackupSnapshot | undefined;
   try {
     snapshot = await BackupSnapshot.open(database, { after: previous.to });
     const writer = await repository.begin(snapshot.head, previous);
     const written = await writer.write('changes', snapshot.whole(), { signal });
-    return await writer.commit(snapshot.head, [written], source);
+    return await writer.commit(snapshot.head, [written], { source });
   } catch (error) {
-    if (hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) return undefined;
+    if (hasCode(error, 'CHANGES_TRIMMED')) return undefined;
     throw error;
   } finally {
     snapshot?.close();
@@ -60,13 +63,14 @@ export async function takeIncremental({
 /**
  * Takes a full backup, which begins a new chain.
  *
- * @param beforeCommit Called after the snapshot, while the previous chain can still be continued.
+ * @param beforeCommit Called after the snapshot, while the previous chain can still be continued. It returns
+ * the source, which that attempt can change.
  */
 export async function takeFull(
   deps: BackupDeps,
-  beforeCommit: () => Promise<void>,
+  beforeCommit: () => Promise<string>,
 ): Promise<Manifest> {
-  const { database, repository, source } = deps;
+  const { database, repository } = deps;
   const snapshot = await BackupSnapshot.open(database, {});
   const cancellation = new Cancellation().follow(deps.signal);
   const { nodes, shards } = deps.cluster;
@@ -96,8 +100,7 @@ export async function takeFull(
         await repository.target.removeFolder(writer.chain).catch(() => undefined);
         throw error;
       });
-    await beforeCommit();
-    return await writer.commit(snapshot.head, files, source);
+    return await writer.commit(snapshot.head, files, { source: await beforeCommit() });
   } finally {
     cancellation.end();
     // A leader that misses this closes its snapshot when it has been idle.

@@ -4,7 +4,7 @@ import { msOfTimestamp, tryTimestamp } from '@themisdb/storage/timestamp';
 import type { BackupTarget } from '../targets/target.ts';
 import { unencrypted, type BackupKeys } from './backup-keys.ts';
 import { writeFile, type BackupLines, type WriteOptions, type WrittenFile } from './files.ts';
-import { encodeManifest, type Manifest } from './manifest.ts';
+import { encodeManifest, type Manifest, type Origin } from './manifest.ts';
 import type { BackupHead } from '../format/format.ts';
 
 export interface WriterSettings {
@@ -73,7 +73,7 @@ export class BackupWriter {
   async commit(
     head: BackupHead,
     written: readonly WrittenFile[],
-    source?: string,
+    { source, isDownloaded }: Origin,
   ): Promise<Manifest> {
     const { target, chain, keys } = this.#deps;
     const { from, to, version } = head;
@@ -89,6 +89,7 @@ export class BackupWriter {
       files: written.map(({ file }) => file),
       omittedShards: head.omitted?.shards,
       source,
+      isDownloaded,
       encryption: this.encryption,
     };
     if (await target.create(manifestName(manifest), encodeManifest(manifest, keys)))

@@ -31,10 +31,15 @@ export interface Manifest {
   readonly files: readonly BackupFile[];
   /** Set if the backup is partial. */
   readonly omittedShards?: readonly number[] | undefined;
-  /** The identity of the cluster that wrote the backup. Absent if the command line wrote it. */
-  readonly source?: string | undefined;
+  /** The identity of the cluster whose data the backup has. */
+  readonly source: string;
+  /** Set if the command line wrote the backup. The cluster neither continues nor removes such a chain. */
+  readonly isDownloaded?: boolean | undefined;
   readonly encryption?: { readonly salt: string; readonly check: string } | undefined;
 }
+
+/** The writer of a chain. */
+export type Origin = Pick<Manifest, 'source' | 'isDownloaded'>;
 
 /** A manifest as read from a target. */
 export interface StoredManifest extends Manifest {
@@ -66,7 +71,8 @@ const manifestSchema = z.object({
   count: z.int(),
   files: z.array(fileSchema),
   omittedShards: z.array(z.int()).optional(),
-  source: z.string().optional(),
+  source: z.string().default('unknown'),
+  isDownloaded: z.boolean().optional(),
   encryption: z.object({ salt: z.string(), check: z.string() }).optional(),
 });
 

@@ -10,6 +10,7 @@ import { FolderTarget } from '../targets/folder-target.ts';
 import { manifestName } from './backup-writer.ts';
 import type { Manifest } from './manifest.ts';
 import { BackupRepository } from './repository.ts';
+import type { SourceChoice } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';
 
 let folder: string;
@@ -35,21 +36,23 @@ async function writeBackup(
   repository: BackupRepository,
   timeMs: number,
   previous?: Manifest,
-  source?: string,
+  source = 'own',
   omitted?: BackupHead['omitted'],
 ): Promise<Manifest> {
   const version = formatTimestamp(timestampOfMs(timeMs));
   const head = { from: previous?.to, to: version, version, timeMs, omitted } as BackupHead;
   const writer = await repository.begin(head, previous);
-  return writer.commit(
-    head,
-    [await writer.write('test', [`${timeMs}\n{"$end":{"count":1}}\n`])],
+  return writer.commit(head, [await writer.write('test', [`${timeMs}\n{"$end":{"count":1}}\n`])], {
     source,
-  );
+  });
 }
 
-async function partsFor(repository: BackupRepository, toMs?: number): Promise<number[]> {
-  const { parts } = await repository.plan(toMs);
+async function partsFor(
+  repository: BackupRepository,
+  toMs?: number,
+  choice: SourceChoice = { own: 'own' },
+): Promise<number[]> {
+  const { parts } = await repository.plan({ toMs, ...choice });
   return Promise.all(parts.map(async (part) => Number.parseInt(await text(part()))));
 }
 
@@ -75,7 +78,38 @@ test('a restore reads one chain, up to the first backup after the wanted time', 
   expect(await partsFor(repository, 400)).toEqual([400]);
   // The older chain was continued while the second full backup ran.
   expect(await partsFor(repository)).toEqual([100, 200, 300, 450]);
-  await expect(repository.plan(99)).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+  await expect(repository.plan({ toMs: 99 })).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+});
+
+test('a restore reads the chains of one source, and asks if that is not clear', async () => {
+  const repository = open();
+  await writeChain(repository, [50, 150], 'lost');
+  expect(await partsFor(repository, undefined, {})).toEqual([50, 150]);
+  await expect(repository.plan({ own: 'own', needsOwn: true })).rejects.toThrow(
+    /no backup of this cluster; choose a cluster with --source: lost \(/,
+  );
+  await writeChain(repository, [100, 300]);
+  await writeChain(repository, [200, 400], 'drill');
+  for (const toMs of [250, 350, undefined])
+    expect(await partsFor(repository, toMs)).toEqual([100, 300]);
+  expect(await partsFor(repository, 250, { own: 'own', named: 'dr' })).toEqual([200, 400]);
+  await expect(partsFor(repository, 70)).rejects.toThrow(/earlier time.*--source: lost [^,]*$/);
+  await expect(repository.plan()).rejects.toMatchObject({
+    code: 'INVALID_FIELD',
+    details: { sources: ['drill', 'own', 'lost'] },
+  });
+  await expect(repository.plan({ named: 'x' })).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+});
+
+test("damage to another cluster's chain does not concern this one", async () => {
+  const repository = open();
+  await writeChain(repository, [100]);
+  const [, last] = await writeChain(repository, [200, 300], 'drill');
+  writeFileSync(join(folder, manifestName(last!)), '');
+  expect(await partsFor(repository)).toEqual([100]);
+  expect(await repository.verify({ own: 'own', isLatestOnly: true })).toBe(1);
+  expect(await repository.lastOf({ source: 'own' })).toMatchObject({ timeMs: 100 });
+  await repository.prune('own', { keepFromMs: 500, nowMs: 500 });
 });
 
 test('retention keeps the chain that covers its start, and the chains of other clusters', async () => {
@@ -108,11 +142,11 @@ test('a restore hashes each byte once, and gets none of a damaged block', async 
   const writer = await repository.begin(head, undefined);
   const lines = ['\n'.repeat(17 * 2 ** 20), '{"$end":{"count":0}}\n'];
   const written = await writer.write('test', lines, { hasRuns: true });
-  await writer.commit(head, [written]);
+  await writer.commit(head, [written], { source: 'own' });
   let read = 0;
   const restore = async (): Promise<void> => {
     read = 0;
-    for await (const { length } of (await repository.plan(undefined)).parts[0]!()) read += length;
+    for await (const { length } of (await repository.plan()).parts[0]!()) read += length;
   };
   const update = vi.spyOn(Hash.prototype, 'update');
   await restore();
@@ -145,10 +179,10 @@ test('a missing or edited manifest is reported, and earlier times stay restorabl
   const repository = open();
   const path = join(folder, manifestName((await writeChain(repository, [100, 200, 300, 400]))[2]!));
   writeFileSync(path, readFileSync(path, 'utf8').replace('"timeMs": 300', '"timeMs": 301'));
-  await expect(repository.plan(undefined)).rejects.toMatchObject({ code: 'BACKUP_CORRUPT' });
+  await expect(repository.plan()).rejects.toMatchObject({ code: 'BACKUP_CORRUPT' });
   rmSync(path);
-  await expect(repository.plan(undefined)).rejects.toThrow('000003.json is missing');
-  await expect(repository.lastOf('own')).rejects.toThrow('000003.json is missing');
+  await expect(repository.plan()).rejects.toThrow('000003.json is missing');
+  await expect(repository.lastOf({ source: 'own' })).rejects.toThrow('000003.json is missing');
   expect(await partsFor(repository, 150)).toEqual([100, 200]);
 });
 
@@ -159,7 +193,7 @@ test(
     const repository = open('the right passphrase');
     const [full] = await writeChain(repository, [100]);
     expect(await partsFor(repository)).toEqual([100]);
-    await expect(open().plan(undefined)).rejects.toMatchObject({ code: 'BACKUP_KEY_MISMATCH' });
+    await expect(open().plan()).rejects.toMatchObject({ code: 'BACKUP_KEY_MISMATCH' });
     const path = join(folder, manifestName(full!));
     const forge = (backup: Manifest): void => {
       const sha256 = createHash('sha256').update(JSON.stringify(backup)).digest('hex');
@@ -169,8 +203,8 @@ test(
       );
     };
     forge({ ...full!, files: [] });
-    await expect(repository.plan(undefined)).rejects.toThrow('was altered');
+    await expect(repository.plan()).rejects.toThrow('was altered');
     forge({ ...full!, encryption: undefined });
-    await expect(repository.plan(undefined)).rejects.toThrow('is not encrypted');
+    await expect(repository.plan()).rejects.toThrow('is not encrypted');
   },
 );

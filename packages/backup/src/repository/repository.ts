@@ -12,16 +12,25 @@
 // 1. No file is ever overwritten, so a deposed leader that is still writing cannot damage a backup.
 // 2. The manifests of a chain are numbered without gaps, and each begins at the token where its predecessor
 //    ends. A chain is therefore removed from its last manifest to its first.
+// 3. All manifests of a chain have the same source, and only `list` reads the chains of several (see sources.ts).
 
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage/timestamp';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
 import { checkedBytes, readFile } from './files.ts';
-import { decodeManifest, type BackupFile, type Manifest, type StoredManifest } from './manifest.ts';
+import {
+  decodeManifest,
+  type BackupFile,
+  type Manifest,
+  type Origin,
+  type StoredManifest,
+} from './manifest.ts';
+import { askForSource, chooseSource, type SourceChoice, type SourceSummary } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';
 import type { Part } from '../restore/part-reader.ts';
 
@@ -37,6 +46,7 @@ interface Chain {
 
 /** The backups that lead to one point in time. Their bytes are verified as they are read. */
 export interface RestorePlan {
+  readonly source: string;
   readonly parts: readonly Part[];
   /** The last version to restore. */
   readonly upTo: string | undefined;
@@ -50,6 +60,8 @@ export interface RestorePlan {
 /** The period that one chain can restore. */
 export interface ChainSummary {
   readonly name: string;
+  /** The identity of the cluster whose data it has. */
+  readonly source: string;
   readonly from_ms: number;
   readonly to_ms: number;
   readonly backups: number;
@@ -85,6 +97,7 @@ export class BackupRepository {
       const [first, last] = await Promise.all([chain.manifest(1), chain.manifest(chain.length)]);
       summaries.unshift({
         name: chain.name,
+        source: first.source,
         from_ms: first.timeMs,
         to_ms: last.timeMs,
         backups: chain.length,
@@ -97,13 +110,13 @@ export class BackupRepository {
   }
 
   /**
-   * Returns the backup that an incremental backup of `source` continues, or undefined if a full backup is needed.
+   * Returns the backup that an incremental backup continues, or undefined if a full backup is needed.
    * It first checks that the chain has all its manifests and the files of its first and last backup.
    */
-  async lastOf(source: string | undefined): Promise<Manifest | undefined> {
-    for await (const chain of this.#newestFirst()) {
+  async lastOf({ source, isDownloaded }: Origin): Promise<Manifest | undefined> {
+    for await (const chain of this.#newestOf(source)) {
       const last = await chain.manifest(chain.length);
-      if (last.source !== source) continue;
+      if (last.isDownloaded !== isDownloaded) continue;
       await this.#authenticate(last);
       const numbers = Array.from({ length: chain.length }, (_, n) => n + 1);
       const missing = numbers
@@ -161,16 +174,29 @@ export class BackupRepository {
 
   /**
    * Selects the backups for a restore to a time, by default the latest.
-   * @throws BACKUP_NOT_FOUND
+   * @throws BACKUP_NOT_FOUND, or INVALID_FIELD if the source is not clear.
    */
-  async plan(toMs: number | undefined, signal?: AbortSignal): Promise<RestorePlan> {
-    const chain = await this.#chainFor(toMs ?? Infinity);
+  async plan({ toMs, signal, ...choice }: PlanOptions = {}): Promise<RestorePlan> {
+    const { source, chains, others } = await this.#choose(choice);
+    const chain = await this.#chainFor(chains, toMs ?? Infinity);
+    if (chain === undefined) {
+      const oldest = new Date(timeOfChain(chains.at(-1)!.name)).toISOString();
+      const earlier = others.filter(({ fromMs }) => fromMs <= toMs!);
+      const way =
+        earlier.length === 0
+          ? ''
+          : `. To restore the data of another one, ${askForSource(earlier)}`;
+      throw themisError('BACKUP_NOT_FOUND', {
+        message: `the oldest full backup is from ${oldest}: this cluster cannot be restored to an earlier time${way}`,
+      });
+    }
     const manifests = await this.#manifestsOf(chain, toMs);
     this.#mustHaveFiles(chain, manifests);
     const upTo = toMs === undefined ? undefined : formatTimestamp(timestampOfMs(toMs + 1) - 1n);
     const timeMs = Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs);
     const [from, to] = [timeMs, toMs ?? timeMs].map((ms) => new Date(ms).toISOString());
     return {
+      source,
       parts: manifests.map((manifest) => () => this.#read(manifest, signal)),
       upTo,
       timeMs,
@@ -180,17 +206,18 @@ export class BackupRepository {
   }
 
   /**
-   * Reads every file of every chain, or of the newest one, and compares its checksum. Returns the number of backups.
-   * @throws BACKUP_NOT_FOUND
+   * Reads every file of a source's chains, or of its newest one, and compares its checksum. Returns the number of backups.
+   * @throws BACKUP_NOT_FOUND, or INVALID_FIELD if the source is not clear.
    */
-  async verify(options: VerifyOptions & { readonly isLatestOnly: boolean }): Promise<number> {
+  async verify(
+    options: VerifyOptions & SourceChoice & { readonly isLatestOnly: boolean },
+  ): Promise<number> {
     let count = 0;
-    for await (const chain of this.#newestFirst()) {
+    for (const chain of (await this.#choose(options)).chains) {
       await this.#verify(await this.#manifestsOf(chain, undefined), options);
       count += chain.length;
       if (options.isLatestOnly) break;
     }
-    if (count === 0) throw this.#notFound(undefined);
     return count;
   }
 
@@ -208,8 +235,9 @@ export class BackupRepository {
         if (isAbandoned) await this.target.removeFolder(name);
         continue;
       }
+      if (!(await mayBeOf(chain, source))) continue;
       const last = await chain.manifest(chain.length);
-      if (last.source !== source) continue;
+      if (last.isDownloaded === true) continue;
       const kind = last.omittedShards === undefined ? 'complete' : 'partial';
       if (cover === 'complete' || cover === kind) {
         for (let number = chain.length; number > 0; number--)
@@ -235,6 +263,42 @@ export class BackupRepository {
     }
   }
 
+  async *#newestOf(source: string): AsyncGenerator<Chain> {
+    for await (const chain of this.#newestFirst()) if (await mayBeOf(chain, source)) yield chain;
+  }
+
+  /** Returns the chains of the chosen source, newest first, and a summary of the other sources. */
+  async #choose(
+    choice: SourceChoice,
+  ): Promise<{ source: string; chains: Chain[]; others: SourceSummary[] }> {
+    const found: { readonly chain: Chain; readonly source: string | undefined }[] = [];
+    const summaries = new Map<string, SourceSummary>();
+    for await (const chain of this.#newestFirst()) {
+      const manifest = await intactManifestOf(chain);
+      found.push({ chain, source: manifest?.source });
+      if (manifest === undefined) continue;
+      const { source, timeMs } = manifest;
+      const toMs = Math.max(timeMs, summaries.get(source)?.toMs ?? 0);
+      summaries.set(source, { source, fromMs: timeOfChain(chain.name), toMs });
+    }
+    const { description } = this.target;
+    if (summaries.size === 0) {
+      // If there is a chain, this reports why it cannot be read.
+      await found[0]?.chain.manifest(1);
+      throw themisError('BACKUP_NOT_FOUND', {
+        message: `there is no backup in ${description}; give the target that themisdb backup wrote to`,
+      });
+    }
+    const all = [...summaries.values()];
+    const source = chooseSource(description, all, choice);
+    return {
+      source,
+      // See `mayBeOf`.
+      chains: found.filter((each) => (each.source ?? source) === source).map(({ chain }) => chain),
+      others: all.filter((each) => each.source !== source),
+    };
+  }
+
   async #open(chain: string): Promise<Chain> {
     const { files } = await this.target.list(chain);
     const numbers = [...files.keys()].map((name) =>
@@ -253,13 +317,11 @@ export class BackupRepository {
     };
   }
 
-  async #chainFor(toMs: number): Promise<Chain> {
+  async #chainFor(newestFirst: readonly Chain[], toMs: number): Promise<Chain | undefined> {
     let found: { readonly chain: Chain; readonly endMs: number } | undefined;
-    let oldestMs: number | undefined;
-    for await (const chain of this.#newestFirst()) {
+    for (const chain of newestFirst) {
       if (found === undefined) {
-        oldestMs = timeOfChain(chain.name);
-        if (oldestMs > toMs) continue;
+        if (timeOfChain(chain.name) > toMs) continue;
         found = { chain, endMs: (await chain.manifest(chain.length)).timeMs };
         if (found.endMs >= toMs) break;
         continue;
@@ -269,8 +331,7 @@ export class BackupRepository {
       const last = await chain.manifest(chain.length).catch(() => undefined);
       return last !== undefined && last.timeMs > found.endMs ? chain : found.chain;
     }
-    if (found === undefined) throw this.#notFound(oldestMs);
-    return found.chain;
+    return found?.chain;
   }
 
   /** Returns the manifests of a chain, up to the first one that ends after `toMs`. */
@@ -370,21 +431,33 @@ export class BackupRepository {
       message: `${this.target.description}/${name} ${problem}; check --passphrase-file or the setting backup.passphraseFile. To change the passphrase of future backups, take one with --full`,
     });
   }
+}
 
-  #notFound(oldestMs: number | undefined): Error {
-    return themisError('BACKUP_NOT_FOUND', {
-      message:
-        oldestMs === undefined
-          ? `there is no backup in ${this.target.description}; give the target that themisdb backup wrote to`
-          : `the oldest full backup is from ${new Date(oldestMs).toISOString()}: it cannot be restored to an earlier time`,
-    });
-  }
+interface PlanOptions extends SourceChoice {
+  readonly toMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 interface VerifyOptions {
   readonly signal?: AbortSignal | undefined;
   /** Called with the size of each chunk that was read. */
   readonly onBytes?: ((bytes: number) => void) | undefined;
+}
+
+/** Returns the last manifest of a chain, or else its first, unless neither can be decoded. */
+async function intactManifestOf(chain: Chain): Promise<Manifest | undefined> {
+  for (const number of new Set([chain.length, 1]))
+    try {
+      return await chain.manifest(number);
+    } catch (error) {
+      if (!hasCode(error, 'BACKUP_CORRUPT', 'FORMAT_UNKNOWN')) throw error;
+    }
+  return undefined;
+}
+
+/** A chain that is too damaged to name its source counts for every source. Skipping it could restore older data unnoticed. */
+async function mayBeOf(chain: Chain, source: string): Promise<boolean> {
+  return ((await intactManifestOf(chain))?.source ?? source) === source;
 }
 
 function timeOfChain(name: string): number {

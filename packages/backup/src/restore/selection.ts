@@ -18,6 +18,18 @@ export interface Selected extends BackedUpCollection {
   readonly history: CollectionHistory;
 }
 
+/** Returns the first of some namespaces in which users have created something. */
+export function usedNamespace(
+  catalog: Catalog,
+  among: readonly string[] = catalog.namespaces(),
+): string | undefined {
+  return among.find(
+    (name) =>
+      name !== systemNamespace &&
+      catalog.collections(name).some(({ sql }) => sql?.database === undefined),
+  );
+}
+
 /**
  * Checks a request as far as is possible without reading the backup.
  * @throws COLLECTION_EXISTS
@@ -28,12 +40,7 @@ export function checkRestore(
 ): void {
   if (namespace !== undefined && collection !== undefined)
     return mustBeVacant(catalog, namespace, as ?? collection);
-  const namespaces = namespace === undefined ? catalog.namespaces() : [as ?? namespace];
-  const used = namespaces.find(
-    (name) =>
-      name !== systemNamespace &&
-      catalog.collections(name).some(({ sql }) => sql?.database === undefined),
-  );
+  const used = usedNamespace(catalog, namespace === undefined ? undefined : [as ?? namespace]);
   if (used === undefined) return;
   const way =
     namespace === undefined

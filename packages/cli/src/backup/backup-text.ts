@@ -1,4 +1,4 @@
-import type { BackupJob, BackupStatus } from '@themisdb/protocol';
+import { shortSource, type BackupJob, type BackupStatus } from '@themisdb/protocol';
 import type { ChainSummary } from '@themisdb/server/backups';
 import { durationText } from '../duration.ts';
 import { alignColumns } from '../render/columns.ts';
@@ -15,16 +15,17 @@ export function resultText({
   return `${kind} backup: ${records}, ${byteSize(bytes)}, as of ${timeText(time_ms!)}\n`;
 }
 
-export function chainsText(target: string, chains: readonly ChainSummary[]): string {
+export function chainsText(target: string, chains: readonly ChainSummary[], own?: string): string {
   if (chains.length === 0) return `There is no backup in ${target}.\n`;
   const rows = chains.map((chain) => [
+    shortSource(chain.source) + (chain.source === own ? ' (this cluster)' : ''),
     timeText(chain.from_ms) + (chain.is_partial ? ' (partial)' : ''),
     timeText(chain.to_ms),
     String(chain.backups - 1),
     byteSize(chain.bytes),
     chain.is_encrypted ? 'yes' : 'no',
   ]);
-  return `${target}\n${alignColumns([['full backup', 'restorable until', 'incremental', 'size', 'encrypted'], ...rows])}`;
+  return `${target}\n${alignColumns([['source', 'full backup', 'restorable until', 'incremental', 'size', 'encrypted'], ...rows])}`;
 }
 
 export function statusText({

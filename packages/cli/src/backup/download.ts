@@ -1,6 +1,7 @@
 import { hasCode } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
-import type { BackupRepository, Manifest } from '@themisdb/server/backups';
+import type { BackupRepository, Manifest, Origin } from '@themisdb/server/backups';
+import { backupsPath } from './jobs.ts';
 import { Progress } from '../render/progress.ts';
 import { progressSink, type Terminal } from '../terminal.ts';
 
@@ -12,20 +13,23 @@ export interface DownloadDeps {
 
 /** Streams a backup from the server through this process into a target. It is incremental if that is possible. */
 export async function downloadBackup(deps: DownloadDeps, isFull: boolean): Promise<Manifest> {
-  const previous = isFull ? undefined : await deps.repository.lastOf(undefined);
+  const { source } = await deps.client.request<{ source: string }>('GET', `${backupsPath}/source`);
+  const origin = { source, isDownloaded: true };
+  const previous = isFull ? undefined : await deps.repository.lastOf(origin);
   try {
-    return await download(deps, previous);
+    return await download(deps, origin, previous);
   } catch (error) {
     if (previous === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
     deps.terminal.stderr.write(
       `${error.code === 'INVALID_FIELD' ? 'The last backup belongs to another history of the database' : 'The changes since the last backup are not available'}; taking a full backup.\n`,
     );
-    return download(deps, undefined);
+    return download(deps, origin, undefined);
   }
 }
 
 async function download(
   { client, repository, terminal }: DownloadDeps,
+  origin: Origin,
   previous: Manifest | undefined,
 ): Promise<Manifest> {
   const { partialBackupText, peekHead, scavengeBuffers, tuneGarbageCollector } =
@@ -47,5 +51,5 @@ async function download(
   const written = await writer.write(head.kind, lines, { onLines });
   progress.end();
   if (head.omitted) terminal.stderr.write(`warning: ${partialBackupText(head.omitted.shards)}\n`);
-  return writer.commit(head, [written]);
+  return writer.commit(head, [written], origin);
 }

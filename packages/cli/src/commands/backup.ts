@@ -16,6 +16,7 @@ import { withUrl } from './login.ts';
 interface BackupFlags extends ConnectionFlags, TargetFlags {
   readonly full: boolean;
   readonly latest: boolean;
+  readonly source?: string;
   readonly every?: number;
   readonly fullEvery?: number;
   readonly keep?: number;
@@ -78,11 +79,12 @@ const actions: Readonly<Record<string, Action>> = {
   list: {
     flags: [],
     async onCluster({ client }) {
-      const { target, chains } = await client.request<{ target: string; chains: ChainSummary[] }>(
-        'GET',
-        backupsPath,
-      );
-      return chainsText(target, chains);
+      const { target, source, chains } = await client.request<{
+        target: string;
+        source: string;
+        chains: ChainSummary[];
+      }>('GET', backupsPath);
+      return chainsText(target, chains, source);
     },
     async onTarget({ flags, terminal }, target) {
       const repository = await repositoryAt(target, flags, terminal);
@@ -90,9 +92,10 @@ const actions: Readonly<Record<string, Action>> = {
     },
   },
   verify: {
-    flags: ['latest'],
+    flags: ['latest', 'source'],
     async onCluster(context) {
-      const { result } = await runJob(context, '/verify', { latest: context.flags.latest });
+      const { latest, source } = context.flags;
+      const { result } = await runJob(context, '/verify', { latest, source });
       return verifiedText(result!.count, result!.bytes!);
     },
     async onTarget({ flags, terminal }, target) {
@@ -100,6 +103,7 @@ const actions: Readonly<Record<string, Action>> = {
       let bytes = 0;
       const count = await repository.verify({
         isLatestOnly: flags.latest,
+        named: flags.source,
         onBytes: (more) => (bytes += more),
       });
       return verifiedText(count, bytes);
@@ -141,6 +145,7 @@ export const setupBackup: Setup = (command, terminal) => {
       'with verify: check only the newest full backup and its incremental backups',
       false,
     )
+    .option('--source <id>', 'with verify: the cluster whose backups to check, as list shows it')
     .addHelpText(
       'after',
       `

@@ -21,6 +21,7 @@ import { withUrl } from './login.ts';
 interface RestoreFlags extends TargetFlags {
   readonly url?: string;
   readonly to?: number;
+  readonly source?: string;
   readonly collection?: string;
   readonly namespace?: string;
   readonly as?: string;
@@ -33,6 +34,10 @@ interface RestoreFlags extends TargetFlags {
 export const setupRestore: Setup = (command, terminal) => {
   withTarget(withUrl(command))
     .option('--to <time>', 'point in time to recover to, such as 2026-12-17T18:00:00Z', parseTime)
+    .option(
+      '--source <id>',
+      'the cluster whose backups to restore, as "themisdb backup list" shows it',
+    )
     .option('-c, --collection <name>', 'restore one collection into the running cluster')
     .option(
       '-n, --namespace <name>',
@@ -79,9 +84,9 @@ Examples:
 };
 
 function restoreIntoCluster(flags: RestoreFlags, terminal: Terminal): Promise<void> {
-  const { collection, as, to: to_ms, all, partial } = flags;
+  const { collection, as, to: to_ms, all, partial, source } = flags;
   const namespace = all ? undefined : (flags.namespace ?? 'default');
-  const request: RestoreRequest = { namespace, collection, as, to_ms, partial };
+  const request: RestoreRequest = { namespace, collection, as, to_ms, partial, source };
   return withClient({ ...flags, namespace: 'default' }, terminal, async (client) => {
     let isSubmitted = false;
     try {
@@ -111,7 +116,9 @@ async function restoreIntoFolder(
   const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
   const plan = isFile
     ? undefined
-    : await (await repositoryAt(target, flags, terminal)).plan(flags.to);
+    : await (
+        await repositoryAt(target, flags, terminal)
+      ).plan({ toMs: flags.to, named: flags.source });
   const { restoreInto } = await import('@themisdb/server');
   const progress = new Progress(progressSink(terminal), 'documents');
   const note = (text: string): void => void terminal.stderr.write(`${text}\n`);
@@ -145,10 +152,10 @@ function report({ stdout }: Terminal, { name, count, timeMs }: Outcome): void {
 }
 
 /** Reads a full backup in the server's stream format, as downloaded from the web console. */
-function readDownload(path: string, { to }: RestoreFlags): () => AsyncIterable<Uint8Array> {
-  if (to === undefined && path.endsWith('.jsonl')) return () => createReadStream(path);
+function readDownload(path: string, { to, source }: RestoreFlags): () => AsyncIterable<Uint8Array> {
+  if ((to ?? source) === undefined && path.endsWith('.jsonl')) return () => createReadStream(path);
   throw themisError('INVALID_FIELD', {
-    message: `${path} is a file: give the folder that themisdb backup wrote, or the .jsonl file of the web console without --to`,
+    message: `${path} is a file: give the folder that themisdb backup wrote, or the .jsonl file of the web console without --to and --source`,
   });
 }
 

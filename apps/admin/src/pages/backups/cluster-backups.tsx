@@ -76,6 +76,7 @@ const words = {
 
 type Chain = Readonly<Record<'from_ms' | 'to_ms' | 'backups' | 'bytes', number>> & {
   readonly name: string;
+  readonly source: string;
 };
 
 const path = '/api/admin/backups';
@@ -150,17 +151,21 @@ export function ClusterBackups({ status }: { readonly status: BackupStatus }): R
 function Periods({ lastMs }: { readonly lastMs: number | undefined }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const list = useResponse<{ readonly target: string; readonly chains: readonly Chain[] }>(path);
+  const list = useResponse<{
+    readonly target: string;
+    readonly source: string;
+    readonly chains: readonly Chain[];
+  }>(path);
   const { refetch } = list;
   // Listing the target can be expensive, so it is repeated only after a new backup.
   useEffect(() => void refetch(), [lastMs, refetch]);
   return (
     <Pane isFlush title={text.periods} note={list.data?.target ?? ''}>
       <Loaded query={list}>
-        {({ chains }) => (
+        {({ source, chains }) => (
           <Table
             label={text.periods}
-            rows={chains.toReversed()}
+            rows={chains.filter((chain) => chain.source === source).toReversed()}
             keyOf={({ name }) => name}
             empty={text.none}
             columns={[

@@ -19,6 +19,14 @@ const time = z
   .max(2 ** 47)
   .meta({ description: 'Milliseconds since 1970.' });
 
+const ownSource = z
+  .string()
+  .meta({ description: 'The identity that the backups of this cluster carry.' });
+const chosenSource = z.string().min(1).max(64).optional().meta({
+  description:
+    'The identity of the cluster whose backups to read, or its beginning. Default: this cluster.',
+});
+
 const schedule = z
   .strictObject({
     every_ms: period
@@ -85,6 +93,7 @@ const job = z
 const chain = z
   .object({
     name: z.string(),
+    source: z.string().meta({ description: 'The identity of the cluster whose data it has.' }),
     from_ms: time,
     to_ms: time,
     backups: z.int(),
@@ -120,14 +129,27 @@ export const backupJobRoutes: readonly Route[] = [
       200: {
         description:
           'Each full backup with the incremental backups that continue it, oldest first.',
-        schema: z.object({ target: z.string(), chains: z.array(chain) }),
+        schema: z.object({ target: z.string(), source: ownSource, chains: z.array(chain) }),
       },
     },
     errors: ['CONFIG_INVALID', 'BACKUP_TARGET_FAILED', 'BACKUP_CORRUPT'],
     async handle({ services, signal }) {
       const repository = services.backups.repository(signal);
-      return json(200, { target: repository.target.description, chains: await repository.list() });
+      return json(200, {
+        target: repository.target.description,
+        source: await services.backups.source(),
+        chains: await repository.list(),
+      });
     },
+  }),
+  defineRoute({
+    ...place,
+    method: 'GET',
+    path: `${path}/source`,
+    summary: 'Show the identity by which a target tells the backups of this cluster from others.',
+    responses: { 200: { description: 'The identity.', schema: z.object({ source: ownSource }) } },
+    errors: [],
+    handle: async ({ services }) => json(200, { source: await services.backups.source() }),
   }),
   defineRoute({
     ...submitting,
@@ -148,7 +170,7 @@ export const backupJobRoutes: readonly Route[] = [
     description: 'With `latest`, only the newest full backup and its incremental backups are read.',
     body: {
       schema: z
-        .strictObject({ latest: z.boolean().default(false) })
+        .strictObject({ latest: z.boolean().default(false), source: chosenSource })
         .meta({ id: 'VerifyBackupRequest' }),
     },
     handle: ({ services }, { body }) => submit(services, { type: 'verify', ...body }),
@@ -175,6 +197,7 @@ export const backupJobRoutes: readonly Route[] = [
           partial: z.boolean().optional().meta({
             description: 'Whether to restore collections of which a partial backup may lack rows.',
           }),
+          source: chosenSource,
         })
         .meta({ id: 'RestoreRequest' }),
     },

@@ -16,7 +16,8 @@ export interface TargetOptions extends Pick<S3ClientOptions, 'signal' | 'timeout
  * @throws CONFIG_INVALID
  */
 export function openTarget(address: string, options: TargetOptions): BackupTarget {
-  if (!/^\w+:\/\//.test(address)) return new FolderTarget(address.replace(/(.)[/\\]+$/, '$1'));
+  if (!/^\w+:\/\//.test(address))
+    return new FolderTarget(address.replace(/(.)[/\\]+$/, '$1'), options.timeoutMs);
   const [, bucket, path = '', query = ''] =
     /^s3:\/\/([a-z\d][a-z\d.-]*)(?:\/([\w./=-]*))?(?:\?(.*))?$/.exec(address) ?? [];
   const steps = path.split('/').filter((step) => step !== '');

@@ -26,7 +26,14 @@ import { partialBackupText } from '../format/format.ts';
 import type { Manifest } from '../repository/manifest.ts';
 import type { BackupRepository } from '../repository/repository.ts';
 import type { SourceChoice } from '../repository/sources.ts';
-import { ageMsMaxOf, failureOf, withFullBackup, type BackupState } from './backup-state.ts';
+import { BackupAge } from './backup-age.ts';
+import {
+  ageMsMaxOf,
+  futureFailureOf,
+  withFullBackup,
+  withIncrementalBackup,
+  type BackupState,
+} from './backup-state.ts';
 import { ShardPieces } from './shard-pieces.ts';
 import { takeFull, takeIncremental, type BackupDeps } from './take-backup.ts';
 import { restore, type OnlineRestore } from '../restore/restore.ts';
@@ -87,9 +94,14 @@ export class BackupService {
   /** The monotonic times before which the schedule starts no backup of that kind. */
   #notBeforeMs = { incremental: 0, full: 0 };
   #needsFull = false;
+  readonly #ages: Readonly<Record<'incremental' | 'full', BackupAge>>;
 
   constructor(deps: BackupServiceDeps) {
     this.#deps = deps;
+    this.#ages = {
+      incremental: new BackupAge(deps.env.clock),
+      full: new BackupAge(deps.env.clock),
+    };
     this.#store = new StoredState(deps.stateStore, 'backups', () => ({
       source: this.#newSource(),
     }));
@@ -122,16 +134,18 @@ export class BackupService {
   /** Returns the schedule and the latest results according to this node's replica of shard 1. */
   async status(): Promise<BackupStatus> {
     const state = await this.#store.read();
-    const { schedule, lastMs, lastFullMs, scheduledMs } = state ?? {};
+    const { schedule, lastMs, lastFullMs, takenMs, scheduledMs } = state ?? {};
     const ageMsMax = schedule && ageMsMaxOf(schedule);
     return {
       has_target: this.#deps.openRepository !== undefined,
       schedule,
       last_ms: lastMs,
       last_full_ms: lastFullMs,
-      due_ms: ageMsMax && (lastMs ?? scheduledMs!) + ageMsMax,
+      due_ms: ageMsMax && (takenMs ?? scheduledMs!) + ageMsMax,
       now_ms: this.#nowMs(),
-      failure: state?.incrementalFailure ?? state?.fullFailure,
+      failure:
+        state &&
+        (state.incrementalFailure ?? state.fullFailure ?? futureFailureOf(state, this.#nowMs())),
     };
   }
 
@@ -168,11 +182,11 @@ export class BackupService {
   }
 
   async #incrementalIfDue(signal: AbortSignal): Promise<void> {
-    const { schedule, lastMs } = (await this.#store.read()) ?? {};
+    const { schedule, takenMs } = (await this.#store.read()) ?? {};
     if (
       schedule === undefined ||
-      lastMs === undefined ||
-      this.#nowMs() - lastMs < schedule.every_ms
+      takenMs === undefined ||
+      this.#ages.incremental.of(takenMs) < schedule.every_ms
     )
       return;
     await this.#paced('incremental', schedule, () => this.#scheduledIncremental(signal));
@@ -182,10 +196,10 @@ export class BackupService {
     // A job updates the state before it ends, so the jobs are read first.
     if ((await this.jobs()).some(({ type, state }) => type === 'backup' && state === 'running'))
       return;
-    const { schedule, lastFullMs = 0 } = (await this.#store.read()) ?? {};
+    const { schedule, fullTakenMs = 0 } = (await this.#store.read()) ?? {};
     if (
       schedule === undefined ||
-      (!this.#needsFull && this.#nowMs() - lastFullMs < schedule.full_every_ms)
+      (!this.#needsFull && this.#ages.full.of(fullTakenMs) < schedule.full_every_ms)
     )
       return;
     await this.#paced('full', schedule, () =>
@@ -226,11 +240,7 @@ export class BackupService {
         return undefined;
       });
       if (manifest !== undefined)
-        await this.#store.change((state) => ({
-          ...state,
-          lastMs: manifest.timeMs,
-          incrementalFailure: failureOf(manifest),
-        }));
+        await this.#store.change((state) => withIncrementalBackup(state, manifest, this.#nowMs()));
       return manifest;
     });
   }
@@ -322,7 +332,9 @@ export class BackupService {
     // Wait for the incremental backup that may be running, because its verdict concerns the previous chain.
     await this.#incrementals.run(() => Promise.resolve());
     this.#needsFull = false;
-    const { schedule } = await this.#store.change((state) => withFullBackup(state, manifest));
+    const { schedule } = await this.#store.change((state) =>
+      withFullBackup(state, manifest, this.#nowMs()),
+    );
     if (schedule === undefined) return manifest;
     const nowMs = retentionNowMs(this.#deps.env.clock);
     await repository
@@ -344,7 +356,12 @@ export class BackupService {
     if (checkpoint === undefined) await this.#flush(signal);
     const plan = await this.repository(signal).plan(
       checkpoint === undefined
-        ? { ...(await this.#sourceChoiceFor(request)), toMs: request.to_ms, signal }
+        ? {
+            ...(await this.#sourceChoiceFor(request)),
+            toMs: request.to_ms,
+            nowMs: this.#nowMs(),
+            signal,
+          }
         : { named: checkpoint.source, toMs: checkpoint.timeMs, signal },
     );
     const chosen = { timeMs: plan.timeMs, source: plan.source };

@@ -1,6 +1,7 @@
 import type { BackupSchedule, JobFailure } from '@themisdb/protocol';
 import { partialBackupText } from '../format/format.ts';
 import type { Manifest } from '../repository/manifest.ts';
+import { isInFuture } from '../repository/rewinds.ts';
 
 /** The schedule and the latest results. It is stored in shard 1, and is not part of a backup. */
 export interface BackupState {
@@ -12,6 +13,9 @@ export interface BackupState {
   /** The times as of which the newest backup and the newest full backup were taken. */
   readonly lastMs?: number | undefined;
   readonly lastFullMs?: number | undefined;
+  /** What the clock showed at those backups. It is earlier while versions are in the future. */
+  readonly takenMs?: number | undefined;
+  readonly fullTakenMs?: number | undefined;
   /** The errors of the latest attempts, until an attempt succeeds. */
   readonly fullFailure?: JobFailure | undefined;
   readonly incrementalFailure?: JobFailure | undefined;
@@ -25,7 +29,7 @@ export function ageMsMaxOf({ every_ms }: BackupSchedule): number {
 }
 
 /** A partial backup is reported like a failure, so that `doctor` and the alert name it. */
-export function failureOf({ omittedShards, timeMs }: Manifest): JobFailure | undefined {
+function failureOf({ omittedShards, timeMs }: Manifest): JobFailure | undefined {
   return (
     omittedShards && {
       code: 'NO_LEADER',
@@ -35,12 +39,38 @@ export function failureOf({ omittedShards, timeMs }: Manifest): JobFailure | und
   );
 }
 
-export function withFullBackup(state: BackupState, manifest: Manifest): BackupState {
+/** So is a backup from the future, because it takes away the recovery to a point in time. */
+export function futureFailureOf({ lastMs }: BackupState, nowMs: number): JobFailure | undefined {
+  if (lastMs === undefined || !isInFuture(lastMs, nowMs)) return undefined;
+  return {
+    code: 'BACKUP_NOT_FOUND',
+    message: `the newest backup is dated ${new Date(lastMs).toISOString()}, because the clock has been ahead. Until then, the latest state can be restored, but no point in time since the clock was wrong`,
+    time_ms: nowMs,
+  };
+}
+
+export function withIncrementalBackup(
+  state: BackupState,
+  manifest: Manifest,
+  nowMs: number,
+): BackupState {
+  const { timeMs } = manifest;
+  return {
+    ...state,
+    lastMs: timeMs,
+    takenMs: Math.min(timeMs, nowMs),
+    incrementalFailure: failureOf(manifest),
+  };
+}
+
+export function withFullBackup(state: BackupState, manifest: Manifest, nowMs: number): BackupState {
   const { timeMs } = manifest;
   return {
     ...state,
     lastMs: Math.max(state.lastMs ?? 0, timeMs),
     lastFullMs: timeMs,
+    takenMs: Math.min(Math.max(state.takenMs ?? 0, timeMs), nowMs),
+    fullTakenMs: Math.min(timeMs, nowMs),
     fullFailure: undefined,
     incrementalFailure: failureOf(manifest),
   };

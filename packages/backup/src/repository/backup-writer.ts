@@ -5,6 +5,7 @@ import type { BackupTarget } from '../targets/target.ts';
 import { unencrypted, type BackupKeys } from './backup-keys.ts';
 import { writeFile, type BackupLines, type WriteOptions, type WrittenFile } from './files.ts';
 import { encodeManifest, type Manifest, type Origin } from './manifest.ts';
+import { withRewind } from './rewinds.ts';
 import type { BackupHead } from '../format/format.ts';
 
 export interface WriterSettings {
@@ -75,9 +76,14 @@ export class BackupWriter {
     written: readonly WrittenFile[],
     { source, isDownloaded }: Origin,
   ): Promise<Manifest> {
-    const { target, chain, keys } = this.#deps;
+    const { target, chain, keys, previous } = this.#deps;
     const { from, to, version } = head;
     const timeMs = timeOfHead(head);
+    const rewinds = withRewind(
+      previous?.rewinds ?? [],
+      head.timeMs,
+      Math.max(timeMs, previous?.timeMs ?? 0),
+    );
     const manifest: Manifest = {
       chain,
       number: this.#number,
@@ -85,6 +91,7 @@ export class BackupWriter {
       to,
       version,
       timeMs,
+      rewinds: rewinds.length > 0 ? rewinds : undefined,
       count: written.reduce((sum, { end }) => sum + end.count, 0),
       files: written.map(({ file }) => file),
       omittedShards: head.omitted?.shards,

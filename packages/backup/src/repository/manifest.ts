@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import type { BackupKeys } from './backup-keys.ts';
+import type { Rewind } from './rewinds.ts';
 
 /** One compressed, and possibly encrypted, file of a backup. */
 export interface BackupFile {
@@ -25,6 +26,8 @@ export interface Manifest {
   readonly version: string;
   /** The backup contains all writes that were acknowledged before this time. */
   readonly timeMs: number;
+  /** The periods in which the chain's backups were ahead of the clock, up to this one. */
+  readonly rewinds?: readonly Rewind[] | undefined;
   /** The number of documents, changes and points. */
   readonly count: number;
   /** The files whose contents, in this order, form the backup. */
@@ -68,6 +71,7 @@ const manifestSchema = z.object({
   to: z.string(),
   version: z.string(),
   timeMs: z.number(),
+  rewinds: z.array(z.object({ fromMs: z.number(), toMs: z.number() })).optional(),
   count: z.int(),
   files: z.array(fileSchema),
   omittedShards: z.array(z.int()).optional(),

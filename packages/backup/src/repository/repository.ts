@@ -30,6 +30,7 @@ import {
   type Origin,
   type StoredManifest,
 } from './manifest.ts';
+import { mustIdentifyVersion, withRewind } from './rewinds.ts';
 import { askForSource, chooseSource, type SourceChoice, type SourceSummary } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';
 import type { Part } from '../restore/part-reader.ts';
@@ -141,7 +142,12 @@ export class BackupRepository {
         previous,
       });
     const time = new Date(timeOfHead(head)).toISOString().replaceAll(/[-:]/g, '');
-    const chain = `${time}-${randomBytes(3).toString('hex')}`;
+    // While versions are in the future, several chains can begin at the same time. Their names must still be in order.
+    const twin = (await this.#chainNames()).find((name) => name.startsWith(time));
+    const random = randomBytes(3).readUIntBE(0, 3);
+    const suffix =
+      twin === undefined ? random >> 1 : Number.parseInt(twin.slice(-6), 16) + 1 + (random % 64);
+    const chain = `${time}-${suffix.toString(16).padStart(6, '0')}`;
     const keys =
       this.#passphrase === undefined
         ? undefined
@@ -176,8 +182,13 @@ export class BackupRepository {
    * Selects the backups for a restore to a time, by default the latest.
    * @throws BACKUP_NOT_FOUND, or INVALID_FIELD if the source is not clear.
    */
-  async plan({ toMs, signal, ...choice }: PlanOptions = {}): Promise<RestorePlan> {
-    const { source, chains, others } = await this.#choose(choice);
+  async plan({
+    toMs,
+    nowMs = Infinity,
+    signal,
+    ...choice
+  }: PlanOptions = {}): Promise<RestorePlan> {
+    const { source, chains, lastManifests, others } = await this.#choose(choice);
     const chain = await this.#chainFor(chains, toMs ?? Infinity);
     if (chain === undefined) {
       const oldest = new Date(timeOfChain(chains.at(-1)!.name)).toISOString();
@@ -192,6 +203,12 @@ export class BackupRepository {
     }
     const manifests = await this.#manifestsOf(chain, toMs);
     this.#mustHaveFiles(chain, manifests);
+    if (toMs !== undefined)
+      mustIdentifyVersion(
+        toMs,
+        manifests.map(({ timeMs }) => timeMs),
+        lastManifests.flatMap((last) => withRewind(last.rewinds ?? [], nowMs, last.timeMs)),
+      );
     const upTo = toMs === undefined ? undefined : formatTimestamp(timestampOfMs(toMs + 1) - 1n);
     const timeMs = Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs);
     const [from, to] = [timeMs, toMs ?? timeMs].map((ms) => new Date(ms).toISOString());
@@ -270,12 +287,17 @@ export class BackupRepository {
   /** Returns the chains of the chosen source, newest first, and a summary of the other sources. */
   async #choose(
     choice: SourceChoice,
-  ): Promise<{ source: string; chains: Chain[]; others: SourceSummary[] }> {
-    const found: { readonly chain: Chain; readonly source: string | undefined }[] = [];
+  ): Promise<{
+    source: string;
+    chains: Chain[];
+    lastManifests: Manifest[];
+    others: SourceSummary[];
+  }> {
+    const found: { readonly chain: Chain; readonly manifest: Manifest | undefined }[] = [];
     const summaries = new Map<string, SourceSummary>();
     for await (const chain of this.#newestFirst()) {
       const manifest = await intactManifestOf(chain);
-      found.push({ chain, source: manifest?.source });
+      found.push({ chain, manifest });
       if (manifest === undefined) continue;
       const { source, timeMs } = manifest;
       const toMs = Math.max(timeMs, summaries.get(source)?.toMs ?? 0);
@@ -291,10 +313,12 @@ export class BackupRepository {
     }
     const all = [...summaries.values()];
     const source = chooseSource(description, all, choice);
+    // See `mayBeOf`.
+    const chosen = found.filter(({ manifest }) => (manifest?.source ?? source) === source);
     return {
       source,
-      // See `mayBeOf`.
-      chains: found.filter((each) => (each.source ?? source) === source).map(({ chain }) => chain),
+      chains: chosen.map(({ chain }) => chain),
+      lastManifests: chosen.flatMap(({ manifest }) => manifest ?? []),
       others: all.filter((each) => each.source !== source),
     };
   }
@@ -435,6 +459,8 @@ export class BackupRepository {
 
 interface PlanOptions extends SourceChoice {
   readonly toMs?: number | undefined;
+  /** The present, which shows whether the newest backups are in the future. */
+  readonly nowMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 

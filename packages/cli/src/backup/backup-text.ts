@@ -36,7 +36,9 @@ export function statusText({
   failure,
 }: BackupStatus): string {
   const age = (ms: number | undefined): string =>
-    ms === undefined ? 'none' : `${timeText(ms)} (${durationText(now_ms - ms)} ago)`;
+    ms === undefined
+      ? 'none'
+      : `${timeText(ms)} (${ms > now_ms + 1000 ? 'in the future' : `${durationText(now_ms - ms)} ago`})`;
   const plan =
     schedule &&
     `every ${durationText(schedule.every_ms)}, a full backup every ${durationText(schedule.full_every_ms)}, kept for ${durationText(schedule.keep_ms)}`;

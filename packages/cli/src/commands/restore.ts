@@ -118,7 +118,7 @@ async function restoreIntoFolder(
     ? undefined
     : await (
         await repositoryAt(target, flags, terminal)
-      ).plan({ toMs: flags.to, named: flags.source });
+      ).plan({ toMs: flags.to, nowMs: Date.now(), named: flags.source });
   const { restoreInto } = await import('@themisdb/server');
   const progress = new Progress(progressSink(terminal), 'documents');
   const note = (text: string): void => void terminal.stderr.write(`${text}\n`);

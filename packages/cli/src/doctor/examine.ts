@@ -120,10 +120,15 @@ function backupFindings({ last_ms, due_ms = Infinity, now_ms, failure }: BackupS
     const title =
       last_ms === undefined
         ? 'No scheduled backup has finished yet'
-        : `The newest backup is ${durationText(now_ms - last_ms)} old`;
+        : last_ms > now_ms
+          ? 'The next backup is overdue'
+          : `The newest backup is ${durationText(now_ms - last_ms)} old`;
     return [{ check: 'BackupTooOld', severity: 'warning', title, advice }];
   }
-  const title = 'The latest backup failed';
+  const title =
+    failure?.code === 'BACKUP_NOT_FOUND'
+      ? 'The newest backup is from the future'
+      : 'The latest backup failed';
   return failure === undefined
     ? []
     : [{ check: 'BackupFailing', severity: 'warning', title, advice }];

@@ -1,7 +1,9 @@
 // The program that platforms.mjs runs in a project with the package. It uses one process, which is all that QEMU emulates.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 import { open } from 'themisdb';
 
 const db = await open('data');
@@ -12,7 +14,13 @@ await db.sql(`
   INSERT INTO notes VALUES (1, 'running rivers', '[1,0]'), (2, 'still lakes', '[0,1]');
   CREATE INDEX ON notes USING gin (to_tsvector('english', body));
   CREATE INDEX ON notes USING hnsw (embedding vector_l2_ops)`);
-await assert.rejects(open('data'), { code: 'DATA_LOCKED' });
+// A thread has its own copy of the module, so it joins the folder through the socket.
+const guest = `import('themisdb').then(async ({ open }) => {
+  const db = await open('data');
+  process.exitCode = Number((await db.collection('numbers').count()) !== 5000);
+  await db.close();
+})`;
+assert.deepEqual(await once(new Worker(guest, { eval: true }), 'exit'), [0]);
 await db.close();
 
 // With these variables, the server does not restart itself.

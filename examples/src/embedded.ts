@@ -9,7 +9,7 @@ export async function runEmbedded(folder: string): Promise<string[]> {
   const lines: string[] = [];
   const db = await open(folder);
   try {
-    const known = db.collections().some(({ name }) => name === 'books');
+    const known = (await db.collections()).some(({ name }) => name === 'books');
     const books = known ? db.collection('books') : await db.createCollection({ name: 'books' });
     await books.createIndex({ type: 'persistent', fields: ['year'] });
 

@@ -50,6 +50,7 @@ export { DocumentCipher } from './encryption/document-cipher.ts';
 export { describeCollection, describeIndex } from './collections/describe.ts';
 export { makeDatabase, type SqlRunner } from './embedded/embedded-database.ts';
 export { mustSupport } from './embedded/options.ts';
+export { makeQueryResult, runningQuery } from './embedded/query-result.ts';
 export type * from './embedded/types.ts';
 export { getEntities, removeEntities, writeEntities, type FailedItem } from './entities/batch.ts';
 export {

@@ -10,7 +10,7 @@ export {
   type ConfigName,
 } from './config/keys.ts';
 export type { ServerConfig, ServerLimits, ServerQueryLimits } from './config/server-config.ts';
-export { open, type OpenOptions } from './embedded/index.ts';
+export { open, type EmbeddedDatabase, type OpenOptions } from './embedded/index.ts';
 export { restoreInto, type RestoreIntoOptions } from './node/storage/restore.ts';
 export type {
   AqlText,

@@ -9,6 +9,7 @@ export {
 export type { SqlRequest } from './session/request-session.ts';
 export type { ResultSink, RowSink } from './statement/run-statement.ts';
 export { SqlSession } from './session/session.ts';
+export { sessionStateOf, type SessionState } from './session/session-state.ts';
 export type { ForwardedStatement, SqlSessionOptions } from './session/session-options.ts';
 export { temporarySchemasOf } from './session/temporary-objects.ts';
 export type { Portal, SessionStatement } from './statement/portal.ts';

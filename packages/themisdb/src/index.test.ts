@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { aql, hasCode, open } from './index.ts';
+import { aql, open } from './index.ts';
 
 test('a database in one folder, in this process, persists across restarts', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-embedded-'));
@@ -11,8 +11,6 @@ test('a database in one folder, in this process, persists across restarts', asyn
     const films = await first.createCollection({ name: 'films' });
     await films.put('alien', { title: 'Alien', year: 1979 });
     await films.insertMany([{ title: 'Heat', year: 1995 }]);
-    await expect(open(folder)).rejects.toSatisfy((error) => hasCode(error, 'DATA_LOCKED'));
-    await expect(open(folder)).rejects.toThrow(`the folder ${folder} is already open`);
     await first.close();
 
     const again = await open(folder);

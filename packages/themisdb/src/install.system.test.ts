@@ -124,14 +124,22 @@ describe('other runtimes', () => {
     ['Deno', 'deno', 'run', '--allow-all', '--node-modules-dir=manual'],
   ] as const) {
     const isInstalled = spawnSync(command, ['--version']).status === 0;
-    test(`under ${name}, open() says how to start a server`, needs(name, isInstalled), async () => {
-      const program = `import { open, openInMemory } from 'themisdb';
+    test(
+      `under ${name}, open() joins a server, or says how to start one`,
+      needs(name, isInstalled),
+      async () => {
+        const program = `import { open, openInMemory } from 'themisdb';
         await (await openInMemory()).sql('SELECT 1');
+        const guest = await open('../data');
+        console.log(String(await guest.transaction((tx) => tx.collection('tasks').count())));
         await open('data').catch(({ message }) => console.log(message));`;
-      const cwd = emptyProject('module', program);
-      const { stdout } = await run(command, [...args, 'main.ts'], { cwd, env });
-      expect(stdout).toContain(`RocksDB cannot be loaded under ${name}. Run \`npx themisdb start`);
-    });
+        const cwd = emptyProject('module', program);
+        const { stdout } = await run(command, [...args, 'main.ts'], { cwd, env });
+        expect(stdout).toContain(
+          `2\nRocksDB cannot be loaded under ${name}. Run \`npx themisdb start`,
+        );
+      },
+    );
   }
 });
 

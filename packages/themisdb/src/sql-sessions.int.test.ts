@@ -1,9 +1,12 @@
 // One suite for the SQL sessions of every interface. The pg driver on a server shows what is right.
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import pg from 'pg';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { isThemisError, ThemisClient } from '@themisdb/client';
 import { makeConfig, startServer } from '@themisdb/server';
-import { openInMemory } from '@themisdb/server/embedded';
+import { open, openInMemory } from '@themisdb/server/embedded';
 
 interface Sql {
   sql(text: string, params?: unknown[]): Promise<{ readonly rows: readonly object[] }>;
@@ -78,6 +81,19 @@ const subjects: Record<string, () => Promise<Subject>> = {
     };
   },
   'the embedded API': openInMemory,
+  async 'the embedded API of a guest'() {
+    const folder = mkdtempSync(join(tmpdir(), 'themis-guest-'));
+    const owner = await open(join(folder, 'data'));
+    // By another path, the folder is joined through its socket.
+    symlinkSync('data', join(folder, 'link'));
+    const guest = await open(join(folder, 'link'));
+    const close = async (): Promise<void> => {
+      await guest.close();
+      await owner.close();
+      rmSync(folder, { recursive: true });
+    };
+    return { ...guest, close };
+  },
 };
 
 const values = async (on: Sql, text: string, params?: unknown[]): Promise<unknown[]> =>

@@ -6,7 +6,13 @@ import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
-import { makeConfig, open, startServer, type Database, type RunningServer } from '@themisdb/server';
+import {
+  makeConfig,
+  open,
+  startServer,
+  type EmbeddedDatabase,
+  type RunningServer,
+} from '@themisdb/server';
 import { main } from '../bin/main.ts';
 
 // These tests back up a shop's database while purchases are being made. They then change the data, take
@@ -84,7 +90,7 @@ function filesIn(path: string): string[] {
   return readdirSync(path, { recursive: true, encoding: 'utf8' }).sort();
 }
 
-async function restored(name: string, ...flags: readonly string[]): Promise<Database> {
+async function restored(name: string, ...flags: readonly string[]): Promise<EmbeddedDatabase> {
   const data = join(folder, name);
   const { code, err } = await run('restore', target, '--data', data, ...flags);
   expect([code, err.replaceAll(/^(building index .*|.*documents.*)\n/gm, '')]).toEqual([0, '']);
@@ -151,7 +157,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
   expect(await now.query(tenantUrns).all()).toEqual([(await client.get('orders/a:2'))!._urn]);
   const notes = now.inNamespace('other').collection('notes');
   expect(await notes.get('a')).toMatchObject({ text: 'ä\n"€"' });
-  expect(now.collections().map(({ name }) => name)).toContain('later');
+  expect((await now.collections()).map(({ name }) => name)).toContain('later');
   await now.close();
 
   // Restore into two shards, although the original database had three.
@@ -160,7 +166,7 @@ test('full backups are consistent, incremental ones hold the changes, and both r
     ...all,
     stock: 5,
   });
-  expect(then.collections().map(({ name }) => name)).not.toContain('later');
+  expect((await then.collections()).map(({ name }) => name)).not.toContain('later');
   await then.close();
 });
 

@@ -1,9 +1,11 @@
 import { Serial, type Value } from '@themisdb/base';
 import type { QueryRun } from '@themisdb/query';
+import { runningQuery } from './query-result.ts';
+import type { RunningQuery } from './types.ts';
 
 /** A query whose remaining rows can be computed ahead of its reader. */
 export interface BufferedRun {
-  readonly run: QueryRun;
+  readonly run: RunningQuery;
   /** Never rejects: the reader gets an error after the rows that precede it. */
   materialize(): Promise<void>;
 }
@@ -19,23 +21,8 @@ export function bufferedRun(inner: QueryRun): BufferedRun {
     });
     return buffer.shift();
   };
-  const reader: Pick<QueryRun, 'next' | 'batches' | 'all' | 'kill' | 'close'> = {
-    next,
-    async *batches() {
-      for (let batch; (batch = await next()) !== undefined;) yield batch;
-    },
-    async all() {
-      const batches = [];
-      for await (const batch of reader.batches()) batches.push(batch);
-      return batches.flat();
-    },
-    kill: () => inner.kill(),
-    close: () => inner.close(),
-  };
   return {
-    run: new Proxy(inner, {
-      get: (_, name): unknown => Reflect.get(name in reader ? reader : inner, name),
-    }),
+    run: runningQuery(() => inner, { next, kill: () => inner.kill(), close: () => inner.close() }),
     materialize() {
       materialized ??= serial.run(async () => {
         for (let batch; (batch = await inner.next()) !== undefined;) buffer.push(batch);

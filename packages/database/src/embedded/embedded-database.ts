@@ -48,7 +48,8 @@ export interface SqlRunner {
 }
 
 /**
- * Creates the embedded API for one namespace of an open database. Its operations have every permission.
+ * Creates the embedded API for one namespace of an open database. Its operations have every permission. Its results
+ * share objects with the engine and must not be modified, so `open()` passes on copies.
  *
  * @param runSql Implements `sql`. Internal callers that use no SQL omit it.
  */

@@ -36,9 +36,6 @@ export interface AqlText {
  * operation outside `transaction` is a transaction of its own, and is on disk when its promise
  * resolves. Errors are ThemisErrors with a code from the error catalog.
  *
- * Documents passed in may be ordinary objects. Documents returned are engine objects: they have no
- * prototype, and must not be modified.
- *
  * @example
  * const database = await open('./data');
  * const users = await database.createCollection({ name: 'users' }, { ifNotExists: true });
@@ -178,9 +175,26 @@ export interface QueryResult<Row extends Value = Value> extends AsyncIterable<Ro
    * The running query, with its statistics, warnings and batches. Rejects if the query could not be
    * started.
    */
-  run(): Promise<QueryRun>;
+  run(): Promise<RunningQuery>;
   close(): Promise<void>;
 }
+
+export type RunningQuery = Pick<
+  QueryRun,
+  | 'next'
+  | 'batches'
+  | 'all'
+  | 'kill'
+  | 'close'
+  | 'state'
+  | 'stats'
+  | 'warnings'
+  | 'fullCount'
+  | 'profile'
+  | 'commitTimestamp'
+>;
+
+export type QueryFacts = Omit<RunningQuery, 'next' | 'batches' | 'all' | 'kill' | 'close'>;
 
 /** The entities of one collection. A `key` is the `_key` of a document. */
 export interface EntityOperations<T extends object = ValueObject> {

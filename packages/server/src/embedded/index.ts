@@ -1,6 +1,4 @@
 export type {
-  Collection,
-  Database,
   DatabaseTransaction,
   EntityOperations,
   QueryResult,
@@ -10,6 +8,8 @@ export { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 export type { OpenOptions } from '../node/storage/open.ts';
 export { open, openInMemory } from './open.ts';
 export type {
+  EmbeddedCollection as Collection,
+  EmbeddedDatabase as Database,
   EmbeddedDatabase,
   InMemoryOptions,
   ListenOptions,

@@ -79,19 +79,6 @@ export class Lifetime {
       .finally(this.release);
   }
 
-  /** Applies `during` to the asynchronous methods of a plain object. */
-  methodsOf<Api extends object>(api: Api): Api {
-    const held = Object.entries(api).flatMap(([name, member]: [string, unknown]) => {
-      if (typeof member !== 'function') return [];
-      const call = (...args: unknown[]): unknown => {
-        const result: unknown = Reflect.apply(member, api, args);
-        return result instanceof Promise ? this.during(result) : result;
-      };
-      return [[name, call] as const];
-    });
-    return { ...api, ...Object.fromEntries(held) };
-  }
-
   stepsOf<Steps extends AsyncIterator<unknown>>(iterator: Steps): Steps {
     const next = iterator.next.bind(iterator);
     iterator.next = () => this.during(next());

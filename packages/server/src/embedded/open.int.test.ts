@@ -1,13 +1,15 @@
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { once } from 'node:events';
 import pg from 'pg';
-import { silentLog, type Disk, type DiskFile } from '@themisdb/base';
+import { silentLog, type Disk, type DiskFile, type Log } from '@themisdb/base';
 import { failShared } from '@themisdb/base/shared-state';
 import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { themisError } from '@themisdb/protocol';
 import { longTest } from '@themisdb/testing/effort';
+import { SqlSession } from '@themisdb/sql-session';
 import { open, openInMemory } from './open.ts';
 import type { EmbeddedDatabase } from './types.ts';
 import { makeConfig } from '../config/config.ts';
@@ -41,7 +43,7 @@ describe('on disk', () => {
       await db.sql('INSERT INTO a VALUES (1)');
       expect((await db.sql('TABLE v')).rows).toEqual([{ id: 1 }]);
       await db.sql('DROP TABLE a CASCADE');
-      expect(db.collections()).toEqual([]);
+      expect(await db.collections()).toEqual([]);
       await db.close();
     },
   );
@@ -81,25 +83,23 @@ describe('on disk', () => {
     expect((await again.sql(`CREATE ROLE bob; ${query}`)).rows).toEqual([{ name: 'ann' }]);
   });
 
-  test('acknowledged writes survive a reopen, and the folder cannot be opened twice', async () => {
+  test('acknowledged writes survive a reopen', async () => {
     const data = join(folder, 'reopened');
     const first = await open(data, { log: silentLog });
     const films = await first.createCollection({ name: 'films' });
     await films.createIndex({ type: 'persistent', fields: ['year'] });
     await films.put('alien', { year: 1979 });
-    symlinkSync(data, `${data}-link`);
-    onTestFinished(() => rmSync(`${data}-link`));
-    for (const path of [data, `${data}-link`])
-      await expect(open(path, { log: silentLog })).rejects.toMatchObject({ code: 'DATA_LOCKED' });
     await first.close();
     await expect(films.get('alien')).rejects.toMatchObject({ code: 'SHUTTING_DOWN' });
-    expect(() => first.collection('films').info()).toThrow(/closed/);
+    await expect(first.collection('films').info()).rejects.toThrow(/closed/);
 
     const second = await open(data, { log: silentLog });
     expect(await second.collection('films').get('alien')).toMatchObject({ year: 1979 });
     const query = 'FOR f IN films FILTER f.year == 1979 RETURN f._key';
     expect(await second.query(query).all()).toEqual(['alien']);
-    await second.collection('films').dropIndex(second.collection('films').info().indexes[0]!.id);
+    await second
+      .collection('films')
+      .dropIndex((await second.collection('films').info()).indexes[0]!.id);
     await second.checkpoint();
     await second.close();
     await second.close();
@@ -253,6 +253,78 @@ test('the copies of an image are complete and independent', async () => {
   });
 });
 
+test('a caller that modifies its result changes no other result', async () => {
+  const db = closing(await openInMemory());
+  await db.sql(
+    `CREATE TABLE users (id int PRIMARY KEY, prefs jsonb); INSERT INTO users VALUES (1, NULL), (2, '{"a":[]}')`,
+  );
+  const notes = await db.createCollection({ name: 'notes' });
+  await notes.put('n', { tags: [] });
+  const sql = `SELECT coalesce(prefs, '{}') AS p, ARRAY[1] AS a FROM users WHERE id >= $1 ORDER BY id`;
+  const scribble = (value: unknown): void => {
+    if (typeof value !== 'object' || value === null) return;
+    for (const member of Object.values(value)) scribble(member);
+    if (Array.isArray(value)) value.push('secret');
+    else Object.assign(value, { secret: true });
+  };
+  const first = async (items: AsyncIterable<unknown>): Promise<unknown> => {
+    for await (const item of items) return item;
+    return undefined;
+  };
+  for (const read of [
+    () => db.sql(sql, [1]),
+    () => db.transaction((tx) => tx.sql(sql, [1])),
+    () => db.query('RETURN { list: [{}] }').all(),
+    () => db.query('FOR n IN notes RETURN [n, @given]', { given: {} }, { cache: true }).all(),
+    () => db.transaction((tx) => tx.query('RETURN [{}]').first()),
+    async () => await (await db.query('RETURN [{}]').run()).next(),
+    () => first(db.live(sql, [1])),
+    () => first(db.changes()),
+    () => notes.getMany(['n']),
+    () => notes.info(),
+    () => db.explain('FOR n IN notes RETURN n'),
+  ])
+    for (let run = 0; run < 3; run++) {
+      const result = await read();
+      expect(inspect(result, { depth: null })).not.toContain('secret');
+      scribble(result);
+    }
+});
+
+test('a write through the database is not repeated with the transaction whose function has made it', async () => {
+  const db = closing(await openInMemory());
+  await db.sql('CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)');
+  const valueOf = async (): Promise<number> =>
+    Number((await db.sql('SELECT n FROM t')).rows[0]!['n']);
+  const add = 'UPDATE t SET n = n + 100';
+  for (const write of [
+    () => db.sql(add),
+    () => db.transaction((tx) => tx.sql(add)),
+    () => db.query('FOR r IN t UPDATE r WITH { n: r.n + 100 } IN t').all(),
+    async () => await db.collection('t').patch('1', { n: (await valueOf()) + 100 }),
+  ]) {
+    const before = await valueOf();
+    const mistaken = db.transaction(async (tx) => {
+      await tx.collection('t').patch('1', { n: -1 });
+      await write();
+    });
+    await expect(mistaken).rejects.toThrow('on the database instead of on its transaction');
+    expect(await valueOf()).toBe(before + 100);
+  }
+});
+
+test('the cause of an internal error on a connection is logged', async () => {
+  const write = vi.fn<Log['write']>();
+  const db = closing(await openInMemory({ log: { ...silentLog, write } }));
+  const client = await connect(db.pgConfig());
+  const query = vi.spyOn(SqlSession.prototype, 'query').mockImplementation(() => {
+    throw new TypeError('planted');
+  });
+  onTestFinished(() => query.mockRestore());
+  await expect(client.query('SELECT 1')).rejects.toMatchObject({ code: 'XX000' });
+  expect(JSON.stringify(write.mock.calls)).toContain('TypeError: planted');
+});
+
 test('arguments that would be ignored are refused', async () => {
   const db = closing(await openInMemory());
   const asAnn = { role: 'ann' } as never;
@@ -261,6 +333,8 @@ test('arguments that would be ignored are refused', async () => {
     () => db.transaction(async () => 1, asAnn),
     () => Reflect.apply(db.sql.bind(db), db, ['SELECT 1', [], asAnn]) as Promise<unknown>,
     () => db.sql('SELECT 1', asAnn),
+    async () => db.pgConfig(undefined as never),
+    () => db.listen({ password: '' }),
     () => open(''),
     () => db.transaction(async () => 1, { readonly: true } as never),
     () => db.collection('c').put('k', {}, { ifMatch: '1' } as never),

@@ -1,35 +1,34 @@
-import { databaseNameOf } from '@themisdb/catalog';
-import {
-  LiveQueries,
-  makeDatabase,
-  mustSupport,
-  type Database,
-  type OpenDatabase,
-} from '@themisdb/database';
-import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
-import { defaultNamespace, themisError } from '@themisdb/protocol';
-import {
-  dropTemporarySchema,
-  embeddedSql,
-  SqlEngine,
-  temporarySchemasOf,
-} from '@themisdb/sql-session';
-import { hasCode } from '@themisdb/base';
-import { processMemoryBytes } from '../config/memory.ts';
-import { limitEmbeddingProcess } from '../env/memory-guard.ts';
-import { envOf, openData, openReserve, type OpenOptions } from '../node/storage/open.ts';
-import { Connections, localMonitor } from './connections.ts';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { mustSupport } from '@themisdb/database';
+import { makeMemoryEngine } from '@themisdb/kv';
+import { defaultNamespace, mustName, themisError } from '@themisdb/protocol';
+import type { OpenOptions } from '../node/storage/open.ts';
+import { SharedFolder } from '../sharing/shared-folder.ts';
+import { Connections } from './connections.ts';
 import { mustBeDataFolder } from './data-folder.ts';
-import { engineOf, imageOf } from './image.ts';
+import { openEngine, type Engine, type EngineHost } from './engine.ts';
+import { makeHandle, type Instance } from './handle.ts';
+import { engineOf } from './image.ts';
 import { Lifetime } from './lifetime.ts';
-import { withRoles } from './roles.ts';
 import type { EmbeddedDatabase, InMemoryOptions } from './types.ts';
-import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
+
+/** A program that is being compiled, or that replays a long log, can be silent for many seconds. */
+const ownerWaitMsMax = 30_000;
+
+interface OpenFolder {
+  readonly opening: Promise<Instance>;
+  handles: number;
+}
+
+/** By absolute path. A folder that is opened by another path, or by another copy of this module, is joined like that of another process. */
+const openFolders = new Map<string, OpenFolder>();
 
 /**
- * Opens the database in the folder `path` for use within this process, creating it if necessary.
+ * Opens the database in the folder `path`, creating it if necessary. Any number of modules and processes can do so at the same
+ * time. The first one runs the database with its options, and another takes over when it ends.
  *
- * @throws DATA_LOCKED if the folder is already open.
+ * @throws DATA_LOCKED if the process that has the folder open does not respond, or is a server that requires a login.
  * @throws CONFIG_INVALID if the folder has unrelated files, or RocksDB cannot be loaded.
  * @throws LOG_CORRUPT, DATA_CORRUPT or FORMAT_UNKNOWN if the existing data cannot be used.
  * @example
@@ -48,16 +47,8 @@ export async function open(path: string, options: OpenOptions = {}): Promise<Emb
     throw themisError('INVALID_FIELD', {
       message: `there is no engine ${JSON.stringify(options.engine)}; use "rocksdb" or "memory"`,
     });
-  if (options.env === undefined) await mustBeDataFolder(path);
-  try {
-    return await start(path, options, undefined);
-  } catch (cause) {
-    if (!hasCode(cause, 'DATA_LOCKED')) throw cause;
-    throw themisError('DATA_LOCKED', {
-      message: `the folder ${path} is already open, in this process or another; share that database, or close it first`,
-      cause,
-    });
-  }
+  if (options.env === undefined) return await openShared(resolve(path), options);
+  return await openAlone(options, (host) => openEngine(path, options, host));
 }
 
 /**
@@ -71,22 +62,55 @@ export async function openInMemory(given: InMemoryOptions = {}): Promise<Embedde
       message: 'an image is an option: call openInMemory({ image })',
     });
   const { image, ...options } = given;
-  const engine = image === undefined ? makeMemoryEngine() : await engineOf(image);
-  return await start('', { ...options, engine: 'memory' }, engine);
+  const memory = image === undefined ? makeMemoryEngine() : await engineOf(image);
+  return await openAlone(options, (host) =>
+    openEngine('', { ...options, engine: 'memory' }, host, memory),
+  );
 }
 
-interface Parts {
-  readonly lifetime: Lifetime;
-  readonly connections: Connections;
-  readonly database: OpenDatabase;
-  readonly memory: KvEngine | undefined;
-}
-
-async function start(
-  path: string,
+async function openAlone(
   options: OpenOptions,
-  memory: KvEngine | undefined,
+  openBackend: (host: EngineHost) => Promise<Engine>,
 ): Promise<EmbeddedDatabase> {
+  const namespace = namespaceIn(options);
+  const instance = await openInstance(openBackend, () => undefined);
+  return makeHandle(instance, namespace, () => instance.close());
+}
+
+async function openShared(path: string, options: OpenOptions): Promise<EmbeddedDatabase> {
+  const namespace = namespaceIn(options);
+  const forget = (): void => void (openFolders.get(path) === folder && openFolders.delete(path));
+  const openBackend = async (host: EngineHost): Promise<Engine> => {
+    await mustBeDataFolder(path);
+    return await SharedFolder.open(path, {
+      openEngine: () => openEngine(path, options, host),
+      waitMsMax: ownerWaitMsMax,
+    });
+  };
+  const folder = openFolders.get(path) ?? {
+    opening: openInstance(openBackend, forget),
+    handles: 0,
+  };
+  openFolders.set(path, folder);
+  folder.handles++;
+  const instance = await folder.opening.catch((error: unknown) => {
+    forget();
+    throw error;
+  });
+  const handle = makeHandle(instance, namespace, async () => {
+    if (--folder.handles > 0) return;
+    forget();
+    await instance.close();
+  });
+  if (existsSync(join(path, 'log'))) return handle;
+  await handle.close();
+  throw themisError('DATA_LOCKED', {
+    message: `the folder ${path} was removed while this process had it open; close that database first`,
+  });
+}
+
+/** Checks the options. */
+function namespaceIn(options: OpenOptions): string {
   mustSupport(options, {
     namespace: true,
     engine: true,
@@ -99,109 +123,41 @@ async function start(
     retention: true,
     historyBytesMax: true,
   });
+  return mustName(options.namespace ?? defaultNamespace, 'namespace');
+}
+
+async function openInstance(
+  openBackend: (host: EngineHost) => Promise<Engine>,
+  onFault: () => void,
+): Promise<Instance> {
   const lifetime = new Lifetime();
-  try {
-    return await lifetime.during(assemble(path, options, { lifetime, memory }));
-  } catch (error) {
-    lifetime.end();
-    throw error;
-  }
-}
-
-async function assemble(
-  path: string,
-  options: OpenOptions,
-  { lifetime, memory }: Pick<Parts, 'lifetime' | 'memory'>,
-): Promise<EmbeddedDatabase> {
-  const env = options.env ?? lifetime.adapt(envOf(path, options));
-  const reserve = await openReserve(env, options);
-  const data = await openData(path, {
-    ...options,
-    env,
-    reserve,
-    openEngine: memory && (async () => memory),
-  });
-  const endLimit =
-    (options.env ?? memory) === undefined
-      ? limitEmbeddingProcess(processMemoryBytes(options.memoryBytes ?? 0), env.log)
-      : undefined;
-  const { database, access } = withRoles(data);
-  const sql = new SqlEngine(database, { monitorOf: localMonitor });
-  const live = new LiveQueries(database);
-  const connections = new Connections(sql, lifetime);
-  access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
-  const closeData = data.close.bind(data);
-  data.close = async () => {
-    access.close();
-    endLimit?.();
-    await connections.close();
-    for (const { id } of database.queries.running()) database.queries.kill(id);
-    await closeData().finally(() => lifetime.end());
-  };
-  // A call that `close` has interrupted says so.
-  lifetime.onError = (error) => {
-    if (hasCode(error, 'STORE_FAILED', 'QUERY_KILLED')) database.mustBeOpen();
-    if (brokenInvariant(error) !== undefined) lifetime.onFault(error);
-  };
-  lifetime.onBug = (error) =>
-    failedInBackground(env.log, error, { onBug() {}, onBrokenInvariant: lifetime.onFault });
-  lifetime.onFault = (error) => {
-    // The outcome of a write is now uncertain.
-    lifetime.onError = () => undefined;
-    env.log.write('error', 'the database is closed after a fault', { error });
-    lifetime
-      .during(database.close(`of a fault (${String(error)}); open it again`))
-      .catch(() => undefined);
-  };
-  for (const replica of data.shards.values())
-    replica.onRoleChange(({ role, failure }) => role === 'failed' && lifetime.onFault(failure));
-  try {
-    await access.refresh();
-    // These belong to the connections of an earlier process. A full disk must not prevent the start.
-    for (const schema of temporarySchemasOf(database))
-      await dropTemporarySchema(sql, schema).catch(() => undefined);
-    const api = makeDatabase(
-      database,
-      options.namespace ?? defaultNamespace,
-      embeddedSql(sql),
-      live,
-    );
-    return handleOf(api, { lifetime, connections, memory, database });
-  } catch (error) {
-    await database.close();
-    throw error;
-  }
-}
-
-function handleOf(api: Database, parts: Parts): EmbeddedDatabase {
-  const { lifetime, connections, memory, database } = parts;
-  const name = databaseNameOf(api.namespace);
-  return lifetime.methodsOf<EmbeddedDatabase>({
-    ...api,
-    inNamespace: (namespace) => handleOf(api.inNamespace(namespace), parts),
-    collection: (collection) => lifetime.methodsOf(api.collection(collection)),
-    createCollection: async (...args) => lifetime.methodsOf(await api.createCollection(...args)),
-    query(...args) {
-      const result = api.query<never>(...args);
-      return {
-        ...lifetime.methodsOf(result),
-        [Symbol.asyncIterator]: () => lifetime.stepsOf(result[Symbol.asyncIterator]()),
-      };
-    },
-    live: (...args) => lifetime.stepsOf(api.live(...args)),
-    changes: (options) => lifetime.stepsOf(api.changes(options)),
-    pgConfig: (role) => connections.pgConfig(name, role),
-    listen: (options) => connections.listen(name, options),
+  const connections = new Connections((...client) => backend.accept(...client), lifetime);
+  const backend: Engine = await lifetime
+    .during(openBackend({ lifetime, connections, onFault }))
+    .catch((error: unknown) => {
+      lifetime.end();
+      throw error;
+    });
+  return {
+    backend,
+    lifetime,
+    connections,
     async saveImage() {
-      if (memory === undefined)
-        throw themisError('NOT_IMPLEMENTED', {
-          message:
-            'only a database of openInMemory() has an image; to copy this one, close it and copy its folder',
-        });
-      database.mustBeOpen();
-      await database.store.sequences.release();
-      await api.checkpoint();
-      return await imageOf(memory);
+      if (backend.saveImage !== undefined) return await backend.saveImage();
+      throw themisError('NOT_IMPLEMENTED', {
+        message:
+          'only a database of openInMemory() has an image; to copy this one, close it and copy its folder',
+      });
     },
-  });
+    async close() {
+      connections.holdInput();
+      try {
+        await backend.close();
+      } finally {
+        await connections.detach();
+        await connections.closePorts();
+        lifetime.end();
+      }
+    },
+  };
 }

@@ -1,10 +1,33 @@
 import type { Duplex } from 'node:stream';
-import type { Database } from '@themisdb/database';
+import type { ValueObject } from '@themisdb/base';
+import type { Collection, Database } from '@themisdb/database';
 import type { OpenOptions } from '../node/storage/open.ts';
 
-/** A database in this process, to which PostgreSQL's clients can connect too. */
-export interface EmbeddedDatabase extends Database {
+type Async<Method extends (...args: never) => unknown> = (
+  ...args: Parameters<Method>
+) => Promise<ReturnType<Method>>;
+
+/**
+ * An embedded database, to which PostgreSQL's clients can connect too. It may run in another process that has opened the same
+ * folder. Its results are ordinary objects, which the caller may modify.
+ */
+export interface EmbeddedDatabase extends Omit<
+  Database,
+  'explain' | 'collection' | 'collections' | 'createCollection' | 'graphs' | 'inNamespace'
+> {
+  /** Returns a handle for another namespace of the same database. Closing either handle closes both. */
   inNamespace(namespace: string): EmbeddedDatabase;
+  /** Returns the plan of a query without running it. */
+  readonly explain: Async<Database['explain']>;
+  /** `T` is the type of the documents. The collection is looked up at the first operation, not here. */
+  collection<T extends object = ValueObject>(name: string): EmbeddedCollection<T>;
+  readonly collections: Async<Database['collections']>;
+  /** @throws COLLECTION_EXISTS unless `ifNotExists` is set. */
+  createCollection<T extends object = ValueObject>(
+    ...args: Parameters<Database['createCollection']>
+  ): Promise<EmbeddedCollection<T>>;
+  /** All graphs, sorted by name. */
+  readonly graphs: Async<Database['graphs']>;
   /**
    * Returns the options with which node-postgres connects to this namespace, without a port. After `close`, the statements of
    * open connections fail with SQLSTATE 57P01.
@@ -13,11 +36,19 @@ export interface EmbeddedDatabase extends Database {
    * @example
    * const pool = new pg.Pool(database.pgConfig());
    */
-  pgConfig(role?: string): PgConfig;
+  pgConfig(...role: [] | [role: string]): PgConfig;
   /** Accepts PostgreSQL clients on 127.0.0.1, for programs such as psql and migration tools. @throws CONFIG_INVALID */
   listen(options?: ListenOptions): Promise<SqlListener>;
   /** Returns everything that a database in memory has committed, in all namespaces, for the option `image` of `openInMemory`. */
   saveImage(): Promise<Uint8Array>;
+}
+
+export interface EmbeddedCollection<T extends object = ValueObject> extends Omit<
+  Collection<T>,
+  'info'
+> {
+  /** Returns the collection's current definition. @throws COLLECTION_NOT_FOUND */
+  readonly info: Async<Collection['info']>;
 }
 
 export interface InMemoryOptions extends Omit<OpenOptions, 'engine'> {

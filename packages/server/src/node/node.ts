@@ -54,17 +54,25 @@ import { reportForPeer } from '../requests/node-reports.ts';
 import { openApiOf } from '../http/routes/admin/openapi.ts';
 import { ownStatus } from '../http/routes/admin/topology.ts';
 import { routes } from '../http/routes/index.ts';
-import { failedInBackground, reportBug, type BugHandlers } from '../requests/broken-invariant.ts';
+import {
+  brokenInvariant,
+  failedInBackground,
+  reportBug,
+  type BugHandlers,
+} from '../requests/broken-invariant.ts';
 import { Listener } from '../http/routing/listener.ts';
 import { withAvailableToken } from '../http/routing/record-placement.ts';
 import type { Services } from '../requests/services.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { PostgresListener } from '../postgres/listener.ts';
+import { localAddress } from '../postgres/local-login.ts';
 import { factsOf } from '../postgres/startup.ts';
 import { acceptTunnel, isTunnel } from './postgres-tunnel.ts';
 import { LostNodes } from '../recovery/lost-nodes.ts';
 import { MajorityRecovery } from '../recovery/majority-recovery.ts';
+import { localBackend } from '../sharing/backend.ts';
+import { FolderOwner } from '../sharing/owner.ts';
 import { SignedRequests } from '../signed-requests/signed-requests.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
 import { RecentLog } from '../telemetry/recent-log.ts';
@@ -134,6 +142,7 @@ export class DatabaseNode {
   readonly #watchdog: NodeWatchdog | undefined;
   readonly #stopping = new AbortController();
   readonly #stopNow = new AbortController();
+  #owner: FolderOwner | undefined;
 
   private constructor(deps: NodeDeps) {
     const { config, data, nodes } = deps;
@@ -378,6 +387,32 @@ export class DatabaseNode {
     this.#postgres.accept(client.socket, factsOf(client), client);
   }
 
+  /** Lets programs use the data folder with `open()`, for as long as this node trusts everyone on its machine. */
+  async shareFolder(): Promise<void> {
+    const { config, access, authenticator, database, env } = this.#services;
+    const owner = (this.#owner = new FolderOwner(config.data, {
+      backend: localBackend(this.database, database.store, (stream, local) =>
+        this.#postgres.accept(stream, { address: localAddress, local }),
+      ),
+      log: env.log,
+      onError: (error) => void (brokenInvariant(error) && this.reportFailure(error)),
+      refusal: () => {
+        if (!access.snapshot.isOpen || authenticator.awaitsAdministrator)
+          return 'a server that requires a login';
+        const isAlone = config.cluster.node === 0 && this.#cluster.nodes.ids.length <= 1;
+        return isAlone ? undefined : 'a node of a cluster';
+      },
+    }));
+    // The users must be known first. A member of a cluster may have no leader yet, but takes no guests anyway.
+    try {
+      if (config.cluster.node === 0) await access.refresh();
+    } catch (error) {
+      return env.log.write('warn', 'other processes cannot open the folder', { error });
+    }
+    access.onChange(() => owner.review());
+    await owner.invite();
+  }
+
   /** Starts accepting requests forwarded by other nodes. `url` is where clients reach this node. */
   serveAt(url: string): void {
     const { nodes } = this.#cluster;
@@ -403,6 +438,7 @@ export class DatabaseNode {
 
   /** Transfers leadership to other nodes, then rejects new requests. */
   async drain(): Promise<void> {
+    await this.#owner?.close();
     await this.#cluster.drain();
     this.#stopping.abort(themisError('SHUTTING_DOWN', { message: 'the server is stopping' }));
   }
@@ -438,6 +474,7 @@ export class DatabaseNode {
    * checkpoint and closes the database.
    */
   async close(): Promise<void> {
+    await this.#owner?.close();
     await this.#listener.idle();
     // A commit without a quorum ends only when the store closes.
     await this.#finishesWithin(this.#postgres.close(), statementsEndMsMax);

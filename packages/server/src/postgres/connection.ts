@@ -20,15 +20,22 @@ import {
 } from '@themisdb/pgwire';
 import { decodeText, sqlError, toSqlError, types, unsupported, type SqlType } from '@themisdb/sql';
 import {
+  sessionStateOf,
   SqlSession,
   type Portal,
   type ResultSink,
   type RowSink,
+  type SessionState,
   type SessionStatement,
   type SqlRow,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
-import { cancelledByUser, shuttingDown, sqlOperation } from '../contract/sql-connections.ts';
+import {
+  cancelledByUser,
+  sessionStateParameter,
+  shuttingDown,
+  sqlOperation,
+} from '../contract/sql-connections.ts';
 import { brokenInvariant, isBug } from '../requests/broken-invariant.ts';
 import type { RequestOrigin } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';
@@ -54,7 +61,7 @@ const knownTypes = 'QPBDECSHXFdcf';
 export type Login = Pick<
   SqlSessionOptions,
   'principal' | 'namespace' | 'settings' | 'user' | 'databaseName'
-> & { readonly isReplication?: boolean };
+> & { readonly isReplication?: boolean; readonly isRelayed?: boolean };
 
 export interface ConnectionDeps {
   readonly host: PostgresHost;
@@ -85,6 +92,8 @@ export class Connection implements Batch<SqlServices> {
   readonly #replication: ReplicationCommands | undefined;
   /** Lets other clients run while this one keeps the server busy. */
   readonly #slice: TimeSlice;
+  /** The state that the client's relay knows, if it has one. */
+  #reportedState: SessionState | undefined;
   #batches = 0;
   #handled = 0;
   /** After an error in the extended protocol, messages are ignored up to the next Sync. */
@@ -116,6 +125,7 @@ export class Connection implements Batch<SqlServices> {
     this.transport = { address };
     this.#wire = wire;
     this.#host = host;
+    if (login.isRelayed === true) this.#reportedState = 'none';
     this.#slice = new TimeSlice(services.env, undefined, sliceMs);
     const { routing, ...hooks } = host.sessionHooks(this);
     const session = (this.session = new SqlSession(services.sql, {
@@ -483,12 +493,19 @@ export class Connection implements Batch<SqlServices> {
     this.#batches++;
     this.#batchStatus = 200;
     this.session.parameters.reportChanges(this.#reportSetting);
+    if (this.#reportedState !== undefined) this.#reportState();
     if (this.session.status === 'I')
       while (this.session.listener.hasQueued) this.#writeNotifications();
     this.#wire.out.readyForQuery(this.session.status);
     if (this.#dismissal !== undefined) this.terminate(this.#dismissal);
     else if (stopping.aborted) this.terminateIfIdle(shuttingDown());
     return this.#wire.flush();
+  }
+
+  #reportState(): void {
+    const state = sessionStateOf(this.session);
+    if (state !== this.#reportedState) this.#reportSetting(sessionStateParameter, state);
+    this.#reportedState = state;
   }
 
   #writeNotifications(): void {

@@ -14,6 +14,7 @@ import {
 } from '../contract/sql-connections.ts';
 import { reportBug } from '../requests/broken-invariant.ts';
 import { Connection, type Login } from './connection.ts';
+import { logInLocally } from './local-login.ts';
 import { namespaceOf } from './login.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
@@ -122,7 +123,9 @@ export class PostgresListener {
     ];
     let who = 'anonymous';
     try {
-      const principal = await this.#host.logIn(wire, client, user);
+      const principal = await (client.local === undefined
+        ? this.#host.logIn!(wire, client, user)
+        : logInLocally(services.database, wire, client.local, user));
       who = nameOf(principal);
       wire.out.authentication('ok');
       const namespace = await namespaceOf(services, database || user, user);
@@ -135,6 +138,7 @@ export class PostgresListener {
         namespace,
         settings,
         isReplication: replication === 'database',
+        isRelayed: client.local?.isRelayed === true,
         ...(database === 'postgres' && { databaseName: database }),
         user: 'name' in principal ? principal.name : user,
       };

@@ -4,7 +4,7 @@ import { TLSSocket } from 'node:tls';
 import type { Principal } from '@themisdb/database';
 import { decodeStartup, protocolViolation, type StartupPacket } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import type { PostgresSocket } from '../contract/sql-connections.ts';
+import type { LocalClient, PostgresSocket } from '../contract/sql-connections.ts';
 import type { Wire } from './wire.ts';
 
 /** The time within which a client must log in. */
@@ -19,6 +19,7 @@ export interface ClientFacts {
   readonly channelBinding?: string | undefined;
   /** The capabilities of the router through which the client has connected. */
   readonly via?: readonly string[] | undefined;
+  readonly local?: LocalClient | undefined;
 }
 
 export function factsOf({ socket, principal }: PostgresSocket): ClientFacts {

@@ -36,8 +36,10 @@ export async function startInThisProcess(
     nodeOptions,
     watchdog ? (log) => new Watchdog(config, log) : undefined,
   );
+  const hasOwnFolder = config.engine !== 'memory' && (options.env ?? siblings) === undefined;
   const fronts = await node
     .addFirstUser()
+    .then(() => (hasOwnFolder ? node.shareFolder() : undefined))
     .then(() => openFronts(config, node, siblings?.sharedPort))
     .catch(async (error: unknown) => {
       await node.close();

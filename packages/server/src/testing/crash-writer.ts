@@ -8,7 +8,7 @@ export const writers = 16;
 
 const [folder, first] = process.argv.slice(2);
 const database = await open(folder!);
-const names = database.collections().map(({ name }) => name);
+const names = (await database.collections()).map(({ name }) => name);
 for (const name of ['left', 'right']) {
   if (names.includes(name)) continue;
   const collection = await database.createCollection({ name });

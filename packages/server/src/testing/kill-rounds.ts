@@ -1,8 +1,7 @@
 import { once } from 'node:events';
 import { Prng } from '@themisdb/base';
 import { spawnSource } from '@themisdb/testing/spawn-source';
-import type { Database } from '@themisdb/database';
-import { open } from '../embedded/open.ts';
+import { open, type Database } from '../embedded/index.ts';
 
 export interface KillRoundsOptions {
   readonly folder: string;
@@ -78,7 +77,7 @@ async function inspect(
 ): Promise<void> {
   const database = await open(folder);
   try {
-    if (database.collections().length < 2) return;
+    if ((await database.collections()).length < 2) return;
     for (let i = 0; i < keys.length; i += 1_000) {
       await checkAcknowledged(database, keys.slice(i, i + 1_000), acknowledged, faults);
     }

@@ -12,6 +12,10 @@ export class StatementRegistry {
     this.#memory = memory;
   }
 
+  get hasNamed(): boolean {
+    return this.#statements.size > Number(this.#statements.has(''));
+  }
+
   add(name: string, statement: SessionStatement): void {
     if (name === '') this.close(name);
     if (this.#statements.has(name))

@@ -92,6 +92,16 @@ export class SqlSettings {
     return this.#values;
   }
 
+  /** Whether a setting differs from the start of the session, apart from the changes of the open transaction. */
+  get hasCommittedChanges(): boolean {
+    const { session } = this.#committed;
+    if (session === this.#startup) return false;
+    return [...session].some(
+      ([key, value]) =>
+        value !== (this.#startup.get(key) ?? settingDefinitions.get(key)?.initial ?? ''),
+    );
+  }
+
   /** Returns to values that are already in memory, which cannot fail. */
   restore(values: SettingValues): void {
     const bytes = values.bytes + (values === this.#committed ? 0 : this.#committed.bytes);

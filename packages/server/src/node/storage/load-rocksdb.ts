@@ -19,7 +19,7 @@ export async function loadRocksDB(): Promise<typeof RocksDB> {
   const runtime = 'bun' in process.versions ? 'Bun' : 'deno' in process.versions && 'Deno';
   if (runtime)
     throw themisError('CONFIG_INVALID', {
-      message: `RocksDB cannot be loaded under ${runtime}. Run \`npx themisdb start\` with Node.js, and connect to that server. ${alternatives}`,
+      message: `RocksDB cannot be loaded under ${runtime}. Run \`npx themisdb start --data FOLDER\` with Node.js first; open(FOLDER) then joins that server. ${alternatives}`,
     });
   try {
     return await import('@themisdb/kv-rocksdb');

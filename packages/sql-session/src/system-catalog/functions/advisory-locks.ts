@@ -59,6 +59,11 @@ export class SessionAdvisoryLocks implements SessionLocks {
     return this.#held.size === 0;
   }
 
+  /** Whether a lock will outlast the transaction. */
+  get hasSessionLocks(): boolean {
+    return [...this.#held.values()].some(({ session }) => session > 0);
+  }
+
   /** The locks that the session holds or awaits. */
   get all(): readonly (AdvisoryLock & { readonly isGranted: boolean })[] {
     const held = [...this.#held.values()].map((lock) => ({ ...lock, isGranted: true }));

@@ -1,0 +1,122 @@
+import { hasCode } from '@themisdb/base';
+import { LiveQueries, makeDatabase } from '@themisdb/database';
+import type { KvEngine } from '@themisdb/kv';
+import { defaultNamespace } from '@themisdb/protocol';
+import {
+  dropTemporarySchema,
+  embeddedSql,
+  SqlEngine,
+  temporarySchemasOf,
+} from '@themisdb/sql-session';
+import { processMemoryBytes } from '../config/memory.ts';
+import { limitEmbeddingProcess } from '../env/memory-guard.ts';
+import { envOf, openData, openReserve, type OpenOptions } from '../node/storage/open.ts';
+import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
+import { localBackend } from '../sharing/backend.ts';
+import { FolderOwner } from '../sharing/owner.ts';
+import type { ClosableBackend } from '../sharing/shared-folder.ts';
+import type { Connections } from './connections.ts';
+import { imageOf } from './image.ts';
+import type { Lifetime } from './lifetime.ts';
+import { withRoles } from './roles.ts';
+import { localMonitor, SqlSessions } from './sql-sessions.ts';
+
+export interface Engine extends ClosableBackend {
+  /** Only in memory. */
+  readonly saveImage?: (() => Promise<Uint8Array>) | undefined;
+}
+
+export interface EngineHost {
+  readonly lifetime: Lifetime;
+  readonly connections: Connections;
+  /** Called when the engine begins to close itself. */
+  onFault(): void;
+}
+
+/** Runs a database in this process. If it has a real folder, other processes can join it. */
+export async function openEngine(
+  path: string,
+  options: OpenOptions,
+  host: EngineHost,
+  memory?: KvEngine,
+): Promise<Engine> {
+  const { lifetime, connections } = host;
+  const hasFolder = (options.env ?? memory) === undefined;
+  const env = options.env ?? lifetime.adapt(envOf(path, options));
+  const reserve = await openReserve(env, options);
+  const data = await openData(path, {
+    ...options,
+    env,
+    reserve,
+    openEngine: memory && (async () => memory),
+  });
+  const endLimit = hasFolder
+    ? limitEmbeddingProcess(processMemoryBytes(options.memoryBytes ?? 0), env.log)
+    : undefined;
+  const { database, access } = withRoles(data);
+  const sql = new SqlEngine(database, { monitorOf: localMonitor });
+  const live = new LiveQueries(database);
+  const sessions = new SqlSessions(sql, lifetime);
+  const api = makeDatabase(database, defaultNamespace, embeddedSql(sql), live);
+  const backend = localBackend(api, database.store, (...client) => sessions.accept(...client));
+  const onError = (error: unknown): void => lifetime.onError(error);
+  const owner = hasFolder ? new FolderOwner(path, { backend, log: env.log, onError }) : undefined;
+  access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
+  const closeData = data.close.bind(data);
+  data.close = async () => {
+    access.close();
+    endLimit?.();
+    connections.holdInput();
+    await owner?.close();
+    await sessions.drain();
+    await connections.detach();
+    await sessions.close();
+    await connections.closePorts();
+    for (const { id } of database.queries.running()) database.queries.kill(id);
+    await closeData().finally(() => lifetime.end());
+  };
+  // A call that `close` has interrupted says so.
+  lifetime.onError = (error) => {
+    if (hasCode(error, 'STORE_FAILED', 'QUERY_KILLED')) database.mustBeOpen();
+    if (brokenInvariant(error) !== undefined) lifetime.onFault(error);
+  };
+  lifetime.onBug = (error) =>
+    failedInBackground(env.log, error, { onBug() {}, onBrokenInvariant: lifetime.onFault });
+  lifetime.onFault = (error) => {
+    // The outcome of a write is now uncertain.
+    lifetime.onError = () => undefined;
+    env.log.write('error', 'the database is closed after a fault', { error });
+    host.onFault();
+    void owner?.close();
+    lifetime
+      .during(database.close(`of a fault (${String(error)}); open it again`))
+      .catch(() => undefined);
+  };
+  for (const replica of data.shards.values())
+    replica.onRoleChange(({ role, failure }) => role === 'failed' && lifetime.onFault(failure));
+  try {
+    await access.refresh();
+    // These belong to the connections of an earlier process. A full disk must not prevent the start.
+    for (const schema of temporarySchemasOf(database))
+      await dropTemporarySchema(sql, schema).catch(() => undefined);
+    await owner?.invite();
+  } catch (error) {
+    await database.close();
+    throw error;
+  }
+  return {
+    ...backend,
+    async close() {
+      await owner?.close();
+      await database.close();
+    },
+    saveImage:
+      memory &&
+      (async () => {
+        database.mustBeOpen();
+        await database.store.sequences.release();
+        await api.checkpoint();
+        return await imageOf(memory);
+      }),
+  };
+}

@@ -102,7 +102,7 @@ test('a guest gets the results and the errors that the owner gets', async () => 
   const odd = JSON.parse('{"__proto__":{"toJSON":[["bigint","1"]]}}') as object;
   await things.put('a', {
     ...odd,
-    big: 2n ** 62n,
+    big: [2n ** 62n, -(2n ** 62n)],
     at: new Date(0),
     bytes: Uint8Array.of(1, 2),
     none: undefined,

@@ -16,7 +16,8 @@ const decoders = {
   array: (items: unknown[]) => items.map(fromJson),
   undefined: () => undefined,
   number: (text: string) => Number(text),
-  bigint: (text: string) => BigInt(text),
+  bigint: (hex: string) =>
+    hex.startsWith('-') ? -BigInt(`0x${hex.slice(1)}`) : BigInt(`0x${hex}`),
   date: (ms: number | null) => new Date(ms ?? NaN),
   bytes: (base64: string) => new Uint8Array(Buffer.from(base64, 'base64')),
   themisError: (fields: unknown) => new ThemisError(fromJson(fields) as ThemisError),
@@ -47,7 +48,7 @@ function toJson(value: unknown, depth: number): unknown {
   if (value === null || type === 'string' || type === 'boolean') return value;
   if (Object.is(value, -0)) return ['number', '-0'] satisfies Tagged;
   if (Number.isFinite(value)) return value;
-  if (typeof value === 'number' || typeof value === 'bigint') return [type, String(value)];
+  if (typeof value === 'number' || typeof value === 'bigint') return [type, value.toString(16)];
   return type === 'object' ? objectToJson(value as object, depth + 1) : ([type] satisfies Tagged);
 }
 

@@ -7,6 +7,7 @@ import { OidcVerifier, type OidcOptions } from './methods/oidc-verifier.ts';
 import { PasswordMethod, type PasswordOptions, type ScramLogin } from './methods/password.ts';
 import type { ScramStart } from './methods/scram.ts';
 import type { AuthState } from './state/auth-state.ts';
+import { isLoginToken } from './state/token.ts';
 
 export interface AuthenticatorOptions extends PasswordOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -46,17 +47,20 @@ export class Authenticator {
    * cached. If the server has no users, certificates or issuer, every caller is `unrestricted`, unless it
    * logs in as a role of SQL. Otherwise, a caller without a credential is `anonymous`.
    *
+   * @param requiresLogin Treats the caller as if the server had users.
    * @throws UNAUTHENTICATED if the credential is invalid.
    * @throws TOO_MANY_REQUESTS if the client has sent too many wrong passwords.
    */
-  authenticate(credential: Credential | undefined): Principal | Promise<Principal> {
+  authenticate(
+    credential: Credential | undefined,
+    requiresLogin = false,
+  ): Principal | Promise<Principal> {
     const state = this.#state;
-    const isOpen = state.snapshot.isOpen && !this.#hasIssuer;
+    const isOpen = state.snapshot.isOpen && !this.#hasIssuer && !requiresLogin;
     if (state.store.collectionId === undefined && isOpen) return unrestricted;
-    if (state.isCollectionStale) return state.refresh().then(() => this.authenticate(credential));
-    const namesRole =
-      credential?.type === 'password' && state.snapshot.user(credential.user) !== undefined;
-    if (isOpen && !namesRole) {
+    if (state.isCollectionStale)
+      return state.refresh().then(() => this.authenticate(credential, requiresLogin));
+    if (isOpen && !this.#namesRole(credential)) {
       if (credential === undefined || state.hasJustCaughtUp) return unrestricted;
       // Another node may have created the first user just now.
       return state.catchUp().then(() => this.authenticate(credential));
@@ -65,6 +69,15 @@ export class Authenticator {
     if (credential.type === 'malformed') throw unauthenticated(credential.reason);
     if (credential.type === 'session') return this.#authenticateSession(credential.token);
     return this.#tryMethods(credential);
+  }
+
+  /** On an open server, the login of a role must not turn into unrestricted access when it expires. */
+  #namesRole(credential: Credential | undefined): boolean {
+    const { snapshot } = this.#state;
+    if (credential?.type === 'password') return snapshot.user(credential.user) !== undefined;
+    return (
+      credential?.type === 'bearer' && isLoginToken(credential.token) && snapshot.users().length > 0
+    );
   }
 
   /** Whether an issuer has turned authentication on, although no administrator exists who could create users. */

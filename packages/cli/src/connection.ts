@@ -57,8 +57,11 @@ export async function withClient(
 }
 
 /** Returns `THEMIS_TOKEN`, or the access token that `themisdb login` saved for one of the servers. */
-export function tokenFor(urls: readonly string[], { variables }: Terminal): string | undefined {
-  const given = variables['THEMIS_TOKEN'];
+export function tokenFor(
+  urls: readonly string[],
+  { variables, folderPort }: Terminal,
+): string | undefined {
+  const given = folderPort?.()?.password ?? variables['THEMIS_TOKEN'];
   if (given !== undefined && given !== '') return given;
   const logins = new SavedLogins(variables);
   return urls.map((url) => logins.find(url)).find((token) => token !== undefined);
@@ -74,7 +77,8 @@ export function tlsOf(terminal: Terminal): ClientTls | undefined {
   return readClientFolder(terminal)?.tls;
 }
 
-function readClientFolder({ variables }: Terminal): ClientFolder | undefined {
+function readClientFolder({ variables, folderPort }: Terminal): ClientFolder | undefined {
+  if (folderPort?.() !== undefined) return undefined;
   const folder = variables['THEMIS_CERTS'];
   return folder === undefined || folder === '' ? undefined : clientFolder(folder);
 }

@@ -1,3 +1,4 @@
+import type { SqlListener } from '@themisdb/server/embedded';
 import type { ProgressSink } from './render/progress.ts';
 
 /** The streams and environment that commands use. Tests substitute their own. */
@@ -13,6 +14,8 @@ export interface Terminal {
   readonly width: number;
   readonly hasColor: boolean;
   readonly variables: Readonly<Record<string, string | undefined>>;
+  /** The port of the folder that `--data` names, while the command runs. */
+  readonly folderPort?: (() => SqlListener | undefined) | undefined;
 }
 
 export function processTerminal(): Terminal {

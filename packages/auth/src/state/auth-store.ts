@@ -162,9 +162,7 @@ export class AuthStore {
     });
     if (records.some((each) => isUser(each) && !after.has(keyOf(each))))
       await put({ type: 'counter', nextUserOid: this.#snapshotOf(records).nextUserOid });
-    const staysOpen = [...records, ...after.values()].every(
-      (each) => each.type === 'counter' || (isUser(each) && each.leavesOpen),
-    );
+    const staysOpen = [...records, ...after.values()].every(needsNoAdmin);
     if (!this.#isSecured && !staysOpen) mustHaveAdmin([...after.values()]);
     await transaction.put(collection, objectFrom({ _key: this.#versionKey }));
     return result;
@@ -179,6 +177,14 @@ export class AuthStore {
       documents.push(...batch.map((row) => row.document()));
     return documents.filter((one) => 'type' in one) as unknown as AuthRecord[];
   }
+}
+
+/** The roles that SQL creates on an open server, and their logins. */
+function needsNoAdmin(record: AuthRecord): boolean {
+  if (isUser(record)) return record.leavesOpen === true;
+  return isToken(record)
+    ? record.kind === 'login'
+    : record.type === 'counter' || record.type === 'secret';
 }
 
 function isUser(record: AuthRecord): record is UserRecord {

@@ -25,6 +25,10 @@ export function idOfToken(text: string): string | undefined {
   return /^th[klc]_([0-9a-f]{18})_[\w-]{43}$/.exec(text)?.[1];
 }
 
+export function isLoginToken(text: string): boolean {
+  return text.startsWith(`${prefixes.login}_`);
+}
+
 /** Hashes a token for storage. The token is random, so it needs neither salt nor a slow hash. */
 export function hashToken(text: string): string {
   return createHash('sha256').update(text).digest('base64url');

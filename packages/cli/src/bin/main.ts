@@ -2,6 +2,7 @@ import { Command, CommanderError } from 'commander';
 import { InvariantError, isThemisError } from '@themisdb/base';
 import { version } from '@themisdb/protocol';
 import { commands } from '../commands/index.ts';
+import { DataFlag } from '../data-folder.ts';
 import { reportError } from '../report-error.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 
@@ -19,13 +20,18 @@ export async function main(args: readonly string[], terminal: Terminal): Promise
   const fail = (code: number): void => {
     exitCode = code;
   };
-  const program = await makeProgram(terminal, fail, args.slice(0, 2));
-  const isVerbose = args.includes('--verbose');
+  const dataFlag = new DataFlag();
+  const program = await makeProgram(terminal, fail, args.slice(0, 2), dataFlag);
+  // What follows `--` belongs to another program.
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  const isVerbose = args.slice(0, end).includes('--verbose');
   try {
-    await program.parseAsync(
-      args.filter((arg) => arg !== '--verbose'),
-      { from: 'user' },
-    );
+    await program
+      .parseAsync(
+        args.filter((arg, i) => arg !== '--verbose' || i > end),
+        { from: 'user' },
+      )
+      .finally(() => dataFlag.served?.close());
   } catch (error) {
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
@@ -46,6 +52,7 @@ export async function makeProgram(
   terminal: Terminal,
   fail: (code: number) => void,
   wanted: readonly string[] = Object.keys(commands),
+  dataFlag: DataFlag = new DataFlag(),
 ): Promise<Command> {
   const program = new Command('themisdb')
     .description('ThemisDB: documents, rows and graphs in one database.')
@@ -62,11 +69,12 @@ export async function makeProgram(
       '\nRun themisdb COMMAND --help to see its flags. Add --verbose to print stack traces for errors.\n' +
         'The commands themis and themis-admin are aliases of themisdb.',
     );
-  for (const [name, { usage, description, load, signs }] of Object.entries(commands)) {
+  for (const [name, { usage, description, load, signs, takesFolder }] of Object.entries(commands)) {
     const command = program.command(usage).description(description);
     command.exitOverride().copyInheritedSettings(program);
     if (!wanted.includes(name)) continue;
-    (await load())(command, terminal, fail);
+    (await load())(command, { ...terminal, folderPort: () => dataFlag.served?.port }, fail);
+    if (takesFolder === true) dataFlag.addTo(command);
     if (signs === true) (await import('../operator-key.ts')).withOperator(command, terminal);
   }
   return program;

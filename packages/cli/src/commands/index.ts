@@ -10,6 +10,8 @@ export interface CommandSpec {
   readonly description: string;
   /** Whether the command changes the cluster, so that an operator must sign its requests. */
   readonly signs?: boolean;
+  /** Whether `--data` makes the command work on a folder instead of a server. */
+  readonly takesFolder?: boolean;
   /**
    * Loads the command's implementation. Commands are loaded on demand to keep startup fast: the server alone
    * takes as long to load as all other commands together.
@@ -23,6 +25,12 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     description: 'Start a node that serves the HTTP API and stores its data in one folder.',
     load: async () => (await import('./start.ts')).setupStart,
   },
+  run: {
+    usage: 'run <command...>',
+    description:
+      'Run a program, such as drizzle-kit or psql, with DATABASE_URL set to a data folder.',
+    load: async () => (await import('./run.ts')).setupRun,
+  },
   'dev-cluster': {
     usage: 'dev-cluster',
     description: 'Start a cluster on this machine for development and failover experiments.',
@@ -31,16 +39,19 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   import: {
     usage: 'import <file>',
     description: 'Import a CSV, JSON, JSONL, Parquet or Arrow file into a collection.',
+    takesFolder: true,
     load: async () => (await import('./import.ts')).setupImport,
   },
   export: {
     usage: 'export [collection]',
     description: 'Export a collection or a query result as JSONL, JSON, CSV, Parquet or Arrow.',
+    takesFolder: true,
     load: async () => (await import('./export.ts')).setupExport,
   },
   types: {
     usage: 'types',
     description: 'Generate TypeScript types for the documents of all collections.',
+    takesFolder: true,
     load: async () => (await import('./types.ts')).setupTypes,
   },
   alter: {
@@ -67,6 +78,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   backup: {
     usage: 'backup <action> [target]',
     description: 'Take, schedule, list and verify backups in a folder or in S3.',
+    takesFolder: true,
     load: async () => (await import('./backup.ts')).setupBackup,
   },
   restore: {
@@ -78,6 +90,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   shell: {
     usage: 'shell',
     description: 'Start an interactive AQL shell with history and completion.',
+    takesFolder: true,
     load: async () => (await import('./shell.ts')).setupShell,
   },
   secure: {
@@ -260,7 +273,9 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   console: {
     usage: 'console',
-    description: 'Print a one-time URL that opens the web console with your current login.',
+    description:
+      'Print a URL that opens the web console with your current login, or on a data folder.',
+    takesFolder: true,
     load: async () => (await import('./console.ts')).setupConsole,
   },
   login: {

@@ -48,7 +48,12 @@ export async function startTestCli(
   };
 }
 
-async function run(args: readonly string[], input: string, variables: Variables): Promise<Run> {
+/** Runs a command without a server. */
+export async function run(
+  args: readonly string[],
+  input = '',
+  variables: Variables = {},
+): Promise<Run> {
   const [stdout, stderr] = [new PassThrough(), new PassThrough()];
   const texts = [stdout, stderr].map(async (stream) => {
     let text = '';

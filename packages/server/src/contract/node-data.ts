@@ -23,7 +23,7 @@ export interface NodeData extends DatabaseDeps {
     activate(version: number): Promise<void>;
   };
   /** See `DiskReserve`. Undefined unless the data is on a real disk. */
-  readonly reserve: { readonly isReached: boolean } | undefined;
+  readonly reserve: { readonly isReached: boolean; readonly bytes: number } | undefined;
   /** See `Integrity`. */
   readonly integrity: { status(): IntegrityBody; scrub(): void };
   /** The replica of shard 1. */

@@ -49,16 +49,6 @@ export interface PostgresSocket {
   readonly startTls?: (() => void) | undefined;
 }
 
-/** A client that `pgConfig()` or `listen()` has connected. It may act as any role. */
-export interface LocalClient {
-  /** The password that a client of a port has to give. */
-  readonly password?: string | undefined;
-  /** Whether a `PostgresRelay` stands before the client. It learns the `SessionState` from the parameter below. */
-  readonly isRelayed?: boolean | undefined;
-}
-
-export const sessionStateParameter = 'themis.session_state';
-
 export function shuttingDown(): Error {
   return sqlError('57P01', 'terminating connection due to administrator command');
 }

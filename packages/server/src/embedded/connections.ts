@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { mustSupport } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
-import { localAddress, localSuperuser } from '../postgres/local-login.ts';
+import { localAddress, localSuperuser } from '../contract/local-clients.ts';
 import type { Backend } from '../sharing/backend.ts';
 import type { Lifetime } from './lifetime.ts';
 import { LocalSocket } from './local-socket.ts';
@@ -41,8 +41,9 @@ export class Connections {
   }
 
   async listen(database: string, options: ListenOptions = {}): Promise<SqlListener> {
-    mustSupport(options, { port: true, password: true });
-    const { port = 0, password = randomBytes(16).toString('hex') } = options;
+    mustSupport(options, { port: true, password: true, origins: true });
+    const { port = 0, password = randomBytes(16).toString('hex'), origins = [] } = options;
+    mustBeOrigins(origins);
     if (typeof password !== 'string' || password === '')
       throw themisError('INVALID_FIELD', {
         message:
@@ -51,7 +52,7 @@ export class Connections {
     const sockets = new Set<Socket>();
     const server = createServer({ noDelay: true }, (socket) => {
       sockets.add(socket.once('close', () => sockets.delete(socket)));
-      this.#accept(socket, { password });
+      this.#accept(socket, { password, origins });
     });
     try {
       await once(server.listen(port, localAddress), 'listening');
@@ -66,6 +67,9 @@ export class Connections {
     const host = `${localAddress}:${(server.address() as AddressInfo).port}`;
     const listener: SqlListener = {
       url: `postgres://${localSuperuser}:${encodeURIComponent(password)}@${host}/${database}`,
+      httpUrl: `http://${host}`,
+      consoleUrl: `http://${host}/ui#code=${encodeURIComponent(password)}`,
+      password,
       close: async () => {
         this.#ports.delete(listener);
         for (const socket of sockets) socket.destroy();
@@ -98,4 +102,12 @@ export class Connections {
   async closePorts(): Promise<void> {
     for (const port of this.#ports) await port.close();
   }
+}
+
+function mustBeOrigins(origins: readonly string[]): void {
+  const isOrigin = (text: string): boolean => URL.canParse(text) && new URL(text).origin === text;
+  if (Array.isArray(origins) && origins.every(isOrigin)) return;
+  throw themisError('INVALID_FIELD', {
+    message: `the option origins is ${JSON.stringify(origins)}; give a list of origins as browsers send them, such as ["http://localhost:3000"]`,
+  });
 }

@@ -16,6 +16,7 @@ import { localBackend } from '../sharing/backend.ts';
 import { FolderOwner } from '../sharing/owner.ts';
 import type { ClosableBackend } from '../sharing/shared-folder.ts';
 import type { Connections } from './connections.ts';
+import type { HttpService } from './http.ts';
 import { imageOf } from './image.ts';
 import type { Lifetime } from './lifetime.ts';
 import { withRoles } from './roles.ts';
@@ -53,12 +54,29 @@ export async function openEngine(
   const endLimit = hasFolder
     ? limitEmbeddingProcess(processMemoryBytes(options.memoryBytes ?? 0), env.log)
     : undefined;
-  const { database, access } = withRoles(data);
+  const { database, access, useIds } = withRoles(data);
   const sql = new SqlEngine(database, { monitorOf: localMonitor });
   const live = new LiveQueries(database);
   const sessions = new SqlSessions(sql, lifetime);
   const api = makeDatabase(database, defaultNamespace, embeddedSql(sql), live);
-  const backend = localBackend(api, database.store, (...client) => sessions.accept(...client));
+  let http: Promise<HttpService> | undefined;
+  const openHttp = async (): Promise<HttpService> => {
+    const { serveHttp } = await import('./http.ts');
+    const parts = { database, access, useIds, sql, live, sqlConnections: sessions.connections };
+    return await serveHttp(hasFolder ? path : undefined, data, parts, lifetime);
+  };
+  const backend = localBackend(api, database.store, {
+    postgres: (stream, client) => sessions.accept(stream, client),
+    http(socket, client) {
+      if (database.closing.aborted) return void socket.destroy();
+      (http ??= openHttp())
+        .then((service) => service.accept(socket, client))
+        .catch((error: unknown) => {
+          socket.destroy();
+          lifetime.onBug(error);
+        });
+    },
+  });
   const onError = (error: unknown): void => lifetime.onError(error);
   const owner = hasFolder ? new FolderOwner(path, { backend, log: env.log, onError }) : undefined;
   access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
@@ -71,6 +89,7 @@ export async function openEngine(
     await sessions.drain();
     await connections.detach();
     await sessions.close();
+    await http?.then((service) => service.close()).catch(lifetime.onBug);
     await connections.closePorts();
     for (const { id } of database.queries.running()) database.queries.kill(id);
     await closeData().finally(() => lifetime.end());

@@ -1,21 +1,31 @@
 import { AuthState, Users } from '@themisdb/auth';
-import { backgroundWorker, type OpenDatabase, type Principal } from '@themisdb/database';
+import { backgroundWorker, type Principal } from '@themisdb/database';
 import { unsupported } from '@themisdb/sql';
 import { configKeys } from '../config/keys.ts';
+import type { ServerLimits } from '../config/server-config.ts';
 import type { NodeData } from '../contract/node-data.ts';
+import type { EmbeddedParts } from '../node/node.ts';
 import { embedded, embeddedLimits } from '../node/storage/open.ts';
 
 /** The program owns the folder, so it keeps every permission after a server has created users there. */
 const trusted = (principal: Principal): Principal =>
   principal.type === 'unrestricted' ? backgroundWorker : principal;
 
+const serverDefault = (limit: keyof ServerLimits): number =>
+  configKeys[`limits.${limit}`].default as number;
+
 /** Creates a database whose SQL roles are stored like the users of a server. The caller must close `access`. */
-export function withRoles(data: NodeData): { database: OpenDatabase; access: AuthState } {
+export function withRoles(data: NodeData): Pick<EmbeddedParts, 'database' | 'access' | 'useIds'> {
+  // Only requests over HTTP need ids.
+  let makeId: () => string;
   const database = embedded(data, {
+    makeId: () => makeId(),
     // An abandoned connection must not keep its locks for ever.
     limits: {
       ...embeddedLimits,
-      transactionIdleMs: configKeys['limits.transactionIdleMs'].default as number,
+      transactionIdleMs: serverDefault('transactionIdleMs'),
+      cursorsMax: serverDefault('cursorsMax'),
+      cursorIdleMs: serverDefault('cursorIdleMs'),
     },
     isAllowed: (principal, request) => access.isAllowed(trusted(principal), request),
     roles: {
@@ -31,7 +41,7 @@ export function withRoles(data: NodeData): { database: OpenDatabase; access: Aut
   const access: AuthState = new AuthState({
     env: data.env,
     database,
-    loginIdleMs: Infinity,
+    loginIdleMs: serverDefault('loginIdleMs'),
     staleMs: Infinity,
     isSecured: false,
     isCutOff: () => false,
@@ -43,8 +53,8 @@ export function withRoles(data: NodeData): { database: OpenDatabase; access: Aut
         Promise.reject(unsupported('a login to an embedded database', 'Start a server.')),
     },
     hasIssuer: false,
-    passwordCost: configKeys['limits.passwordCost'].default as number,
+    passwordCost: serverDefault('passwordCost'),
     firstPasswordMs: 0,
   });
-  return { database, access };
+  return { database, access, useIds: (source) => (makeId = source) };
 }

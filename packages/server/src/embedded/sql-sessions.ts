@@ -9,9 +9,9 @@ import {
   type SqlEngine,
   type SqlSession,
 } from '@themisdb/sql-session';
-import { cancelledByUser, shuttingDown, type LocalClient } from '../contract/sql-connections.ts';
+import { localAddress, type LocalClient } from '../contract/local-clients.ts';
+import { cancelledByUser, shuttingDown, type SqlConnections } from '../contract/sql-connections.ts';
 import { PostgresListener } from '../postgres/listener.ts';
-import { localAddress } from '../postgres/local-login.ts';
 import { isBug } from '../requests/broken-invariant.ts';
 import type { Lifetime } from './lifetime.ts';
 
@@ -20,6 +20,7 @@ const drainMsMax = 5000;
 
 /** The database's side of the PostgreSQL connections to an embedded database. */
 export class SqlSessions {
+  readonly connections: SqlConnections = new Map();
   readonly #sql: SqlEngine;
   readonly #listener: PostgresListener;
   readonly #stopping = new AbortController();
@@ -40,7 +41,7 @@ export class SqlSessions {
         config: {
           limits: { transactionIdleMs, receiveTimeoutMs: transactionIdleMs, bodyBytesMax: 2 ** 28 },
         },
-        sqlConnections: new Map(),
+        sqlConnections: this.connections,
         tracer: undefined,
         stopping: this.#stopping.signal,
         stopNow: this.#stopping.signal,

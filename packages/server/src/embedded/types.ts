@@ -37,7 +37,7 @@ export interface EmbeddedDatabase extends Omit<
    * const pool = new pg.Pool(database.pgConfig());
    */
   pgConfig(...role: [] | [role: string]): PgConfig;
-  /** Accepts PostgreSQL clients on 127.0.0.1, for programs such as psql and migration tools. @throws CONFIG_INVALID */
+  /** Opens a port on 127.0.0.1 with all that a server has: SQL, HTTP, live queries and the console. @throws CONFIG_INVALID */
   listen(options?: ListenOptions): Promise<SqlListener>;
   /** Returns everything that a database in memory has committed, in all namespaces, for the option `image` of `openInMemory`. */
   saveImage(): Promise<Uint8Array>;
@@ -68,11 +68,18 @@ export interface ListenOptions {
   readonly port?: number | undefined;
   /** Lets its holder connect as any role, including the superuser. Default: a random one. */
   readonly password?: string | undefined;
+  /** The origins of the web pages that may call the port, such as `http://localhost:3000`. Default: none. */
+  readonly origins?: readonly string[] | undefined;
 }
 
 export interface SqlListener {
   /** A connection string, with the password. */
   readonly url: string;
+  /** For `ThemisClient`. A caller logs in as a role, or gives `password` as its token to be the superuser. */
+  readonly httpUrl: string;
+  /** Opens the console as the superuser. It contains the password. */
+  readonly consoleUrl: string;
+  readonly password: string;
   /** Closes the port and its connections. Closing the database does so too. */
   close(): Promise<void>;
 }

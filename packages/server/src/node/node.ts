@@ -24,6 +24,7 @@ import {
   LiveQueries,
   makeDatabase,
   OpenDatabase,
+  unrestricted,
   type Authorizer,
   type Database,
 } from '@themisdb/database';
@@ -35,6 +36,7 @@ import { connectToPostgres } from '../postgres/remote-connection.ts';
 import { LargeRequests } from '../requests/large-requests.ts';
 import { Replication } from '../requests/replication.ts';
 import { statementServer } from '../requests/sql-requests.ts';
+import { LocalFronts } from './local-fronts.ts';
 import type { NodeOptions } from './node-options.ts';
 import { openClock } from './open-clock.ts';
 import { openRepository } from './open-repository.ts';
@@ -66,7 +68,7 @@ import type { Services } from '../requests/services.ts';
 import { HostGuard } from '../http/transport/host-guard.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { PostgresListener } from '../postgres/listener.ts';
-import { localAddress } from '../postgres/local-login.ts';
+import { localAddress } from '../contract/local-clients.ts';
 import { factsOf } from '../postgres/startup.ts';
 import { acceptTunnel, isTunnel } from './postgres-tunnel.ts';
 import { LostNodes } from '../recovery/lost-nodes.ts';
@@ -107,6 +109,15 @@ export interface NodeWatchdog {
   stop(): Promise<void>;
 }
 
+/** The running parts of an embedded database, around which a node can be built later. */
+export interface EmbeddedParts extends Pick<
+  Services,
+  'database' | 'access' | 'sql' | 'live' | 'sqlConnections'
+> {
+  /** Sets the source of the ids of cursors and transactions. */
+  useIds(makeId: () => string): void;
+}
+
 /** The components of a node. Each depends on those before it. */
 interface NodeDeps
   extends
@@ -126,6 +137,7 @@ interface NodeDeps
   readonly statements: StatementStatistics;
   readonly recentLog: RecentLog;
   readonly lostNodes: LostNodes;
+  readonly embedded?: EmbeddedParts;
 }
 
 /** A complete server without its HTTP port: data, cluster membership and request handling. */
@@ -357,6 +369,45 @@ export class DatabaseNode {
     }
   }
 
+  /** Builds a node around an embedded database, so that it can serve HTTP. End it with `detach`. */
+  static async attach(
+    config: ServerConfig,
+    data: NodeData,
+    embedded: EmbeddedParts,
+    bugs: BugHandlers,
+  ): Promise<DatabaseNode> {
+    const { env, shards: replicas, shardCount } = data;
+    const isMemory = config.engine === 'memory';
+    const audit = await (isMemory ? AuditLog.on(new MemoryFile().open, env) : AuditLog.open(env));
+    const onBug = (error: unknown): void => reportBug(error, bugs);
+    const nodes = await openNodes(config, { env, network: nodeNetwork, onBug });
+    const { leaderWaitMs } = config.cluster;
+    nodes.clock = data.clock;
+    return new DatabaseNode({
+      config,
+      data,
+      embedded,
+      nodes,
+      bugs,
+      audit,
+      shards: new ShardAccess({ env, nodes, replicas, shardCount, leaderWaitMs }),
+      metrics: new ServerMetrics(),
+      statements: new StatementStatistics({ ...config.query, env, disk: undefined, node: 1 }),
+      recentLog: new RecentLog(env.log, env.clock),
+      logging: { level: config.logLevel },
+      incidents: new Incidents(data.clock),
+      lostNodes: new LostNodes(undefined, nodes),
+      diskGauge: isMemory ? undefined : new FolderGauge(config.data, data.reserve),
+      copy: new StateCopy(),
+      onReplica() {},
+      isAllowed: undefined,
+      watchdog: undefined,
+      certificates: undefined,
+      tracer: undefined,
+      external: undefined,
+    });
+  }
+
   get metrics(): ServerMetrics {
     return this.#services.metrics;
   }
@@ -390,10 +441,13 @@ export class DatabaseNode {
   /** Lets programs use the data folder with `open()`, for as long as this node trusts everyone on its machine. */
   async shareFolder(): Promise<void> {
     const { config, access, authenticator, database, env } = this.#services;
+    const fronts = new LocalFronts(config, this, unrestricted);
     const owner = (this.#owner = new FolderOwner(config.data, {
-      backend: localBackend(this.database, database.store, (stream, local) =>
-        this.#postgres.accept(stream, { address: localAddress, local }),
-      ),
+      backend: localBackend(this.database, database.store, {
+        postgres: (stream, local) =>
+          this.#postgres.accept(stream, { address: localAddress, local }),
+        http: (socket, client) => void fronts.accept(socket, client).catch(this.reportFailure),
+      }),
       log: env.log,
       onError: (error) => void (brokenInvariant(error) && this.reportFailure(error)),
       refusal: () => {
@@ -475,18 +529,8 @@ export class DatabaseNode {
    */
   async close(): Promise<void> {
     await this.#owner?.close();
-    await this.#listener.idle();
-    // A commit without a quorum ends only when the store closes.
-    await this.#finishesWithin(this.#postgres.close(), statementsEndMsMax);
-    this.#services.sqlParser.close();
-    this.#services.recovery.close();
-    await this.#finishesWithin(closeJobs(this.#services), statementsEndMsMax);
-    await this.#services.growth.close();
+    await this.#closeServices();
     this.#services.access.close();
-    this.#services.auditHeads.close();
-    await this.#services.audit.close();
-    await this.#services.auditForwarder?.close();
-    this.certificates?.close();
     const { transactions, cursors } = this.#services.database;
     transactions.rollbackAll();
     await cursors.closeAll();
@@ -499,6 +543,28 @@ export class DatabaseNode {
     await this.#watchdog?.stop();
     await this.#services.tracer?.close();
     if (!hasClosed) throw notClosed(timeoutMs);
+  }
+
+  /** Ends a node of `attach`, and leaves its database open. */
+  async detach(): Promise<void> {
+    this.#stopping.abort(themisError('SHUTTING_DOWN', { message: 'the database is closed' }));
+    this.abortRequests();
+    await this.#closeServices();
+    await this.#cluster.close();
+  }
+
+  async #closeServices(): Promise<void> {
+    await this.#listener.idle();
+    // A commit without a quorum ends only when the store closes.
+    await this.#finishesWithin(this.#postgres.close(), statementsEndMsMax);
+    this.#services.sqlParser.close();
+    this.#services.recovery.close();
+    await this.#finishesWithin(closeJobs(this.#services), statementsEndMsMax);
+    await this.#services.growth.close();
+    this.#services.auditHeads.close();
+    await this.#services.audit.close();
+    await this.#services.auditForwarder?.close();
+    this.certificates?.close();
   }
 
   async #checkpoint(): Promise<void> {
@@ -601,34 +667,40 @@ function makeServices(
   const { env } = data;
   const { limits } = config;
   const makeId = (): string => cluster.ids.make(randomId(env, 18));
-  const database: OpenDatabase = new OpenDatabase(data, {
-    limits,
-    makeId,
-    makeTransactionId: () => withAvailableToken(makeId(), cluster, data.shardMap),
+  const { embedded } = given;
+  embedded?.useIds(makeId);
+  const database: OpenDatabase =
+    embedded?.database ??
+    new OpenDatabase(data, {
+      limits,
+      makeId,
+      makeTransactionId: () => withAvailableToken(makeId(), cluster, data.shardMap),
 
-    onFailure: (error) => failedInBackground(env.log, error, bugs),
-    isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
-    roles: {
-      roles: () => access.snapshot.sqlRoles,
-      oidMin: () => access.snapshot.nextUserOid,
-      isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
-      catchUp: () => access.catchUp(),
-      change: (...change) => users.changeRoles(...change),
-    },
-  });
+      onFailure: (error) => failedInBackground(env.log, error, bugs),
+      isAllowed: (principal, accessRequest) => isAllowed(principal, accessRequest),
+      roles: {
+        roles: () => access.snapshot.sqlRoles,
+        oidMin: () => access.snapshot.nextUserOid,
+        isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
+        catchUp: () => access.catchUp(),
+        change: (...change) => users.changeRoles(...change),
+      },
+    });
   setMaxListeners(0, database.closing);
-  const access = new AuthState({
-    loginIdleMs: limits.loginIdleMs,
-    staleMs: limits.stalePermissionsMs,
-    isSecured: config.certs !== '',
-    isCutOff: () => !data.replica.status().leader,
-    env,
-    database,
-    // Every node writes the revocation to its own audit log. The log of the node that accepted the
-    // request is not enough, because that node may be the compromised one.
-    onRevoked: ({ who, serial, reason }) =>
-      audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
-  });
+  const access =
+    embedded?.access ??
+    new AuthState({
+      loginIdleMs: limits.loginIdleMs,
+      staleMs: limits.stalePermissionsMs,
+      isSecured: config.certs !== '',
+      isCutOff: () => !data.replica.status().leader,
+      env,
+      database,
+      // Every node writes the revocation to its own audit log. The log of the node that accepted the
+      // request is not enough, because that node may be the compromised one.
+      onRevoked: ({ who, serial, reason }) =>
+        audit.count('CERTIFICATE_REVOKED', { who, serial_number: serial, reason }),
+    });
   const hasIssuer = config.oidc.issuer !== '';
   const authenticator = new Authenticator({
     env,
@@ -647,7 +719,10 @@ function makeServices(
   const { isAllowed = access.isAllowed } = given;
   const signedRequests =
     given.certificates && new SignedRequests(database, given.certificates, env.clock);
-  const growth = new Growth({ ...given, config, data, cluster, signedRequests, audit });
+  const growth = new Growth(
+    { ...given, config, data, cluster, signedRequests, audit },
+    embedded !== undefined,
+  );
   if (given.testing === undefined) growth.resume();
   const { jobs, stateStore, keyChanges } = openJobs(database, cluster, bugs);
   const backups = new BackupService({
@@ -709,15 +784,17 @@ function makeServices(
     },
   });
   const sqlParser = new ThreadedSqlParser(2 * database.queries.memory.max);
-  const sql = new SqlEngine(database, {
-    node: cluster.nodes.nodeId,
-    connectToPublisher: given.connectToPublisher ?? connectToPostgres,
-    onLockWait: statements.recordLockWait,
-    parse: (text) => sqlParser.parse(text),
-    hasCatalogLeader: () => cluster.leadership.leader !== undefined,
-  });
+  const sql =
+    embedded?.sql ??
+    new SqlEngine(database, {
+      node: cluster.nodes.nodeId,
+      connectToPublisher: given.connectToPublisher ?? connectToPostgres,
+      onLockWait: statements.recordLockWait,
+      parse: (text) => sqlParser.parse(text),
+      hasCatalogLeader: () => cluster.leadership.leader !== undefined,
+    });
   metrics.watchSessions(sql, statements);
-  const live = new LiveQueries(database, limits);
+  const live = embedded?.live ?? new LiveQueries(database, limits);
   watchLiveQueries(metrics.registry, live);
   access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
   let document: string | undefined;
@@ -737,7 +814,7 @@ function makeServices(
     sqlParser,
     sql,
     largeRequests: new LargeRequests(env.timers, database.queries.memory.max),
-    sqlConnections: new Map(),
+    sqlConnections: embedded?.sqlConnections ?? new Map(),
     live,
     graphql: new LazyGraphql(metrics.registry),
     liveStreams: new Map(),

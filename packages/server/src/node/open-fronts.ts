@@ -50,7 +50,7 @@ export async function openFronts(
 }
 
 /** Loads gRPC with its first connection. */
-function lazyGrpc(
+export function lazyGrpc(
   { limits }: ServerConfig,
   server: ClientServer,
   logins: LoginBudget,

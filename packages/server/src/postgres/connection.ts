@@ -30,12 +30,8 @@ import {
   type SqlRow,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
-import {
-  cancelledByUser,
-  sessionStateParameter,
-  shuttingDown,
-  sqlOperation,
-} from '../contract/sql-connections.ts';
+import { cancelledByUser, shuttingDown, sqlOperation } from '../contract/sql-connections.ts';
+import { sessionStateParameter } from '../contract/local-clients.ts';
 import { brokenInvariant, isBug } from '../requests/broken-invariant.ts';
 import type { RequestOrigin } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';

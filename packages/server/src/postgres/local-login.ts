@@ -1,12 +1,8 @@
-import { createHash, timingSafeEqual } from 'node:crypto';
 import { unrestricted, type OpenDatabase, type Principal } from '@themisdb/database';
 import { decodeString } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import type { LocalClient } from '../contract/sql-connections.ts';
+import { isSecret, localSuperuser, type LocalClient } from '../contract/local-clients.ts';
 import type { Wire } from './wire.ts';
-
-export const localSuperuser = 'postgres';
-export const localAddress = '127.0.0.1';
 
 /** @throws 28P01 for a wrong password, and 28000 for an unknown role. */
 export async function logInLocally(
@@ -28,10 +24,4 @@ export async function logInLocally(
   if (user !== localSuperuser && !database.privileges.directory.roles().has(user))
     throw sqlError('28000', `role "${user}" does not exist`);
   return unrestricted;
-}
-
-/** Compares in constant time. */
-export function isSecret(given: unknown, secret: string): boolean {
-  const hashOf = (text: string): Buffer => createHash('sha256').update(text).digest();
-  return typeof given === 'string' && timingSafeEqual(hashOf(given), hashOf(secret));
 }

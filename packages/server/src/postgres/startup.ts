@@ -4,7 +4,8 @@ import { TLSSocket } from 'node:tls';
 import type { Principal } from '@themisdb/database';
 import { decodeStartup, protocolViolation, type StartupPacket } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
-import type { LocalClient, PostgresSocket } from '../contract/sql-connections.ts';
+import type { LocalClient } from '../contract/local-clients.ts';
+import type { PostgresSocket } from '../contract/sql-connections.ts';
 import type { Wire } from './wire.ts';
 
 /** The time within which a client must log in. */

@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Value } from '@themisdb/base';
 import type {
@@ -10,7 +11,8 @@ import type {
   TransactOptions,
 } from '@themisdb/database';
 import type { Change, ChangeFeed, ResumeToken } from '@themisdb/storage';
-import type { LocalClient } from '../contract/sql-connections.ts';
+import type { LocalClient } from '../contract/local-clients.ts';
+import { loginTimeoutMs } from '../postgres/startup.ts';
 
 /**
  * The embedded API in a form that can be sent to another process. The engine of this process implements it, and so does the
@@ -108,11 +110,16 @@ export async function queryModifies(
   return (plan as ReturnType<Database['explain']>).modifies;
 }
 
+interface Protocols {
+  postgres(stream: Duplex, client: LocalClient): void;
+  http(socket: Socket, client: LocalClient): void;
+}
+
 /** The backend of a database in this process. Its results can share objects with the engine's caches. */
 export function localBackend(
   database: Database,
   feed: Pick<ChangeFeed, 'changesEnd'>,
-  accept: Backend['accept'],
+  protocols: Protocols,
 ): Backend {
   const namespaces = new Map<string, Database>();
   const inNamespace = (name: string): Database =>
@@ -124,8 +131,23 @@ export function localBackend(
     live: (namespace, ...args) => inNamespace(namespace).live(...args),
     changes: (namespace, options) => inNamespace(namespace).changes(options),
     changesEnd: () => feed.changesEnd(),
-    accept,
+    accept(stream, client) {
+      if (client.password === undefined) protocols.postgres(stream, client);
+      else byFirstByte(stream as Socket, client, protocols);
+    },
   };
+}
+
+/** Like the port of a server, one of `listen()` serves all protocols. Only PostgreSQL's begins with the byte 0. */
+function byFirstByte(socket: Socket, client: LocalClient, protocols: Protocols): void {
+  const destroy = (): void => void socket.destroy();
+  socket.on('error', destroy).on('end', destroy).setTimeout(loginTimeoutMs, destroy);
+  socket.once('data', (chunk: Buffer) => {
+    socket.off('end', destroy).off('timeout', destroy).setTimeout(0);
+    socket.pause().unshift(chunk);
+    protocols[chunk[0] === 0 ? 'postgres' : 'http'](socket, client);
+  });
+  socket.resume();
 }
 
 function operationsOf(api: DatabaseTransaction): Operations {

@@ -20,6 +20,7 @@ const decoders = {
     hex.startsWith('-') ? -BigInt(`0x${hex.slice(1)}`) : BigInt(`0x${hex}`),
   date: (ms: number | null) => new Date(ms ?? NaN),
   bytes: (base64: string) => new Uint8Array(Buffer.from(base64, 'base64')),
+  buffer: (base64: string) => new Uint8Array(Buffer.from(base64, 'base64')).buffer,
   themisError: (fields: unknown) => new ThemisError(fromJson(fields) as ThemisError),
   error: (fields: Error) => Object.assign(new Error(), fields),
   function: () => () => undefined,
@@ -61,6 +62,7 @@ function objectToJson(value: object, depth: number): Tagged | object {
   if (Array.isArray(value)) return ['array', Array.from(value, (item) => toJson(item, depth))];
   if (types.isDate(value)) return ['date', value.getTime()];
   if (types.isUint8Array(value)) return ['bytes', Buffer.from(value).toString('base64')];
+  if (types.isArrayBuffer(value)) return ['buffer', Buffer.from(value).toString('base64')];
   if (isThemisError(value)) {
     const { code, kind, message, retryable, retryAfterMs, details, position } = value;
     const fields = { code, kind, message, retryable, retryAfterMs, details, position };

@@ -5,7 +5,7 @@ import type { ShardChannel } from '@themisdb/channel';
 import { unlessAborted, type QueryFacts } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Change, ResumeToken } from '@themisdb/storage';
-import type { LocalClient } from '../contract/sql-connections.ts';
+import type { LocalClient } from '../contract/local-clients.ts';
 import type { Backend, Operations, QueryCursor } from './backend.ts';
 import { decode, encode } from './encoding.ts';
 import type { Invitation } from './owner-file.ts';

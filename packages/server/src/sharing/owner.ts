@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { emptyBytes, type Log, type TimerHandle } from '@themisdb/base';
 import { nodeTimers } from '../env/node-timers.ts';
-import { isSecret } from '../postgres/local-login.ts';
+import { isSecret } from '../contract/local-clients.ts';
 import { serveGuest, type GuestHost } from './guest-session.ts';
 import { readOwnerFile, removeOwnerFile, writeOwnerFile, type Invitation } from './owner-file.ts';
 import { leaveMsMax, readLine, type Greeting } from './protocol.ts';

@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
 import { sqlError, toSqlError } from '@themisdb/sql';
 import type { SessionState } from '@themisdb/sql-session';
-import { sessionStateParameter } from '../contract/sql-connections.ts';
+import { sessionStateParameter } from '../contract/local-clients.ts';
 import type { Backend } from './backend.ts';
 import { lostTransaction, OwnerConnection, unknownOutcome } from './owner-connection.ts';
 import { PipeEnd } from './pipe.ts';

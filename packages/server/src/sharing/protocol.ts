@@ -9,7 +9,7 @@ import {
   type ShardChannel,
 } from '@themisdb/channel';
 import type { Database, TransactOptions } from '@themisdb/database';
-import type { LocalClient } from '../contract/sql-connections.ts';
+import type { LocalClient } from '../contract/local-clients.ts';
 import { nodeClock } from '../env/node-clock.ts';
 import { nodeTimers } from '../env/node-timers.ts';
 import type { Backend, Call } from './backend.ts';

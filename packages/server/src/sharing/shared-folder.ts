@@ -19,7 +19,7 @@ import type { Duplex } from 'node:stream';
 import { hasCode } from '@themisdb/base';
 import { themisError, version } from '@themisdb/protocol';
 import type { Change, ResumeToken } from '@themisdb/storage';
-import type { LocalClient } from '../contract/sql-connections.ts';
+import type { LocalClient } from '../contract/local-clients.ts';
 import { nodeClock } from '../env/node-clock.ts';
 import { nodeTimers } from '../env/node-timers.ts';
 import { onlyReads, queryModifies, type Backend, type Operations } from './backend.ts';

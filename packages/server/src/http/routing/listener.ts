@@ -116,7 +116,11 @@ export class Listener {
     try {
       const { headers, forwardedBy } = transport;
       if (forwardedBy === undefined)
-        this.#guard.check(headers.host, headers.origin, transport.isRouted);
+        (transport.localPort?.guard ?? this.#guard).check(
+          headers.host,
+          headers.origin,
+          transport.isRouted,
+        );
       const found = this.#router.find(ctx.method, ctx.path);
       if (found.type !== 'route') throw notRouted(found, ctx);
       target = found.target;
@@ -158,6 +162,9 @@ export class Listener {
   #authenticate(transport: RequestTransport, route: Route): Awaitable<Principal> {
     const { authenticator } = this.#services;
     const credential = credentialOf(transport);
+    const { localPort } = transport;
+    if (localPort?.isPassword(credential) === true) return localPort.superuser;
+    if (localPort !== undefined) return authenticator.authenticate(credential, true);
     const isSetup =
       route.createsAdministrator === true &&
       authenticator.awaitsAdministrator &&

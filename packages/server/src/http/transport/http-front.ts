@@ -45,6 +45,8 @@ export interface FrontHandlers {
   readonly handle?: ((transport: RequestTransport) => Promise<void>) | undefined;
   readonly accept: (client: PostgresSocket) => void;
   readonly http2?: Http2Service | undefined;
+  /** The front opens no port, and gets its connections from `adopt`. */
+  readonly adopts?: boolean | undefined;
 }
 
 /** The front end of a server: it handles sockets and HTTP, and passes on requests and PostgreSQL clients. */
@@ -80,7 +82,7 @@ export class HttpFront {
     this.#shared = shared;
     this.#connections = connections;
     this.#env = env;
-    this.port = (server.address() as AddressInfo).port;
+    this.port = (server.address() as AddressInfo | null)?.port ?? 0;
     this.url = urlOf(config, this.port);
   }
 
@@ -147,10 +149,17 @@ export class HttpFront {
       principalOf: (socket) => principals.get(socket),
       isPostgresOnly: handlers.handle === undefined,
     });
-    await bind(server, config);
+    // This event starts the checks of timeouts.
+    if (handlers.adopts === true) server.emit('listening');
+    else await bind(server, config);
     const frames = new ClientFrames({ env, handle, onLogin: (socket) => loginOf(socket)?.() });
     frames.attach(server, (socket) => principals.get(socket));
     return new HttpFront(server, { frames, shared, connections, http2 }, config, env);
+  }
+
+  adopt(socket: Socket): void {
+    this.#server.emit('connection', socket);
+    socket.resume();
   }
 
   /**

@@ -2,6 +2,7 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:
 import type { Socket } from 'node:net';
 import type { Awaitable } from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
+import type { LocalPort } from './local-port.ts';
 import { expectsContinue, readBody, streamBody, type BodyOptions } from './body.ts';
 
 /**
@@ -32,6 +33,8 @@ export interface RequestTransport {
   readonly via?: readonly string[] | undefined;
   /** Called once the sender is known to have logged in. See `LoginBudget`. */
   onLogin?: (() => void) | undefined;
+  /** Set if the request has arrived on a port of `listen()`. */
+  localPort?: LocalPort | undefined;
   /** Network address of the client. */
   readonly address: string;
   /** Whether the client or forwarding node has disconnected. */

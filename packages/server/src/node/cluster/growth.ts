@@ -18,14 +18,16 @@ export class Growth implements ClusterGrowth {
   readonly #deps: ShardedNodeDeps;
   readonly #changes = new Serial();
   #onManaged: (() => void) | undefined;
+  readonly #isEmbedded: boolean;
 
-  constructor(deps: ShardedNodeDeps) {
+  constructor(deps: ShardedNodeDeps, isEmbedded: boolean) {
+    this.#isEmbedded = isEmbedded;
     this.#deps = deps;
   }
 
   /** Starts the manager of a node that already has several shards or peers. */
   resume(): void {
-    if (this.#deps.data.isManaged) this.sharded = new ShardedNode(this.#deps);
+    if (this.#deps.data.isManaged && !this.#isEmbedded) this.sharded = new ShardedNode(this.#deps);
   }
 
   /** Calls `listener` as soon as the node has a manager. */
@@ -35,6 +37,7 @@ export class Growth implements ClusterGrowth {
   }
 
   async startManager(): Promise<Manager> {
+    this.#mustBeServer();
     const { data, cluster } = this.#deps;
     await this.#changes.run(async () => {
       if (this.sharded !== undefined) return;
@@ -46,6 +49,7 @@ export class Growth implements ClusterGrowth {
   }
 
   async listenForPeers(registered: NodeAddress): Promise<void> {
+    this.#mustBeServer();
     const { config, cluster } = this.#deps;
     const { nodes } = cluster;
     if (config.cluster.node !== 0) return;
@@ -61,6 +65,14 @@ export class Growth implements ClusterGrowth {
         cause,
       });
     }
+  }
+
+  #mustBeServer(): void {
+    if (this.#isEmbedded)
+      throw themisError('MEMBER_CHANGE_REFUSED', {
+        message:
+          'an embedded database cannot get more shards or nodes; close it, and serve its folder with themisdb start',
+      });
   }
 
   close(): Promise<void> {

@@ -1,5 +1,8 @@
-import type { IssuedToken } from '@themisdb/auth';
+import type { Credential, IssuedToken } from '@themisdb/auth';
+import type { Env } from '@themisdb/base';
 import { z } from 'zod';
+import { localSuperuser } from '../../../contract/local-clients.ts';
+import type { LocalPort } from '../../transport/local-port.ts';
 import { sessionCookie } from '../../transport/session-cookie.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { here, leader } from '../../routing/placement.ts';
@@ -81,7 +84,13 @@ export const loginRoutes: readonly Route[] = [
       },
     },
     errors: ['UNAUTHENTICATED', 'TOO_MANY_REQUESTS'],
-    async handle({ services: { users }, transport, principal }, { body }) {
+    async handle({ services: { users, env }, transport, principal }, { body }) {
+      const { localPort, address } = transport;
+      const credential: Credential =
+        'code' in body
+          ? { type: 'bearer', token: body.code }
+          : { type: 'password', ...body, address };
+      if (localPort?.isPassword(credential) === true) return portSession(localPort, env);
       const { text, record } = await ('code' in body
         ? users.logInByCode(body.code)
         : users.logIn(body.user, body.password, transport.address));
@@ -220,6 +229,15 @@ export const loginRoutes: readonly Route[] = [
     },
   }),
 ];
+
+const portSessionMs = 12 * 3_600_000;
+
+/** The password of a port of `listen()` belongs to no user, so no login is stored. */
+function portSession({ sessionToken }: LocalPort, { clock }: Env): HttpResponse {
+  const expires = new Date(clock.nowMs() + portSessionMs).toISOString();
+  const headers = { 'set-cookie': sessionCookie(sessionToken, portSessionMs) };
+  return { ...json(200, { user: localSuperuser, expires }), headers };
+}
 
 function loginResponse({ text: token, record }: IssuedToken): object {
   return { user: record.user, token, expires: new Date(record.expiresMs!).toISOString() };

@@ -1,0 +1,49 @@
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { Option, type Command } from 'commander';
+import { themisError } from '@themisdb/protocol';
+import type { SqlListener } from '@themisdb/server/embedded';
+
+/** A data folder on a port of this process. It does not matter whether another process has it open. */
+export interface ServedFolder {
+  readonly port: SqlListener;
+  close(): Promise<void>;
+}
+
+export async function serveFolder(folder: string, namespace?: string): Promise<ServedFolder> {
+  const { open } = await import('@themisdb/server/embedded');
+  const database = await open(folder, { namespace });
+  try {
+    return { port: await database.listen(), close: () => database.close() };
+  } catch (error) {
+    await database.close();
+    throw error;
+  }
+}
+
+/** Lets a command that talks to a server work on a folder instead. */
+export class DataFlag {
+  #served: ServedFolder | undefined;
+
+  get served(): ServedFolder | undefined {
+    return this.#served;
+  }
+
+  /** The action finds the folder's port in the flag `--url`. */
+  addTo(command: Command): void {
+    const description =
+      'work on this data folder instead of a server, even while a program has it open';
+    command
+      .addOption(new Option('-d, --data <folder>', description).conflicts('url'))
+      .hook('preAction', async () => {
+        const { data, create } = command.opts<{ data?: string; create?: boolean }>();
+        if (data === undefined) return;
+        if (create !== true && !existsSync(join(data, 'log')))
+          throw themisError('CONFIG_INVALID', {
+            message: `there is no database in ${resolve(data)}; check the path, or create one with themisdb run or themisdb import --create`,
+          });
+        this.#served = await serveFolder(data);
+        command.setOptionValue('url', this.#served.port.httpUrl);
+      });
+  }
+}

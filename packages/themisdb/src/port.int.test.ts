@@ -1,0 +1,123 @@
+// The port of `listen()`, on each kind of database that `open` can return.
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import pg from 'pg';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { makeConfig, startServer } from '@themisdb/server';
+import { open, openInMemory, ThemisClient, type ClientOptions, type Database } from './index.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'themis-port-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+function closing<Open extends { close(): Promise<void> }>(opened: Open): Open {
+  onTestFinished(() => opened.close());
+  return opened;
+}
+
+const subjects: Record<string, () => Promise<Database>> = {
+  'a database in memory': openInMemory,
+  async 'a guest of a program'() {
+    closing(await open(join(root, 'owned')));
+    symlinkSync('owned', join(root, 'link'));
+    return await open(join(root, 'link'));
+  },
+  async 'a guest of a server'() {
+    const data = join(root, 'served');
+    const server = await startServer(
+      makeConfig({ port: 0, data, processes: 1, logLevel: 'error' }),
+    );
+    onTestFinished(() => server.stop());
+    return await open(data);
+  },
+};
+
+describe.each(Object.keys(subjects))('%s', (name) => {
+  test('serves SQL, HTTP and live queries, and none of them without a credential', async () => {
+    const db = closing(await subjects[name]!());
+    await db.sql(`CREATE TABLE tasks (owner text); CREATE ROLE ann LOGIN PASSWORD 'secret'; GRANT SELECT ON tasks TO ann;
+      ALTER TABLE tasks ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON tasks USING (owner = current_user)`);
+    const origin = 'http://localhost:3000';
+    const port = await db.listen({ origins: [origin] });
+    const other = await db.listen();
+    const clientWith = (auth: ClientOptions['auth'], url = port.httpUrl): ThemisClient =>
+      closing(new ThemisClient({ url, auth }));
+
+    for (const auth of [undefined, { token: other.password }])
+      await expect(clientWith(auth).sql('TABLE tasks')).rejects.toMatchObject({
+        code: 'UNAUTHENTICATED',
+      });
+    const json = { name: 'intruder', grants: [{ role: 'admin', namespaces: ['*'] }] };
+    await expect(
+      clientWith(undefined).request('POST', '/api/admin/users', { json }),
+    ).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+
+    const login = { user: 'ann', password: 'secret' };
+    const { token } = await clientWith(undefined).request<{ token: string }>(
+      'POST',
+      '/auth/login',
+      { json: login },
+    );
+    const live = clientWith({ token }).live('SELECT owner FROM tasks')[Symbol.asyncIterator]();
+    expect((await live.next()).value).toEqual([]);
+    const superuser = clientWith({ token: port.password });
+    await superuser.transaction((tx) => tx.sql(`INSERT INTO tasks VALUES ('ann'), ('bob')`));
+    expect((await live.next()).value).toEqual([{ owner: 'ann' }]);
+    await live.return?.();
+    expect(
+      await superuser.query('FOR i IN 1..5 RETURN i', {}, { batchSize: 2 }).all(),
+    ).toHaveLength(5);
+
+    const driver = new pg.Client(port.url);
+    await driver.connect();
+    expect((await driver.query('TABLE tasks')).rowCount).toBe(2);
+    await driver.end();
+
+    const fromPage = (url: string): Promise<Response> =>
+      fetch(`${url}/auth/whoami`, { headers: { origin } });
+    expect((await fromPage(port.httpUrl)).headers.get('access-control-allow-origin')).toBe(origin);
+    expect(await (await fromPage(other.httpUrl)).text()).toContain('HOST_NOT_ALLOWED');
+
+    const session = await fetch(`${port.httpUrl}/auth/session`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ code: new URL(port.consoleUrl).hash.slice('#code='.length) }),
+    });
+    const cookie = session.headers.get('set-cookie')!.split(';')[0]!;
+    const statusWith = async (url: string): Promise<number> =>
+      (await fetch(`${url}/collections`, { headers: { cookie } })).status;
+    expect([await statusWith(port.httpUrl), await statusWith(other.httpUrl)]).toEqual([200, 401]);
+  });
+});
+
+test('on a server without an administrator, the token of a role stays that role', async () => {
+  const server = await startServer(
+    makeConfig({ port: 0, engine: 'memory', 'limits.passwordCost': 10 }),
+  );
+  onTestFinished(() => server.stop());
+  const anyone = closing(new ThemisClient(server.url));
+  await anyone.sql(
+    `CREATE ROLE ann LOGIN PASSWORD 'secret'; CREATE TABLE t (); GRANT SELECT ON t TO ann`,
+  );
+  const json = { user: 'ann', password: 'secret' };
+  const { token } = await anyone.request<{ token: string }>('POST', '/auth/login', { json });
+  const ann = closing(new ThemisClient({ url: server.url, auth: { token } }));
+  expect((await ann.sql('SELECT current_user AS name')).rows).toEqual([{ name: 'ann' }]);
+  await ann.request('POST', '/auth/logout');
+  await expect(ann.sql('SELECT')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+  await anyone.sql('DROP TABLE t; DROP ROLE ann');
+});
+
+test("the port's password outlasts the first administrator, and an embedded database does not grow", async () => {
+  const db = closing(await openInMemory());
+  const { httpUrl: url, password: token } = await db.listen();
+  const client = closing(new ThemisClient({ url, auth: { token } }));
+  const json = { name: 'admin', grants: [{ role: 'admin', namespaces: ['*'] }] };
+  await client.request('POST', '/api/admin/users', { json });
+  await client.sql('CREATE TABLE t (); CREATE ROLE ann');
+  await db.sql('TABLE t');
+  await expect(client.request('POST', '/api/admin/shards', { json: {} })).rejects.toThrow(
+    'themisdb start',
+  );
+  await expect(db.listen({ origins: ['*'] })).rejects.toMatchObject({ code: 'INVALID_FIELD' });
+});

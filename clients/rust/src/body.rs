@@ -1,5 +1,6 @@
 //! JSON encoding of request bodies.
 
+use std::cell::Cell;
 use std::fmt::Display;
 
 use serde::ser::{self, Serialize, Serializer};
@@ -14,22 +15,32 @@ const DEPTH_MAX: u32 = 500;
 /// Converts `value` to a JSON tree. Fails with `NUMBER_OUT_OF_RANGE` for NaN and infinities, which
 /// `serde_json` would write as null, and with `INVALID_FIELD` for byte strings and cycles.
 pub(crate) fn tree<T: Serialize + ?Sized>(value: &T) -> Result<Value> {
-    value.serialize(Check { depth: 0 }).map_err(|Refused(code, message)| Error::new(code, message))?;
-    serde_json::to_value(value).map_err(|error| {
+    let has_f32 = &Cell::new(false);
+    value
+        .serialize(Check { depth: 0, has_f32 })
+        .map_err(|Refused(code, message)| Error::new(code, message))?;
+    // `to_value` would widen 0.1f32 to 0.10000000149011612, whereas the text has 0.1.
+    let tree = if has_f32.get() {
+        serde_json::to_vec(value).and_then(|text| serde_json::from_slice(&text))
+    } else {
+        serde_json::to_value(value)
+    };
+    tree.map_err(|error| {
         Error::new(ErrorCode::InvalidField, format!("the value cannot be represented in JSON: {error}"))
     })
 }
 
 /// A serializer that only checks for values that JSON cannot represent.
 #[derive(Clone, Copy)]
-struct Check {
+struct Check<'a> {
     depth: u32,
+    has_f32: &'a Cell<bool>,
 }
 
-impl Check {
+impl Check<'_> {
     fn deeper(self) -> Result<Self, Refused> {
         if self.depth < DEPTH_MAX {
-            return Ok(Self { depth: self.depth + 1 });
+            return Ok(Self { depth: self.depth + 1, ..self });
         }
         Err(ser::Error::custom(
             "a value contains itself or is nested too deeply; send a key instead of the reference",
@@ -66,7 +77,7 @@ macro_rules! open {
     };
 }
 
-impl Serializer for Check {
+impl Serializer for Check<'_> {
     type Ok = ();
     type Error = Refused;
     type SerializeSeq = Self;
@@ -88,6 +99,7 @@ impl Serializer for Check {
     }
 
     fn serialize_f32(self, value: f32) -> Result<(), Refused> {
+        self.has_f32.set(true);
         self.serialize_f64(value.into())
     }
 
@@ -150,7 +162,7 @@ impl Serializer for Check {
 
 macro_rules! visits {
     ($($kind:ident: $method:ident($($name:ty)?);)*) => {
-        $(impl ser::$kind for Check {
+        $(impl ser::$kind for Check<'_> {
             type Ok = ();
             type Error = Refused;
 
@@ -178,7 +190,7 @@ visits! {
     SerializeStructVariant: serialize_field(&'static str);
 }
 
-impl ser::SerializeMap for Check {
+impl ser::SerializeMap for Check<'_> {
     type Ok = ();
     type Error = Refused;
 

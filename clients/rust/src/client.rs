@@ -455,7 +455,8 @@ impl ThemisClient {
         query: &str,
         params: &impl serde::Serialize,
     ) -> Result<LiveQuery<T>> {
-        Ok(LiveQuery::new(&self.0, query, &crate::body::tree(params)?))
+        let (params, types) = crate::sql_parameters::parameters(params)?;
+        Ok(LiveQuery::new(&self.0, json!({ "query": query, "params": params, "types": types })))
     }
 
     /// Reads one page of the change feed.

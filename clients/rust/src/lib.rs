@@ -37,6 +37,8 @@ mod session;
 #[cfg(feature = "tls")]
 mod signing;
 mod sql;
+mod sql_parameters;
+mod sql_row;
 #[cfg(feature = "opentelemetry")]
 mod tracing;
 mod transport;

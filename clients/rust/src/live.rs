@@ -30,7 +30,7 @@ pub struct LiveQuery<T> {
 }
 
 impl<T: DeserializeOwned> LiveQuery<T> {
-    pub(crate) fn new(session: &Session, query: &str, params: &Value) -> Self {
+    pub(crate) fn new(session: &Session, mut request: Value) -> Self {
         let mut connections = lock(&session.caller.live);
         let open = connections.get(&session.namespace).and_then(mpsc::WeakUnboundedSender::upgrade);
         let commands = open.filter(|sender| !sender.is_closed()).unwrap_or_else(|| {
@@ -48,7 +48,7 @@ impl<T: DeserializeOwned> LiveQuery<T> {
         });
         let id = uuid::Uuid::new_v4().to_string();
         let (sender, results) = watch::channel(Ok(Vec::new()));
-        let request = json!({ "id": id, "query": query, "params": params });
+        request["id"] = json!(id);
         let _ = commands
             .send(Command::Add(id.clone(), Subscription { request, results: sender, lost_since: None }));
         Self { id, results, commands, row: PhantomData }

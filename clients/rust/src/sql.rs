@@ -1,12 +1,12 @@
 use reqwest::Method;
-use serde::de::value::MapDeserializer;
-use serde::de::{DeserializeOwned, Deserializer, Visitor};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::body::tree;
 use crate::caller::Call;
 use crate::session::Session;
+use crate::sql_parameters::parameters;
+use crate::sql_row::Row;
 use crate::{Error, ErrorCode, Result};
 
 /// The result of an SQL statement. `T` is the type of a row: a tuple, or a struct whose fields are named like
@@ -41,7 +41,8 @@ impl Session {
     /// # Arguments
     ///
     /// - `text`: The statement.
-    /// - `params`: The values of `$1`, `$2` and so on, as a tuple or a slice, or `&()` for none.
+    /// - `params`: The values of `$1`, `$2` and so on, as a tuple or a slice, or `&()` for none. As in
+    ///   rust-postgres, the statement decides their types. A sequence of `u8` is a `bytea`.
     ///
     /// # Examples
     ///
@@ -56,11 +57,9 @@ impl Session {
         T: DeserializeOwned,
         P: Serialize + Sync + ?Sized,
     {
-        let params = match tree(params)? {
-            Value::Null => json!([]),
-            given => given,
-        };
-        let body = json!({ "query": text, "params": params, "notation": "sql" });
+        let (params, types) = parameters(params)?;
+        let params = if params.is_null() { json!([]) } else { params };
+        let body = json!({ "query": text, "params": params, "types": types, "notation": "sql" });
         let words = || text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
         let has =
             |wanted: &[&str]| words().any(|word| wanted.iter().any(|each| word.eq_ignore_ascii_case(each)));
@@ -84,38 +83,5 @@ impl Session {
         };
         let rows = rows.into_iter().map(read).collect::<Result<_>>()?;
         Ok(SqlResult { columns, rows, row_count, command_tag })
-    }
-}
-
-/// Fills structs and maps by column name, and all other types by position.
-struct Row<'a> {
-    columns: &'a [SqlColumn],
-    values: Vec<Value>,
-}
-
-impl<'de> Deserializer<'de> for Row<'_> {
-    type Error = serde_json::Error;
-
-    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> serde_json::Result<V::Value> {
-        Value::Array(self.values).deserialize_any(visitor)
-    }
-
-    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> serde_json::Result<V::Value> {
-        let names = self.columns.iter().map(|column| column.name.as_str());
-        visitor.visit_map(MapDeserializer::new(names.zip(self.values)))
-    }
-
-    fn deserialize_struct<V: Visitor<'de>>(
-        self,
-        _: &'static str,
-        _: &'static [&'static str],
-        visitor: V,
-    ) -> serde_json::Result<V::Value> {
-        self.deserialize_map(visitor)
-    }
-
-    serde::forward_to_deserialize_any! {
-        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf option unit unit_struct
-        newtype_struct seq tuple tuple_struct enum identifier ignored_any
     }
 }

@@ -44,7 +44,10 @@ const overHttp: readonly Language[] = [
     folder: 'conformance/sdk',
     needs: [],
     // Most TypeScript client tests run as part of `npm test`.
-    checks: [[process.execPath, 'dist/typescript-checks.js']],
+    checks: [
+      [process.execPath, 'dist/typescript-checks.js'],
+      [process.execPath, 'dist/node-postgres-checks.js'],
+    ],
     examples: [process.execPath, tour],
     runner: [process.execPath, 'dist/typescript-runner.js'],
   },

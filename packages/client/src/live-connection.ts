@@ -1,6 +1,7 @@
 import { hasCode, isThemisError } from '@themisdb/base';
 import {
   errorFromProblem,
+  sqlParameters,
   themisError,
   type LivePart,
   type LiveRequest,
@@ -51,7 +52,8 @@ export class LiveConnection {
         message: 'live() needs the text of a query, whose language is "aql" or "sql"',
       });
     const id = String(++this.#lastId);
-    const request = parseJson(bodyText({ id, query, params, language })) as LiveRequest;
+    const values = Array.isArray(params) ? sqlParameters(params) : { params };
+    const request = parseJson(bodyText({ id, query, ...values, language })) as LiveRequest;
     const subscription = new Subscription<Row>(request, options, () => {
       this.#subscriptions.delete(id);
       if (this.#subscriptions.size === 0) this.#stream?.stop.abort(broken('was closed'));

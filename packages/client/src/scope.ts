@@ -15,12 +15,14 @@ import {
   type ShortestPathRequest,
   type ShortestPathResponse,
   sqlObjects,
+  sqlParameters,
   type SqlResponse,
   type TraverseRequest,
   type TraverseResponse,
   type VectorHitBody,
   type VectorSearchRequest,
   type VectorSearchResponse,
+  withBytes,
 } from '@themisdb/protocol';
 import { looksLikeUrn, parseUrn } from '@themisdb/protocol';
 import { isAqlQuery, type AqlQuery, type RowsOf } from './aql-tag.ts';
@@ -43,7 +45,7 @@ import type {
 
 export interface SqlOptions extends CallOptions {
   readonly rowMode?: 'array';
-  /** Returns decimals, times and intervals as SQL writes them, for display. By default they have the same form as in entities. */
+  /** Returns decimals, times and intervals as SQL writes them, for display. By default they have the same form as in entities, and `bytea` is a `Uint8Array`. */
   readonly notation?: 'sql';
 }
 
@@ -308,7 +310,7 @@ export class Scope<Schema extends SchemaTypes = AnySchema> {
       ...options,
       method: 'POST',
       path: '/query/sql',
-      json: { query: text, params, notation },
+      json: { query: text, ...sqlParameters(params), notation },
     };
     // An idempotency key does not protect DDL, so DDL is never sent twice.
     const isDdl = /\b(create|alter|drop|truncate)\b/i.test(text);
@@ -316,7 +318,8 @@ export class Scope<Schema extends SchemaTypes = AnySchema> {
     /\b(insert|update|delete|merge|call|do|execute|fetch|move)\b/i.test(text)
       ? this.session.write(call)
       : this.session.call({ ...call, isWrite: isDdl, isRepeatable: !isDdl }));
-    const body = response.body as SqlResponse;
+    const received = response.body as SqlResponse;
+    const body = notation === 'sql' ? received : withBytes(received);
     return { ...body, rows: (rowMode === 'array' ? body.rows : sqlObjects(body)) as Row[] };
   }
 
@@ -339,7 +342,7 @@ export class Scope<Schema extends SchemaTypes = AnySchema> {
         method: 'POST',
         path: '/query/sql',
         headers: { accept: 'application/vnd.apache.arrow.stream' },
-        json: { query: text, params },
+        json: { query: text, ...sqlParameters(params) },
         isRepeatable: true,
       }),
     );

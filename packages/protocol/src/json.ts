@@ -12,6 +12,7 @@ import {
 import { themisError, type ErrorCode } from './errors.ts';
 import { NameTrie, type NameNode } from './json-names.ts';
 import { firstLoneSurrogate, firstInvalidUtf8 } from './json-text.ts';
+import { keepDigits } from './kept-digits.ts';
 
 /** The limits of the JSON parser. The error message for an exceeded limit includes its value. */
 export interface JsonLimits {
@@ -19,6 +20,8 @@ export interface JsonLimits {
   readonly depthMax: number;
   /** Maximum number of attributes in one object. */
   readonly attributesMax: number;
+  /** Whether a fraction keeps the digits that a double would not reproduce. See kept-digits.ts. */
+  readonly keepsDigits?: boolean;
 }
 
 /** Receives the estimated heap bytes of parsed values, in pieces. It may throw to stop the parser. */
@@ -134,6 +137,7 @@ function positionOf(text: string, start: number, offset: number): TextPosition {
 export class JsonParser {
   readonly #depthMax: number;
   readonly #attributesMax: number;
+  readonly #keepsDigits: boolean;
   readonly #names = new NameTrie();
   #text = '';
   #start = 0;
@@ -153,6 +157,7 @@ export class JsonParser {
   constructor(limits?: Partial<JsonLimits>) {
     this.#depthMax = limits?.depthMax ?? jsonLimits.depthMax;
     this.#attributesMax = limits?.attributesMax ?? jsonLimits.attributesMax;
+    this.#keepsDigits = limits?.keepsDigits === true;
     assert(this.#depthMax <= depthCeiling, () => `depthMax must be at most ${depthCeiling}`);
   }
 
@@ -562,6 +567,7 @@ export class JsonParser {
     const literal = text.slice(start, this.#at);
     if (this.#readNumber !== undefined) return this.#readNumber(literal);
     const value = Number(literal);
+    if (this.#keepsDigits && String(value) !== literal) return keepDigits(literal);
     if (!Number.isFinite(value)) this.#raise('NUMBER_OUT_OF_RANGE', tooLarge, start);
     if (value === 0 && /^[^eE]*[1-9]/.test(literal)) {
       this.#raise('NUMBER_OUT_OF_RANGE', 'a number other than 0 is too small to be held', start);

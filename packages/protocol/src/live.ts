@@ -9,6 +9,8 @@ export interface LiveRequest {
   readonly language?: 'aql' | 'sql' | undefined;
   /** An object for AQL, and an array for SQL. */
   readonly params?: unknown;
+  /** For SQL: the name of each parameter's type, or `unknown`. */
+  readonly types?: readonly string[] | null | undefined;
   /** The commit token of the last result that the client has received. */
   readonly after?: string | undefined;
 }

@@ -43,7 +43,7 @@ def _other(value: Any) -> object:
         return _exact(value)
     if isinstance(value, (bytes, bytearray, memoryview)):
         return value.hex()
-    if _numpy_kind(value) in ("M", "m"):
+    if numpy_kind(value) in ("M", "m"):
         return _numpy_days(value)
     if isinstance(value, Mapping):
         return dict(cast("Mapping[str, object]", value))
@@ -63,7 +63,7 @@ def _exact(value: Decimal) -> object:
     return number if is_exact else str(value)
 
 
-def _numpy_kind(value: Any) -> str | None:
+def numpy_kind(value: Any) -> str | None:
     is_numpy = type(value).__module__.startswith("numpy")
     return getattr(getattr(value, "dtype", None), "kind", None) if is_numpy else None
 
@@ -145,7 +145,7 @@ def _search_other(value: object, path: str, location: str) -> ThemisError | None
             "M": "; it has no time zone, so use pandas.to_datetime(value, utc=True)",
             "m": "; send a number of seconds",
         }
-        hint = hints.get(_numpy_kind(value) or "", "")
+        hint = hints.get(numpy_kind(value) or "", "")
         return InvalidField(
             f"a value of type {type(value).__name__}{location} cannot be represented in JSON{hint}"
         )

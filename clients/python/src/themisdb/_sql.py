@@ -4,13 +4,17 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from datetime import date, datetime, time
+from datetime import date, datetime, time, timedelta
 from decimal import Decimal
+from ipaddress import ip_address, ip_interface, ip_network
 from typing import Any, cast
 from uuid import UUID
 
 from ._tables import frame_of
 from ._types import SqlColumn
+
+#: The parts of a type's name that do not change how a value is read, as in `interval day[]`.
+_DECORATIONS = re.compile(r"\(.*\)|\[\]|(?<=^interval) .*")
 
 
 class SqlRow(tuple[Any, ...]):
@@ -43,7 +47,7 @@ class SqlResult:
                 name, number = f"{column['name']}_{number}", number + 1
             positions[name] = i
         self._names = list(positions)
-        parsers = [_parsers.get(re.sub(r"\(.*\)|\[\]", "", each["type"])) for each in self.columns]
+        parsers = [_parsers.get(_DECORATIONS.sub("", each["type"])) for each in self.columns]
         for values in response["rows"]:
             row = SqlRow(map(_convert, parsers, values))
             row._positions = positions
@@ -77,6 +81,35 @@ def _timestamp(text: str) -> datetime:
     return datetime.fromisoformat(_padded(text))
 
 
+def _time(text: str) -> time | str:
+    if text >= "24":
+        return text
+    # Python 3.10 reads only offsets that have minutes.
+    return time.fromisoformat(_padded(re.sub(r"[+-]\d\d$", r"\g<0>:00", text)))
+
+
+_INTERVAL = re.compile(
+    r"(?:([+-]?\d+) years? ?)?(?:([+-]?\d+) mons? ?)?(?:([+-]?\d+) days? ?)?"
+    r"(?:([+-])?(\d+):(\d+):(\d+)(?:\.(\d+))?)?"
+)
+
+
+def _interval(text: str) -> timedelta | str:
+    """As in psycopg, a year has 365 days and a month has 30."""
+    found = _INTERVAL.fullmatch(text)
+    if found is None:
+        return text
+    years, months, days, sign, hours, minutes, seconds, fraction = found.groups("0")
+    clock = timedelta(
+        hours=int(hours),
+        minutes=int(minutes),
+        seconds=int(seconds),
+        microseconds=int(fraction.ljust(6, "0")),
+    )
+    whole = timedelta(days=365 * int(years) + 30 * int(months) + int(days))
+    return whole - clock if sign == "-" else whole + clock
+
+
 _parsers: Mapping[str, Callable[[Any], object]] = {
     "numeric": Decimal,
     "real": float,
@@ -84,9 +117,12 @@ _parsers: Mapping[str, Callable[[Any], object]] = {
     "bytea": bytes.fromhex,
     "uuid": UUID,
     "date": date.fromisoformat,
-    "time without time zone": lambda text: (
-        text if text >= "24" else time.fromisoformat(_padded(text))
-    ),
+    "time without time zone": _time,
+    "time with time zone": _time,
+    "interval": _interval,
+    "oid": int,
+    "inet": lambda text: ip_interface(text) if "/" in text else ip_address(text),
+    "cidr": ip_network,
     "timestamp without time zone": _timestamp,
     "timestamp with time zone": _timestamp,
 }
@@ -99,6 +135,6 @@ def _convert(parse: Callable[[Any], object] | None, value: Any) -> Any:
         return [_convert(parse, item) for item in cast("list[Any]", value)]
     try:
         return parse(value)
-    except ValueError:
+    except (ValueError, OverflowError):
         # Python has no infinite dates, and no years outside 1 to 9999.
         return value

@@ -1,5 +1,12 @@
-import { assert } from '@themisdb/base';
-import { mustName, sqlObjects, type SqlResponse, themisError } from '@themisdb/protocol';
+import { assert, type Value } from '@themisdb/base';
+import {
+  mustName,
+  sqlObjects,
+  sqlParameters,
+  withBytes,
+  type SqlResponse,
+  themisError,
+} from '@themisdb/protocol';
 import type { QueryOptions, QueryRequest, QueryRun } from '@themisdb/query';
 import { retryOnConflict, validatedError, type Transaction } from '@themisdb/storage';
 import type { CollectionSpec } from '@themisdb/catalog';
@@ -131,10 +138,10 @@ export function makeDatabase(
           typeof given === 'string'
             ? { query: given, params: more }
             : { query: given.query, params: Object.assign({}, given.params, more) };
-        return querySource(
-          { query, language, params: params && toValue(params, 'params') },
-          runSql!.run,
-        );
+        const values = Array.isArray(params)
+          ? parametersOf(params)
+          : { params: params && toValue(params, 'params') };
+        return querySource({ query, language, ...values }, runSql!.run);
       };
       const principal = role === undefined ? unrestricted : actingAs(unrestricted, role);
       return followLive(
@@ -212,9 +219,13 @@ async function startSql(
     });
   assert(runSql !== undefined, 'the database was created without SQL');
   session.database.mustBeOpen();
-  const params = given.map((value, i) => toValue(value, `$${i + 1}`));
-  const response = await runSql.run(session, text, params);
+  const response = withBytes(await runSql.run(session, { text, ...parametersOf(given) }));
   return { ...response, rows: sqlObjects(response) as never[] };
+}
+
+function parametersOf(given: readonly unknown[]): { params: Value[]; types: string[] } {
+  const { params, types } = sqlParameters(given);
+  return { params: params.map((value, i) => toValue(value, `$${i + 1}`)), types };
 }
 
 function textOf(

@@ -41,9 +41,12 @@ const resultLengthMax = 16 * 1024 * 1024;
 
 export type RunSql = (
   session: Session,
-  text: string,
-  params: readonly Value[],
-  liveRowsMax?: number,
+  request: {
+    readonly text: string;
+    readonly params: readonly Value[];
+    readonly types: readonly string[] | undefined;
+    readonly liveRowsMax?: number;
+  },
 ) => Promise<SqlResponse>;
 
 export function isLiveSql({ query, language }: Pick<LiveRequest, 'query' | 'language'>): boolean {
@@ -61,12 +64,13 @@ export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): L
       message: `params must be ${isSql ? 'an array for an SQL' : 'an object for an AQL'} query`,
       details: { path: ['params'] },
     });
+  const types = request.types ?? undefined;
   return {
-    key: stringifyJson([query, params]),
+    key: stringifyJson([query, params, types ?? null]),
     describe: () => (isSql ? normalizeSql : normalizeStatement)(query),
     async run(session, { liveRowsMax }) {
       const batches = isArray(params)
-        ? [sqlObjects(await runSql(session, query, params, liveRowsMax))]
+        ? [sqlObjects(await runSql(session, { text: query, params, types, liveRowsMax }))]
         : joinedBatches(session, { text: query, params: params as ValueObject });
       return await rowTexts(batches, liveRowsMax);
     },

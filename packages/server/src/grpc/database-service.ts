@@ -65,8 +65,11 @@ export const databaseService: Implementation<typeof DatabaseService> = {
 
   query: ({ query, params, options, transactionId }, call) =>
     streamRows(call, '/query/aql', { transactionId, body: jsonBody({ query, params, options }) }),
-  sql: ({ query, params, transactionId }, call) =>
-    streamRows(call, '/query/sql', { transactionId, body: jsonBody({ query, params }) }),
+  sql: ({ query, params, types, transactionId }, call) =>
+    streamRows(call, '/query/sql', {
+      transactionId,
+      body: jsonBody({ query, params, ...(types.length > 0 && { types }) }),
+    }),
 
   async begin({ isolation, readOnly, retryOf }, call) {
     const body = jsonBody({ isolation, read_only: readOnly, retry_of: retryOf });

@@ -7,7 +7,8 @@ import { Portal } from '../statement/portal.ts';
 import type { PreparedStatement } from '../statement/statement.ts';
 import type { AdHocStatement } from '../statement/statement-cache.ts';
 import type { SqlEngine } from './engine.ts';
-import { execute, paramsOf, pendingResult } from './json-values.ts';
+import { declaredTypesOf, paramsOf } from './json-parameters.ts';
+import { execute, pendingResult } from './json-values.ts';
 import type { RequestSession, SqlRequest } from './request-session.ts';
 import type { SqlSession } from './session.ts';
 
@@ -70,7 +71,7 @@ export async function runScript(
   all: readonly AdHocStatement[],
   request: SqlRequest,
 ): Promise<SqlResponse> {
-  const { text, params = [], stream, notation, liveRowsMax } = request;
+  const { text, stream, notation, liveRowsMax } = request;
   const slice = all.length > 1 ? session.access.timeSlice() : undefined;
   let last: Omit<SqlResponse, 'notices'> | undefined;
   let hasResult = false;
@@ -87,12 +88,12 @@ export async function runScript(
     for (const i of all.keys()) {
       session.timeout.restart();
       if (slice?.isOver === true) await slice.next();
-      const statement = await perform(session.prepareAdHoc(text, all, i));
+      const statement = await perform(session.prepareAdHoc(text, all, i, declaredTypesOf(request)));
       const { prepared, parsed, isSessionCommand } = statement;
       isOnlyRead = all.length === 1 && prepared.kind === 'read';
       if (liveRowsMax !== undefined && !isOnlyRead) throw notReadOnly();
       if (stream) mustBeStreamable(prepared);
-      const values = paramsOf(prepared, params, session.context, liveRowsMax !== undefined);
+      const values = paramsOf(prepared, request, session.context);
       const { hasWritten } = session.runner;
       const result = await execute(session, new Portal(statement, values), {
         stream,

@@ -182,8 +182,7 @@ function mustBeSelfContained(all: readonly ParsedStatement[]): void {
 /** Implements the SQL of the embedded API and of live queries. */
 export function embeddedSql(engine: SqlEngine): SqlRunner {
   return {
-    run: async (session, text, params, liveRowsMax) =>
-      (await runJsonStatement(engine, session, { text, params, liveRowsMax })).value,
+    run: async (session, request) => (await runJsonStatement(engine, session, request)).value,
     alter: (session, name, change) => alterCollection(engine, session, name, change),
   };
 }

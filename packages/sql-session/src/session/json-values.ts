@@ -1,28 +1,12 @@
-/** The parameters, results and errors of SQL in the HTTP and embedded APIs. */
-import {
-  isArray,
-  isObject,
-  isThemisError,
-  objectFrom,
-  ThemisError,
-  type Value,
-} from '@themisdb/base';
-import {
-  memoryExhausted,
-  padded,
-  stringifyJson,
-  tooManyLiveRows,
-  type SqlResponse,
-} from '@themisdb/protocol';
-import { withoutClock } from '@themisdb/query';
+/** The results and errors of SQL in the HTTP and embedded APIs. */
+import { isThemisError, objectFrom, ThemisError, type Value } from '@themisdb/base';
+import { memoryExhausted, tooManyLiveRows, type SqlResponse } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import {
   columnStorage,
-  findCast,
   formatType,
   innerArray,
   plainDocument,
-  sqlError,
   toDocument,
   toSqlError,
   types,
@@ -31,63 +15,11 @@ import {
 } from '@themisdb/sql';
 import { externalValue } from '@themisdb/models';
 import type { Portal } from '../statement/portal.ts';
-import type { PreparedStatement, SqlRow } from '../statement/statement.ts';
+import type { SqlRow } from '../statement/statement.ts';
 import type { SqlSession } from './session.ts';
 import type { RowSink } from '../statement/run-statement.ts';
-
+import { isTime } from './json-parameters.ts';
 import type { SqlRequest } from './request-session.ts';
-
-export function paramsOf(
-  { parameterTypes }: PreparedStatement,
-  given: readonly Value[],
-  context: SqlContext,
-  isLive: boolean,
-): Value[] {
-  if (given.length === parameterTypes.length)
-    return parameterTypes.map((type, i) =>
-      fromJson(type, given[i]!, isLive ? withoutClock(context, given[i]!) : context),
-    );
-  throw sqlError(
-    '42P02',
-    `the statement has ${parameterTypes.length} parameters, but ${given.length} values were given`,
-  );
-}
-
-function hstorePair([key, value]: [string, Value]): string {
-  const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&')}"`;
-  return `${quoted(key)}=>${value === null ? 'NULL' : quoted(typeof value === 'string' ? value : stringifyJson(value))}`;
-}
-
-function fromJson(type: SqlType, value: Value, context: SqlContext): Value {
-  const { element } = type;
-  if (value === null) return null;
-  if (element !== undefined && isArray(value))
-    return value.map((item) => fromJson(innerArray(element, item) ? type : element, item, context));
-  if (type === types.hstore && isObject(value))
-    return type.input(Object.entries(value).map(hstorePair).join(), context);
-  if (type === types.geometry && isObject(value))
-    return findCast(types.jsonb, type, 'explicit')!.convert!(value, context);
-  if (type.fields !== undefined && isObject(value))
-    return type.fields.map((field) => fromJson(field.type, value[field.name] ?? null, context));
-  // As with PostgreSQL's drivers, a string is the text of a value, also of `json`.
-  if (typeof value !== 'string') return type.input(stringifyJson(value), context);
-  // SQL does not read the expanded years of ISO 8601.
-  const expanded = isTime(type) ? /^([+-]\d{6,7})(-.*)/.exec(value) : null;
-  if (expanded !== null) {
-    const year = Number(expanded[1]);
-    return type.input(
-      `${padded(year < 1 ? 1 - year : year, 4)}${expanded[2]!}${year < 1 ? ' BC' : ''}`,
-      context,
-    );
-  }
-  return type.input(
-    type === types.bytea && !value.startsWith('\\x') ? `\\x${value}` : value,
-    context,
-  );
-}
-
-const isTime = (type: SqlType): boolean =>
-  type === types.date || type === types.timestamp || type === types.timestamptz;
 
 /** Returns the conversion to the form that a column of this type has in entities and in AQL. */
 function documentFormOf(

@@ -17,6 +17,8 @@ export interface SqlRequest {
   readonly audited?: SqlSessionOptions['audited'];
   readonly beforeStatement?: SqlSessionOptions['beforeStatement'];
   readonly params?: readonly Value[] | undefined;
+  /** The name of each parameter's type, or `unknown`. See json-parameters.ts. */
+  readonly types?: readonly string[] | undefined;
   /** Receives the rows in place of the response. The statement must then be a query that does not write. */
   readonly stream?:
     ((columns: NonNullable<Portal['columns']>, context: SqlContext) => RowSink['rows']) | undefined;

@@ -337,12 +337,13 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     source: string,
     all: readonly AdHocStatement[],
     index: number,
+    declared: Declared = [],
   ): Task<SessionStatement> {
     const given = all[index];
     const hasOwnTree = given?.template === undefined;
     const prepareAsWritten = (): Awaitable<SessionStatement> =>
       andThen(hasOwnTree ? all : this.parse(source), (written) =>
-        this.prepareParsed(source, written[index], []),
+        this.prepareParsed(source, written[index], declared),
       );
     // The statements of a script that was parsed as a whole can still share plans.
     const parsed =

@@ -21,6 +21,7 @@ from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._retry import RetryPolicy, is_in_doubt
 from .._signing import RequestSigner
+from .._sql_parameters import sql_parameters
 from .._types import Change, Changes
 from ..errors import (
     ConnectionFailed,
@@ -464,7 +465,9 @@ class AsyncThemisClient(AsyncScope):
         connection = session.caller.live.setdefault(
             (connection_owner(), session.namespace), AsyncLiveConnection(session.call)
         )
-        return connection.follow({"query": query, "params": params}, retry_timeout)
+        is_for_sql = params is not None and not isinstance(params, Mapping)
+        fields = sql_parameters(params) if is_for_sql else {"params": params}
+        return connection.follow({"query": query, **fields}, retry_timeout)
 
     def changes(
         self,

@@ -15,6 +15,7 @@ from .._call import Call
 from .._responses import error_from_body
 from .._series import TagFilter, Tags, Time, Times, times_in_json
 from .._sql import SqlResult
+from .._sql_parameters import sql_parameters
 from .._types import (
     BatchResult,
     Direction,
@@ -366,12 +367,12 @@ class AsyncScope:
 
         Args:
             query: The statement.
-            params: The values of `$1`, `$2` and so on.
+            params: The values of `$1`, `$2` and so on. They have the same SQL types as in psycopg.
 
         Example:
             result = await client.sql("SELECT name FROM users WHERE age > $1", [25])
         """
-        body = {"query": query, "params": list(params), "notation": "sql"}
+        body = {"query": query, **sql_parameters(params), "notation": "sql"}
         # An idempotency key does not protect DDL, so DDL is never sent twice.
         is_ddl = re.search(r"(?i)\b(create|alter|drop|truncate)\b", query) is not None
         call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)
@@ -397,7 +398,7 @@ class AsyncScope:
             result = await client.sql_arrow("SELECT city, count(*) FROM users GROUP BY city")
             frame = result.to_polars()
         """
-        return await self._arrow("/query/sql", {"query": query, "params": list(params)}, timeout)
+        return await self._arrow("/query/sql", {"query": query, **sql_parameters(params)}, timeout)
 
     async def query_arrow(
         self,

@@ -22,6 +22,7 @@ from .._endpoints import Endpoints
 from .._error import ThemisError
 from .._retry import RetryPolicy, is_in_doubt
 from .._signing import RequestSigner
+from .._sql_parameters import sql_parameters
 from .._types import Change, Changes
 from ..errors import (
     ConnectionFailed,
@@ -465,7 +466,9 @@ class ThemisClient(Scope):
         connection = session.caller.live.setdefault(
             (connection_owner(), session.namespace), LiveConnection(session.call)
         )
-        return connection.follow({"query": query, "params": params}, retry_timeout)
+        is_for_sql = params is not None and not isinstance(params, Mapping)
+        fields = sql_parameters(params) if is_for_sql else {"params": params}
+        return connection.follow({"query": query, **fields}, retry_timeout)
 
     def changes(
         self,

@@ -36,6 +36,7 @@ import {
   memoryExhausted,
   type Problem,
   type ChargeBytes,
+  type JsonLimits,
 } from '@themisdb/protocol';
 import type { Consistency } from '@themisdb/storage';
 import { tokenText } from '@themisdb/sharding';
@@ -418,16 +419,21 @@ export class RequestContext implements Caller, ClientRequest {
   }
 
   /** Parses a JSON body. Yields to the event loop while parsing a long one. */
-  parse(body: Uint8Array): Awaitable<Value> {
+  parse(body: Uint8Array, limits: JsonLimits = this.services.jsonLimits): Awaitable<Value> {
     const charge = (bytes: number): void => chargeBody(this.memory, bytes);
     return body.length <= longJsonText
-      ? parseJson(body, this.services.jsonLimits, charge)
-      : this.#parseLong(body, charge);
+      ? parseJson(body, limits, charge)
+      : this.#parseLong(body, limits, charge);
   }
 
-  async #parseLong(body: Uint8Array, charge: ChargeBytes): Promise<Value> {
-    const { jsonLimits, env } = this.services;
-    const steps = parseJsonInSteps(body, jsonLimits, charge);
+  /** The body that was received, if there is one. */
+  get received(): Uint8Array | undefined {
+    return this.#received;
+  }
+
+  async #parseLong(body: Uint8Array, limits: JsonLimits, charge: ChargeBytes): Promise<Value> {
+    const { env } = this.services;
+    const steps = parseJsonInSteps(body, limits, charge);
     for (let next = steps.next(); ; next = steps.next()) {
       if (next.done === true) return next.value;
       await env.timers.yield();

@@ -22,6 +22,7 @@ import { anyJson } from '../../routing/schemas.ts';
 import { eventStreamType } from '../../transport/media-type.ts';
 import { empty } from '../../transport/response.ts';
 import { liveResponse } from './live-events.ts';
+import { bodyWithAllDigits, parameterTypes } from './sql-parameters.ts';
 
 const perRequestMax = 1000;
 const subscriptionId = z.string().min(1).max(100);
@@ -40,6 +41,7 @@ const subscriptions = z
         params: anyJson
           .optional()
           .meta({ description: 'An object for AQL, and an array for SQL.' }),
+        types: parameterTypes,
         after: z
           .string()
           .regex(/^[0-9a-f]{16}$/)
@@ -72,12 +74,13 @@ export const liveRoutes: readonly Route[] = [
       // A node that is cut off fails here, which makes the client try another one.
       if (cluster.leadership.leader === undefined) await live.database.store.syncCatalog();
       await audit(ctx, subscribe);
+      const requests = await withExactParams(ctx, subscribe);
       const id = cluster.ids.make(toHex(env.random.bytes(16)));
       const stream = new LiveStream(live, ctx);
       return liveResponse(ctx, stream, {
         open() {
           liveStreams.set(id, stream);
-          add(ctx, stream, subscribe);
+          add(ctx, stream, requests);
           return `event: open\ndata: {"stream":"${id}"}\n\n`;
         },
         event: (event) => eventText(ctx, event),
@@ -106,6 +109,7 @@ export const liveRoutes: readonly Route[] = [
     async handle(ctx, { params, body: { subscribe = [], unsubscribe = [] } }) {
       const { liveStreams, live } = ctx.services;
       await audit(ctx, subscribe);
+      const requests = await withExactParams(ctx, subscribe);
       const stream = liveStreams.get(params['id']!);
       if (stream === undefined || !isOwner(stream.owner, ctx))
         throw themisError('CURSOR_NOT_FOUND', {
@@ -116,7 +120,7 @@ export const liveRoutes: readonly Route[] = [
         throw themisError('TOO_MANY_REQUESTS', {
           message: 'the stream has too many unread errors; read its events first',
         });
-      add(ctx, stream, subscribe);
+      add(ctx, stream, requests);
       // A client whose read blocks can close the stream after the next line.
       if (stream.size === 0) stream.wake();
       return empty(204);
@@ -132,6 +136,17 @@ async function audit(ctx: RequestContext, requests: readonly LiveRequest[]): Pro
       })) ?? [],
   );
   await Promise.all(entries);
+}
+
+async function withExactParams(
+  ctx: RequestContext,
+  requests: readonly LiveRequest[],
+): Promise<readonly LiveRequest[]> {
+  const isForSql = ({ params }: LiveRequest): boolean => Array.isArray(params);
+  const sqlParams = requests.filter(isForSql).flatMap(({ params }) => params);
+  const exact = await bodyWithAllDigits<{ subscribe: LiveRequest[] }>(ctx, sqlParams);
+  if (exact === undefined) return requests;
+  return requests.map((request, i) => (isForSql(request) ? exact.subscribe[i]! : request));
 }
 
 function add(ctx: RequestContext, stream: LiveStream, requests: readonly LiveRequest[]): void {

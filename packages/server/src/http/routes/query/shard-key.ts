@@ -14,7 +14,8 @@ import { queryErrors, queryOptions, queryText, requestOf, planBytes } from './qu
 import { textOrTooLong } from './query-response.ts';
 import { queryWarning } from './query.ts';
 import { shardOfKey } from './shards.ts';
-import { placementOfSql, respondToSql, sqlColumns, sqlErrors } from './sql.ts';
+import { parameterTypes } from './sql-parameters.ts';
+import { exactSqlBody, placementOfSql, respondToSql, sqlColumns, sqlErrors } from './sql.ts';
 import { runAql } from './run-aql.ts';
 
 const shardKey = z.string().min(1).max(2000).meta({
@@ -37,6 +38,7 @@ const request = z
         description:
           'Bind parameters by name, or an array with the values of `@1`, `@2` and so on. SQL takes an array for `$1`, `$2` and so on.',
       }),
+    types: parameterTypes,
     consistency: z
       .string()
       .max(100)
@@ -50,12 +52,12 @@ const request = z
   })
   .meta({ id: 'ExecuteRequest' })
   // Converts positional bind parameters to named ones, and drops the nulls that Go clients send for empty fields.
-  .transform(({ params, options, ...rest }) => {
+  .transform(({ params, types, options, ...rest }) => {
     const named = Array.isArray(params)
       ? Object.fromEntries(params.map((value, i) => [i + 1, value]))
       : params;
     const isSql = rest.language === undefined ? looksLikeSql(rest.query) : rest.language === 'sql';
-    const sql = isSql ? { ...rest, params: Array.isArray(params) ? params : [] } : undefined;
+    const sql = isSql ? { ...rest, params: Array.isArray(params) ? params : [], types } : undefined;
     return { ...rest, params: named ?? undefined, options: options ?? undefined, sql };
   })
   .refine(
@@ -112,7 +114,7 @@ export const shardKeyRoutes: readonly Route[] = [
       const { shard_id } = shardOfKey(ctx, body.shard_key);
       const latencyMs = (): number => Math.round((clock.monotonicMs() - startedMs) * 1000) / 1000;
       if (body.sql !== undefined) {
-        return respondToSql(ctx, body.sql, (response) => {
+        return respondToSql(ctx, await exactSqlBody(ctx, body.sql), (response) => {
           const { columns, row_count, notices } = response;
           const warnings = notices.map(({ sqlstate, message }) => ({ code: sqlstate, message }));
           return {

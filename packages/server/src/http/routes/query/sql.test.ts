@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { toHex } from '@themisdb/base';
 import {
   startTestServer,
   type TestResponse,
@@ -100,17 +101,52 @@ test('each type has one form in SQL, AQL and parameters', async () => {
   const [row] = await inAql();
   const { rows } = await database.sql(
     `insert into forms values (${samples.map((_, i) => `$${i + 1}`).join()}) returning *`,
-    row as unknown[],
+    (row as string[]).map((value, i) =>
+      samples[i]![0] === 'bytea' ? Buffer.from(value, 'hex') : value,
+    ),
   );
-  expect([...(await sql('table forms')).json.rows, ...rows.map(Object.values)]).toEqual([
-    row,
-    row,
-    row,
-  ]);
+  const inHex = (value: unknown) => (value instanceof Uint8Array ? toHex(value) : value);
+  const returned = Object.values(rows[0]!).map(inHex);
+  await sql(`insert into forms values (${samples.map((_, i) => `$${i + 1}`).join()})`, returned);
+  expect([...(await sql('table forms')).json.rows, returned]).toEqual([row, row, row, row]);
   const json = { query: 'select c0, c13 from forms limit 1', notation: 'sql' };
   expect((await server.send('POST', '/query/sql', { json })).json.rows).toEqual([
     ['1.50', '1 day -02:00:00'],
   ]);
+});
+
+test.each([
+  ['numeric', '12345678901234567.891', '12345678901234567.891'],
+  ['numeric', '1.00000000000000000001', '1.00000000000000000001'],
+  ['numeric[]', '[[19.90], [2]]', '{{19.90},{2}}'],
+  ['jsonb', '{"p": [19.90, "\\u0001"]}', '{"p": [19.90, "\\u0001"]}'],
+  ['bigint', '9007199254740993.0', '9007199254740993'],
+  ['int[]', '[1.0, 1e3]', '{1,1000}'],
+  ['vector', '[0.10000000000000001, 2.0]', '[0.1,2]'],
+])('the %s %s keeps its digits', async (type, json, text) => {
+  const fields = `"query": "select $1::${type}::text as v", "params": [${json}]`;
+  const post = async (path: string, body: string) =>
+    (await server.send('POST', path, { body, headers: { 'content-type': 'application/json' } }))
+      .json.rows;
+  expect(await post('/query/sql', `{${fields}}`)).toEqual([[text]]);
+  expect(await post('/v1/execute', `{${fields}, "shard_key": "k"}`)).toEqual([{ v: text }]);
+});
+
+test('a request can declare the types of its parameters', async () => {
+  const run = async (query: string, params: unknown[], types: string[]) => {
+    const { json } = await server.send('POST', '/query/sql', { json: { query, params, types } });
+    return json.error?.code ?? json.rows[0];
+  };
+  const query = 'select 7 / $1, length($2::bytea), $3';
+  expect(await run(query, [2, 'cafe', [1]], ['float8', 'unknown', 'bigint[]'])).toEqual([
+    3.5,
+    4,
+    [1],
+  ]);
+  expect(await run(query, [2, '', 1], ['float8'])).toBe('INVALID_FIELD');
+  expect(await run('select $1', [[1, 2]], ['bytea'])).toBe('SQL_INVALID_DATA');
+  expect(await run('select $1', [1], ['void'])).toBe('SQL_INVALID_STATEMENT');
+  expect(await run('select $1', [[[1], [2, 3]]], ['int4[]'])).toBe('SQL_INVALID_DATA');
 });
 
 test('an error has its line and column', async () => {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { isThemisError, type Value } from '@themisdb/base';
+import { andThen, isThemisError, type Awaitable, type Value } from '@themisdb/base';
 import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
 import {
@@ -20,11 +20,13 @@ import { responseToWrite } from '../../transport/write-response.ts';
 import { arrowResponse } from './arrow-response.ts';
 import { mediaTypeOf } from './query-format.ts';
 import { sqlLines } from './sql-lines.ts';
+import { bodyWithAllDigits, parameterTypes } from './sql-parameters.ts';
 import type { ClientRequest } from '../../../requests/pipeline.ts';
 
 export interface SqlBody {
   readonly query: string;
-  readonly params?: readonly unknown[] | undefined;
+  readonly params?: readonly Value[] | undefined;
+  readonly types?: readonly string[] | null | undefined;
   readonly notation?: 'sql' | undefined;
   readonly time_zone?: string | undefined;
   readonly search_path?: string | undefined;
@@ -99,7 +101,8 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
   return {
     text: body.query,
     parsing: parse(ctx, body),
-    params: body.params as readonly Value[] | undefined,
+    params: body.params,
+    types: body.types ?? undefined,
     notation: body.notation,
     timeZone: body.time_zone,
     searchPath: body.search_path,
@@ -107,6 +110,13 @@ function statementOf(ctx: RequestContext, body: SqlBody): SqlRequest {
     beforeStatement: observeStatements(ctx),
     monitor: monitorOf(lasting),
   };
+}
+
+/** Returns the body with all the digits of its parameters. */
+export function exactSqlBody(ctx: RequestContext, body: SqlBody): Awaitable<SqlBody> {
+  return andThen(bodyWithAllDigits<SqlBody>(ctx, body.params ?? []), (exact) =>
+    exact === undefined ? body : { ...body, params: exact.params },
+  );
 }
 
 function recordBatches(ctx: RequestContext, body: SqlBody): Promise<HttpResponse> {
@@ -151,8 +161,9 @@ export const sqlRoutes: readonly Route[] = [
             .meta({ description: "One or more statements in PostgreSQL's dialect." }),
           params: z.array(anyJson).optional().meta({
             description:
-              'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects. A string is the text of a value, also for `json` and `jsonb`.',
+              'The values of `$1`, `$2` and so on. Each is converted to the type that the statement expects. A string is the text of a value, also for `json` and `jsonb`. A number keeps all its digits.',
           }),
+          types: parameterTypes,
           notation: z.literal('sql').optional().meta({
             description:
               'Returns decimals, times and intervals as SQL writes them, such as `"1.50"` and `"1 day"`, for display or for conversion by the types of the columns.',
@@ -199,12 +210,13 @@ export const sqlRoutes: readonly Route[] = [
       'IDEMPOTENCY_MISMATCH',
       'IDEMPOTENCY_SHARD_DOWN',
     ],
-    handle(ctx, { body }) {
-      const type = mediaTypeOf(ctx);
-      if (type === ndjsonType) return sqlLines(ctx, statementOf(ctx, body));
-      return type === arrowType
-        ? recordBatches(ctx, body)
-        : respondToSql(ctx, body, (response) => response);
-    },
+    handle: (ctx, input) =>
+      andThen(exactSqlBody(ctx, input.body), (body) => {
+        const type = mediaTypeOf(ctx);
+        if (type === ndjsonType) return sqlLines(ctx, statementOf(ctx, body));
+        return type === arrowType
+          ? recordBatches(ctx, body)
+          : respondToSql(ctx, body, (response) => response);
+      }),
   }),
 ];

@@ -1,16 +1,25 @@
 package org.themisdb;
 
+import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.JsonSerializer;
 import com.fasterxml.jackson.databind.SerializationFeature;
+import com.fasterxml.jackson.databind.SerializerProvider;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.datatype.jsr310.JavaTimeModule;
 import com.fasterxml.jackson.datatype.jsr310.ser.InstantSerializer;
+import com.fasterxml.jackson.datatype.jsr310.ser.OffsetDateTimeSerializer;
+import com.fasterxml.jackson.datatype.jsr310.ser.ZonedDateTimeSerializer;
+import java.io.IOException;
+import java.sql.Timestamp;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
+import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.time.format.DateTimeFormatterBuilder;
 import java.time.temporal.ChronoField;
@@ -19,10 +28,24 @@ import java.util.Map;
 
 /** JSON encoding that preserves 64-bit integers and rejects values that JSON cannot represent. */
 final class Json {
-  private static final JsonMapper mapper =
+  /** Times are written in UTC and with milliseconds, as in AQL, so that they sort as strings. */
+  private static final DateTimeFormatter TIME_FORMAT =
+      new DateTimeFormatterBuilder()
+          .appendPattern("uuuu-MM-dd'T'HH:mm:ss")
+          .appendFraction(ChronoField.NANO_OF_SECOND, 3, 9, true)
+          .appendOffsetId()
+          .toFormatter(Locale.ROOT)
+          .withZone(ZoneOffset.UTC);
+
+  static final JsonMapper mapper =
       JsonMapper.builder()
           .addModule(new JavaTimeModule())
-          .addModule(new SimpleModule("instants").addSerializer(Instant.class, new InstantText()))
+          .addModule(
+              new SimpleModule("times")
+                  .addSerializer(Instant.class, new InstantText())
+                  .addSerializer(OffsetDateTime.class, new OffsetDateTimeText())
+                  .addSerializer(ZonedDateTime.class, new ZonedDateTimeSerializer(TIME_FORMAT))
+                  .addSerializer(Timestamp.class, new TimestampText()))
           .addModule(ColumnTypes.module())
           .disable(DeserializationFeature.ACCEPT_FLOAT_AS_INT)
           .disable(SerializationFeature.WRITE_DATES_AS_TIMESTAMPS)
@@ -30,19 +53,27 @@ final class Json {
           .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
           .build();
 
-  /** Always writes milliseconds, as AQL does, so that timestamps compare correctly as strings. */
   private static final class InstantText extends InstantSerializer {
     private static final long serialVersionUID = 1;
-    private static final DateTimeFormatter format =
-        new DateTimeFormatterBuilder()
-            .appendPattern("uuuu-MM-dd'T'HH:mm:ss")
-            .appendFraction(ChronoField.NANO_OF_SECOND, 3, 9, true)
-            .appendOffsetId()
-            .toFormatter(Locale.ROOT)
-            .withZone(ZoneOffset.UTC);
 
     InstantText() {
-      super(INSTANCE, false, false, format);
+      super(INSTANCE, false, false, TIME_FORMAT);
+    }
+  }
+
+  private static final class OffsetDateTimeText extends OffsetDateTimeSerializer {
+    private static final long serialVersionUID = 1;
+
+    OffsetDateTimeText() {
+      super(INSTANCE, false, false, TIME_FORMAT);
+    }
+  }
+
+  private static final class TimestampText extends JsonSerializer<Timestamp> {
+    @Override
+    public void serialize(Timestamp value, JsonGenerator out, SerializerProvider provider)
+        throws IOException {
+      out.writeString(TIME_FORMAT.format(value.toInstant()));
     }
   }
 

@@ -13,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 
 /** All subscriptions of a client to one namespace. They share a stream while there are any. */
 final class LiveConnection {
@@ -37,11 +38,16 @@ final class LiveConnection {
   synchronized <T> LiveQuery<T> subscribe(String query, Object params, Class<T> type) {
     String id = Long.toString(++lastId);
     ObjectNode request = Json.object().put("id", id).put("query", query);
-    request
-        .put("language", params instanceof List ? "sql" : "aql")
-        .set("params", Json.tree(params));
+    Function<JsonNode, T> read;
+    if (params instanceof List<?> values) {
+      SqlParameters.addTo(request.put("language", "sql"), values);
+      read = new SqlRowReader<>(type)::read;
+    } else {
+      request.put("language", "aql").set("params", Json.tree(params));
+      read = row -> Json.read(row, type);
+    }
     Json.checkText(query, "");
-    LiveQuery<T> results = new LiveQuery<>(type, () -> end(id, null));
+    LiveQuery<T> results = new LiveQuery<>(read, () -> end(id, null));
     subscriptions.put(id, new Subscription(request, results));
     if (current == null) replaceStream(0);
     else announce(id);

@@ -5,21 +5,22 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.function.Function;
 
 /**
  * The results of a live query. Iteration blocks until a commit changes the result, and a slow loop
  * skips to the newest one. Any thread may close it, which ends the iteration.
  */
 public final class LiveQuery<T> implements Iterable<List<T>>, AutoCloseable {
-  private final Class<T> type;
+  private final Function<JsonNode, T> read;
   private final Runnable unsubscribe;
   private List<JsonNode> rows = List.of();
   private boolean isUnread;
   private boolean hasEnded;
   private RuntimeException error;
 
-  LiveQuery(Class<T> type, Runnable unsubscribe) {
-    this.type = type;
+  LiveQuery(Function<JsonNode, T> read, Runnable unsubscribe) {
+    this.read = read;
     this.unsubscribe = unsubscribe;
   }
 
@@ -39,7 +40,7 @@ public final class LiveQuery<T> implements Iterable<List<T>>, AutoCloseable {
         if (!hasNext()) throw new NoSuchElementException();
         List<JsonNode> taken = next;
         next = null;
-        return taken.stream().map(row -> Json.read(row, type)).toList();
+        return taken.stream().map(read).toList();
       }
     };
   }

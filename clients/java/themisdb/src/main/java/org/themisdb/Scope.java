@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -258,11 +259,14 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
    * }</pre>
    *
    * @param query The statement.
-   * @param params The values of {@code $1}, {@code $2} and so on.
+   * @param params The values of {@code $1}, {@code $2} and so on. They have the same SQL types as
+   *     with JDBC's {@code setObject}.
    */
   public SqlResult sql(String query, Object... params) {
     ObjectNode body = Json.object().put("query", query).put("notation", "sql");
-    body.set("params", Json.tree(params));
+    // The call sql(query, null) passes null in place of the array.
+    SqlParameters.addTo(body, Arrays.asList(params == null ? new Object[1] : params));
+    body.put("time_zone", SqlParameters.timeZone());
     Call write = Call.write("POST", "/query/sql").json(body);
     // An idempotency key does not protect DDL, so DDL is never sent twice.
     if (SQL_DDL.matcher(query).find()) return SqlResult.of(session.call(write));

@@ -19,9 +19,14 @@ public record SqlResult(
   /** A column of the result. */
   public record Column(String name, String type) {}
 
-  /** Converts the rows to a record or class whose fields are named like the columns. */
+  /**
+   * Converts the rows to a record or class whose fields are named like the columns. Case and
+   * underscores are ignored, so the column {@code first_name} fills the field {@code firstName}.
+   *
+   * @throws ThemisException INVALID_FIELD if a field has no column, or cannot hold its value.
+   */
   public <T> List<T> as(Class<T> type) {
-    return rows.stream().map(row -> Json.read(row, type)).toList();
+    return rows.stream().map(new SqlRowReader<>(type)::read).toList();
   }
 
   static SqlResult of(JsonNode response) {

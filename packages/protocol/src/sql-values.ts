@@ -1,0 +1,57 @@
+/** The values of JavaScript as parameters and results of `sql()`, in the client and in the embedded API. */
+import { isInt64, toHex, tryFromHex } from '@themisdb/base';
+import { themisError } from './errors.ts';
+import type { SqlResponse } from './sql.ts';
+
+/** PostgreSQL's limit. Anything deeper can only be JSON, and may contain itself. */
+const dimensionsMax = 6;
+
+/**
+ * Returns the fields `params` and `types` of a request. As with node-postgres, the statement decides the types, except for bytes.
+ * Objects are left to the conversion of documents.
+ */
+export function sqlParameters(values: readonly unknown[]): { params: unknown[]; types: string[] } {
+  if (!Array.isArray(values))
+    throw themisError('INVALID_FIELD', {
+      message: 'the values of $1, $2 and so on must be an array',
+    });
+  return {
+    params: Array.from(values, (value) => parameterOf(value, 0)),
+    types: Array.from(values, (value) => (isBytes(value) ? 'bytea' : 'unknown')),
+  };
+}
+
+function isBytes(value: unknown): value is Uint8Array | ArrayBuffer {
+  return value instanceof Uint8Array || value instanceof ArrayBuffer;
+}
+
+function parameterOf(value: unknown, depth: number): unknown {
+  if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);
+  if (typeof value === 'bigint') return isInt64(value) ? value : String(value);
+  if (isBytes(value)) return `\\x${toHex(new Uint8Array(value))}`;
+  if (Array.isArray(value) && depth < dimensionsMax)
+    return Array.from(value, (item) => parameterOf(item, depth + 1));
+  // JSON would turn these into null.
+  const isInvalidDate = value instanceof Date && Number.isNaN(value.getTime());
+  if (isInvalidDate || typeof value === 'function' || typeof value === 'symbol')
+    throw themisError('INVALID_FIELD', {
+      message: `${isInvalidDate ? 'an invalid date' : `a ${typeof value}`} cannot be a parameter`,
+    });
+  return value ?? null;
+}
+
+/** Converts the values of `bytea` columns to bytes, so that they mean the same when they are sent back. */
+export function withBytes(response: SqlResponse): SqlResponse {
+  const hasBytes = response.columns.map(({ type }) => type === 'bytea' || type === 'bytea[]');
+  if (!hasBytes.includes(true)) return response;
+  const bytesOf = (value: unknown): unknown =>
+    Array.isArray(value)
+      ? value.map(bytesOf)
+      : value === null
+        ? null
+        : tryFromHex(value as string)!;
+  const rows = response.rows.map((row) =>
+    row.map((value, i) => (hasBytes[i]! ? bytesOf(value) : value)),
+  );
+  return { ...response, rows };
+}

@@ -8,7 +8,7 @@ from datetime import date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from ipaddress import ip_address, ip_interface, ip_network
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 from uuid import UUID
 
 import numpy
@@ -42,8 +42,10 @@ VALUES: list[object] = [
     *([[Decimal("1.50")], [Decimal("2")]], [b"hi"], [date(2026, 1, 2)], [timedelta(days=1)]),
     *(numpy.bool_(True), numpy.int16(2), numpy.float64(0.1), numpy.float32(0.1)),
 ]
-USES = ["pg_typeof($1)::text", "$1", "$1::text", "7 / $1", "md5($1)", "$1::numeric"]
-USES += ["$1::bytea", "$1::timestamp", "$1::timestamptz", "$1::date", "$1::text[]"]
+USES = [
+    *("pg_typeof($1)::text", "$1", "$1::text", "7 / $1", "md5($1)", "$1::numeric"),
+    *("$1::bytea", "$1::timestamp", "$1::timestamptz", "$1::date", "$1::text[]"),
+]
 
 
 @pytest.fixture
@@ -70,9 +72,9 @@ def outcomes(url: str) -> Iterator[Outcomes]:
 def _comparable(value: Any) -> str:
     """The text shows the type, the digits of a decimal and NaN."""
     if isinstance(value, list):
-        return str([_comparable(item) for item in list[Any](value)])
+        return str([_comparable(item) for item in cast("list[Any]", value)])
     if isinstance(value, dict):
-        return str(sorted(dict[str, Any](value).items()))
+        return str(sorted(cast("dict[str, Any]", value).items()))
     is_aware = isinstance(value, datetime) and value.tzinfo is not None
     return repr(value.astimezone(timezone.utc) if is_aware else value)
 

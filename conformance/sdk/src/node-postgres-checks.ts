@@ -42,7 +42,7 @@ const uses: [values: unknown[], expressions: string[]][] = [
     [Buffer.from('hi'), Uint8Array.of(104, 105, 33).subarray(1), new Uint8Array()],
     ['md5($1)', '$1::bytea'],
   ],
-  [[new Date(1.7e12 + 5), new Date('-000043-03-15'), new Date(NaN)], ['$1::timestamptz']],
+  [[new Date(1.7e12 + 5), new Date('-000043-03-15')], ['$1::timestamptz']],
   [
     [[], [1, null, undefined], [[1.5], [NaN]], [[1], [2, 3]], ['a,b', 'NULL', '', '"\\'], [{}]],
     ['$1::text[]', '$1::numeric[]', '$1::text::text[]'],

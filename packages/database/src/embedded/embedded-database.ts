@@ -219,7 +219,8 @@ async function startSql(
     });
   assert(runSql !== undefined, 'the database was created without SQL');
   session.database.mustBeOpen();
-  const response = withBytes(await runSql.run(session, { text, ...parametersOf(given) }));
+  const { params, types } = parametersOf(given);
+  const response = withBytes(await runSql.run(session, text, params, { types }));
   return { ...response, rows: sqlObjects(response) as never[] };
 }
 

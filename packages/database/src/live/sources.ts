@@ -41,12 +41,9 @@ const resultLengthMax = 16 * 1024 * 1024;
 
 export type RunSql = (
   session: Session,
-  request: {
-    readonly text: string;
-    readonly params: readonly Value[];
-    readonly types: readonly string[] | undefined;
-    readonly liveRowsMax?: number;
-  },
+  text: string,
+  params: readonly Value[],
+  options?: { readonly types: readonly string[] | undefined; readonly liveRowsMax?: number },
 ) => Promise<SqlResponse>;
 
 export function isLiveSql({ query, language }: Pick<LiveRequest, 'query' | 'language'>): boolean {
@@ -70,7 +67,7 @@ export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): L
     describe: () => (isSql ? normalizeSql : normalizeStatement)(query),
     async run(session, { liveRowsMax }) {
       const batches = isArray(params)
-        ? [sqlObjects(await runSql(session, { text: query, params, types, liveRowsMax }))]
+        ? [sqlObjects(await runSql(session, query, params, { types, liveRowsMax }))]
         : joinedBatches(session, { text: query, params: params as ValueObject });
       return await rowTexts(batches, liveRowsMax);
     },

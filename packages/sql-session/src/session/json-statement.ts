@@ -182,7 +182,8 @@ function mustBeSelfContained(all: readonly ParsedStatement[]): void {
 /** Implements the SQL of the embedded API and of live queries. */
 export function embeddedSql(engine: SqlEngine): SqlRunner {
   return {
-    run: async (session, request) => (await runJsonStatement(engine, session, request)).value,
+    run: async (session, text, params, options) =>
+      (await runJsonStatement(engine, session, { text, params, ...options })).value,
     alter: (session, name, change) => alterCollection(engine, session, name, change),
   };
 }

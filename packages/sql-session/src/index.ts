@@ -6,6 +6,7 @@ export {
   isSchemaChange,
   runJsonStatement,
 } from './session/json-statement.ts';
+export { mayWrite } from './session/may-write.ts';
 export type { SqlRequest } from './session/request-session.ts';
 export type { ResultSink, RowSink } from './statement/run-statement.ts';
 export { SqlSession } from './session/session.ts';

@@ -4,6 +4,7 @@ import type { SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement } from '@themisdb/sql';
 import {
   isSchemaChange,
+  mayWrite,
   parseRequest,
   runJsonStatement,
   type SqlRequest,
@@ -63,7 +64,7 @@ export async function placementOfSql(
   body: SqlBody,
   ringToken?: bigint,
 ): Promise<Placement> {
-  const { query, consistency } = body;
+  const { consistency } = body;
   // The handler reports a syntax error.
   const statements = await parse(ctx, body).catch((error: unknown) =>
     isThemisError(error) ? [] : Promise.reject(error as Error),
@@ -72,9 +73,10 @@ export async function placementOfSql(
     ctx.isLongRunning = true;
     return leader;
   }
-  const mayWrite = /\b(insert|update|delete)\b/i.test(query);
+  const catalog = ctx.services.database.store.catalog();
+  const isWrite = statements.some((each) => mayWrite(each, catalog, ctx.namespace));
   return routedByRingToken(
-    mayWrite ? dataWrite : { type: 'read', followsData: true, consistency },
+    isWrite ? dataWrite : { type: 'read', followsData: true, consistency },
     ringToken,
   );
 }

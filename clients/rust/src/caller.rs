@@ -51,6 +51,7 @@ impl TransactionHandle {
 
 /// One call of the HTTP API.
 #[derive(Debug, Clone)]
+#[allow(clippy::struct_excessive_bools)]
 pub(crate) struct Call {
     pub method: Method,
     pub path: String,
@@ -60,6 +61,8 @@ pub(crate) struct Call {
     pub is_repeatable: bool,
     /// Whether the call must run on the leader. Any other node forwards it.
     pub is_write: bool,
+    /// Whether a write may turn out to be a read. It then goes to any node, with the consistency level of a read.
+    pub may_only_read: bool,
     /// Routes the call to a shard's leader.
     pub placement: Option<Placement>,
     /// Whether the idempotency key is new and names no shard, so that the server may propose one.
@@ -82,6 +85,7 @@ impl Call {
             body: None,
             is_repeatable: true,
             is_write: false,
+            may_only_read: false,
             placement: None,
             has_movable_key: false,
             transaction: None,
@@ -132,6 +136,10 @@ impl Call {
     /// Whether the call writes, or begins a transaction that may write.
     fn leads_to_commit(&self) -> bool {
         self.is_write || self.begins_transaction()
+    }
+
+    fn prefers_leader(&self) -> bool {
+        if self.may_only_read { self.begins_transaction() } else { self.leads_to_commit() }
     }
 }
 
@@ -245,7 +253,7 @@ impl Caller {
             let owner = held.and_then(|id| self.endpoints.owner_of(id));
             let leader = owner.or_else(|| self.routes.leader_of(call.placement?));
             let index =
-                self.endpoints.pick(call.leads_to_commit(), leader.as_deref(), self.routes.is_sharded());
+                self.endpoints.pick(call.prefers_leader(), leader.as_deref(), self.routes.is_sharded());
             *last_node = Some(index);
             let error = match self.send_signed_if_required(index, &call, scope, end).await {
                 Ok(response) => {
@@ -440,8 +448,9 @@ impl Caller {
     }
 
     fn consistency(&self, call: &Call) -> Option<String> {
-        if call.is_write || call.consistency.is_some() {
-            return call.consistency.clone().filter(|_| !call.is_write);
+        let may_read = !call.is_write || call.may_only_read;
+        if !may_read || call.consistency.is_some() {
+            return call.consistency.clone().filter(|_| may_read);
         }
         let seen = lock(&self.seen);
         if self.options.reads_own_writes && !seen.is_empty() {

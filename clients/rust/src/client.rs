@@ -13,7 +13,7 @@ use crate::caller::{Call, Caller, TransactionHandle};
 use crate::changes::{ChangeFeed, read_changes};
 use crate::collection::Collection;
 use crate::live::LiveQuery;
-use crate::retry::is_in_doubt;
+use crate::retry::{is_conflict, is_in_doubt};
 use crate::session::{Session, encode};
 use crate::types::Changes;
 use crate::{Error, ErrorCode, Protocol, Result, lock};
@@ -346,9 +346,9 @@ impl ThemisClient {
         Ok(transaction)
     }
 
-    /// Runs a function in a transaction and commits it. After a write conflict or the loss of a node, the
-    /// function is retried from the start, for up to ten attempts. Any other error rolls the transaction
-    /// back and is passed to the caller.
+    /// Runs a function in a transaction and commits it. After a write conflict, a deadlock or the loss of a
+    /// node, the function is retried from the start, for up to ten attempts. Any other error rolls the
+    /// transaction back and is passed to the caller.
     ///
     /// Returns the result of `body`.
     ///
@@ -405,10 +405,11 @@ impl ThemisClient {
                 Ok(result) => return Ok(result),
                 Err(error) => error,
             };
-            options = match error.downcast_ref::<Error>().map(Error::code) {
+            let failure = error.downcast_ref::<Error>();
+            options = match failure.map(Error::code) {
                 // No backoff is needed after a conflict, because the server makes the retry wait for its
                 // turn.
-                Some(ErrorCode::WriteConflict) if attempt < 10 => {
+                _ if failure.is_some_and(is_conflict) && attempt < 10 => {
                     let mut fields = given.as_object().cloned().unwrap_or_default();
                     fields.extend(handle.id.get().map(|id| ("retry_of".to_owned(), json!(id))));
                     fields.into()

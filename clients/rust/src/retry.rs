@@ -61,6 +61,14 @@ pub(crate) fn was_never_started(error: &Error) -> bool {
     error.details()[flag] == false && error.details()["committed"].is_null()
 }
 
+/// Whether a transaction has lost against another one: by a write conflict, a serialization failure or a
+/// deadlock.
+pub(crate) fn is_conflict(error: &Error) -> bool {
+    let has_lost = error.code() == ErrorCode::WriteConflict
+        || matches!(error.details()["sqlstate"].as_str(), Some("40001" | "40P01"));
+    has_lost && error.details()["committed"].is_null()
+}
+
 /// Whether the call was interrupted and may have taken effect.
 pub(crate) fn is_in_doubt(error: &Error) -> bool {
     may_retry(error, true) && !may_retry(error, false)

@@ -60,19 +60,11 @@ impl Session {
         let (params, types) = parameters(params)?;
         let params = if params.is_null() { json!([]) } else { params };
         let body = json!({ "query": text, "params": params, "types": types, "notation": "sql" });
-        let words = || text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');
-        let has =
-            |wanted: &[&str]| words().any(|word| wanted.iter().any(|each| word.eq_ignore_ascii_case(each)));
-        // An idempotency key does not protect DDL, so DDL is never sent twice.
+        let mut call = Call::write(Method::POST, "/query/sql").json(&body);
+        call.may_only_read = !is_plain_write(text);
+        // Any statement can write through a function, so each has an idempotency key.
         let SqlResult::<Vec<Value>> { columns, rows, row_count, command_tag } =
-            if has(&["create", "alter", "drop", "truncate"]) {
-                self.call(&Call::write(Method::POST, "/query/sql").json(&body)).await
-            } else if has(&["insert", "update", "delete", "merge", "call", "do", "execute", "fetch", "move"])
-            {
-                self.write(Call::write(Method::POST, "/query/sql").json(&body), None).await
-            } else {
-                self.call(&Call::read(Method::POST, "/query/sql").json(&body)).await
-            }?;
+            self.write(call, None).await?;
         let read = |values| {
             T::deserialize(Row { columns: &columns, values }).map_err(|error| {
                 Error::new(
@@ -84,4 +76,10 @@ impl Session {
         let rows = rows.into_iter().map(read).collect::<Result<_>>()?;
         Ok(SqlResult { columns, rows, row_count, command_tag })
     }
+}
+
+/// Such a statement is sent to the leader, which saves a hop.
+fn is_plain_write(text: &str) -> bool {
+    let first = text.split_whitespace().next().unwrap_or_default();
+    ["insert", "update", "delete", "merge"].iter().any(|word| first.eq_ignore_ascii_case(word))
 }

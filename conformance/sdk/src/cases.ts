@@ -23,6 +23,7 @@ interface CaseSource {
     | 'self-signed'
     | 'unreachable'
     | 'not http'
+    | 'lossy'
     | 'cluster'
     | 'sharded'
     | 'secured';

@@ -81,6 +81,7 @@ const overHttp: readonly Language[] = [
       'self-signed',
       'unreachable',
       'not http',
+      'lossy',
       'cluster',
       'sharded',
       'secured',

@@ -8,6 +8,7 @@ import type { Case } from './cases.ts';
 import { outputOf } from './command.ts';
 import { FailingCluster } from './failing-cluster.ts';
 import type { Language } from './languages.ts';
+import { startLossyProxy } from './lossy-proxy.ts';
 import { difference, show, stable } from './match.ts';
 import { Script } from './script.ts';
 import { ScriptedServer } from './scripted-server.ts';
@@ -68,6 +69,10 @@ async function startStage(kind: Case['server'], { cases, url, folder }: CasesRun
       await once(server.listen(0, '127.0.0.1'), 'listening');
       const { port } = server.address() as AddressInfo;
       return { urls: [`http://127.0.0.1:${port}`], stop: () => void server.close() };
+    }
+    case 'lossy': {
+      const proxy = await startLossyProxy(url);
+      return { urls: [proxy.url], stop: proxy.stop };
     }
     case 'secured': {
       const secured = await SecuredServer.start(folder);

@@ -51,6 +51,8 @@ export interface Call extends CallOptions {
   readonly isRepeatable: boolean;
   /** Whether the call must run on the leader. Any other node forwards it. */
   readonly isWrite?: boolean | undefined;
+  /** Whether a write may turn out to be a read. It then goes to any node, with the consistency level of a read. */
+  readonly mayOnlyRead?: boolean | undefined;
   /**
    * Identifies the data that the call accesses, so that the call can be sent to the leader of the right
    * shard. The value is either an entity's UUID or a ring token (the hash that selects a shard) in
@@ -246,7 +248,7 @@ export class Caller {
       try {
         const shardLeader = this.routes.routeOf(placement)?.leaderUrl;
         const origin = endpoints.pick({
-          isWrite: leadsToCommit(call),
+          isWrite: prefersLeader(call),
           shardLeader,
           heldId: call.transaction?.id ?? call.path.split('/cursor/')[1],
           isSharded: this.routes.isSharded,
@@ -388,7 +390,8 @@ export class Caller {
     // this write gets a later timestamp than the client's earlier writes to other shards.
     if (leadsToCommit(call) && this.routes.isSharded && this.#token !== '')
       headers['x-themis-commit-token'] ??= this.#token;
-    const consistency = call.isWrite === true ? undefined : this.#consistency(call);
+    const mayRead = call.isWrite !== true || call.mayOnlyRead === true;
+    const consistency = mayRead ? this.#consistency(call) : undefined;
     if (consistency !== undefined) headers['x-themis-consistency'] ??= consistency;
     if (call.hidesTimeout !== true)
       headers['x-request-timeout'] ??= String(Math.max(1, Math.floor(deadline.remainingMs)));
@@ -458,4 +461,8 @@ export function hasStreamedBody({ body }: Pick<Call, 'body'>): boolean {
 /** Whether a call writes, or begins a transaction that may write. */
 function leadsToCommit({ isWrite, opens }: Call): boolean {
   return isWrite === true || opens === 'transaction';
+}
+
+function prefersLeader(call: Call): boolean {
+  return call.mayOnlyRead === true ? call.opens === 'transaction' : leadsToCommit(call);
 }

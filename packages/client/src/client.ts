@@ -19,6 +19,7 @@ import { followChanges, readChanges, type ChangesOptions } from './changes.ts';
 import { Collection } from './collection.ts';
 import { Commit } from './commit.ts';
 import type { OperatorKey, RequestSigner } from './request-signer.ts';
+import { isConflict } from './retry.ts';
 import { Scope } from './scope.ts';
 import { Session } from './session.ts';
 import { TransactionHandle } from './transaction-handle.ts';
@@ -253,7 +254,7 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
   }
 
   /**
-   * Runs a function in a transaction and commits it. After a write conflict or the loss of a node,
+   * Runs a function in a transaction and commits it. After a write conflict, a deadlock or the loss of a node,
    * the function is retried from the start, for up to ten attempts by default. Any other error
    * rolls the transaction back and is passed to the caller.
    *
@@ -292,16 +293,12 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
       } catch (error) {
         if ((await handle?.hasBegun()) !== false)
           await this.#rollbackAfterError(transaction, error);
-        const hadNoEffect = hasCode(
-          error,
-          'WRITE_CONFLICT',
-          'TRANSACTION_LOST',
-          'CONNECTION_FAILED',
-          'SHUTTING_DOWN',
-        );
+        const hadNoEffect =
+          isConflict(error) ||
+          hasCode(error, 'TRANSACTION_LOST', 'CONNECTION_FAILED', 'SHUTTING_DOWN');
         if (!hadNoEffect || attempt >= attemptsMax) throw error;
         // No backoff is needed after a conflict, because the server makes the retry wait for its turn.
-        conflicted = hasCode(error, 'WRITE_CONFLICT') ? transaction.id || undefined : undefined;
+        conflicted = isConflict(error) ? transaction.id || undefined : undefined;
         if (conflicted !== undefined) continue;
         const ceilingMs = Math.min(1_000, 10 * 2 ** attempt);
         await new Promise((resolve) => setTimeout(resolve, this.#random() * ceilingMs));

@@ -75,6 +75,13 @@ export function wasRefused(error: unknown): boolean {
   return isThemisError(error) && mayRetry(error, false);
 }
 
+/** Whether a transaction has lost against another one: by a write conflict, a serialization failure or a deadlock. */
+export function isConflict(error: unknown): boolean {
+  if (!isThemisError(error) || error.details['committed'] !== undefined) return false;
+  const { sqlstate } = error.details;
+  return error.code === 'WRITE_CONFLICT' || sqlstate === '40001' || sqlstate === '40P01';
+}
+
 /** Whether the call was interrupted and may have taken effect. */
 export function isInDoubt(error: unknown): error is ThemisError {
   return isThemisError(error) && mayRetry(error, true) && !mayRetry(error, false);

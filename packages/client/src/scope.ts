@@ -49,6 +49,9 @@ export interface SqlOptions extends CallOptions {
   readonly notation?: 'sql';
 }
 
+/** Such a statement is sent to the leader, which saves a hop. */
+const plainWrite = /^\s*(insert|update|delete|merge)\b/i;
+
 /** The operations that a client and a transaction have in common. */
 export class Scope<Schema extends SchemaTypes = AnySchema> {
   protected readonly session: Session;
@@ -306,18 +309,14 @@ export class Scope<Schema extends SchemaTypes = AnySchema> {
     { rowMode, notation, ...options }: SqlOptions = {},
   ): Promise<SqlResponse<Row>> {
     mustHaveNoRole(options);
-    const call = {
+    // Any statement can write through a function, so each has an idempotency key.
+    const response = await this.session.write({
       ...options,
       method: 'POST',
       path: '/query/sql',
       json: { query: text, ...sqlParameters(params), notation },
-    };
-    // An idempotency key does not protect DDL, so DDL is never sent twice.
-    const isDdl = /\b(create|alter|drop|truncate)\b/i.test(text);
-    const response = await (!isDdl &&
-    /\b(insert|update|delete|merge|call|do|execute|fetch|move)\b/i.test(text)
-      ? this.session.write(call)
-      : this.session.call({ ...call, isWrite: isDdl, isRepeatable: !isDdl }));
+      mayOnlyRead: !plainWrite.test(text),
+    });
     const received = response.body as SqlResponse;
     const body = notation === 'sql' ? received : withBytes(received);
     return { ...body, rows: (rowMode === 'array' ? body.rows : sqlObjects(body)) as Row[] };
@@ -337,14 +336,16 @@ export class Scope<Schema extends SchemaTypes = AnySchema> {
     options?: CallOptions,
   ): AsyncIterable<Uint8Array> {
     return this.session.caller.stream(
-      this.session.scoped({
-        ...options,
-        method: 'POST',
-        path: '/query/sql',
-        headers: { accept: 'application/vnd.apache.arrow.stream' },
-        json: { query: text, ...sqlParameters(params) },
-        isRepeatable: true,
-      }),
+      this.session.scoped(
+        this.session.keyed({
+          ...options,
+          method: 'POST',
+          path: '/query/sql',
+          headers: { accept: 'application/vnd.apache.arrow.stream' },
+          json: { query: text, ...sqlParameters(params) },
+          mayOnlyRead: true,
+        }),
+      ),
     );
   }
 

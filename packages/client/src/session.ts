@@ -99,16 +99,20 @@ export class Session {
     }
   }
 
+  write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
+    return this.call(this.keyed(call, idempotencyKey));
+  }
+
   /**
-   * Sends a write with an idempotency key. Inside a transaction the key is omitted, because only the
+   * Gives a write its idempotency key. Inside a transaction the key is omitted, because only the
    * commit needs one.
    */
-  write(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Promise<CallResponse> {
+  keyed(call: Omit<Call, 'isRepeatable'>, idempotencyKey?: string): Call {
     const isWrite = call.isWrite ?? true;
     // Do not generate an idempotency key for a streamed body. A stream is never sent twice, so the key would
     // be useless, and storing its record could make the write depend on an additional shard.
     if (this.transaction !== undefined || (idempotencyKey === undefined && hasStreamedBody(call)))
-      return this.call(merge(call, { isWrite, isRepeatable: false }));
+      return merge(call, { isWrite, isRepeatable: false });
     // The `@…` suffix of the idempotency key tells the server to store the key's record on the same shard as
     // the entity. The write then involves only one shard.
     const id = this.#options.newId();
@@ -118,18 +122,16 @@ export class Session {
     const key =
       idempotencyKey ??
       this.caller.keyPrefix(call.timeoutMs) + id + (placement === undefined ? '' : `@${placement}`);
-    return this.call(
-      merge(call, {
-        isWrite,
-        placement,
-        headers: merge(call.headers, { 'idempotency-key': key }),
-        isRepeatable: true,
-        hasMovableKey:
-          idempotencyKey === undefined &&
-          call.placement === undefined &&
-          this.caller.routes.mayBeSharded,
-      }),
-    );
+    return merge(call, {
+      isWrite,
+      placement,
+      headers: merge(call.headers, { 'idempotency-key': key }),
+      isRepeatable: true,
+      hasMovableKey:
+        idempotencyKey === undefined &&
+        call.placement === undefined &&
+        this.caller.routes.mayBeSharded,
+    });
   }
 
   /**

@@ -29,6 +29,9 @@ class Call:
     repeatable: bool
     #: Whether the call must run on the leader. Any other node forwards it.
     write: bool = False
+    #: Whether a write may turn out to be a read. It then goes to any node, with the consistency
+    #: level of a read.
+    may_only_read: bool = False
     namespace: str | None = None
     transaction: TransactionHandle | None = None
     #: Whether the transaction is being retried after a conflict. It then has priority, and
@@ -60,6 +63,10 @@ class Call:
     def leads_to_commit(self) -> bool:
         """Whether the call writes, or begins a transaction that may write."""
         return self.write or self.opens == "transaction"
+
+    @property
+    def prefers_leader(self) -> bool:
+        return self.opens == "transaction" if self.may_only_read else self.leads_to_commit
 
 
 class Request(NamedTuple):

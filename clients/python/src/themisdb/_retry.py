@@ -65,6 +65,14 @@ def was_never_started(error: ThemisError) -> bool:
     )
 
 
+def is_conflict(error: ThemisError) -> bool:
+    """Whether a transaction has lost against another one: by a write conflict, a serialization
+    failure or a deadlock.
+    """
+    has_lost = error.code == "WRITE_CONFLICT" or error.details.get("sqlstate") in ("40001", "40P01")
+    return has_lost and "committed" not in error.details
+
+
 def is_in_doubt(error: ThemisError) -> bool:
     """Whether the call was interrupted and may have taken effect."""
     return may_retry(error, repeatable=True) and not may_retry(error, repeatable=False)

@@ -19,7 +19,7 @@ from .._certs import context_of_folder
 from .._deadline import Deadline
 from .._endpoints import Endpoints
 from .._error import ThemisError
-from .._retry import RetryPolicy, is_in_doubt
+from .._retry import RetryPolicy, is_conflict, is_in_doubt
 from .._signing import RequestSigner
 from .._sql_parameters import sql_parameters
 from .._types import Change, Changes
@@ -389,8 +389,8 @@ class AsyncThemisClient(AsyncScope):
     ) -> R:
         """Runs a function in a transaction and commits it.
 
-        After a write conflict or the loss of a node, the function is retried from the start,
-        for up to ten attempts by default. Any other error rolls the transaction back and is
+        After a write conflict, a deadlock or the loss of a node, the function is retried from the
+        start, for up to ten attempts by default. Any other error rolls the transaction back and is
         passed to the caller.
 
         Args:
@@ -424,17 +424,15 @@ class AsyncThemisClient(AsyncScope):
             try:
                 async with transaction:
                     return _finished(await body(transaction))
-            except WriteConflict:
-                if attempt >= attempts_max:
+            except ThemisError as error:
+                is_lost = isinstance(error, (TransactionLost, ConnectionFailed, ShuttingDown))
+                if not (is_conflict(error) or is_lost) or attempt >= attempts_max:
                     raise
+                conflicted = None if is_lost else transaction.id or None
                 # No backoff is needed after a conflict, because the server makes the retry wait for
                 # its turn.
-                conflicted = transaction.id or None
-            except (TransactionLost, ConnectionFailed, ShuttingDown):
-                if attempt >= attempts_max:
-                    raise
-                conflicted = None
-                await sleep(random.uniform(0, min(1, 0.01 * 2**attempt)))
+                if is_lost:
+                    await sleep(random.uniform(0, min(1, 0.01 * 2**attempt)))
             attempt += 1
 
     def live(

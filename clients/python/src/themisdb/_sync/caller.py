@@ -148,7 +148,7 @@ class Caller:
             transaction = call.transaction.id if call.transaction else None
             owner = self._endpoints.owner_of(transaction or call.path.partition("/cursor/")[2])
             origin = self._endpoints.pick(
-                write=call.leads_to_commit,
+                write=call.prefers_leader,
                 shard_leader=owner or self.routes.leader_of(placement),
                 sharded=self.routes.is_sharded,
             )
@@ -294,7 +294,7 @@ class Caller:
         # shards.
         if call.leads_to_commit and self.routes.is_sharded and self._seen:
             headers["x-themis-commit-token"] = self._seen
-        consistency = None if call.write else self._consistency_of(call)
+        consistency = self._consistency_of(call) if call.may_only_read or not call.write else None
         if consistency is not None:
             headers["x-themis-consistency"] = consistency
         headers["x-request-timeout"] = str(max(1, int(deadline.remaining * 1000)))

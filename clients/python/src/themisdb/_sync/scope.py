@@ -38,6 +38,8 @@ from .collection import Collection
 from .cursor import Cursor
 from .session import Session
 
+#: Such a statement is sent to the leader, which saves a hop.
+_PLAIN_WRITE = re.compile(r"\s*(insert|update|delete|merge)\b", re.IGNORECASE)
 _BY_UUID = ("model", "collection", "uuid")
 _NO_COLLECTION = (CollectionNotFound, NamespaceNotFound)
 
@@ -374,16 +376,16 @@ class Scope:
             result = client.sql("SELECT name FROM users WHERE age > $1", [25])
         """
         body = {"query": query, **sql_parameters(params), "notation": "sql"}
-        # An idempotency key does not protect DDL, so DDL is never sent twice.
-        is_ddl = re.search(r"(?i)\b(create|alter|drop|truncate)\b", query) is not None
-        call = Call(method="POST", path="/query/sql", json=body, repeatable=False, write=True)
-        if is_ddl:
-            response = self._session.call(call)
-        elif re.search(r"(?i)\b(insert|update|delete|merge|call|do|execute|fetch|move)\b", query):
-            response = self._session.write(call)
-        else:
-            response = self._session.read("POST", "/query/sql", body)
-        return SqlResult(response)
+        call = Call(
+            method="POST",
+            path="/query/sql",
+            json=body,
+            repeatable=False,
+            write=True,
+            may_only_read=_PLAIN_WRITE.match(query) is None,
+        )
+        # Any statement can write through a function, so each has an idempotency key.
+        return SqlResult(self._session.write(call))
 
     def sql_arrow(
         self, query: str, params: Sequence[object] = (), /, *, timeout: float | None = None
@@ -399,7 +401,17 @@ class Scope:
             result = client.sql_arrow("SELECT city, count(*) FROM users GROUP BY city")
             frame = result.to_polars()
         """
-        return self._arrow("/query/sql", {"query": query, **sql_parameters(params)}, timeout)
+        call = Call(
+            method="POST",
+            path="/query/sql",
+            json={"query": query, **sql_parameters(params)},
+            headers={"accept": ARROW_TYPE},
+            repeatable=False,
+            write=True,
+            may_only_read=True,
+            timeout=timeout,
+        )
+        return ArrowResult(self._session.write(call))
 
     def query_arrow(
         self,
@@ -423,11 +435,9 @@ class Scope:
             "params": params or {},
             "columns": [{"name": name, "type": kind} for name, kind in columns.items()],
         }
-        return self._arrow("/query/aql", body, timeout)
-
-    def _arrow(self, path: str, body: object, timeout: float | None) -> ArrowResult:
-        headers = {"accept": ARROW_TYPE}
-        stream = self._session.read("POST", path, body, headers=headers, timeout=timeout)
+        stream = self._session.read(
+            "POST", "/query/aql", body, headers={"accept": ARROW_TYPE}, timeout=timeout
+        )
         return ArrowResult(stream)
 
     def explain(

@@ -23,6 +23,12 @@ final class Call {
   boolean isWrite;
 
   /**
+   * Whether a write may turn out to be a read. It then goes to any node, with the consistency level
+   * of a read.
+   */
+  boolean mayOnlyRead;
+
+  /**
    * Identifies the data that the call accesses, so that the call can be sent to the leader of the
    * right shard. The value is either an entity's UUID or a ring token (the hash that selects a
    * shard) in hexadecimal.
@@ -114,6 +120,10 @@ final class Call {
   /** Whether the call writes, or begins a transaction that may write. */
   boolean leadsToCommit() {
     return isWrite || "transaction".equals(opens);
+  }
+
+  boolean prefersLeader() {
+    return mayOnlyRead ? "transaction".equals(opens) : leadsToCommit();
   }
 
   Call repeatable() {

@@ -141,7 +141,7 @@ final class Caller {
       try {
         String owner = endpoints.ownerOf(heldId);
         String preferred = owner == null ? routes.leaderOf(placement) : owner;
-        String origin = endpoints.pick(call.leadsToCommit(), preferred, routes.isSharded());
+        String origin = endpoints.pick(call.prefersLeader(), preferred, routes.isSharded());
         JsonNode response = once(origin, call, session, deadline);
         retry.succeeded();
         return response;
@@ -282,7 +282,7 @@ final class Caller {
     // shards.
     String newest = call.leadsToCommit() && routes.isSharded() ? seen() : "";
     if (!newest.isEmpty()) headers.put("x-themis-commit-token", newest);
-    String consistency = call.isWrite ? null : consistency(call);
+    String consistency = call.isWrite && !call.mayOnlyRead ? null : consistency(call);
     if (consistency != null) headers.put("x-themis-consistency", consistency);
     long remainingMs = Math.max(1, deadline.remainingNanos() / 1_000_000);
     headers.put("x-request-timeout", Long.toString(remainingMs));

@@ -57,6 +57,18 @@ final class RetryPolicy {
     return !error.details().path(flag).asBoolean(true) && !error.details().has("committed");
   }
 
+  /**
+   * Whether a transaction has lost against another one: by a write conflict, a serialization
+   * failure or a deadlock.
+   */
+  static boolean isConflict(ThemisException error) {
+    if (error.details().has("committed")) return false;
+    String sqlstate = error.details().path("sqlstate").asText();
+    return error.is(ErrorCode.WRITE_CONFLICT)
+        || sqlstate.equals("40001")
+        || sqlstate.equals("40P01");
+  }
+
   /** Whether the call was interrupted and may have taken effect. */
   static boolean isInDoubt(ThemisException error) {
     return mayRetry(error, true) && !mayRetry(error, false);

@@ -17,9 +17,9 @@ import java.util.stream.StreamSupport;
  * collection/key}. Documents can be maps, Jackson trees, or any objects that Jackson can serialize.
  */
 public abstract sealed class Scope permits ThemisClient, Transaction {
-  private static final Pattern SQL_DDL = Pattern.compile("(?i)\\b(create|alter|drop|truncate)\\b");
-  private static final Pattern SQL_WRITE =
-      Pattern.compile("(?i)\\b(insert|update|delete|merge|call|do|execute|fetch|move)\\b");
+  /** Such a statement is sent to the leader, which saves a hop. */
+  private static final Pattern PLAIN_WRITE =
+      Pattern.compile("(?i)\\s*(insert|update|delete|merge)\\b");
 
   final Session session;
 
@@ -267,11 +267,10 @@ public abstract sealed class Scope permits ThemisClient, Transaction {
     // The call sql(query, null) passes null in place of the array.
     SqlParameters.addTo(body, Arrays.asList(params == null ? new Object[1] : params));
     body.put("time_zone", SqlParameters.timeZone());
-    Call write = Call.write("POST", "/query/sql").json(body);
-    // An idempotency key does not protect DDL, so DDL is never sent twice.
-    if (SQL_DDL.matcher(query).find()) return SqlResult.of(session.call(write));
-    if (SQL_WRITE.matcher(query).find()) return SqlResult.of(session.write(write, null));
-    return SqlResult.of(session.call(Call.read("POST", "/query/sql").json(body)));
+    Call call = Call.write("POST", "/query/sql").json(body);
+    call.mayOnlyRead = !PLAIN_WRITE.matcher(query).lookingAt();
+    // Any statement can write through a function, so each has an idempotency key.
+    return SqlResult.of(session.write(call, null));
   }
 
   /**

@@ -341,9 +341,9 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   }
 
   /**
-   * Runs a function in a transaction and commits it. After a write conflict or the loss of a node,
-   * the function is retried from the start, for up to ten attempts. Any other error rolls the
-   * transaction back and is passed to the caller.
+   * Runs a function in a transaction and commits it. After a write conflict, a deadlock or the loss
+   * of a node, the function is retried from the start, for up to ten attempts. Any other error
+   * rolls the transaction back and is passed to the caller.
    *
    * <pre>{@code
    * client.transaction(tx -> {
@@ -378,7 +378,7 @@ public final class ThemisClient extends Scope implements AutoCloseable {
           transaction.commit();
           return result;
         } catch (ThemisException error) {
-          boolean isConflict = error.is(ErrorCode.WRITE_CONFLICT);
+          boolean isConflict = RetryPolicy.isConflict(error);
           boolean isLost =
               error.is(
                   ErrorCode.TRANSACTION_LOST, ErrorCode.CONNECTION_FAILED, ErrorCode.SHUTTING_DOWN);

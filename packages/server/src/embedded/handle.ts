@@ -50,7 +50,11 @@ export function makeHandle(
   let closing: Promise<void> | undefined;
   const close = async (): Promise<void> => {
     controller.abort(themisError('SHUTTING_DOWN', { message: 'the database is closed' }));
-    await release().finally(() => Promise.all([...ports].map((port) => port.close())));
+    try {
+      await release();
+    } finally {
+      await Promise.all([...ports].map((port) => port.close()));
+    }
   };
   setMaxListeners(0, controller.signal);
   return inNamespace(namespace, {

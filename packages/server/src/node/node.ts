@@ -449,7 +449,9 @@ export class DatabaseNode {
         http: (socket, client) => void fronts.accept(socket, client).catch(this.reportFailure),
       }),
       log: env.log,
-      onError: (error) => void (brokenInvariant(error) && this.reportFailure(error)),
+      onError: (error) => {
+        if (brokenInvariant(error) !== undefined) this.reportFailure(error);
+      },
       refusal: () => {
         if (!access.snapshot.isOpen || authenticator.awaitsAdministrator)
           return 'a server that requires a login';

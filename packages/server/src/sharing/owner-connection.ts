@@ -159,8 +159,14 @@ export class OwnerConnection implements Backend {
         call: (call) => inTurn(() => this.#request('call', scope, call)),
         query: (...args) => inTurn(() => this.#query(scope, args)),
       };
-      // The calls that the function has not awaited precede the commit too.
-      running = (async () => await work(inside))().finally(() => queue.run(async () => undefined));
+      running = (async () => {
+        try {
+          return await work(inside);
+        } finally {
+          // The calls that the function has not awaited precede the commit too.
+          await queue.run(async () => undefined);
+        }
+      })();
       await running.catch((error: unknown) => {
         throw isThemisError(error) ? error : new Error('the function has failed');
       });

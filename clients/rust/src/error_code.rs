@@ -284,7 +284,7 @@ pub enum ErrorCode {
     QueryMemory,
     /// The query produced more rows than maxRows.
     QueryRows,
-    /// A query with commitEvery stopped after some of its batches may have been committed.
+    /// An SQL script, a procedure or a query with commitEvery stopped after a part of its work may have been committed.
     QueryIncomplete,
     /// The query was killed.
     QueryKilled,

@@ -93,6 +93,7 @@ export { tryConsistencyLevel } from './access/consistency-level.ts';
 export { TimeSeries } from './series/time-series.ts';
 export {
   Session,
+  onLeaders,
   replayed,
   type ResultForRev,
   type Written,

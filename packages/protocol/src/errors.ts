@@ -741,7 +741,8 @@ export const errorCatalog = {
   QUERY_INCOMPLETE: {
     kind: 'conflict',
     status: 409,
-    meaning: 'A query with commitEvery stopped after some of its batches may have been committed.',
+    meaning:
+      'An SQL script, a procedure or a query with commitEvery stopped after a part of its work may have been committed.',
   },
   QUERY_KILLED: { kind: 'conflict', status: 410, arango: 1500, meaning: 'The query was killed.' },
   QUERY_NOT_FOUND: {

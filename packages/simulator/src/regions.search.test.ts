@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { SqlConnection } from './sql/connection.ts';
 import { RegionCluster, regions } from './testing/region-cluster.ts';
 import { increment } from './testing/sql-cluster.ts';
-import type { SimServer } from './world/sim-server.ts';
+import { urlOf, type SimServer } from './world/sim-server.ts';
 
 const namespace = 'acme';
 
@@ -390,6 +390,22 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     expect(await quoting('near', { shardKey: 4711 })).toEqual(
       await quoting('near', { shardKey: 4711 }),
     );
+    const touch = 'UPDATE orders SET doc = doc WHERE doc IS NOT NULL RETURNING *';
+    for (const query of [`BEGIN; ${touch}; COMMIT`, `NOTIFY d; TABLE orders; TABLE orders`]) {
+      const headers = { 'idempotency-key': `script-${query.length}` };
+      const send = (): Promise<unknown> =>
+        cluster.client().request('POST', '/query/sql', { headers, json: { query } });
+      expect(JSON.stringify(await send())).toContain(marker);
+      await expect(send()).rejects.toThrow('already executed');
+    }
+    // The view hides the write, so the script is routed as a read. It must not follow its data after its commit.
+    await shared.query(`CREATE TABLE visits (n int);
+      CREATE FUNCTION visit() RETURNS int LANGUAGE sql AS 'INSERT INTO visits VALUES (1) RETURNING n';
+      CREATE VIEW visiting AS SELECT visit()`);
+    await cluster.client({ urls: [urlOf(cluster.in('us')[0]!.id)] }).request('POST', '/query/sql', {
+      json: { query: `BEGIN; TABLE visiting; COMMIT; SELECT 1 FROM orders WHERE _key = '4711:0'` },
+    });
+    expect((await cluster.client().sql('TABLE visits')).rows).toHaveLength(1);
     await shared.query(
       'CREATE MATERIALIZED VIEW whole WITH (shard_key = tenant) AS TABLE posts; CREATE MATERIALIZED VIEW ids AS SELECT id FROM posts',
     );

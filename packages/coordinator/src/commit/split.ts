@@ -121,12 +121,14 @@ export function splitByShard(
     at(shard).points.push({ recordKey: onShard(recordKey, shard), ...rest });
   }
   for (const entry of state.idempotencyRecords) {
-    const [key, { fingerprint, redactedBody }] = entry;
+    const [key, { fingerprint, redactedBody, mayQuoteAnyShard }] = entry;
     const shard = view.shardOf(idempotencyToken(key));
     const isRedacted =
       placement !== undefined &&
       redactedBody !== undefined &&
-      [...drafts.keys(), ...shardsReadBy(view)].some((from) => !placement.mayCopy(from, shard));
+      (mayQuoteAnyShard === true ? map.shards : [...drafts.keys(), ...shardsReadBy(view)]).some(
+        (from) => !placement.mayCopy(from, shard),
+      );
     at(shard).idempotencyRecords.push(
       isRedacted ? [key, { fingerprint, body: redactedBody }] : entry,
     );

@@ -84,8 +84,11 @@ export interface IdempotentResponse {
   readonly key: IdempotentWrite;
   /** Undefined if the request goes on after this commit. It may contain provisional revisions. */
   readonly text: string | undefined;
-  /** Whether the text must stay in the regions of the data that the transaction has used. Default: yes. */
-  readonly quotesData?: boolean;
+  /**
+   * The data that the text may contain, and in whose regions it must therefore stay: by default what the committing
+   * transaction has used, or anything in the namespace.
+   */
+  readonly quotes?: 'nothing' | 'transaction' | 'namespace';
 }
 
 export interface ClaimedKey {
@@ -251,7 +254,7 @@ export class IdempotentWrite {
   }
 
   /** Adds the idempotency record to the transaction. Only `Session.commit` calls this. */
-  putRecord(transaction: Transaction, { text, quotesData = true }: IdempotentResponse): void {
+  putRecord(transaction: Transaction, { text, quotes }: IdempotentResponse): void {
     const key = this.#keyIn(transaction.catalog);
     if (key !== (this.#checked ?? key))
       throw themisError('WRITE_CONFLICT', {
@@ -279,7 +282,10 @@ export class IdempotentWrite {
     transaction.putIdempotencyRecord(key, {
       fingerprint: this.#fingerprint,
       body,
-      redactedBody: quotesData ? redactedBody : undefined,
+      redactedBody: quotes === 'nothing' ? undefined : redactedBody,
+      // The record of a co-located namespace lies on the shard of its data.
+      mayQuoteAnyShard:
+        quotes === 'namespace' && !transaction.catalog.isColocated(this.#owner.namespace),
     });
   }
 

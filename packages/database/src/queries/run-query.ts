@@ -156,6 +156,6 @@ async function runIdempotent(
   await session.markBegun(key);
   const run = await writeInBatches(session, request, batches);
   const value = await form.whole(run);
-  await session.storeLateResponse(key, value);
+  await session.storeLateResponse({ key, text: value, quotes: 'namespace' });
   return { value, commit: run.commitTimestamp, isLeadershipConfirmed: true, isReplayed: false };
 }

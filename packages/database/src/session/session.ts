@@ -447,8 +447,8 @@ export class Session implements TransactionSource {
    * Stores the response of a request that has been marked as begun. Its work is complete even if this fails, in which case
    * a retry gets UNKNOWN_OUTCOME.
    */
-  async storeLateResponse(key: IdempotentWrite, text: string): Promise<void> {
-    await this.#storeAlone({ key: key.continuation, text }).catch((error: unknown) => {
+  async storeLateResponse({ key, ...response }: IdempotentResponse): Promise<void> {
+    await this.#storeAlone({ ...response, key: key.continuation }).catch((error: unknown) => {
       if (error instanceof InvariantError) throw error;
     });
   }

@@ -64,7 +64,7 @@ export function commitTransaction<Result>(
           if (key === undefined || !entry.hasEffects) return session.commit(transaction);
           const rev = formatTimestamp(transaction.provisionalVersion);
           const text = stringifyJson(makeResult(entry, rev) as Value);
-          return session.commit(transaction, { key, text, quotesData: false });
+          return session.commit(transaction, { key, text, quotes: 'nothing' });
         }));
       const commit = open.commitTimestamp!;
       const isLeadershipConfirmed = open.hasEffects;

@@ -64,7 +64,7 @@ function mustBeStreamable({ kind, columns }: PreparedStatement): void {
 /**
  * Returns the result of the last statement, passing over commands such as COMMIT and RESET.
  *
- * @throws QUERY_INCOMPLETE for an error that follows a COMMIT, so that the script is not repeated.
+ * @throws QUERY_INCOMPLETE for any error that follows a COMMIT. No layer above repeats a request after that error.
  */
 export async function runScript(
   { session, notices, commits }: RequestSession,
@@ -79,7 +79,7 @@ export async function runScript(
   let isOnlyRead = false;
   /** The number of the last statement that has committed. */
   let committed = 0;
-  if (commits !== undefined && stream === undefined)
+  if (commits !== undefined)
     commits.finalResponse = (portal) => {
       if (portal !== undefined) return { ...pendingResult(session, portal, notation), notices };
       return isFinishing ? { ...last!, notices } : undefined;
@@ -94,15 +94,17 @@ export async function runScript(
       if (liveRowsMax !== undefined && !isOnlyRead) throw notReadOnly();
       if (stream) mustBeStreamable(prepared);
       const values = paramsOf(prepared, request, session.context);
-      const { hasWritten } = session.runner;
+      const onRows = isOnlyRead ? request.onRows : undefined;
+      if (commits !== undefined) commits.isStreamed = (stream ?? onRows) !== undefined;
+      const commitsBefore = commits?.count;
       const result = await execute(session, new Portal(statement, values), {
         stream,
-        onRows: isOnlyRead ? request.onRows : undefined,
+        onRows,
         liveRowsMax,
         notation,
         isLast: i === all.length - 1,
       });
-      if (hasWritten && result.command_tag === 'COMMIT') committed = i + 1;
+      if (commits?.count !== commitsBefore) committed = i + 1;
       const isResult =
         !isSessionCommand || prepared.columns !== undefined || 'ExecuteStmt' in parsed!.tree;
       if (isResult || !hasResult) last = result;
@@ -118,8 +120,7 @@ export async function runScript(
         `the script has committed its work up to statement ${committed}`,
         committed,
       );
-    // A procedure has committed, and an SDK or another node would repeat the request after such an error.
-    if (commits?.hasCommitted === true && (error.retryable || error.code === 'NOT_LEADER'))
+    if (commits !== undefined && commits.count > 0)
       throw incomplete(error, 'the procedure has committed a part of its work', 0);
     if (!isOnlyRead) await commits?.mustBeFirst();
     throw error;

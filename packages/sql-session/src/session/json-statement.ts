@@ -15,7 +15,7 @@ import {
   type SqlRunner,
   type Written,
 } from '@themisdb/database';
-import { parseJson, type SqlResponse } from '@themisdb/protocol';
+import { parseJson, themisError, type SqlResponse } from '@themisdb/protocol';
 import { sqlError, sqlstateOf, unsupported, type ParsedStatement } from '@themisdb/sql';
 import { type CollectionInfo, collectionNameOf, sqlSchemaOf } from '@themisdb/catalog';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
@@ -57,9 +57,14 @@ export async function runJsonStatement(
     return await inOwnTransactions(engine, given, request);
   } catch (error) {
     const stored = storedResponseIn(error);
-    if (stored !== undefined)
-      return replayed(parseJson(stored.text) as unknown as SqlResponse, stored.commit);
-    throw withSqlFacts(error, request.text);
+    if (stored === undefined) throw withSqlFacts(error, request.text);
+    if (request.stream !== undefined)
+      throw themisError('IDEMPOTENCY_MISMATCH', {
+        message:
+          'this Idempotency-Key was used before with a request for JSON; accept application/json to get its response',
+        details: { header: 'Idempotency-Key' },
+      });
+    return replayed(parseJson(stored.text) as unknown as SqlResponse, stored.commit);
   }
 }
 
@@ -126,7 +131,7 @@ async function inOwnTransactions(
     const own = new RequestSession(engine, given.caller, request, settingsOf(request), commits);
     try {
       const value = await serve(own, given, request);
-      const storing = commits.end(request.stream ? undefined : value);
+      const storing = commits.end(value);
       if (storing !== undefined) await storing;
       // After any effect, a change of leader must not make the request run again.
       const { lastCommit: commit, hasEffects: isLeadershipConfirmed } = commits;

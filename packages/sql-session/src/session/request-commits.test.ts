@@ -54,7 +54,10 @@ test.each([
   `DO $$ BEGIN ${bump(1)}; COMMIT; RAISE 'stop'; END $$`,
 ])('a request that has failed after a commit never runs again: %s', (text) =>
   withAccounts({}, async (fixture) => {
-    await expect(send(fixture, text)).rejects.toMatchObject({ retryable: false });
+    await expect(send(fixture, text)).rejects.toMatchObject({
+      code: 'QUERY_INCOMPLETE',
+      details: { committed: expect.any(Number) as number },
+    });
     await expect(send(fixture, text)).rejects.toMatchObject({ code: 'UNKNOWN_OUTCOME' });
     expect(await fixture.a.must('SELECT sum(n) FROM t')).toBe('1');
   }),
@@ -68,10 +71,35 @@ test('a change that belongs to no transaction is replayed too', () =>
     expect(await fixture.a.must(`SELECT count(*) FROM pg_indexes WHERE tablename = 't'`)).toBe('2');
   }));
 
-test('of two nodes that run a locking request with the same key, only one commits it', () =>
+test('a function whose effect no rollback undoes is not called again', () =>
+  withAccounts({}, async (fixture) => {
+    await fixture.a.must('CREATE SEQUENCE s');
+    const text = `SELECT setval('s', 10), setval('s', 20)`;
+    await send(fixture, text);
+    await fixture.a.must(`SELECT nextval('s')`);
+    expect((await send(fixture, text)).isReplayed).toBe(true);
+    expect(await fixture.a.must(`SELECT nextval('s')`)).toBe('22');
+  }));
+
+test('a stored response is not replayed as a stream', () =>
+  withAccounts({}, async (fixture) => {
+    const [text, stream] = ['SELECT bump()', () => () => undefined];
+    await fixture.a.must(bumping);
+    await send(fixture, text);
+    const idempotency = { key: text, fingerprint: text };
+    await expect(
+      sendRequest(fixture.a.session, { text, stream }, { idempotency }),
+    ).rejects.toMatchObject({ code: 'IDEMPOTENCY_MISMATCH' });
+  }));
+
+test.each([
+  `${bump(1)} RETURNING n`,
+  `${bump(1)}; INSERT INTO t VALUES (99) RETURNING id`,
+  'UPDATE t SET n = 1 WHERE id = 1 AND n = 0 RETURNING n',
+])('two nodes that run a locking request with one key give the same response: %s', (body) =>
   withAccounts({ shards: 2 }, async (fixture) => {
     const { a, open } = fixture;
-    await a.must(bumping);
+    await a.must(`CREATE FUNCTION bump() RETURNS int LANGUAGE sql AS '${body}'`);
     // Nodes do not know each other's requests in flight.
     const claim = open.idempotency.claim.bind(open.idempotency);
     vi.spyOn(open.idempotency, 'claim').mockImplementation(async (caller) => {
@@ -85,7 +113,8 @@ test('of two nodes that run a locking request with the same key, only one commit
     await a.must('ROLLBACK');
     expect((await both).map(({ isReplayed }) => isReplayed).toSorted()).toEqual([false, true]);
     expect(await a.must('SELECT sum(n) FROM t')).toBe('1');
-  }));
+  }),
+);
 
 test('a request that loses a deadlock is run again', () =>
   withAccounts({}, async (fixture) => {

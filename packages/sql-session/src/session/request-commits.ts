@@ -8,14 +8,17 @@ import type { CommitObserver, EffectKind } from '../statement/transaction-block.
  * Follows the commits of one request, and makes it take effect at most once under its idempotency key.
  *
  * - The key is not touched before the first statement that can have effects, so a read costs nothing more.
- * - A commit without effects stores nothing.
+ * - A request that ends without effects stores nothing. It looks at its key once more, because the same request may have
+ *   run on another node meanwhile, and caused its error or its empty result.
  * - If the first commit with effects is also the last, it stores the response. Otherwise it only notes that the request
  *   has begun, and `end` stores the response.
  */
 export class RequestCommits implements CommitObserver {
   lastCommit: Timestamp | undefined;
-  /** Whether a commit with effects has succeeded. */
-  hasCommitted = false;
+  /** The number of commits with effects that have succeeded. */
+  count = 0;
+  /** Whether rows have been sent outside the response, which therefore cannot be replayed. */
+  isStreamed = false;
   /** Whether a statement has run in the mode `locking`, whose conflicts no inner layer repeats. */
   hasTakenLocks = false;
   /**
@@ -26,6 +29,7 @@ export class RequestCommits implements CommitObserver {
   readonly #session: Session;
   #claim: ClaimedKey | undefined;
   #isChecked = false;
+  #isOptimistic = false;
   #hasImmediateEffects = false;
   #hasStoredResponse = false;
 
@@ -35,7 +39,7 @@ export class RequestCommits implements CommitObserver {
 
   /** Whether the request has changed something for good, so that it must not run again. */
   get hasEffects(): boolean {
-    return this.hasCommitted || this.#hasImmediateEffects;
+    return this.count > 0 || this.#hasImmediateEffects;
   }
 
   get uncheckedKey(): CommitObserver['uncheckedKey'] {
@@ -43,6 +47,9 @@ export class RequestCommits implements CommitObserver {
   }
 
   beforeEffects(kind: EffectKind): Promise<void> | undefined {
+    // The key has been marked already, or the commit of the running statement is going to store the response.
+    if (this.hasEffects || (kind === 'immediate' && this.#isOptimistic)) return undefined;
+    this.#isOptimistic = kind === 'optimistic';
     this.hasTakenLocks ||= kind === 'locking';
     this.#hasImmediateEffects ||= kind === 'immediate';
     return this.#session.caller.idempotency === undefined ? undefined : this.#useKey(kind);
@@ -58,31 +65,43 @@ export class RequestCommits implements CommitObserver {
   }
 
   /**
-   * Call this after an error that the first execution of the request may have caused, for example by dropping a table.
+   * Call this after an outcome that another execution of the request may have caused, for example by dropping a table.
    * @throws The error that replays the response of that execution, if there was one.
    */
-  async mustBeFirst(): Promise<void> {
-    if (this.#claim === undefined && this.#session.caller.idempotency !== undefined)
-      await this.#useKey('locking');
+  mustBeFirst(): Promise<void> | undefined {
+    // An optimistic statement reads the key from the same snapshot as its rows.
+    const isKnown = this.hasEffects || this.#isOptimistic;
+    if (isKnown || this.#session.caller.idempotency === undefined) return undefined;
+    this.#isChecked = false;
+    return this.#useKey('locking');
   }
 
   beforeCommit(portal: Portal | undefined): IdempotentResponse | undefined {
     if (this.#claim === undefined || this.hasEffects) return undefined;
-    const response = this.finalResponse(portal);
+    const response = this.isStreamed ? undefined : this.finalResponse(portal);
     this.#hasStoredResponse = response !== undefined;
-    return { key: this.#claim.key, text: response && stringifyJson(response) };
+    if (response === undefined) return { key: this.#claim.key, text: undefined };
+    return this.#stored(response, portal !== undefined);
+  }
+
+  /** Only an optimistic transaction knows all that has been read for its response. */
+  #stored(response: SqlResponse, isOptimistic: boolean): IdempotentResponse {
+    const hasData = response.rows.length + response.notices.length > 0;
+    const quotes = hasData && !isOptimistic ? 'namespace' : 'transaction';
+    return { key: this.#claim!.key, text: stringifyJson(response), quotes };
   }
 
   committed(timestamp: Timestamp, hasEffects: boolean): void {
     this.lastCommit = timestamp;
-    this.hasCommitted ||= hasEffects;
+    if (hasEffects) this.count++;
   }
 
-  /** @param response Undefined if its rows have been streamed, so that it cannot be replayed. */
-  end(response: SqlResponse | undefined): Promise<void> | undefined {
-    const isMissing = this.hasEffects && !this.#hasStoredResponse && this.#session.mayWrite;
-    if (this.#claim === undefined || response === undefined || !isMissing) return undefined;
-    return this.#session.storeLateResponse(this.#claim.key, stringifyJson(response));
+  /** Ends a request that has succeeded. */
+  end(response: SqlResponse): Promise<void> | undefined {
+    if (this.#claim === undefined) return undefined;
+    if (!this.hasEffects) return this.mustBeFirst();
+    if (this.#hasStoredResponse || this.isStreamed || !this.#session.mayWrite) return undefined;
+    return this.#session.storeLateResponse(this.#stored(response, false));
   }
 
   close(): void {

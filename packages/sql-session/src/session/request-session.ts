@@ -1,5 +1,5 @@
-import { throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
-import type { Caller, Owner } from '@themisdb/database';
+import { merge, throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
+import { onLeaders, type Caller, type Owner } from '@themisdb/database';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
 import type { ParsedStatement, SqlContext } from '@themisdb/sql';
 import type { Portal } from '../statement/portal.ts';
@@ -89,8 +89,10 @@ export class RequestSession {
     });
   }
 
+  /** Once the request has had effects, its reads must see them, and it must not be forwarded to another node. */
   get consistency(): Caller['consistency'] {
-    return this.#caller?.consistency;
+    const given = this.#caller?.consistency;
+    return this.commits?.hasEffects === true ? merge(given, onLeaders) : given;
   }
 
   checkDeadline(): void {

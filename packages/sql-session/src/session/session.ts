@@ -222,11 +222,12 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       throw sqlError('25001', 'the isolation level of this transaction cannot be changed', {
         hint: 'Give the option isolation when you begin it.',
       });
-    if (!this.runner.hasQueried && !this.block.isBorrowed) return;
+    if (!this.runner.hasQueried && !this.block.isBorrowed && !this.block.hasSavepoints) return;
+    const when = this.block.hasSavepoints ? 'before any savepoint' : 'before any query';
     if (parameters.get('transaction_isolation') !== isolation)
-      throw sqlError('25001', 'SET TRANSACTION ISOLATION LEVEL must be called before any query');
+      throw sqlError('25001', `SET TRANSACTION ISOLATION LEVEL must be called ${when}`);
     if (readOnly === 'on' && parameters.get('transaction_read_only') === 'off')
-      throw sqlError('25001', 'transaction read-write mode must be set before any query');
+      throw sqlError('25001', `transaction read-write mode must be set ${when}`);
   }
 
   notice(severity: string, sqlstate: string, message: string, facts?: SqlErrorFacts): void {
@@ -243,6 +244,10 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     );
     this.portals.running?.preventShipping();
     this.#options.onNotice(severity, sqlstate, message, facts);
+  }
+
+  beforeLastingEffect(): Promise<void> | undefined {
+    return this.commits?.beforeEffects('immediate');
   }
 
   lockWait(): LockWait {
@@ -521,7 +526,12 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   }
 
   commit(): Awaitable<void> {
-    return perform(this.#commit());
+    const { block, runner, portals } = this;
+    if (block.hasBegun || runner.hasWritten || portals.mustHold) return perform(this.#commit());
+    // After plain queries, there is nothing to wait for.
+    void block.beginCommit();
+    void block.finishCommit();
+    return this.#committed();
   }
 
   *#commit(): Task<void> {
@@ -533,9 +543,13 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (holding !== undefined) yield holding;
     const committing = this.block.finishCommit();
     if (committing !== undefined) yield committing;
-    this.#endTransaction(true);
-    const notifying = this.listener.awaitOwn();
+    const notifying = this.#committed();
     if (notifying instanceof Promise) yield notifying;
+  }
+
+  #committed(): Awaitable<void> {
+    this.#endTransaction(true);
+    return this.listener.awaitOwn();
   }
 
   rollback(): void {

@@ -7,6 +7,8 @@ const portalsMax = 1_000;
 /** The parameters of the unnamed portal are charged from this size on. */
 const chargedBytesMin = 64 * 1024;
 
+export const wantsHold = ({ hold }: Portal): boolean => hold === 'wanted';
+
 /** The portals and cursors of a session, by name. The unnamed portal has the empty name. */
 export class PortalRegistry {
   /** The portal that is being executed, which need not be registered. */
@@ -35,6 +37,11 @@ export class PortalRegistry {
     for (const portal of this.values())
       if (portal.isLive && portal !== this.running && matches(portal)) return portal;
     return undefined;
+  }
+
+  /** Whether the commit has to compute the remaining rows of a cursor `WITH HOLD`. */
+  get mustHold(): boolean {
+    return this.findLive(wantsHold) !== undefined;
   }
 
   /** Closes all portals, except for the cursors `WITH HOLD` whose transaction has committed. */

@@ -20,6 +20,7 @@
  * | A change of a row that the statement has locked | `PessimisticTransaction.runStatement`, which keeps the locks |
  * | An outdated definition, or a lack of memory | step 4 |
  * | A deadlock or a serialization failure | the client, as in PostgreSQL. For a request, that is `runJsonStatement`. |
+ * | A change of leader, or a shard on another node | the routing of requests (`runRoute`), unless something has committed |
  *
  * Invariants:
  * R1. A statement is not repeated once a row of it has been sent.
@@ -50,51 +51,12 @@ import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/s
 import { formatTimestamp, type Transaction } from '@themisdb/storage';
 import { isImmediate } from '../ddl/run-ddl.ts';
 import type { Portal, SessionStatement, SqlColumns } from './portal.ts';
+import { wantsHold } from './portal-registry.ts';
 import { mayBeOutdatedDefinition } from './repeatable-errors.ts';
 import { startNearData, type Ship } from './shipping.ts';
 import { haveSameColumns, type Declared, type SqlRow, type StatementResult } from './statement.ts';
 import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 import { transactionModeOf } from './transaction-mode.ts';
-
-/** The session whose portals a `StatementRunner` runs. */
-export interface RunnerOwner extends BlockOwner {
-  readonly block: TransactionBlock;
-  readonly lease: () => Lease;
-  /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
-  mustBeUsable(parsed: ParsedStatement | undefined): void;
-  /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
-  arrive(mayLag: boolean): void;
-  /** Reports the time for which a statement has waited for locks. */
-  endStatement(statement: SessionStatement): void;
-  syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
-  prepareParsed(
-    source: string,
-    parsed: ParsedStatement | undefined,
-    declared: Declared,
-  ): Awaitable<SessionStatement>;
-  /** Runs a statement on the leader of the catalog shard. Returns undefined if the session is already there. */
-  forward(parsed: ParsedStatement): Promise<StatementResult> | undefined;
-}
-
-/** Receives the result of a portal. */
-export interface RowSink {
-  /** Called before the rows, if the statement returns any. */
-  columns?(columns: NonNullable<SqlColumns>, portal: Portal): void;
-  /** Returns a promise to make the statement wait for a slow client. */
-  rows(rows: readonly SqlRow[], portal: Portal): Awaitable<void>;
-}
-
-/** Receives the results of the statements of a simple query. */
-export interface ResultSink extends RowSink {
-  /** The tag of an empty query is empty. */
-  complete(commandTag: string): void;
-}
-
-/** Called before each attempt of a statement that uses data or changes the schema, also within EXECUTE, DECLARE and COPY. */
-export type BeforeStatement = (
-  kind: 'read' | 'write' | 'schema',
-  text: string,
-) => Promise<void> | undefined;
 
 const attemptsMax = 40;
 /** With `attemptsMax`, a statement waits for memory for about a minute. */
@@ -127,6 +89,7 @@ export class StatementRunner {
     const owner = this.#owner;
     const { block, access } = owner;
 
+    // Step 1, as far as it concerns the session.
     owner.mustBeUsable(portal.statement.parsed);
     throwIfAborted(access.caller.cancellation);
     if (portal.hasStarted && portal.columns === undefined)
@@ -140,6 +103,7 @@ export class StatementRunner {
     try {
       if (block.recovery !== undefined) yield access.caller.wait(block.recovery);
 
+      // Steps 2 to 4, unless the portal continues.
       const mustStart = !portal.hasStarted;
       for (let attempt = 1; mustStart; attempt++) {
         const catalogVersion = access.database.store.catalog().version;
@@ -157,6 +121,7 @@ export class StatementRunner {
         }
       }
 
+      // Step 5.
       isDescribed = true;
       if (portal.columns !== undefined) sink.columns?.(portal.columns, portal);
       while (count < rowsMax && (portal.isLive || portal.hasBufferedRows)) {
@@ -178,6 +143,7 @@ export class StatementRunner {
       const { cancellation } = portal;
       throw cancellation.aborted && sqlstateOf(error) === '57014' ? cancellation.reason : error;
     } finally {
+      // Step 6.
       owner.portals.running = undefined;
       owner.endStatement(portal.statement);
     }
@@ -187,7 +153,7 @@ export class StatementRunner {
     return isQuery ? `SELECT ${count}` : portal.commandTag;
   }
 
-  /** Steps 1 to 3. EXECUTE, DECLARE and COPY take them for the statement that they contain. */
+  /** The rest of step 1, and steps 2 and 3. EXECUTE, DECLARE and COPY take them for the statement that they contain. */
   start(portal: Portal): Awaitable<void> {
     const { prepared, parsed, isSessionCommand } = portal.statement;
     if (isSessionCommand) {
@@ -212,6 +178,7 @@ export class StatementRunner {
         if (!this.#mayShip(portal)) return startIn(undefined, portal);
         return startNearData(owner, portal, this.#ship!, () => this.#readFirstRows(portal));
       case 'optimistic':
+        // The lender commits its transaction.
         if (block.isBorrowed) return perform(this.#startInBlock(portal));
         if (!this.#mayShip(portal)) return perform(this.#autocommit(portal));
         return startNearData(owner, portal, this.#ship!, () => perform(this.#autocommit(portal)));
@@ -439,8 +406,10 @@ export class StatementRunner {
   /** Before a commit, computes the remaining rows of the cursors `WITH HOLD`, and closes the other portals. */
   holdCursors(): Promise<void> | undefined {
     const { portals } = this.#owner;
-    if (portals.findLive(wantsHold) === undefined) return void portals.closeWhere(wantsNoHold);
-    return this.#materialize(wantsHold).then(() => portals.closeWhere(wantsNoHold));
+    if (portals.mustHold)
+      return this.#materialize(wantsHold).then(() => portals.closeWhere(wantsNoHold));
+    portals.closeWhere(wantsNoHold);
+    return undefined;
   }
 
   async #materialize(matches: (portal: Portal) => boolean): Promise<void> {
@@ -460,7 +429,7 @@ export class StatementRunner {
     }
   }
 
-  /** Whether the transaction has changed data or the schema. */
+  /** Whether the transaction has run a statement that can change data or the schema. */
   get hasWritten(): boolean {
     return this.#hasWritten;
   }
@@ -490,10 +459,49 @@ export class StatementRunner {
   }
 }
 
+/** The session whose portals a `StatementRunner` runs. */
+export interface RunnerOwner extends BlockOwner {
+  readonly block: TransactionBlock;
+  readonly lease: () => Lease;
+  /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
+  mustBeUsable(parsed: ParsedStatement | undefined): void;
+  /** Sets the consistency of the next reads. `mayLag` applies the setting `themis.consistency`. */
+  arrive(mayLag: boolean): void;
+  /** Reports the time for which a statement has waited for locks. */
+  endStatement(statement: SessionStatement): void;
+  syncCatalog(which?: 'all' | 'known'): Awaitable<void>;
+  prepareParsed(
+    source: string,
+    parsed: ParsedStatement | undefined,
+    declared: Declared,
+  ): Awaitable<SessionStatement>;
+  /** Runs a statement on the leader of the catalog shard. Returns undefined if the session is already there. */
+  forward(parsed: ParsedStatement): Promise<StatementResult> | undefined;
+}
+
+/** Receives the result of a portal. */
+export interface RowSink {
+  /** Called before the rows, if the statement returns any. */
+  columns?(columns: NonNullable<SqlColumns>, portal: Portal): void;
+  /** Returns a promise to make the statement wait for a slow client. */
+  rows(rows: readonly SqlRow[], portal: Portal): Awaitable<void>;
+}
+
+/** Receives the results of the statements of a simple query. */
+export interface ResultSink extends RowSink {
+  /** The tag of an empty query is empty. */
+  complete(commandTag: string): void;
+}
+
+/** Called before each attempt of a statement that uses data or changes the schema, also within EXECUTE, DECLARE and COPY. */
+export type BeforeStatement = (
+  kind: 'read' | 'write' | 'schema',
+  text: string,
+) => Promise<void> | undefined;
+
 type PreparedKind = SessionStatement['prepared']['kind'];
 
 const usesTransaction = (portal: Portal): boolean => portal.usesTransaction;
-const wantsHold = ({ hold }: Portal): boolean => hold === 'wanted';
 const wantsNoHold = ({ hold }: Portal): boolean => hold === 'no';
 
 /** Whether a failed attempt has left nothing behind. Commands, DDL, DO and CALL can have. */

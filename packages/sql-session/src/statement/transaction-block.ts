@@ -43,6 +43,7 @@ interface NamedSavepoint {
   /** Undefined until the next statement uses the transaction. */
   writes: Savepoint | undefined;
   readonly settings: SettingValues;
+  readonly isReadOnly: boolean;
   readonly restore: () => void;
   readonly bytes: number;
 }
@@ -179,6 +180,14 @@ export class TransactionBlock implements ConstraintModes {
     return isUnchanged && this.isReadCommitted;
   }
 
+  get hasSavepoints(): boolean {
+    return this.#savepoints.length > 0;
+  }
+
+  get #isReadOnly(): boolean {
+    return this.#owner.parameters.get('transaction_read_only') === 'on';
+  }
+
   get skipsForeignKeys(): boolean {
     return this.#owner.parameters.get('session_replication_role') === 'replica';
   }
@@ -296,7 +305,8 @@ export class TransactionBlock implements ConstraintModes {
     database.mustBeOpen();
     if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
     const isSerializable = parameters.get('transaction_isolation') === 'serializable';
-    const readOnly = parameters.get('transaction_read_only') === 'on';
+    // A rollback to a savepoint can undo SET TRANSACTION READ ONLY.
+    const readOnly = this.#savepoints[0]?.isReadOnly ?? this.#isReadOnly;
     const { isReadCommitted } = this;
     const prefix = prefixOfValue(parameters.get('themis.shard_key'));
     const options: TransactionOptions = {
@@ -390,8 +400,7 @@ export class TransactionBlock implements ConstraintModes {
         ? Infinity
         : database.env.clock.monotonicMs() + database.limits.transactionLifeMs;
       transaction.constraints.modes = this;
-      const isReadOnly =
-        !isReadCommitted && this.#owner.parameters.get('transaction_read_only') === 'on';
+      const isReadOnly = !isReadCommitted && transaction.readOnly;
       this.#begun = { transaction, isReadCommitted, isReadOnly, slot, deadlineMs, lockBytes: 0 };
     } catch (error) {
       transaction.rollback();
@@ -474,7 +483,10 @@ export class TransactionBlock implements ConstraintModes {
   finishCommit(): Promise<void> | undefined {
     this.mustNotBeAborted();
     const { schemaTransaction } = this.#owner.access;
-    if (this.#begun === undefined) return void this.#committed();
+    if (this.#begun === undefined) {
+      this.#committed();
+      return undefined;
+    }
     const sending =
       schemaTransaction === undefined
         ? this.#send(this.#begun.transaction)
@@ -639,6 +651,7 @@ export class TransactionBlock implements ConstraintModes {
       name,
       writes: undefined,
       settings,
+      isReadOnly: this.#isReadOnly,
       restore: this.markSession(),
       bytes,
     });

@@ -4,14 +4,14 @@ import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 /**
  * The kind of transaction in which a statement runs.
  *
- * - `snapshot`: the statement only reads, from a snapshot of its own.
+ * - `snapshot`: the statement needs no transaction of the session. If it reads, it takes a snapshot of its own.
  * - `optimistic`: it takes no locks, and its reads and writes are validated at the commit. That commit follows at once,
  *   unless the session has borrowed a transaction.
  * - `locking`: it runs in the session's transaction block, which locks the rows that it chooses, as PostgreSQL does.
  */
 export type TransactionMode = 'snapshot' | 'optimistic' | 'locking';
 
-interface ModeOwner extends Pick<BlockOwner, 'parameters' | 'advisoryLocks'> {
+interface ModeOwner extends Pick<BlockOwner, 'parameters' | 'advisoryLocks' | 'portals'> {
   readonly block: TransactionBlock;
 }
 
@@ -34,7 +34,9 @@ export function transactionModeOf(
     return endsTransaction || block.isTransparent ? 'snapshot' : 'locking';
   }
   const isPlainWrite = kind === 'write' && needsLocks !== true && !settingsNeedLocks(owner);
-  return isPlainWrite && (endsTransaction || block.isBorrowed) ? 'optimistic' : 'locking';
+  // The rows of a cursor can still fail the transaction.
+  const mayCommitAtOnce = endsTransaction && !owner.portals.mustHold;
+  return isPlainWrite && (mayCommitAtOnce || block.isBorrowed) ? 'optimistic' : 'locking';
 }
 
 /** Only a transaction block observes `lock_timeout` and the replica role, and presents the advisory locks at its commit. */

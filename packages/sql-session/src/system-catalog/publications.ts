@@ -258,9 +258,11 @@ export function defineReplicationFunctions(): void {
   defineAwaited<[string, string]>(
     'pg_create_logical_replication_slot',
     '(name, name) → text',
-    async ([name, plugin], { session }) => {
+    async ([name, plugin], catalog) => {
+      const { session } = catalog;
       mustReplicate(session);
       mustBePlugin(plugin);
+      await scopeOf(catalog).beforeLastingEffect();
       const lsn = await currentLsn(session.database);
       await createSlot(session, name, lsn);
       return `(${name},${formatLsn(lsn)})`;
@@ -269,6 +271,7 @@ export function defineReplicationFunctions(): void {
   defineAwaited<[string]>('pg_drop_replication_slot', '(name) → void', async ([name], catalog) => {
     catalog.roles.mustRunTrustedCode();
     mustReplicate(catalog.session);
+    await scopeOf(catalog).beforeLastingEffect();
     await changeSlot(catalog.session, name, scopeOf(catalog).backendPid, () => undefined);
     return '';
   });

@@ -48,6 +48,8 @@ export interface SqlScope extends SequenceUser {
   beforeCall?: ((name: string) => void) | undefined;
   /** Counts the calls of volatile functions of the session, such as `nextval`, whose effects can outlast a rollback. */
   volatileCalls: number;
+  /** Call this before an effect that no rollback undoes, so that a repeated request does not have it twice. */
+  beforeLastingEffect(): Promise<void> | undefined;
   readonly engine: SharedState;
   /** False for a session that ends with its request or transaction, as over HTTP. */
   readonly isConnection: boolean;

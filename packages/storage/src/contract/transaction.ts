@@ -713,6 +713,8 @@ export interface IdempotencyRecord {
   readonly body: Value;
   /** Stored instead of `body` if the transaction has used data that a placement policy keeps off the record's shard. */
   readonly redactedBody?: Value | undefined;
+  /** Whether `body` can also contain data from shards that the transaction has not used. */
+  readonly mayQuoteAnyShard?: boolean | undefined;
   /**
    * Set by `findIdempotencyRecord`: the timestamp of the commit that stored the record, which is also
    * the `_rev` of its writes.

@@ -1,11 +1,4 @@
-import {
-  andThen,
-  hasCode,
-  isThemisError,
-  merge,
-  type Awaitable,
-  type ThemisError,
-} from '@themisdb/base';
+import { andThen, hasCode, isThemisError, merge, type Awaitable } from '@themisdb/base';
 import { tokenAhead } from '@themisdb/cluster';
 import {
   beginTransaction,
@@ -183,7 +176,7 @@ async function readLocallyOrForward(
   try {
     return await read();
   } catch (error) {
-    if (remote === undefined) throw error;
+    if (remote === undefined || followsCommit(error)) throw error;
   } finally {
     hasReturned = true;
   }
@@ -304,11 +297,12 @@ function isUnknownName(error: unknown): boolean {
 
 /** Whether an outdated catalog on this node could have caused the error, and the request has committed nothing. */
 function isCatalogError(error: unknown): boolean {
-  return (
-    revealsState(error) &&
-    !hasCode(error, ...dataErrorCodes) &&
-    (error as ThemisError).details['committed'] === undefined
-  );
+  return revealsState(error) && !hasCode(error, ...dataErrorCodes) && !followsCommit(error);
+}
+
+/** Whether the request has committed a part of its work, and so must not run again. */
+function followsCommit(error: unknown): boolean {
+  return isThemisError(error) && error.details['committed'] !== undefined;
 }
 
 /** Lets this node's catalog catch up after `error`, and returns whether the request should run again. */

@@ -546,6 +546,7 @@ defineAwaited<[number, Numeric, boolean?]>(
         '22003',
         `setval: value ${value} is out of bounds for sequence "${catalog.relations.relation(oid)!.name}" (${min}..${max})`,
       );
+    await scopeOf(catalog).beforeLastingEffect();
     await scopeOf(catalog).sequences.set(sequence, BigInt(value), isCalled);
     if (isCalled) drawnIn(catalog).byOid.set(sequence.oid, value);
     return value;

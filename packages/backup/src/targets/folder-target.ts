@@ -148,7 +148,8 @@ export class FolderTarget implements BackupTarget {
         await this.#call(() => file.close());
         await this.#call(() => move(partial, path));
       } finally {
-        await this.#cleanUp(() => file.close().finally(() => rm(partial, { force: true })));
+        await this.#cleanUp(() => file.close());
+        await this.#cleanUp(() => rm(partial, { force: true }));
       }
       await this.#call(() => syncFolder(dirname(path)));
       if (created !== undefined) await this.#call(() => syncFolder(this.description));

@@ -22,6 +22,9 @@ test('commands work on a folder, whether or not a program has it open', async ()
   const variables = { THEMIS_URL: 'http://127.0.0.1:1', THEMIS_TOKEN: 'of another server' };
   const onFolder = (...args: string[]) => run([...args, '--data', data], '', variables);
   expect((await onFolder('shell', '--json', '-e', 'RETURN LENGTH(films)')).out).toBe('2\n');
+  expect((await onFolder('shell', '--json', '-e', 'SELECT count(*) FROM films')).out).toBe(
+    '{"count":2}\n',
+  );
   expect((await onFolder('export', 'films')).out).toContain('Heat');
   expect(await onFolder('backup', join(root, 'backups'))).toMatchObject({ code: 0 });
 

@@ -35,7 +35,7 @@ describe('import and export', () => {
 
   test('CSV is imported with types and exported', async () => {
     const path = file('cities.csv', 'code,name,people\nB,"Berlin, DE",3700000\nP,Paris,\n');
-    expect((await run(['import', path, '--create', '--key', 'code'])).code).toBe(0);
+    expect((await run(['import', path, '--create', '--documents', '--key', 'code'])).code).toBe(0);
     const { out } = await run([
       'export',
       '-q',
@@ -148,6 +148,27 @@ describe('shell', () => {
       'SELECT i\n  FROM generate_series(1, 2) i;\nRETURN 3\n',
     );
     expect(out).toBe('{"i":1}\n{"i":2}\n3\n');
+  });
+
+  test('SQL has a session', async () => {
+    const script = `CREATE TEMP TABLE scratch (n bigint, a int[], j jsonb); SET app.name = 'mine';
+      BEGIN;
+      INSERT INTO scratch VALUES (1);
+      ROLLBACK;
+      BEGIN;
+      INSERT INTO scratch VALUES (2 ^ 60, '{1}', '{"a": 1}');
+      COMMIT;
+      SELECT *, current_setting('app.name') AS name FROM scratch;
+      COPY (SELECT 1, 2) TO STDOUT (FORMAT csv);
+      BEGIN;
+      RETURN 1`;
+    const { code, out, err } = await run(['shell', '--json'], script);
+    expect(out).toBe('{"n":1152921504606846976,"a":[1],"j":{"a":1},"name":"mine"}\n1,2\n');
+    expect(err).toMatch(/AQL cannot be part of the open SQL transaction.*\n.*rolled back/);
+    expect(code).toBe(1);
+    expect((await run(['shell', '-e', 'SELECT 1,\n  nope'])).err).toMatch(
+      /42703: .*\n {4}nope\n {4}\^/,
+    );
   });
 
   test('statements over several lines, and commands', async () => {

@@ -85,7 +85,7 @@ test.each(['jsonl', 'json', 'csv', 'csv.gz'])(
     expect(await cli.run(['import', source, '--create'])).toMatchObject({ code: 0 });
     const path = join(cli.folder, `copy.${ending}`);
     expect(await cli.run(['export', name, '-o', path])).toMatchObject({ code: 0 });
-    const back = await cli.run(['import', path, '-c', `${name}_back`, '--create']);
+    const back = await cli.run(['import', path, '-c', `${name}_back`, '--create', '--documents']);
     expect(back).toMatchObject({ code: 0, out: '300 records: 300 created\n' });
     const [before, after] = [await documents(name), await documents(`${name}_back`)];
     expect(after.map(isCsv ? withoutNulls : (row) => row)).toEqual(

@@ -3,9 +3,10 @@ import { Option } from 'commander';
 import { themisError, type CollectionBody } from '@themisdb/protocol';
 import { aql, collectionName, type QueryCursor, type ThemisClient } from '@themisdb/client';
 import { jsonNullsAttribute } from '@themisdb/models';
+import { collectionNamed } from '../collection-name.ts';
 import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
 import { declaredTypes, type CellType } from '../input/csv-cells.ts';
-import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
+import { type FileFormat, fileFormats, formatOfName, isColumnar, isTsv } from '../input/records.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { CsvWriter, jsonlWriter, jsonWriter, type RowWriter } from '../output/row-writers.ts';
 import { fileTarget, streamTarget, type Target } from '../output/target.ts';
@@ -67,7 +68,10 @@ Examples:
       const stop = new AbortController();
       const release = onInterrupt(() => stop.abort());
       try {
-        const info = name === undefined ? undefined : await client.collection(name).info();
+        const info =
+          name === undefined
+            ? undefined
+            : await client.collection(await collectionNamed(client, name)).info();
         await runExport(
           await exporterOf(client, info, { ...flags, format }, stop.signal),
           flags,
@@ -96,7 +100,7 @@ function formatOf({ format, output }: ExportFlags): FileFormat {
       message:
         "an export has Arrow's stream format, and .arrow stands for its file format; name the file .arrows",
     });
-  if (found !== undefined) return found;
+  if (found !== undefined && !isTsv(output)) return found;
   const ending = extname(output.replace(/\.gz$/i, ''));
   const what =
     ending === ''

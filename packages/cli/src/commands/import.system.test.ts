@@ -72,7 +72,10 @@ describe('an import of rows without keys', () => {
     const file = join(folder, 'prices.csv');
     writeFileSync(file, '_key,price,zip\na,3.10,10001\n');
     expect(await once(startImport(file, '--create', '--number', 'prize'), 'exit')).toContain(1);
-    await once(startImport(file, '--number', 'price', '--text', 'zip'), 'exit');
+    await once(
+      startImport(file, '--create', '--documents', '--number', 'price', '--text', 'zip'),
+      'exit',
+    );
     const response = await fetch(`${server.url}/entity/prices/a`);
     expect(await response.json()).toMatchObject({ price: 3.1, zip: '10001' });
   });

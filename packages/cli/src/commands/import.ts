@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option } from 'commander';
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ThemisClient } from '@themisdb/client';
+import { collectionNamed } from '../collection-name.ts';
 import { connect, urlOf, withConnection, type ConnectionFlags } from '../connection.ts';
 import {
   importFile,
@@ -12,6 +13,7 @@ import {
 } from '../input/import-file.ts';
 import { isSameFile, readState, removeState, type ImportState } from '../input/import-state.ts';
 import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
+import { advanceSequences } from '../input/sequences.ts';
 import { mustBeFile } from '../input/text-source.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { Progress } from '../render/progress.ts';
@@ -25,6 +27,8 @@ interface ImportFlags extends ConnectionFlags {
   readonly format?: FileFormat;
   readonly onDuplicate: SavedImportOptions['onDuplicate'];
   readonly create: boolean;
+  readonly documents: boolean;
+  readonly quotes?: boolean;
   readonly key?: string;
   readonly shardKey?: string;
   readonly delimiter?: string;
@@ -43,8 +47,13 @@ interface ImportFlags extends ConnectionFlags {
 
 export const setupImport: Setup = (command, terminal, fail) => {
   withConnection(command)
-    .option('-c, --collection <name>', 'target collection (default: the file name)')
-    .option('--create', 'create the collection if it does not exist', false)
+    .option('-c, --collection <name>', 'target table or collection (default: the file name)')
+    .option(
+      '--create',
+      'unless it exists, create a table for CSV, Parquet and Arrow, or a document collection for JSON',
+      false,
+    )
+    .option('--documents', 'with --create: create a document collection for any format', false)
     .addOption(
       new Option(
         '-f, --format <format>',
@@ -55,7 +64,10 @@ export const setupImport: Setup = (command, terminal, fail) => {
       '--shard-key <name>',
       'with --create: column or attribute whose value determines the shard of each record',
     )
-    .option('--key <name>', 'column or attribute that becomes the _key')
+    .option(
+      '--key <name>',
+      'column that becomes the primary key, or attribute that becomes the _key',
+    )
     .addOption(
       new Option('--on-duplicate <action>', 'what to do if the _key already exists')
         .choices(['error', 'ignore', 'replace', 'update'])
@@ -89,6 +101,8 @@ export const setupImport: Setup = (command, terminal, fail) => {
       'CSV: field delimiter (default: detected from the first line)',
       delimiter,
     )
+    .option('--quotes', 'CSV: cells may be enclosed in quotes (default, except for .tsv files)')
+    .option('--no-quotes', 'CSV: quotes are part of the text')
     .option('--resume', 'resume an interrupted import of this file', false)
     .option('--restart', 'start an interrupted import of this file from the beginning', false)
     .option('--errors-max <count>', 'maximum number of failed records to show', wholeNumber, 20)
@@ -98,14 +112,16 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .action(async (file: string, flags: ImportFlags) => {
       if (flags.shardKey !== undefined && !flags.create)
         command.error('error: a shard key is set when its collection is created; add --create');
+      if (flags.documents && !flags.create) command.error('error: --documents needs --create');
       if (!isFolder(file)) mustBeFile(file);
       else if (partsOf(file).length === 0) throw refuse(`the folder ${file} has no Parquet files`);
       const before = stateOf(file, flags);
-      const choices = before?.choices ?? choicesOf(file, flags, terminal);
-      const { url, namespace } = choices;
+      const given = before?.choices ?? choicesOf(file, flags, terminal);
+      const { url, namespace } = given;
       const client = connect({ ...flags, url: flags.url ?? url, namespace }, terminal);
       try {
-        if (flags.create) await createIfAbsent(client, choices.collection, flags);
+        const choices = { ...given, collection: await collectionNamed(client, given.collection) };
+        if (flags.create) await createIfAbsent(client, file, { choices, flags }, terminal);
         const result = await runImport(client, file, { choices, before }, terminal);
         fail(report(result, flags, terminal));
       } finally {
@@ -171,7 +187,8 @@ async function runImport(
   try {
     const result = await importFile(file, client.collection(name), { ...plan, watcher });
     progress.end();
-    return result;
+    const notes = await advanceSequences(client, await client.collection(name).info());
+    return { ...result, warnings: [...result.warnings, ...notes] };
   } catch (error) {
     if (!hasCode(error, 'COLLECTION_NOT_FOUND')) throw error;
     throw hasStarted ? collectionGone(name, file, error) : noCollection(name, error);
@@ -233,6 +250,7 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
     format,
     encoding: flags.encoding,
     delimiter: flags.delimiter,
+    quotes: flags.quotes,
     nulls: flags.null,
     strings: flags.strings,
     keepsExtendedJson: flags.keepExtendedJson,
@@ -246,13 +264,27 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
 
 async function createIfAbsent(
   client: ThemisClient,
-  name: string,
-  { shardKey }: ImportFlags,
+  file: string,
+  { choices, flags }: { readonly choices: SavedImportOptions; readonly flags: ImportFlags },
+  terminal: Terminal,
 ): Promise<void> {
-  await client.createCollection(
-    { name, ...(shardKey !== undefined && { shardKey }) },
-    { ifNotExists: true },
-  );
+  const { collection: name, format } = choices;
+  const { shardKey } = flags;
+  const existing = (await client.collections()).find((each) => each.name === name);
+  if (existing !== undefined) {
+    if (shardKey === undefined || existing.shardKey === shardKey) return;
+    throw refuse(`${name} exists already, and its shard key is not ${shardKey}`);
+  }
+  if (flags.documents || format === 'json' || format === 'jsonl') {
+    const spec = { name, ...(shardKey !== undefined && { shardKey }) };
+    return void (await client.createCollection(spec, { ifNotExists: true }));
+  }
+  // Only a new table needs the keywords of SQL, which take time to load.
+  const { tableFor } = await import('../input/new-table.ts');
+  const { definition, notes } = await tableFor(file, choices, shardKey);
+  await client.sql(definition);
+  (flags.json ? terminal.stderr : terminal.stdout).write(`${definition}\n`);
+  for (const note of notes) terminal.stderr.write(`${note}\n`);
 }
 
 function noCollection(name: string, cause: unknown): Error {

@@ -38,7 +38,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   import: {
     usage: 'import <file>',
-    description: 'Import a CSV, JSON, JSONL, Parquet or Arrow file into a collection.',
+    description: 'Import a CSV, JSON, JSONL, Parquet or Arrow file into a table or a collection.',
     takesFolder: true,
     load: async () => (await import('./import.ts')).setupImport,
   },
@@ -89,7 +89,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
   shell: {
     usage: 'shell',
-    description: 'Start an interactive AQL shell with history and completion.',
+    description: 'Start an interactive shell for SQL and AQL, with history and completion.',
     takesFolder: true,
     load: async () => (await import('./shell.ts')).setupShell,
   },

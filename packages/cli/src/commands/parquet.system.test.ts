@@ -26,7 +26,7 @@ async function python(code: string): Promise<string> {
 
 const pathOf = (file: string) => join(cli.folder, file);
 const load = (file: string, name: string) =>
-  cli.run(['import', pathOf(file), '-c', name, '--create']);
+  cli.run(['import', pathOf(file), '-c', name, '--create', '--documents']);
 const save = (file: string, ...args: string[]) => cli.run(['export', ...args, '-o', pathOf(file)]);
 const documents = (name: string) =>
   client.query(`FOR d IN ${name} SORT d.id RETURN UNSET(d, "_key", "_id", "_rev", "_urn")`).all();
@@ -113,6 +113,27 @@ describe(
         { id: 1, ...Object.fromEntries(entries.map(([column, [, value]]) => [column, value])) },
         { id: 2, ...Object.fromEntries(entries.map(([column]) => [column, null])) },
       ]);
+    });
+
+    test('--create makes a table with the types of the file', async () => {
+      await python(
+        'pq.write_table(pq.read_table("zstd.parquet").drop(["time", "instant"]), "typed.parquet")',
+      );
+      const typesOf = async (file: string, ...flags: string[]): Promise<string> => {
+        const { code, out, err } = await cli.run(['import', pathOf(file), '--create', ...flags]);
+        expect(code, err).toBe(0);
+        return out
+          .slice(out.indexOf('(') + 1, out.lastIndexOf(')'))
+          .trim()
+          .replaceAll(/\s+/g, ' ');
+      };
+      expect(await typesOf('typed.parquet')).toBe(
+        'id bigint, small smallint, large numeric(20, 0), "real" real, double double precision, flag boolean, price numeric(10, 2), wide numeric(38, 2), text text, label text, bytes bytea, day date, local timestamp, duration interval, lists jsonb, nested jsonb, nothing text',
+      );
+      expect(await typesOf('duck.parquet', '-c', 'ducks', '--key', 'id')).toBe(
+        'id bigint, price numeric(18, 3), shipped date, token uuid, created timestamp, items bigint[], note text, PRIMARY KEY (id)',
+      );
+      expect(await typesOf('folder', '-c', 'parts')).toBe('year bigint, city text, id bigint');
     });
 
     test("DuckDB's logical types", async () => {

@@ -75,6 +75,11 @@ describe('themisdb secure', () => {
     await login;
     const query = ['shell', '-n', 'shop', '--json', '-e', 'RETURN CURRENT_USER()'];
     expect((await run(process.execPath, [command, ...query], { env })).stdout).toBe('"anna"\n');
+    const sql = ['shell', '-n', 'shop', '--json', '-e', 'SELECT current_user AS name'];
+    expect((await run(process.execPath, [command, ...sql], { env })).stdout).toBe(
+      '{"name":"anna"}\n',
+    );
+    expect(await themis('shell', '--json', '-e', 'SELECT 1 AS n')).toBe('{"n":1}\n');
     expect(await themis('console')).toMatch(
       /^ {2}https:\/\/127\.0\.0\.1:\d+\/ui#code=thc_\w+_[\w-]{43} {3}valid for one login within 60 s\n$/,
     );

@@ -1,8 +1,18 @@
-import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
+import type { ThemisClient } from '@themisdb/client';
+import { themisError } from '@themisdb/protocol';
+import {
+  connect,
+  tlsOf,
+  tokenFor,
+  urlOf,
+  withConnection,
+  type ConnectionFlags,
+} from '../connection.ts';
 import { completions } from '../shell/completion.ts';
 import { History } from '../shell/history.ts';
 import { readStatements } from '../shell/prompt.ts';
 import { ShellSession } from '../shell/session.ts';
+import type { SqlLogin } from '../shell/sql-connection.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 
@@ -13,11 +23,12 @@ interface ShellFlags extends ConnectionFlags {
 
 export const setupShell: Setup = (command, terminal, fail) => {
   withConnection(command)
-    .option('-e, --execute <aql>', 'run one query and exit')
+    .option('-e, --execute <query>', 'run one query and exit')
     .option('--json', 'print one JSON row per line instead of a table', false)
     .addHelpText(
       'after',
       `
+SQL runs in one session, with its transactions, settings and temporary tables; AQL runs outside of it.
 Piped input stops at the first statement that fails, with exit code 1.
 
 Examples:
@@ -27,7 +38,11 @@ Examples:
     .action(async (flags: ShellFlags) => {
       const client = connect(flags, terminal);
       const { namespace = 'default', json: asJson, execute } = flags;
-      const session = new ShellSession(client, terminal, { namespace, asJson });
+      const session = new ShellSession(client, terminal, {
+        namespace,
+        asJson,
+        sqlLogin: () => sqlLoginOf(client, flags, terminal),
+      });
       try {
         const isDone =
           execute === undefined
@@ -35,10 +50,30 @@ Examples:
             : (await session.run(execute)) !== 'failed';
         if (!isDone) fail(exitCodes['failed']!);
       } finally {
+        await session.close();
         await client.close();
       }
     });
 };
+
+/** The credential of the client, in the form that PostgreSQL's protocol takes. */
+async function sqlLoginOf(
+  client: ThemisClient,
+  flags: ShellFlags,
+  terminal: Terminal,
+): Promise<SqlLogin> {
+  const urls = urlOf(flags, terminal).split(',');
+  const tls = tlsOf(terminal);
+  const password = tokenFor(urls, terminal);
+  const { type, user = 'postgres' } = await client.request<{ type: string; user?: string }>(
+    'GET',
+    '/auth/whoami',
+  );
+  if (type === 'anonymous')
+    throw themisError('UNAUTHENTICATED', { message: 'this server requires a login' });
+  const usesToken = type !== 'unrestricted' && tls?.cert === undefined;
+  return { urls, user: usesToken ? 'token' : user, password, tls, consistency: flags.consistency };
+}
 
 /** Returns false if a script stopped at a failed statement. Interactive sessions continue after errors. */
 async function interact(session: ShellSession, terminal: Terminal): Promise<boolean> {
@@ -49,7 +84,7 @@ async function interact(session: ShellSession, terminal: Terminal): Promise<bool
   }
   const statements = readStatements(terminal, {
     history: isTyped ? History.ofUser() : new History(),
-    name: () => session.namespace,
+    name: () => session.prompt,
     complete: (line) => completions(line, session.collections),
     interrupt: () => session.interrupt(),
   });

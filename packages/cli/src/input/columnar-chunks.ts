@@ -3,6 +3,8 @@ import { open } from 'node:fs/promises';
 import { Worker } from 'node:worker_threads';
 import { ArrowReader, leavesOf, jsonRows, readArrowFile, type RecordBatch } from '@themisdb/arrow';
 import { itemErrorToBody, themisError, type CollectionBody } from '@themisdb/protocol';
+import { sqlTypeOf } from './arrow-types.ts';
+import { ColumnType } from './cell-types.ts';
 import type { Chunk, LineError, Place } from './chunk.ts';
 import type { ParquetMessage } from './parquet-worker.ts';
 import { cellJson, declaredTypes } from './csv-cells.ts';
@@ -51,6 +53,27 @@ export function columnarChunks(
     if (text !== '') yield cut(rows);
   }
   return { source: { fractionAt: (rows) => rows / rowsEstimate }, read };
+}
+
+/** The columns of a file or a folder, with their types in SQL. A file without rows has none. */
+export async function columnarColumns(
+  path: string,
+  format: string,
+): Promise<{ name: string; type: string }[]> {
+  const partitions = new Map<string, ColumnType>();
+  for (const [name, text] of partsOf(path).flatMap(({ partition }) => partition)) {
+    if (!partitions.has(name)) partitions.set(name, new ColumnType());
+    if (!nulls.has(text)) partitions.get(name)!.add(text, false);
+  }
+  // The values in the names of folders are read only as integers or as text.
+  const types = new Map<string, string>(
+    [...partitions].map(([name, { type }]) => [name, type === 'bigint' ? type : 'text']),
+  );
+  for await (const [{ columns }] of batchesOf(path, format)) {
+    for (const { field } of columns) types.set(field.name, sqlTypeOf(field));
+    return [...types].map(([name, type]) => ({ name, type }));
+  }
+  return [];
 }
 
 async function* batchesOf(

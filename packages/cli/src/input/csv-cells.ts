@@ -13,8 +13,8 @@ export interface CellRules {
    * say nothing about the type.
    */
   readonly quotedIsText: boolean;
-  /** For a declared column: receives a cell and its JSON, and returns the JSON to send. It may throw. */
-  readonly read?: ((text: string, json: string) => string) | undefined;
+  /** For a declared column: receives a cell, its JSON and whether its quotes make it text, and returns the JSON to send. It may throw. */
+  readonly read?: ((text: string, json: string, isText: boolean) => string) | undefined;
 }
 
 /**
@@ -29,7 +29,7 @@ export function cellJson(text: string, isQuoted: boolean, rules: CellRules): str
   if (!isText && nulls.has(text)) return 'null';
   if (type === 'any' && !isText) return inferred(text);
   const json = typedJson(text, type);
-  return rules.read?.(text, json) ?? json;
+  return rules.read?.(text, json, isText) ?? json;
 }
 
 function typedJson(text: string, type: CellType): string {

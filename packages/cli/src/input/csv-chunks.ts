@@ -3,14 +3,13 @@ import { isThemisError } from '@themisdb/base';
 import { cellJson, type CellRules, type CellType } from './csv-cells.ts';
 import type { Chunk, ChunkOptions, LineError, Place } from './chunk.ts';
 import { startOfLine } from './csv-header.ts';
-import { CsvText } from './csv-text.ts';
+import { CsvText, type CsvDialect } from './csv-text.ts';
 import { lineBlocks } from './line-blocks.ts';
 import type { CellWarnings } from './cell-warnings.ts';
 import type { TextSource } from './text-source.ts';
 
-export interface CsvOptions extends ChunkOptions {
+export interface CsvOptions extends ChunkOptions, CsvDialect {
   readonly columns: readonly string[];
-  readonly delimiter: string;
   readonly quotedIsText: boolean;
   /** Column whose text becomes `_key`. */
   readonly keyColumn: string | undefined;
@@ -35,27 +34,26 @@ export async function* csvChunks(
   let open: Buffer = Buffer.alloc(0);
   for await (const { bytes } of lineBlocks(source, options)) {
     const block = open.length === 0 ? bytes : Buffer.concat([open, bytes]);
-    const chunk = readBlock(block, { rows, start, isEnd: false, delimiter: options.delimiter });
+    const chunk = readBlock(block, { rows, start, isEnd: false, dialect: options });
     open = block.subarray(chunk.end.bytes - start.bytes);
     // The block held only part of one long record, so read more.
     if (chunk.end.bytes === start.bytes) continue;
     start = chunk.end;
     yield chunk;
   }
-  if (open.length > 0)
-    yield readBlock(open, { rows, start, isEnd: true, delimiter: options.delimiter });
+  if (open.length > 0) yield readBlock(open, { rows, start, isEnd: true, dialect: options });
 }
 
 interface BlockPlace {
   readonly rows: RowWriter;
-  readonly delimiter: string;
+  readonly dialect: CsvDialect;
   readonly start: Place;
   readonly isEnd: boolean;
 }
 
 /** Parses a block up to its last complete record, or to the end of the file. */
-function readBlock(block: Buffer, { rows, start, isEnd, delimiter }: BlockPlace): Chunk {
-  const csv = new CsvText(block.toString(), { delimiter, line: start.line });
+function readBlock(block: Buffer, { rows, start, isEnd, dialect }: BlockPlace): Chunk {
+  const csv = new CsvText(block.toString(), { ...dialect, line: start.line });
   const damaged = damagedLines(block, start.line);
   const refused: LineError[] = [];
   const refuse = (line: number, code: string, message: string): void =>

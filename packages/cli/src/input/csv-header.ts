@@ -20,12 +20,13 @@ const sampleBytes = 64 * 1024;
 export async function readCsvHeader(
   source: TextSource,
   givenDelimiter: string | undefined,
+  hasQuotes: boolean,
 ): Promise<CsvHeader | undefined> {
   const start = { bytes: 0, line: 1 };
   for await (const { bytes } of lineBlocks(source, { start, chunkBytes: sampleBytes })) {
     const text = bytes.toString();
     const delimiter = givenDelimiter ?? delimiterOf(text);
-    const csv = new CsvText(text, { delimiter, line: 1 });
+    const csv = new CsvText(text, { delimiter, hasQuotes, line: 1 });
     let found = csv.read();
     while (found === 'blank' && !csv.isAtEnd) found = csv.read();
     if (found === 'blank') return undefined;
@@ -35,6 +36,10 @@ export async function readCsvHeader(
       });
     }
     const { names, notes } = namesOf(csv.cells);
+    if (!hasQuotes && text.split(/\r?\n/).some((row) => row.split(delimiter).some(looksQuoted)))
+      notes.push(
+        'quotes are loaded as part of their cells; if they only enclose cells, use --quotes',
+      );
     const line = csv.nextLine;
     const end = { bytes: startOfLine(bytes, line), line };
     const isUnquoted = (): boolean => csv.cells.some((cell, i) => cell !== '' && !csv.isQuoted[i]);
@@ -44,6 +49,8 @@ export async function readCsvHeader(
   }
   return undefined;
 }
+
+const looksQuoted = (cell: string): boolean => /^".*"$/.test(cell);
 
 /** Picks the delimiter that occurs most often outside quotes in the first line. */
 function delimiterOf(text: string): string {

@@ -1,3 +1,9 @@
+export interface CsvDialect {
+  readonly delimiter: string;
+  /** Whether a cell can be quoted. Default: true. */
+  readonly hasQuotes?: boolean | undefined;
+}
+
 /**
  * Reads CSV records (RFC 4180) one at a time. As in most programs, a quote inside an unquoted cell is
  * literal text (`27" wide`). A record's cells are valid until the next record is read.
@@ -8,11 +14,13 @@ export class CsvText {
   readonly isQuoted: boolean[] = [];
   readonly #text: string;
   readonly #delimiter: number;
+  readonly #hasQuotes: boolean;
   #at = 0;
   #line: number;
   #next: { readonly at: number; readonly line: number };
 
-  constructor(text: string, options: { readonly delimiter: string; readonly line: number }) {
+  constructor(text: string, options: CsvDialect & { readonly line: number }) {
+    this.#hasQuotes = options.hasQuotes ?? true;
     this.#text = text;
     this.#delimiter = options.delimiter.charCodeAt(0);
     this.#line = options.line;
@@ -47,7 +55,7 @@ export class CsvText {
     this.isQuoted.length = 0;
     let { at, line } = this.#next;
     for (;;) {
-      if (text.charCodeAt(at) === quote) {
+      if (text.charCodeAt(at) === quote && this.#hasQuotes) {
         const end = this.#closingQuote(at + 1);
         if (end < 0) return 'open';
         const cell = text.slice(at + 1, end);

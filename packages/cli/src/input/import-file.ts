@@ -5,6 +5,7 @@ import type { Collection, ImportOptions } from '@themisdb/client';
 import type { Chunk, Place } from './chunk.ts';
 import { removeState, writeState, type ImportState } from './import-state.ts';
 import { openRecords, type ReadOptions } from './records.ts';
+import { parentsFirst } from './parents-first.ts';
 import { stampOf } from './parquet-folder.ts';
 
 /** The options of an import. They are saved with its state, so that `--resume` needs no other flag. */
@@ -50,7 +51,13 @@ export async function importFile(
   const { choices, before, watcher } = run;
   const info = await collection.info();
   if (before !== undefined && before.collectionId !== info.id) throw isAnother(info.name, file);
-  const records = await openRecords(file, choices, info);
+  // A table derives its keys itself.
+  const key = info.sql?.primaryKey?.includes(choices.key ?? '') === true ? undefined : choices.key;
+  const records = parentsFirst(
+    await openRecords(file, { ...choices, key }, info),
+    info,
+    choices.chunkBytes,
+  );
   const { size, mtimeMs } = stampOf(file);
   const id = before?.id ?? randomUUID();
   const totals = mutable(before?.totals ?? nothing);

@@ -3,10 +3,11 @@ import { attributeFor, themisError, type CollectionBody } from '@themisdb/protoc
 import type { Chunk, Place } from './chunk.ts';
 import { declaredTypes } from './csv-cells.ts';
 import { csvChunks, type CsvOptions } from './csv-chunks.ts';
-import { readCsvHeader } from './csv-header.ts';
+import { readCsvHeader, type CsvHeader } from './csv-header.ts';
 import { ExtendedJson } from './extended-json.ts';
 import { jsonChunks } from './json-chunks.ts';
 import { jsonlChunks } from './jsonl-chunks.ts';
+import { ColumnType } from './cell-types.ts';
 import { CellWarnings } from './cell-warnings.ts';
 import { openText, type TextSource } from './text-source.ts';
 
@@ -22,6 +23,8 @@ export interface ReadOptions {
   readonly format: FileFormat;
   readonly encoding?: string | undefined;
   readonly delimiter?: string | undefined;
+  /** Whether cells can be quoted. Default: unless the name ends in `.tsv`. */
+  readonly quotes?: boolean | undefined;
   /** CSV cell texts that mean null. */
   readonly nulls: readonly string[];
   readonly strings: boolean;
@@ -167,40 +170,105 @@ async function openCsv(
   collection: CollectionBody,
 ): Promise<RecordFile> {
   const { strings, key, chunkBytes } = choices;
-  const isTabs = /\.tsv(\.gz)?$/i.test(source.path);
-  const header = await readCsvHeader(source, choices.delimiter ?? (isTabs ? '\t' : undefined));
+  const header = await headerOf(source, choices);
   const first = header?.end ?? { bytes: 0, line: 1 };
   if (header === undefined) {
     const nothing = { notes: [], warnings: () => [], keyFrom: undefined };
     return { source, first, ...nothing, read: async function* () {} };
   }
-  const { delimiter, quotedIsText, notes } = header;
+  const { delimiter, hasQuotes, quotedIsText, notes } = header;
   const columns = header.columns.map((name, _, all) => attributeFor(name, collection.columns, all));
   checkKey(source.path, columns, key);
-  const types = new Map(declaredTypes(collection));
-  for (const type of ['number', 'text'] as const) {
-    for (const name of choices.columnTypes?.[type] ?? []) {
-      if (!columns.includes(name))
-        throw themisError('INVALID_FIELD', {
-          message: `--${type} ${name}: ${source.path} has no such column; it has ${columns.join(', ')}`,
-        });
-      types.set(name, type);
-    }
-  }
-  const nulls = new Set([...(strings ? [] : ['']), ...choices.nulls]);
+  const given = givenTypes(source.path, columns, choices);
+  // The columns of a table have their types already.
+  const types = new Map([...declaredTypes(collection), ...(collection.sql ? [] : given)]);
+  const nulls = nullsOf(choices);
   const cells = new CellWarnings(columns);
   const warnings = new Set<string>();
   const readers = await readersOf(collection, (message) => void warnings.add(message));
-  const layout = { columns, delimiter, quotedIsText, readers };
+  const layout = { columns, delimiter, hasQuotes, quotedIsText, readers };
   const options = { ...layout, keyColumn: key, types, nulls, strings, warnings: cells };
   return {
     source,
     first,
     notes,
-    warnings: () => [...cells.warnings(), ...warnings],
+    warnings: () => [...(collection.sql ? [] : cells.warnings()), ...warnings],
     keyFrom: undefined,
     read: (start) => csvChunks(source, { ...options, start, chunkBytes }),
   };
+}
+
+export interface FileColumn {
+  readonly name: string;
+  /** A type of SQL. */
+  readonly type: string;
+  /** See `ColumnType`. */
+  readonly spoiler?: string | undefined;
+}
+
+/** Reads a whole CSV file, and returns the type of each column. */
+export async function csvColumns(file: string, choices: ReadOptions): Promise<FileColumn[]> {
+  const source = await openText(file, choices.encoding);
+  const header = await headerOf(source, choices);
+  if (header === undefined) return [];
+  const { columns } = header;
+  const given = givenTypes(file, columns, choices);
+  const found = new Map(columns.map((name) => [name, new ColumnType()]));
+  const observe = (type: ColumnType) => (text: string, _: string, isText: boolean) => {
+    type.add(text, isText);
+    return 'null';
+  };
+  const chunks = csvChunks(source, {
+    ...header,
+    start: header.end,
+    chunkBytes: choices.chunkBytes,
+    keyColumn: undefined,
+    types: new Map(columns.map((name) => [name, 'text'])),
+    readers: new Map([...found].map(([name, type]) => [name, observe(type)])),
+    nulls: nullsOf(choices),
+    strings: false,
+    warnings: new CellWarnings(columns),
+  });
+  for await (const _ of chunks);
+  return [...found].map(([name, { type, spoiler }]) => {
+    if (given.get(name) === 'number') return { name, type: 'numeric' };
+    return given.has(name) || choices.strings ? { name, type: 'text' } : { name, type, spoiler };
+  });
+}
+
+/** MySQL, SQLite and PostgreSQL write TSV without quoting, so a quote there is part of the text. */
+async function headerOf(
+  source: TextSource,
+  { delimiter, quotes }: ReadOptions,
+): Promise<(CsvHeader & { readonly hasQuotes: boolean }) | undefined> {
+  const isTabs = isTsv(source.path);
+  const hasQuotes = quotes ?? !isTabs;
+  const header = await readCsvHeader(source, delimiter ?? (isTabs ? '\t' : undefined), hasQuotes);
+  return header && { ...header, hasQuotes };
+}
+
+export const isTsv = (path: string): boolean => /\.tsv(\.gz)?$/i.test(path);
+
+const nullsOf = ({ strings, nulls }: ReadOptions): Set<string> =>
+  new Set([...(strings ? [] : ['']), ...nulls]);
+
+/** The types that `--number` and `--text` have given. */
+function givenTypes(
+  path: string,
+  columns: readonly string[],
+  { columnTypes }: ReadOptions,
+): Map<string, 'number' | 'text'> {
+  const types = new Map<string, 'number' | 'text'>();
+  for (const type of ['number', 'text'] as const) {
+    for (const name of columnTypes?.[type] ?? []) {
+      if (!columns.includes(name))
+        throw themisError('INVALID_FIELD', {
+          message: `--${type} ${name}: ${path} has no such column; it has ${columns.join(', ')}`,
+        });
+      types.set(name, type);
+    }
+  }
+  return types;
 }
 
 async function readersOf(

@@ -9,9 +9,10 @@ import { looksLikeSql } from '@themisdb/protocol';
  */
 export function isComplete(text: string): boolean {
   const trimmed = text.trim();
-  if (trimmed === '' || trimmed.startsWith('.') || trimmed.endsWith(';')) return true;
+  if (trimmed === '' || trimmed.startsWith('.')) return true;
   // Almost any SQL statement can be continued, so only a semicolon ends one.
-  if (looksLikeSql(trimmed)) return false;
+  if (isSql(trimmed)) return trimmed.replaceAll(quotedSql, blankOut).trimEnd().endsWith(';');
+  if (trimmed.endsWith(';')) return true;
   try {
     parse(trimmed);
     return true;
@@ -20,3 +21,19 @@ export function isComplete(text: string): boolean {
     return error.details['incomplete'] !== true;
   }
 }
+
+/** Also recognizes the statements that only a session has. */
+export function isSql(text: string): boolean {
+  return (
+    looksLikeSql(text) ||
+    /^(abort|close|copy|deallocate|declare|discard|end|execute|fetch|listen|move|release|unlisten)\b/i.test(
+      text,
+    )
+  );
+}
+
+/** The strings, names and comments of SQL, each up to its end or that of the text. */
+const quotedSql =
+  /\be'(?:[^'\\]|\\[^]|'')*'?|'[^']*'?|"[^"]*"?|(?<![\w$])(\$(?:[a-z_]\w*)?\$)[^]*?(?:\1|$)|--.*|\/\*[^]*?(?:\*\/|$)/gi;
+
+const blankOut = (quoted: string): string => (/^--|^\/\*[^]*\*\/$/.test(quoted) ? ' ' : 'x');

@@ -1,12 +1,14 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { looksLikeSql, stringifyJson, themisError } from '@themisdb/protocol';
+import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { ThemisClient } from '@themisdb/client';
 import { renderTable } from '../render/table.ts';
 import { plural } from '../render/words.ts';
 import { describeError } from '../report-error.ts';
 import type { Terminal } from '../terminal.ts';
 import { isExit, isHelp, runCommand } from './commands.ts';
+import { isSql } from './is-complete.ts';
 import { hintFor } from './other-languages.ts';
+import { SqlConnection, type SqlLogin, type SqlResult } from './sql-connection.ts';
 
 const rowsShownMax = 200;
 
@@ -16,6 +18,8 @@ export class ShellSession {
   collections: readonly string[] = [];
   readonly #root: ThemisClient;
   readonly #terminal: Terminal;
+  readonly #sqlLogin: () => Promise<SqlLogin>;
+  #connection: SqlConnection | undefined;
   #client: ThemisClient;
   #namespace: string;
   #running: AbortController | undefined;
@@ -23,8 +27,13 @@ export class ShellSession {
   constructor(
     client: ThemisClient,
     terminal: Terminal,
-    options: { readonly namespace: string; readonly asJson: boolean },
+    options: {
+      readonly namespace: string;
+      readonly asJson: boolean;
+      readonly sqlLogin: () => Promise<SqlLogin>;
+    },
   ) {
+    this.#sqlLogin = options.sqlLogin;
     this.#client = client;
     this.#root = client;
     this.#terminal = terminal;
@@ -32,8 +41,23 @@ export class ShellSession {
     this.asJson = options.asJson;
   }
 
-  get namespace(): string {
-    return this.#namespace;
+  get prompt(): string {
+    return this.#namespace + (this.#connection?.isInTransaction === true ? '*' : '');
+  }
+
+  /** Ends the SQL session, which rolls back its transaction. */
+  async close(): Promise<void> {
+    const connection = this.#connection;
+    this.#connection = undefined;
+    if (connection?.isInTransaction === true) this.note('the open transaction was rolled back');
+    await connection?.close();
+  }
+
+  #mustNotBeInTransaction(what: string): void {
+    if (this.#connection?.isInTransaction === true)
+      throw this.refuse(
+        `${what} cannot be part of the open SQL transaction; COMMIT or ROLLBACK first`,
+      );
   }
 
   /** Runs one statement. Returns `exit` if the shell should end. */
@@ -44,7 +68,7 @@ export class ShellSession {
     try {
       if (isHelp(statement)) await runCommand(this, '.help');
       else if (statement.startsWith('.')) await runCommand(this, statement);
-      else if (looksLikeSql(statement)) await this.#sql(statement, running.signal);
+      else if (isSql(statement)) await this.#sql(statement, running.signal);
       else await this.#query(statement, running.signal);
       return 'done';
     } catch (error) {
@@ -86,8 +110,10 @@ export class ShellSession {
 
   async useNamespace(name: string): Promise<void> {
     if (name !== '') {
+      this.#mustNotBeInTransaction('another namespace');
       const client = this.#root.namespace(name);
       this.collections = (await client.collections()).map((collection) => collection.name);
+      await this.close();
       this.#client = client;
       this.#namespace = name;
     }
@@ -107,15 +133,13 @@ export class ShellSession {
   }
 
   async explain(query: string): Promise<void> {
-    if (looksLikeSql(query))
-      return this.say(
-        (await this.#client.sql(`EXPLAIN ${query}`)).rows.flatMap(Object.values).join('\n'),
-      );
+    if (isSql(query)) return await this.#sql(`EXPLAIN ${query}`, this.#running!.signal);
     const plan = (await this.#client.explain(query)) as { planText?: string; plan_text?: string };
     this.say(plan.planText ?? plan.plan_text ?? JSON.stringify(plan, null, 2));
   }
 
   async #query(text: string, signal: AbortSignal): Promise<void> {
+    this.#mustNotBeInTransaction('AQL');
     const started = performance.now();
     const cursor = this.#client.query(text, {}, { signal, timeoutMs: 3_600_000 });
     const rows = this.asJson ? await this.#stream(cursor) : await this.#table(cursor);
@@ -125,19 +149,29 @@ export class ShellSession {
   }
 
   async #sql(text: string, signal: AbortSignal): Promise<void> {
+    const connection = (this.#connection ??= await SqlConnection.open(
+      await this.#sqlLogin(),
+      this.#namespace,
+      {
+        notice: (notice) => this.note(notice),
+        copy: (data) => void this.#terminal.stdout.write(data),
+      },
+    ));
     const started = performance.now();
-    const response = await this.#client.sql(text, [], {
-      notation: 'sql',
-      signal,
-      timeoutMs: 3_600_000,
-    });
-    const { rows } = response;
-    if (this.asJson) this.show(rows);
-    else if (response.command_tag === 'EXPLAIN') this.say(rows.flatMap(Object.values).join('\n'));
-    else await this.#table(rows);
-    for (const { severity, message } of response.notices) this.note(`${severity}: ${message}`);
-    if (!this.asJson)
-      this.note(`${response.command_tag} in ${(performance.now() - started).toFixed(1)} ms`);
+    let results: SqlResult[];
+    try {
+      results = await connection.run(text, signal);
+    } finally {
+      // The next statement begins a new session.
+      if (connection.isLost) this.#connection = undefined;
+    }
+    const time = `in ${(performance.now() - started).toFixed(1)} ms`;
+    for (const [i, { rows, commandTag }] of results.entries()) {
+      if (this.asJson) this.show(rows ?? []);
+      else if (commandTag === 'EXPLAIN') this.say(rows!.flatMap(Object.values).join('\n'));
+      else await this.#table(rows ?? []);
+      if (!this.asJson) this.note(i === results.length - 1 ? `${commandTag} ${time}` : commandTag);
+    }
   }
 
   async #stream(cursor: AsyncIterable<unknown>): Promise<number> {

@@ -14,6 +14,11 @@ test.each([
   ['FITLER', true],
   ['FOR d IN IN films', true],
   ['FOR d IN films;', true],
+  ['CREATE FUNCTION f() RETURNS int AS $$ BEGIN RETURN 1;', false],
+  ['DO $a$ BEGIN $$; END $a$; -- done', true],
+  [`SELECT 'a;`, false],
+  [`SELECT E'\\'' AS ";";`, true],
+  ['LISTEN news', false],
   ['.help', true],
   ['', true],
 ])('%j complete: %s', (text, expected) => {

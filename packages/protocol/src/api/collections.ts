@@ -114,6 +114,8 @@ export interface ForeignKeyBody {
   readonly includesShardKey?: boolean;
   readonly column: string;
   readonly references: { readonly collection: string; readonly column?: string };
+  /** In a response, the further columns of a composite key that SQL has declared. */
+  readonly moreColumns?: readonly { readonly column: string; readonly references: string }[];
   readonly onDelete?: 'restrict' | 'cascade' | 'set null';
 }
 

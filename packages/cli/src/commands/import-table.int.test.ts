@@ -1,0 +1,123 @@
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ThemisClient } from '@themisdb/client';
+import { startTestCli, type TestCli } from '../testing/cli.ts';
+
+let cli: TestCli;
+let client: ThemisClient;
+beforeAll(async () => {
+  cli = await startTestCli({ 'cluster.shards': 2 });
+  client = new ThemisClient(cli.url);
+});
+afterAll(async () => {
+  await client.close();
+  await cli.stop();
+});
+
+const values = async (query: string): Promise<unknown[]> =>
+  (await client.sql(query)).rows.flatMap(Object.values);
+
+test('--create makes a table with one type for each column, and changes no value', async () => {
+  const columns: Record<string, [type: string, ...cells: string[]]> = {
+    id: ['bigint', '1', '2', '-3'],
+    price: ['numeric', '1.50', '2.25', '3'],
+    huge: ['numeric', '1', '99999999999999999999', ''],
+    mass: ['double precision', '1e-05', '2', '0.5'],
+    zip: ['text', '10001', '00501', '10002'],
+    code: ['text', '1', '12E3', '"3"'],
+    paid: ['boolean', 'true', 'FALSE', 't'],
+    day: ['date', '2026-01-31', '', '2024-02-29'],
+    no_day: ['text', '2026-01-31', '2026-02-30', ''],
+    seen: ['timestamp', '2026-01-31', '2026-01-31 10:00:00.5', '2026-01-31T10:00'],
+    sent: ['timestamptz', '2026-01-31T10:00:00Z', '2026-01-31 10:00:00+02', ''],
+    mixed: ['text', '2026-01-31T10:00:00Z', '2026-01-31 10:00:00', ''],
+    token: ['uuid', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '', ''],
+    empty: ['text', '', '', ''],
+    delay: ['text', '1', 'NA', '2'],
+  };
+  const rows = [1, 2, 3].map((row) => Object.values(columns).map((cells) => cells[row]));
+  const file = cli.file('items.csv', [Object.keys(columns), ...rows].join('\n'));
+  const { code, out, err } = await cli.run(['import', file, '--create', '--key', 'id']);
+  const definition = Object.entries(columns).map(([name, [type]]) => `  ${name} ${type},\n`);
+  expect(out).toBe(
+    `CREATE TABLE items (\n${definition.join('')}  PRIMARY KEY (id)\n);\n3 records: 3 created\n`,
+  );
+  expect(err).toContain(
+    'column delay has mostly numbers, but is text because of cells such as "NA"',
+  );
+  expect(code).toBe(0);
+  expect(
+    await values(
+      `SELECT price::text, huge::text AS h, zip, paid, sent = '2026-01-31 08:00Z' AS s FROM items WHERE price < 3 ORDER BY id`,
+    ),
+  ).toEqual([
+    '1.50',
+    '1',
+    '10001',
+    true,
+    false,
+    '2.25',
+    '99999999999999999999',
+    '00501',
+    false,
+    true,
+  ]);
+
+  const flags = ['-c', 'flagged', '--create', '--null', 'NA', '--number', 'zip', '--text', 'id'];
+  expect((await cli.run(['import', file, ...flags])).out).toMatch(
+    /id text,[^]*zip numeric,[^]*delay bigint[^]*3 created/,
+  );
+
+  const exported = join(cli.folder, 'copy.csv');
+  await cli.run(['export', 'items', '-o', exported]);
+  expect((await cli.run(['import', exported, '--create'])).out).toMatch(
+    /^CREATE TABLE copy \(\n {2}id bigint,[^]*3 created/,
+  );
+});
+
+test('names are kept, and quoted where SQL needs that', async () => {
+  const file = cli.file('odd.csv', 'First Name,order,_id,"a""b"\nAda,1,x,y\n');
+  expect((await cli.run(['import', file, '--create'])).code).toBe(0);
+  expect((await client.sql('TABLE odd')).rows).toEqual([
+    { 'First Name': 'Ada', order: 1, _id: 'x', 'a"b': 'y' },
+  ]);
+});
+
+test('a quote in a TSV file is part of its cell, unless --quotes says otherwise', async () => {
+  const file = cli.file('songs.tsv', 'id\ttitle\n1\t"Heroes\n2\tLow\n3\tRemix 12"\n4\t"40"\n');
+  expect((await cli.run(['import', file, '--create'])).err).toContain('--quotes');
+  expect(await values('SELECT title FROM songs ORDER BY id')).toEqual([
+    '"Heroes',
+    'Low',
+    'Remix 12"',
+    '"40"',
+  ]);
+  expect((await cli.run(['import', file, '--quotes'])).out).toContain('2 created');
+});
+
+test.each(['csv', 'jsonl'])(
+  'an export as %s imports again, with references to its own table and its sequences',
+  async (format) => {
+    const schema = `from_${format}`;
+    const columns = (table: string): string =>
+      `(id serial PRIMARY KEY, n int GENERATED ALWAYS AS IDENTITY, boss int REFERENCES ${table}, twice int GENERATED ALWAYS AS (2 * id) STORED,
+      team int, mentor int, UNIQUE (team, id), FOREIGN KEY (team, mentor) REFERENCES ${table} (team, id))`;
+    await client.sql(`CREATE SCHEMA ${schema}; SET search_path = ${schema}; CREATE TABLE staff ${columns('staff')}; CREATE TABLE again ${columns('again')};
+    INSERT INTO staff (boss, team, mentor) SELECT nullif(g / 2, 0), 1, greatest(g - 7, 1) FROM generate_series(1, 60) g`);
+    const file = join(cli.folder, `staff.${format}`);
+    await cli.run(['export', `${schema}.staff`, '-o', file]);
+    const { out, err } = await cli.run([
+      'import',
+      file,
+      '-c',
+      `${schema}.again`,
+      '--chunk',
+      '2000',
+    ]);
+    expect(out, err).toBe('60 records: 60 created\n');
+    expect(await values(`TABLE ${schema}.staff EXCEPT TABLE ${schema}.again`)).toEqual([]);
+    expect(await values(`INSERT INTO ${schema}.again DEFAULT VALUES RETURNING id, n`)).toEqual([
+      61, 61,
+    ]);
+  },
+);

@@ -1,0 +1,97 @@
+import { isInt64, tryParseInteger } from '@themisdb/base';
+
+/** The types that a column of text can get. */
+type Inferred =
+  | 'boolean'
+  | 'bigint'
+  | 'numeric'
+  | 'double precision'
+  | 'date'
+  | 'timestamp'
+  | 'timestamptz'
+  | 'uuid'
+  | 'text';
+
+/** In each list, a type can hold the values of those before it. */
+const widening: readonly (readonly Inferred[])[] = [
+  ['bigint', 'numeric', 'double precision'],
+  ['date', 'timestamp'],
+];
+
+/** The digits that a double is sure to keep. */
+const doubleDigits = 15;
+
+/** Finds the one type that holds all cells of a column without changing any. */
+export class ColumnType {
+  #type: Inferred | undefined;
+  #hasLongNumber = false;
+  #numbers = 0;
+  #others = 0;
+  #firstOther: string | undefined;
+
+  add(cell: string, isText: boolean): void {
+    const type = isText ? 'text' : typeOf(cell);
+    if (widening[0]!.includes(type)) {
+      this.#numbers++;
+      this.#hasLongNumber ||= type !== 'double precision' && cell.length > doubleDigits + 4;
+    } else {
+      this.#others++;
+      this.#firstOther ??= cell;
+    }
+    if (type === this.#type) return;
+    const both = [type, this.#type ?? type];
+    const wider = widening.find((list) => both.every((each) => list.includes(each)));
+    this.#type =
+      this.#type === undefined ? type : (wider?.findLast((each) => both.includes(each)) ?? 'text');
+  }
+
+  get type(): Inferred {
+    return this.#type === 'double precision' && this.#hasLongNumber
+      ? 'numeric'
+      : (this.#type ?? 'text');
+  }
+
+  /** A cell that has made a column of mostly numbers into text. */
+  get spoiler(): string | undefined {
+    return this.#numbers > this.#others ? this.#firstOther : undefined;
+  }
+}
+
+// A leading zero or plus belongs to a code, such as that of a post office or a telephone.
+const number = /^-?(?:0|[1-9]\d*)?(\.\d+)?(e[+-]?\d{1,3})?$/i;
+const time =
+  /^(\d{4}-\d\d-\d\d)([T ](?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d{1,6})?)?(Z|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?$/;
+const uuid = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
+
+function typeOf(cell: string): Inferred {
+  if (/^(true|false|True|False|TRUE|FALSE|t|f)$/.test(cell)) return 'boolean';
+  const [digits, fraction, exponent] = number.exec(cell) ?? [];
+  if (digits !== undefined && /^-?\.?\d/.test(cell) && cell.length <= 1000) {
+    // Without a point or a sign, 12E3 is more likely a code.
+    if (exponent !== undefined)
+      return (fraction !== undefined || /[+-]/.test(exponent)) && fitsDouble(cell)
+        ? 'double precision'
+        : 'text';
+    return fraction === undefined && fitsBigint(cell) ? 'bigint' : 'numeric';
+  }
+  const [, day, clock, zone] = time.exec(cell) ?? [];
+  if (day !== undefined && isDay(day)) return zone ? 'timestamptz' : clock ? 'timestamp' : 'date';
+  return uuid.test(cell) ? 'uuid' : 'text';
+}
+
+function fitsBigint(cell: string): boolean {
+  const value = tryParseInteger(cell);
+  return typeof value === 'bigint' ? isInt64(value) : Number.isSafeInteger(value);
+}
+
+function fitsDouble(cell: string): boolean {
+  const value = Number(cell);
+  return Number.isFinite(value) && (value !== 0 || !/[1-9].*e/i.test(cell));
+}
+
+function isDay(text: string): boolean {
+  const day = new Date(text);
+  return (
+    !text.startsWith('0000') && !Number.isNaN(day.getTime()) && day.toISOString().startsWith(text)
+  );
+}

@@ -1,0 +1,57 @@
+import { mustName, themisError } from '@themisdb/protocol';
+import { quoteIdentifier } from '@themisdb/sql';
+import { csvColumns, isColumnar, type FileColumn, type ReadOptions } from './records.ts';
+
+export interface NewTable {
+  /** A CREATE TABLE statement. */
+  readonly definition: string;
+  readonly notes: readonly string[];
+}
+
+/** Derives a table from a CSV file, all of which is read for that, or from the schema of a Parquet or Arrow file. */
+export async function tableFor(
+  file: string,
+  choices: ReadOptions & { readonly collection: string },
+  shardKey: string | undefined,
+): Promise<NewTable> {
+  const found = isColumnar(choices.format)
+    ? await (await import('./columnar-chunks.ts')).columnarColumns(file, choices.format)
+    : await csvColumns(file, choices);
+  const columns = withoutSystemAttributes(found);
+  const names = columns.map(({ name }) => name);
+  if (columns.length === 0)
+    throw refuse(
+      `${file} has no columns from which to make a table; for documents, add --documents`,
+    );
+  for (const [flag, name] of [
+    ['--key', choices.key],
+    ['--shard-key', shardKey],
+  ])
+    if (name !== undefined && !names.includes(name))
+      throw refuse(
+        `${flag} ${name} is not a column of ${file}; its columns are ${names.join(', ')}`,
+      );
+  const lines = columns.map(({ name, type }) => `${quoteIdentifier(name)} ${type}`);
+  if (choices.key !== undefined) {
+    const key = new Set([shardKey ?? choices.key, choices.key]);
+    lines.push(`PRIMARY KEY (${[...key].map(quoteIdentifier).join(', ')})`);
+  }
+  const name = quoteIdentifier(mustName(choices.collection, 'collection'));
+  const options = shardKey === undefined ? '' : ` WITH (shard_key = ${quoteIdentifier(shardKey)})`;
+  return {
+    definition: `CREATE TABLE ${name} (\n  ${lines.join(',\n  ')}\n)${options};`,
+    notes: columns.flatMap(({ name: column, spoiler }) =>
+      spoiler === undefined
+        ? []
+        : `column ${column} has mostly numbers, but is text because of cells such as ${JSON.stringify(spoiler)}; to change that, drop the table, and use --null for a missing value or --number ${column}`,
+    ),
+  };
+}
+
+/** An export has the keys of its rows, which they keep. A column `_id` of another database is an ordinary one. */
+function withoutSystemAttributes(columns: readonly FileColumn[]): FileColumn[] {
+  const system = columns.some(({ name }) => name === '_key') ? /^_(key|id|rev|urn)$/ : /^_rev$/;
+  return columns.filter(({ name }) => !system.test(name));
+}
+
+const refuse = (message: string): Error => themisError('INVALID_FIELD', { message });

@@ -35,6 +35,8 @@ export type Binding =
       readonly name: string;
       readonly offset: number;
     }
+  /** A string that names a table, such as the first argument of `traverse()`. */
+  | { readonly kind: 'relation literal'; readonly oid: number; readonly name: string }
   /** A literal of an enum type. Like the values in tables, it holds the labels. */
   | {
       readonly kind: 'enum literal';

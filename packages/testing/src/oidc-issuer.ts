@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { exportJWK, exportSPKI, generateKeyPair, SignJWT } from 'jose';
+import { CompactSign, exportJWK, exportSPKI, generateKeyPair } from 'jose';
 
 /** An OpenID Connect issuer on loopback. Its tokens are for the user `anna` and the audience `themis`. */
 export interface TestIssuer {
@@ -34,9 +34,13 @@ export async function startTestIssuer(publicKey?: object): Promise<TestIssuer> {
   function tokenWith(
     claims = {},
     header = {},
-    key: Parameters<SignJWT['sign']>[0] = pair.privateKey,
+    key: Parameters<CompactSign['sign']>[0] = pair.privateKey,
   ): Promise<string> {
-    return new SignJWT({ iss: issuer, aud: 'themis', sub: 'anna', exp: now() + 900, ...claims })
+    const payload = JSON.stringify(
+      { iss: issuer, aud: 'themis', sub: 'anna', exp: now() + 900, ...claims },
+      (_, value: unknown) => (typeof value === 'bigint' ? `bigint:${value}` : value),
+    );
+    return new CompactSign(Buffer.from(payload.replace(/"bigint:(\d+)"/g, '$1')))
       .setProtectedHeader({ alg: 'ES256', typ: 'at+jwt', ...header })
       .sign(key);
   }

@@ -75,7 +75,11 @@ export class OidcVerifier {
     if (missing !== undefined) throw refused(`it lacks the claim ${missing}`);
     const untilMs = Math.min(payload.exp! * 1000, this.#env.clock.nowMs() + cacheMs);
     const { sub: subject = name } = payload;
-    const identity = { claims: JSON.stringify(payload), ...(subject !== name && { subject }) };
+    // `payload` has lost the digits of large numbers.
+    const claims = new TextDecoder().decode(
+      (await import('jose')).base64url.decode(token.split('.')[1]!),
+    );
+    const identity = { claims, ...(subject !== name && { subject }) };
     const verified = { name, identity, endsMs: (payload.exp! + clockToleranceSeconds) * 1000 };
     this.#known.set(token, { ...verified, untilMs });
     return verified;

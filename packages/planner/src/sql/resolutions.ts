@@ -52,6 +52,8 @@ export interface Resolution {
     readonly casts: readonly (ModifiedType | undefined)[];
   };
   readonly literal?: { readonly type: SqlType; readonly value: Value };
+  /** The table that a string names. */
+  readonly named?: CollectionInfo;
   /** The type of the row from which a field is selected. */
   readonly fieldOf?: SqlType;
   /** The composite type to which a record is converted. */

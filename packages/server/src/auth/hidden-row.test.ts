@@ -465,6 +465,16 @@ test('a search under a policy uses its index', async () => {
   }
 });
 
+test('a number in a claim keeps all its digits', async () => {
+  const token = await tokenWith({ sub: 'ann', role: 'visitor', org: 1234567890123456789n });
+  const client = await connect('token', token);
+  const { rows } = await client.query(
+    `SELECT current_setting('request.jwt.claims')::jsonb ->> 'org' AS org`,
+  );
+  expect(rows).toEqual([{ org: '1234567890123456789' }]);
+  await client.end();
+});
+
 test('people who share a user share neither claims nor cursors', async () => {
   const client = await connect('token', ann['authorization']!.slice(7));
   for (const text of [

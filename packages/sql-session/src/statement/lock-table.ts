@@ -1,7 +1,7 @@
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
-import { partitionTree } from '@themisdb/catalog';
+import { partitionTree, sqlNameOf } from '@themisdb/catalog';
 import { sqlTree } from '@themisdb/planner';
-import { unsupported, type pg } from '@themisdb/sql';
+import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import type { LockMode, Transaction } from '@themisdb/storage';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import { currentRelation } from '../system-catalog/names/sync-definitions.ts';
@@ -30,7 +30,7 @@ export async function lockTables(
   transaction: Transaction | undefined,
 ): Promise<void> {
   const { session } = catalog;
-  const { isAllowed, caller } = session;
+  const { isAllowed, caller, privileges } = session;
   const [mode, locks] = [modes[number!], transaction && withoutAuthorization(transaction).locks];
 
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
@@ -44,6 +44,12 @@ export async function lockTables(
     }
     if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
     mustBeAllowed(caller, 'entity:write', isAllowed, table.name);
+    // As in PostgreSQL, INSERT is not enough to hold off other writers.
+    const has = (privilege: string): boolean => privileges.has(caller.principal, table, privilege);
+    if (mode !== 'intent' && !['w', 'd', 'D'].some(has))
+      throw sqlError('42501', `permission denied for table ${sqlNameOf(table)}`, {
+        hint: 'This lock mode needs UPDATE, DELETE or TRUNCATE.',
+      });
     if (locks === undefined)
       throw unsupported(
         'LOCK in this transaction',

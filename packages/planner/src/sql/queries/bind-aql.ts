@@ -13,7 +13,7 @@ import { bindArguments } from '../expressions/bind-call.ts';
 import { asDocument, mustBe } from '../expressions/coerce.ts';
 import type { Site } from '../context.ts';
 import type { Column } from '../scope.ts';
-import { namesOf } from '../tree.ts';
+import { namesOf, nodeAs } from '../tree.ts';
 import { element, literal, member, typed, variable, type Typed } from '../expressions/typed.ts';
 import { findRelation } from '../collection-table.ts';
 
@@ -74,6 +74,12 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
   const held = (value: Typed): Expression => context.let(value, site.nodes!).expression;
 
   if (name === 'aql') {
+    if (isBeingStored(call, site))
+      throw unsupported(
+        'aql() in a view, a policy or another definition',
+        'The names in its query could come to mean other objects. Call it from a function whose body is a string.',
+        location,
+      );
     const known = values[1] === undefined ? {} : values[1].constant;
     if (known !== undefined && !isObject(known))
       throw sqlError('22023', 'the parameters of aql() must be a JSON object', { location });
@@ -95,6 +101,7 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
   const table = isGraph ? undefined : catalog.find(namespace, graph);
   if (table?.sql?.partitioning !== undefined)
     throw unsupported(`${name}() on a partitioned table`, 'Use WITH RECURSIVE.', location);
+  if (isBeingStored(call, site)) noteEdgeTable(call, isGraph ? 'graph' : table, site);
   const source = isGraph ? 'GRAPH @graph' : '@@edges';
   const directionAt = (i: number): string => {
     const direction = constantAt(i, 'outbound') as string;
@@ -164,6 +171,27 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     {},
     steps,
   );
+}
+
+/** Whether a call stands in the text of a definition. The functions that it expands have no locations. */
+function isBeingStored({ location }: pg.FuncCall, { context: { schema } }: Site): boolean {
+  return schema.isDefinition === true && schema.resolutions !== undefined && location !== undefined;
+}
+
+/** Ties a definition to the table that its first argument names now. An unknown name fails later. */
+function noteEdgeTable(
+  { funcname, args, location }: pg.FuncCall,
+  table: CollectionInfo | 'graph' | undefined,
+  { context }: Site,
+): void {
+  const name = nodeAs(nodeAs(args![0], 'TypeCast')?.arg ?? args![0], 'A_Const');
+  if (table === 'graph' || name === undefined)
+    throw unsupported(
+      `${namesOf(funcname)[0]}() in a definition with this first argument`,
+      'Give the name of a table of edges as a literal, and not that of a graph.',
+      location,
+    );
+  if (table !== undefined) context.schema.resolutions!.note(name.location, { named: table });
 }
 
 function mustHaveWeight(

@@ -125,6 +125,11 @@ class Printer {
         return this.#style === 'plain' || this.#entry(binding.oid) === undefined
           ? this.#object(binding).replaceAll("'", "''")
           : String(binding.oid + binding.offset);
+      case 'relation literal': {
+        const entry = this.#entry(binding.oid);
+        const schema = entry === undefined ? missingSchema : sqlSchemaOf(entry);
+        return quoteLiteral(`${schema}.${this.#nameOf(binding)}`);
+      }
       case 'constraint': {
         const table = this.#entry(binding.oid);
         const index = table?.sql?.indexes?.find(

@@ -515,7 +515,13 @@ class Linker {
   }
 
   #literal(node: pg.A_Const, isCast: boolean): void {
-    const { literal } = this.#text.resolutions.at(node.location);
+    const { literal, named } = this.#text.resolutions.at(node.location);
+    if (named !== undefined)
+      return this.#replace(node.location!, {
+        kind: 'relation literal',
+        oid: oidOfCollection(named),
+        name: sqlNameOf(named),
+      });
     if (literal !== undefined && node.sval !== undefined)
       this.#typedLiteral(node, literal.type, literal.value, isCast);
   }

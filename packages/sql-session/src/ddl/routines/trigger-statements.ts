@@ -179,7 +179,10 @@ function mustTriggerFunction({ funcname }: pg.CreateTrigStmt, ddl: Ddl): SqlName
     throw sqlError('42883', `function ${namesOf(funcname).join('.')}() does not exist`);
   if (!returnsPseudoType(entry.sql!.routine!, 'trigger'))
     throw sqlError('42P17', `function ${name} must return type trigger`);
-  if (!ddl.session.privileges.has(ddl.session.caller.principal, entry, 'X'))
+  const { privileges, caller } = ddl.session;
+  if (!privileges.mayUseSchema(caller.principal, entry))
+    throw sqlError('42501', `permission denied for schema ${qualifiedNameOf(entry).schema}`);
+  if (!privileges.has(caller.principal, entry, 'X'))
     throw sqlError('42501', `permission denied for function ${name}`);
   return qualifiedNameOf(entry);
 }

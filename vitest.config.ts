@@ -51,6 +51,18 @@ if (effort === 'full')
 // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not set their own.
 const timeoutMs = effort === 'full' ? 1_800_000 : 600_000;
 
+// Short tests spend a quarter of their time in the optimizing compiler, and end before inlining pays off.
+const quickFlags = ['--no-turbo-inlining'];
+// Node.js 20 has no middle tier, and optimizes early. Optimizing later and collecting less often saves another tenth.
+if (process.versions.node.startsWith('20.'))
+  quickFlags.push(
+    '--interrupt-budget=600000',
+    '--initial-old-space-size=600',
+    '--no-flush-bytecode',
+    '--no-allocation-site-pretenuring',
+    '--no-parallel-scavenge',
+  );
+
 export default defineConfig({
   plugins: [isBuilt && loadBuild(), edits !== undefined && plantBug(edits)],
   resolve: { conditions },
@@ -76,8 +88,7 @@ export default defineConfig({
       // A larger young generation saves about a fifth of a simulation's time.
       '--min-semi-space-size=32',
       '--max-semi-space-size=64',
-      // Short tests spend a quarter of their time in the optimizing compiler, and end before inlining pays off.
-      ...(effort === 'quick' ? ['--no-turbo-inlining'] : []),
+      ...(effort === 'quick' ? quickFlags : []),
     ],
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,

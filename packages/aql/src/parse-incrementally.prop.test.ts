@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { isThemisError, Prng } from '@themisdb/base';
 import { parseScript } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { parse, parseIncrementally, type Query } from './index.ts';
 
@@ -45,7 +46,7 @@ test('incremental parsing gives the same result as parse', () => {
   for (const { query } of corpus) for (const size of [1, 2, 5]) expectSame(query, size);
 });
 
-test('incremental parsing also matches for long and damaged lists', () => {
+test('incremental parsing also matches for long and damaged lists', longTest, () => {
   const random = new Prng(1);
   for (let round = 0; round < 400; round++) {
     const values = Array.from({ length: random.between(1, 6) }, () => random.pick(corpus).value);

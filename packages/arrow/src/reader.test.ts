@@ -1,7 +1,7 @@
 import * as arrow from '@uwdata/flechette';
 import { expect, test } from 'vitest';
 import { isThemisError, Prng } from '@themisdb/base';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { ArrowReader, jsonRows } from './index.ts';
 
 function streamOf(columns: Record<string, [arrow.DataType, unknown[]]>): Uint8Array {
@@ -50,7 +50,7 @@ test('a truncated stream is refused, also between two messages', () => {
     );
 });
 
-test('a damaged stream gives valid JSON or a typed error', () => {
+test('a damaged stream gives valid JSON or a typed error', longTest, () => {
   const prng = new Prng(1);
   for (let i = 0; i < byEffort(1_500, 30_000, 300_000); i++) {
     const bytes = sample.slice();

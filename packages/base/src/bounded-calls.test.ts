@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import {
   bigIntDigitsMax,
   bigIntPower,
@@ -34,7 +35,7 @@ test.each(['\u0301\u0316', '\u0f73', '\uff9e\u0301'])(
   },
 );
 
-test('searches for long patterns agree with the native ones', () => {
+test('searches for long patterns agree with the native ones', longTest, () => {
   const text = `${'ab'.repeat(400)}c${'ab'.repeat(900)}c${'a'.repeat(700)}${'ab'.repeat(900)}cab`;
   for (let start = 0; start < text.length; start += 97)
     for (const length of [0, 1, 250, 251, 700, 1900])

@@ -217,7 +217,7 @@ describe('a channel on a bad network', () => {
     );
   });
 
-  test('equal seeds give equal histories', async () => {
+  test('equal seeds give equal histories', longTest, async () => {
     const hashes = [await live(3), await live(3), await live(4)].map(({ hash }) => hash);
     expect(hashes[0]).toBe(hashes[1]);
     expect(hashes[0]).not.toBe(hashes[2]);

@@ -61,18 +61,22 @@ const family = (parents: number): string => `CREATE TABLE parents (id int PRIMAR
 
 const parentCount = byEffort(100, 1000);
 
-test('a nested query over many parents runs one plan, which reads each row a few times at most', () =>
-  withTables(family(parentCount), async (run, _, queries) => {
-    const { parents } = await run(
-      '{ parents(order_by: { id: asc }) { kids(order_by: { id: asc }) { id parent { id } } } }',
-    );
-    expect(parents).toHaveLength(parentCount);
-    expect(parents[0]).toEqual({
-      kids: [1, parentCount + 1].map((id) => ({ id, parent: { id: 1 } })),
-    });
-    expect(queries).toHaveLength(1);
-    expect(queries[0]!.scannedFull + queries[0]!.scannedIndex).toBeLessThan(10 * parentCount);
-  }));
+test(
+  'a nested query over many parents runs one plan, which reads each row a few times at most',
+  longTest,
+  () =>
+    withTables(family(parentCount), async (run, _, queries) => {
+      const { parents } = await run(
+        '{ parents(order_by: { id: asc }) { kids(order_by: { id: asc }) { id parent { id } } } }',
+      );
+      expect(parents).toHaveLength(parentCount);
+      expect(parents[0]).toEqual({
+        kids: [1, parentCount + 1].map((id) => ({ id, parent: { id: 1 } })),
+      });
+      expect(queries).toHaveLength(1);
+      expect(queries[0]!.scannedFull + queries[0]!.scannedIndex).toBeLessThan(10 * parentCount);
+    }),
+);
 
 test('filters select the same rows as SQL', () =>
   withTables(family(4), async (run, db) => {
@@ -128,7 +132,7 @@ const samples: Record<string, [stored: string, operands?: string]> = {
   pair: ['(10,a)|(9,b)|(9,B)'],
 };
 
-test.each(sampleByEffort(Object.entries(samples), 3))(
+test.each(sampleByEffort(Object.entries(samples), 2))(
   'a column of %s compares as in SQL',
   (type, [stored, more]) =>
     withTables(

@@ -15,7 +15,7 @@ import {
 } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import { describe, expect, test } from 'vitest';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 
 const seeds = seedsByEffort(1, 3, 20);
@@ -183,7 +183,7 @@ describe.each(seeds)('seed %i', (seed) => {
     }
   });
 
-  test('damaged bytes give DATA_CORRUPT or a value, never anything else', () => {
+  test('damaged bytes give DATA_CORRUPT or a value, never anything else', longTest, () => {
     const prng = new Prng(seed + 500);
     for (let i = 0; i < 5_000; i++) {
       const bytes = encodeTuple([randomValue(prng, 3), randomValue(prng, 3)]).slice();

@@ -79,7 +79,7 @@ test('an expression of many short parts is suspended between them', async () => 
   });
 });
 
-test('a one-megabyte query is parsed and planned in time slices', async () => {
+test('a one-megabyte query is parsed and planned in time slices', longTest, async () => {
   await TestDatabase.with(async ({ env, store }) => {
     let turns = 0;
     let ms = 0;
@@ -218,7 +218,7 @@ describe('a runaway query fails alone and the engine lives on', () => {
     );
   });
 
-  test('by the shared memory limit, which fails the query that exceeds it', async () => {
+  test('by the shared memory limit, which fails the query that exceeds it', longTest, async () => {
     await TestDatabase.with(
       async (database) => {
         const text = 'FOR i IN 1..10 RETURN (1..20000)[* RETURN [CURRENT]]';
@@ -350,7 +350,7 @@ describe('long lists in a query are accepted', () => {
     });
   });
 
-  test('a list of references is refused with its limit', async () => {
+  test('a list of references is refused with its limit', longTest, async () => {
     await TestDatabase.with(async (database) => {
       const asked = database.query(`FOR i IN 1..1 RETURN [${repeated('i')}]`);
       await expect(asked).rejects.toMatchObject({ code: 'AQL_TOO_DEEP' });

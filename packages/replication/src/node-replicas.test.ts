@@ -1,6 +1,7 @@
 import { makeMemoryEngine } from '@themisdb/kv';
 import { MessageType } from '@themisdb/raft';
 import { makeSimEnv } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import type { Wal } from '@themisdb/wal';
 import { expect, test } from 'vitest';
 import type { RaftBatch, RaftReceiver, Replica } from './contract/contract.ts';
@@ -32,7 +33,7 @@ async function leadAll(group: SimGroup, node: number): Promise<readonly Replica[
   return Promise.all(shards.map((shard) => group.leader([node], shard)));
 }
 
-test('the shards of a node recover independently from crashes and partitions', () =>
+test('the shards of a node recover independently from crashes and partitions', longTest, () =>
   withShards(141, async (group) => {
     group.crash(1);
     for (const shard of shards) await put(await group.leader([2, 3], shard), 'k', 10 * shard);
@@ -46,7 +47,8 @@ test('the shards of a node recover independently from crashes and partitions', (
       await replica.awaitReadable(strong, soon);
       expect([await get(replica, 'k'), await get(replica, 'n')]).toEqual([10 * shard, 100 * shard]);
     }
-  }));
+  }),
+);
 
 test('a failed replica does not stop the others on its node', () =>
   withShards(142, async (group) => {
@@ -64,14 +66,15 @@ test('a failed replica does not stop the others on its node', () =>
     await group.stop(2);
   }));
 
-test('a leader whose disk hangs while it preallocates the log is replaced', () =>
+test('a leader whose disk hangs while it preallocates the log is replaced', longTest, () =>
   withShards(144, async (group) => {
     const [leader] = await leadAll(group, 3);
     group.member(3).wal!.reserve = () => group.sleep(60_000);
     void put(leader!, 'k', 0).catch(() => undefined);
     await group.sleep(12_000);
     expect([1, 2]).toContain(group.replica(1).status().leader);
-  }));
+  }),
+);
 
 test('a stalled node transfers its leaderships one at a time', () =>
   withShards(144, async (group) => {
@@ -90,7 +93,7 @@ test('a stalled node transfers its leaderships one at a time', () =>
     for (const gap of gaps) expect(gap).toBeGreaterThanOrEqual(99);
   }));
 
-test('a replica that is far behind gets the state of its own shard', () => {
+test('a replica that is far behind gets the state of its own shard', longTest, () => {
   const small = { logCacheBytes: 2000, checkpointBytes: 5000 };
   return withShards(
     145,

@@ -1,5 +1,5 @@
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import {
   equalArcs,
@@ -32,7 +32,7 @@ function randomMap(random: Prng): ShardMap {
 }
 
 describe.each(seedsByEffort(1, 2, 3))('random maps, seed %i', (seed) => {
-  test('look-up finds what a walk through all ranges finds, also at their edges', () => {
+  test('look-up finds what a walk through all ranges finds, also at their edges', longTest, () => {
     const random = new Prng(seed);
     for (let round = 0; round < 100; round++) {
       const map = randomMap(random);

@@ -1,4 +1,5 @@
 import { ThemisClient, type TransportRequest, type TransportResponse } from '@themisdb/client';
+import { longTest } from '@themisdb/testing/effort';
 import { beforeAll, expect, test } from 'vitest';
 import { ServerCluster } from './servers/server-cluster.ts';
 import { urlOf } from './world/sim-server.ts';
@@ -56,7 +57,7 @@ const openings: Record<string, (client: ThemisClient, shardKey: string) => Promi
   transaction: (client, shardKey) => client.begin({ shardKey }),
 };
 
-test('a query that is aborted at any moment leaves no cursor open', () =>
+test('a query that is aborted at any moment leaves no cursor open', longTest, () =>
   cluster.run(async () => {
     const client = cluster.client({ urls: [urlOf(1)] });
     for (const shardKey of shardKeys)
@@ -68,7 +69,8 @@ test('a query that is aborted at any moment leaves no cursor open', () =>
         await expect(rows).rejects.toMatchObject({ name: 'AbortError' });
       }
     expect(await openOnServers()).toBe(0);
-  }));
+  }),
+);
 
 test('an abort closes a cursor that is not being read', () =>
   cluster.run(async () => {

@@ -38,16 +38,19 @@ async function backUp(server: SimServer, after?: string): Promise<string> {
   return await (await server.serve({ method: 'GET', path, headers: {} })).text();
 }
 
-test.each(['full', 'incremental'])('a backup that meets damage has each row once: %s', (kind) =>
-  withSqlCluster({}, async ({ cluster, leader, connect }) => {
-    const { next } = await cluster.client().readChanges({ after: 'now', waitMs: 0 });
-    await load(await connect(leader));
-    await cluster.sleep(1000);
-    damageRow(leader, 7);
-    const text = await backUp(leader, kind === 'full' ? undefined : next);
-    expect(text).toContain('"$end"');
-    for (let id = 0; id < rows; id++) expect(text.split(textOf(id))).toHaveLength(2);
-  }),
+test.each(['full', 'incremental'])(
+  'a backup that meets damage has each row once: %s',
+  longTest,
+  (kind) =>
+    withSqlCluster({}, async ({ cluster, leader, connect }) => {
+      const { next } = await cluster.client().readChanges({ after: 'now', waitMs: 0 });
+      await load(await connect(leader));
+      await cluster.sleep(1000);
+      damageRow(leader, 7);
+      const text = await backUp(leader, kind === 'full' ? undefined : next);
+      expect(text).toContain('"$end"');
+      for (let id = 0; id < rows; id++) expect(text.split(textOf(id))).toHaveLength(2);
+    }),
 );
 
 test('after a damaged table is dropped, the feed continues and backups begin a new chain', () =>
@@ -66,7 +69,7 @@ test('after a damaged table is dropped, the feed continues and backups begin a n
     expect(await backUp(leader, after)).toMatch(/CHANGES_TRIMMED.*make a full backup/);
   }));
 
-test.each([1, 3])('REINDEX on %i node(s) leaves no damage behind, or fails', (nodes) =>
+test.each([1, 3])('REINDEX on %i node(s) leaves no damage behind, or fails', longTest, (nodes) =>
   withSqlCluster({ nodes }, async ({ cluster, leader, connect }) => {
     const sql = await connect(leader);
     await sql.query('CREATE TABLE big (id int PRIMARY KEY, v text)');
@@ -93,7 +96,7 @@ test.each([1, 3])('REINDEX on %i node(s) leaves no damage behind, or fails', (no
   }),
 );
 
-test('a query that meets damage on another node gets its result, and no node stops', () =>
+test('a query that meets damage on another node gets its result, and no node stops', longTest, () =>
   withSqlCluster({ shards: 3 }, async ({ cluster, leader, followers, connect }) => {
     await load(await connect(leader));
     await cluster.sleep(1000);
@@ -102,7 +105,8 @@ test('a query that meets damage on another node gets its result, and no node sto
       expect((await (await connect(server)).query(total)).rows).toEqual([[String(300 * rows)]]);
     for (const { id, damage, repairs } of await scrub(cluster))
       expect([damage, repairs > 0]).toEqual([[], id === leader.id]);
-  }));
+  }),
+);
 
 test('a paced scrub repairs a cold file without any request', longTest, () => {
   const settings = { 'store.scrubEveryMs': 20_000, 'store.scrubBytesPerSecond': 5000 };

@@ -84,17 +84,21 @@ async function versionOfWrite({ cluster }: SqlCluster, sql: SqlConnection): Prom
   return changes[0]!.document!['_rev'] as string;
 }
 
-test('the lost changes of an update expire, and leave no old version that could return', () =>
-  withSqlCluster({ nodes: 1, ...expiring }, async (given) => {
-    const sql = await load(given);
-    await updateAndLose(given, 'changes');
-    expect(await damageAfterScrub(given)).toMatchObject([{ data: 'the change log' }]);
-    await given.cluster.sleep(keptMs);
-    await sql.query('DELETE FROM big WHERE id < 10');
-    await given.cluster.sleep(1.5 * keptMs);
-    expect(await damageAfterScrub(given)).toEqual([]);
-    expect(await countAsOf(given, 'big', await versionOfWrite(given, sql))).toBe(rows - 10);
-  }));
+test(
+  'the lost changes of an update expire, and leave no old version that could return',
+  longTest,
+  () =>
+    withSqlCluster({ nodes: 1, ...expiring }, async (given) => {
+      const sql = await load(given);
+      await updateAndLose(given, 'changes');
+      expect(await damageAfterScrub(given)).toMatchObject([{ data: 'the change log' }]);
+      await given.cluster.sleep(keptMs);
+      await sql.query('DELETE FROM big WHERE id < 10');
+      await given.cluster.sleep(1.5 * keptMs);
+      expect(await damageAfterScrub(given)).toEqual([]);
+      expect(await countAsOf(given, 'big', await versionOfWrite(given, sql))).toBe(rows - 10);
+    }),
+);
 
 test('a time that needs the versions which went with lost changes is refused', () =>
   withSqlCluster({ nodes: 1, ...expiring }, async (given) => {
@@ -124,7 +128,7 @@ test('lost old versions expire, but not early, and later ones stay', longTest, (
   }),
 );
 
-test('the history keeps to its size limit although a part of it is lost', () =>
+test('the history keeps to its size limit although a part of it is lost', longTest, () =>
   withSqlCluster(
     { nodes: 1, ...expiring, settings: { 'store.historyBytesMax': 1000 } },
     async (given) => {
@@ -135,7 +139,8 @@ test('the history keeps to its size limit although a part of it is lost', () =>
       await given.cluster.sleep(1.5 * keptMs);
       expect(await damageAfterScrub(given)).toEqual([]);
     },
-  ));
+  ),
+);
 
 test('the lost changes of a load expire although nothing more is written', () =>
   withSqlCluster({ nodes: 1, ...expiring }, async (given) => {

@@ -12,6 +12,7 @@ const handovers = {
 
 test.each(Object.entries(handovers))(
   'a name that passes to another table reaches the followers, and survives a crash: %s',
+  longTest,
   (_, statements) =>
     withSqlCluster({}, async ({ cluster, leader, connect }) => {
       const sql = await connect(leader);

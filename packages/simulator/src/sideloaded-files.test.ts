@@ -140,7 +140,7 @@ const cases = sizes.flatMap((size) =>
 const chosen = cases.filter((_, n) => n < 4 || n % byEffort(Infinity, 7, 1) === 0);
 
 for (const { nodes, shards, write, fault, isFlushed } of chosen)
-  test(`after ${write}, ${fault}: ${JSON.stringify({ nodes, shards, isFlushed })}`, () =>
+  test(`after ${write}, ${fault}: ${JSON.stringify({ nodes, shards, isFlushed })}`, longTest, () =>
     withSqlCluster({ nodes, shards, replicaOptions }, async (given) => {
       const { cluster, leader, connect } = given;
       const { before, statements } = writes[write]!;
@@ -166,7 +166,8 @@ for (const { nodes, shards, write, fault, isFlushed } of chosen)
         await again.query("SET themis.consistency = 'eventual'");
         expect(await resultsOf(again)).toEqual(wanted);
       }
-    }));
+    }),
+  );
 
 test("the engine's copies outlast crashes during the start, and are then removed", longTest, () =>
   withSqlCluster({ nodes: 1, shards: 2 }, async (given) => {

@@ -4,6 +4,7 @@ import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { describe, expect, test } from 'vitest';
 import { objectFrom } from '@themisdb/base';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from './testing/sql-connection.ts';
 import { TestSql } from './testing/sql.ts';
 
@@ -18,7 +19,7 @@ async function check({ open }: Pick<TestDatabase, 'open'>, script: string): Prom
   }
 }
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   const run = (script: string, then?: (test: TestDatabase) => Promise<void>): Promise<void> =>
     withDatabase({ shards }, async (each) => {
       await check(each, script);
@@ -296,7 +297,7 @@ test('the definition of a text index recreates the name of its analyzer', () =>
     expect(await database.query('RETURN TOKENS("a,b", "commas")').all()).toEqual([['a', 'b']]);
   }));
 
-test('a table with encrypted columns is altered, and its constraints hold', () =>
+test('a table with encrypted columns is altered, and its constraints hold', longTest, () =>
   withDatabase({ shards: 3, rootKeys: () => testRootKeys(1) }, (database) => {
     const secret = `WITH (encryption = '{"fields": {"mail": ["equality"], "pin": []}}')`;
     return check(
@@ -330,7 +331,8 @@ test('a table with encrypted columns is altered, and its constraints hold', () =
       SELECT reloptions[1] FROM pg_class WHERE relname = 'p1' ∋ encryption
       ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2) → ERROR 42804`,
     );
-  }));
+  }),
+);
 
 test('a column with the name of a system attribute swaps names with it', () =>
   withDatabase({ shards: 3 }, async ({ open, database }) => {

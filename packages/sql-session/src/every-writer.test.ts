@@ -3,6 +3,7 @@
 import { withDatabase } from '@themisdb/database/testing';
 import type { Authorizer } from '@themisdb/database';
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 
@@ -87,7 +88,7 @@ test('an UPDATE can repeat the value of a shard key, but not change it', () =>
     expect(await sql.query('UPDATE t SET tenant = 2')).toBe('ERROR 42P10');
   }));
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'every writer draws serial values from the same sequence, on %i shards',
   (shards) =>
     withDatabase({ shards, limits: { bulkBytesMin: 0 } }, async ({ open, database }) => {

@@ -1,12 +1,13 @@
 // A commit hands a contended row to the next writer as soon as it is proposed. See `LockTable.releaseWith`.
 import { withDatabase } from '@themisdb/database/testing';
 import type { SimEnv } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 
 const increment = 'UPDATE t SET n = n + 1 WHERE id = 1';
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   const withCounter = (
     body: (connect: () => TestConnection, env: SimEnv) => Promise<void>,
   ): Promise<void> =>

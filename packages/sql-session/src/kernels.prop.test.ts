@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { withDatabase } from '@themisdb/database/testing';
-import { sampleByEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort, seedsByEffort } from '@themisdb/testing/effort';
 import { TestConnection } from './testing/sql-connection.ts';
 
 // Every operation that has a kernel must give the same results and errors for vectors as for rows.
@@ -146,6 +146,7 @@ const cases = seedsByEffort(1, 2, 4).flatMap((seed) =>
 
 test.each(sampleByEffort(cases, 1))(
   'vectors of $type give the results of rows, seed $seed',
+  longTest,
   async ({ seed, family, type }) => {
     const statements = statementsOf(new Prng(seed), family, type);
     const byRows = await outcomesOf(statements, 2 ** 30);

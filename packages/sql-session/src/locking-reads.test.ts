@@ -1,14 +1,14 @@
 // The work that locking reads take. Their outcomes are compared with PostgreSQL's in interleavings/locks.txt.
 import { withDatabase } from '@themisdb/database/testing';
 import { makeMemoryEngine } from '@themisdb/kv';
-import { longTest } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 
 const setup = `CREATE TABLE t (a int, b int, n int, PRIMARY KEY (a, b));
   INSERT INTO t SELECT i / 100, i % 100, 0 FROM generate_series(0, 399) i`;
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('a locking read by key runs once, also after a wait, and so does a read after a hot update', () =>
     withDatabase({ shards }, async ({ open, env }) => {
       await new TestConnection(open).must(setup);

@@ -15,7 +15,7 @@ import {
   withDatabase,
   type TestDatabase,
 } from '@themisdb/database/testing';
-import { longTest } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestSql } from './testing/sql.ts';
 import { systemTables } from './system-catalog/tables/system-tables.ts';
 
@@ -46,7 +46,7 @@ function withSql(
 const planOf = async (sql: TestSql, text: string): Promise<string> =>
   (await sql.rows(`EXPLAIN ${text}`)).join('\n');
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('AQL and SQL see the same rows, and the constraints hold for both', () =>
     withSql(shards, async (sql, { database }) => {
       await sql.rows(...shop);
@@ -264,7 +264,7 @@ test('conditions use keys and indexes, and a shard key routes to one shard', () 
       expect(await planOf(sql, `SELECT * FROM ${rest}`), rest).toContain(access);
   }));
 
-test('the work of a join does not depend on the order in which it is written', () =>
+test('the work of a join does not depend on the order in which it is written', longTest, () =>
   withSql(1, async (sql, { database }) => {
     for (const name of ['a', 'b', 'c'])
       await sql.rows(
@@ -287,7 +287,8 @@ test('the work of a join does not depend on the order in which it is written', (
       );
       expect(plan.match(/(?<= on )\w/g), order).toEqual(['a', 'b', 'c']);
     }
-  }));
+  }),
+);
 
 test(
   'a table that the user may not see is in no system table, and no statement reaches it',

@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { withDatabase } from '@themisdb/database/testing';
-import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 
@@ -12,6 +12,7 @@ const schema = `CREATE TABLE t ${columns} PARTITION BY RANGE (k);
 
 test.each(seedsByEffort(1, 3, 100))(
   'a partitioned table under a policy equals a plain table of its visible rows: seed %i',
+  longTest,
   (seed) =>
     withDatabase({ shards: 3 }, async ({ open }) => {
       const [prng, sql] = [new Prng(seed), new TestConnection(open)];

@@ -27,7 +27,7 @@ describe.each(setups)('$name, on $shards shards', (setup) => {
   test.each(
     sampleByEffort(
       rules.map((rule, i) => [rule.name, rule, i] as const),
-      12,
+      6,
     ),
   )('every writer obeys %s', async (_, rule, offset) => {
     const runs = cellsOf(rule).flatMap((cell) => [

@@ -2,15 +2,23 @@
 // `npm run test:system -- sql-session/src/postgres --update`.
 import { describe, expect, test } from 'vitest';
 import { drawThresholds } from '@themisdb/testing';
-import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { runScript, scripts, spilling } from './testing/postgres-reference.ts';
 
-const usual = { shards: 1 };
-const others = [{ shards: 3 }, { segmentRows: 8192 }, { segmentRows: 3 }, ...spilling];
-const setups = byEffort([usual], spilling.slice(1), [usual, ...others]);
+const usual = { shards: 3 };
+const others = [{ segmentRows: 8192 }, { segmentRows: 3 }, ...spilling];
+const setups = byEffort([{ shards: 1 }], [usual, ...spilling.slice(1)], [usual, ...others]);
+
+/** The scripts that take longest. */
+const longScripts = new Set(
+  'access column-privileges definitions dependents effects functions oids partitions statements subqueries table-changes tables'
+    .split(' ')
+    .map((name) => `${name}.sql`),
+);
 
 describe.each(scripts)('$name', ({ name, text }) => {
-  test.each(setups)('has the results of PostgreSQL with %j', async (setup) => {
+  const options = longScripts.has(name) ? longTest : {};
+  test.each(setups)('has the results of PostgreSQL with %j', options, async (setup) => {
     expect(await runScript(text, setup)).toBe(text);
   });
 

@@ -26,7 +26,7 @@ async function runTransactions(database: TestDatabase, count: number): Promise<v
   await Promise.all(terminals);
 }
 
-test.each([1, 4])('TPC-C stays consistent on %i shards', (shards) =>
+test.each(byEffort([4], [1, 4]))('TPC-C stays consistent on %i shards', (shards) =>
   withDatabase({ shards }, async (database) => {
     await new TestConnection(database.open).must(tpccSchema);
     await runTransactions(database, byEffort(10, 100, 2000));

@@ -3,6 +3,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
 import { restoreBackup, restoreIntoRunning, takeBackup, type Part } from '../testing/backups.ts';
 import { TestSql } from '@themisdb/sql-session/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { BackupSnapshot, documentsAsOf } from '../snapshot/backup.ts';
 
 async function all(lines: AsyncIterable<Part[number]> | Iterable<string>): Promise<Part[number][]> {
@@ -40,7 +41,7 @@ test('pieces that are read later, from the history, form the backup of the snaps
     await copy.open.close();
   }));
 
-test('one chain recovers the state before and after every kind of schema change', () =>
+test('one chain recovers the state before and after every kind of schema change', longTest, () =>
   withDatabase({ shards: 2 }, async (live) => {
     const sql = new TestSql(live.open);
     await sql.rows(
@@ -68,7 +69,8 @@ test('one chain recovers the state before and after every kind of schema change'
       await restoreIntoRunning(live, parts, { namespace: 'default', as: `n${n}`, upTo });
       expect(await new TestSql(live.open, undefined, `n${n}`).rows(query)).toEqual(rows);
     }
-  }));
+  }),
+);
 
 test('a chain that begins during a rewrite, and continues across a restore, has all rows', () =>
   withDatabase({ shards: 2 }, async (live) => {

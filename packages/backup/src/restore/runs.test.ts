@@ -40,7 +40,7 @@ async function mustBeIntact({ stores }: TestDatabase): Promise<void> {
   expect((await verify(...stores.values())).faults).toEqual([]);
 }
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'a restore into %i shards links records, indexes and claims, and writes none of them as a key',
   (shards) =>
     withTable(async (source) => {
@@ -121,7 +121,7 @@ test('a snapshot that is opened again after further writes has the same records 
     await copy.open.close();
   }));
 
-test('a torn, altered or foreign run file is refused, and leaves nothing behind', () =>
+test('a torn, altered or foreign run file is refused, and leaves nothing behind', longTest, () =>
   withTable(async (source, sql) => {
     const [part] = await takeRunBackup(source);
     await sql.rows('DROP TABLE t');
@@ -147,7 +147,8 @@ test('a torn, altered or foreign run file is refused, and leaves nothing behind'
       bytes.subarray(7 * n, 7 * n + 7),
     );
     expect((await restoreIntoRunning(source, [chunks], {})).count).toBe(300);
-  }));
+  }),
+);
 
 test('encrypted attributes in run files get the keys of their new collection', () =>
   withDatabase({ rootKeys: () => testRootKeys(1) }, async (source) => {
@@ -229,7 +230,7 @@ test('partitions, domains, functions, triggers and policies work after a restore
     await copy.open.close();
   }));
 
-test('a partitioned table is restored with its partitions, also as a copy', () =>
+test('a partitioned table is restored with its partitions, also as a copy', longTest, () =>
   withDatabase({}, async (source) => {
     const sql = new TestSql(source.open);
     await sql.rows(
@@ -249,4 +250,5 @@ test('a partitioned table is restored with its partitions, also as a copy', () =
       sql.rows(`SELECT tableoid::regclass::text FROM ${name} ORDER BY id`);
     expect(await places('t')).toEqual(['t_one', 'rest']);
     expect(await places('u')).toEqual(['u_one', 'u_mid_rest', 'u_mid_rest']);
-  }));
+  }),
+);

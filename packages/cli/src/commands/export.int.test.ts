@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { ThemisClient } from '@themisdb/client';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { startTestCli, type TestCli } from '../testing/cli.ts';
 
 let cli: TestCli;
@@ -71,7 +72,7 @@ function withoutNulls(row: Row): Row {
   return Object.fromEntries(Object.entries(row).filter(([, value]) => value !== null));
 }
 
-test.each(['jsonl', 'json', 'csv', 'csv.gz'])(
+test.each(sampleByEffort(['jsonl', 'json', 'csv', 'csv.gz'], 2))(
   'what was exported as %s comes back',
   async (ending) => {
     const random = new Prng(ending.length);
@@ -161,29 +162,35 @@ async function sql(...texts: readonly string[]): Promise<unknown> {
   return rows;
 }
 
-test("a file of PostgreSQL's COPY loads into a table, whose exports load again", async () => {
-  await sql(
-    'CREATE TABLE copied (id int PRIMARY KEY, at timestamptz, b bytea, a text[], f float8, j jsonb, i interval)',
-  );
-  const file = cli.file(
-    'copied.csv',
-    'id,at,b,a,f,j,i\n1,2026-01-01 10:00:00+01,\\x00ff,"{a,NULL}",-Infinity,null,1 day\n2,,,{},,0.1234567890123456789,\n',
-  );
-  expect((await cli.run(['import', file])).err).toMatch(/^line 3: .* cannot be stored exactly/m);
-  expect((await cli.run(['import', file, '--on-duplicate', 'replace'])).out).toContain('1 updated');
-  await sql(
-    'ALTER TABLE copied ADD later boolean',
-    'ALTER TABLE copied ALTER later SET DEFAULT true',
-  );
-  for (const name of ['again.csv', 'again.jsonl', 'again.json']) {
-    await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
-    await sql('DELETE FROM copied');
-    await cli.run(['import', join(cli.folder, name), '-c', 'copied']);
-    expect(await sql('SELECT copied::text FROM copied')).toEqual([
-      [`(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,null,"1 day",)`],
-    ]);
-  }
-});
+test(
+  "a file of PostgreSQL's COPY loads into a table, whose exports load again",
+  longTest,
+  async () => {
+    await sql(
+      'CREATE TABLE copied (id int PRIMARY KEY, at timestamptz, b bytea, a text[], f float8, j jsonb, i interval)',
+    );
+    const file = cli.file(
+      'copied.csv',
+      'id,at,b,a,f,j,i\n1,2026-01-01 10:00:00+01,\\x00ff,"{a,NULL}",-Infinity,null,1 day\n2,,,{},,0.1234567890123456789,\n',
+    );
+    expect((await cli.run(['import', file])).err).toMatch(/^line 3: .* cannot be stored exactly/m);
+    expect((await cli.run(['import', file, '--on-duplicate', 'replace'])).out).toContain(
+      '1 updated',
+    );
+    await sql(
+      'ALTER TABLE copied ADD later boolean',
+      'ALTER TABLE copied ALTER later SET DEFAULT true',
+    );
+    for (const name of ['again.csv', 'again.jsonl', 'again.json']) {
+      await cli.run(['export', 'copied', '-o', join(cli.folder, name)]);
+      await sql('DELETE FROM copied');
+      await cli.run(['import', join(cli.folder, name), '-c', 'copied']);
+      expect(await sql('SELECT copied::text FROM copied')).toEqual([
+        [`(1,"2026-01-01 09:00:00+00","\\\\x00ff","{a,NULL}",-Infinity,null,"1 day",)`],
+      ]);
+    }
+  },
+);
 
 test.each(['jsonl', 'json', 'csv'])(
   '%s keeps negative zero, and objects that look like Extended JSON',

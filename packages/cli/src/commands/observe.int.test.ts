@@ -2,6 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { crc32, inflateRawSync } from 'node:zlib';
 import { ThemisClient } from '@themisdb/client';
+import { longTest } from '@themisdb/testing/effort';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startTestCli, type TestCli } from '../testing/cli.ts';
@@ -43,7 +44,7 @@ function unzip(zip: Buffer): Map<string, string> {
   return files;
 }
 
-test('a slow query is found afterwards, and the advised command repairs it', async () => {
+test('a slow query is found afterwards, and the advised command repairs it', longTest, async () => {
   await cli.run(['statements', '--reset']);
   expect(await cli.run(['statements'])).toMatchObject({
     out: 'No statements are recorded in the namespace default.\n',
@@ -66,21 +67,25 @@ test('a slow query is found afterwards, and the advised command repairs it', asy
   );
 });
 
-test('a slow SQL statement gets advice, which reveals no rare key of a JSON value', async () => {
-  await client.sql('CREATE TABLE trips (id int PRIMARY KEY, driver int, extra jsonb)');
-  await client.sql('INSERT INTO trips SELECT n, n % 100 FROM generate_series(1, 1200) n');
-  await cli.run(['statements', '--reset']);
-  const select = 'SELECT id FROM trips WHERE Driver = 7';
-  await client.sql(select);
-  await client.sql("SELECT id FROM trips WHERE extra ->> 'SECRET' = 'a'");
-  const { out } = await cli.run(['statements']);
-  expect(out.match(/CREATE INDEX .*|SECRET/g)).toEqual(['CREATE INDEX ON trips (driver);']);
-  await client.sql('CREATE INDEX ON trips (driver);');
-  await client.sql(select);
-  expect((await cli.run(['slow-queries', '--limit', '1'])).out).toContain('12 read, 12 returned');
-  expect((await cli.run(['statements', '--unused-indexes'])).out).not.toContain('trips');
-  await client.sql('DROP TABLE trips');
-});
+test(
+  'a slow SQL statement gets advice, which reveals no rare key of a JSON value',
+  longTest,
+  async () => {
+    await client.sql('CREATE TABLE trips (id int PRIMARY KEY, driver int, extra jsonb)');
+    await client.sql('INSERT INTO trips SELECT n, n % 100 FROM generate_series(1, 1200) n');
+    await cli.run(['statements', '--reset']);
+    const select = 'SELECT id FROM trips WHERE Driver = 7';
+    await client.sql(select);
+    await client.sql("SELECT id FROM trips WHERE extra ->> 'SECRET' = 'a'");
+    const { out } = await cli.run(['statements']);
+    expect(out.match(/CREATE INDEX .*|SECRET/g)).toEqual(['CREATE INDEX ON trips (driver);']);
+    await client.sql('CREATE INDEX ON trips (driver);');
+    await client.sql(select);
+    expect((await cli.run(['slow-queries', '--limit', '1'])).out).toContain('12 read, 12 returned');
+    expect((await cli.run(['statements', '--unused-indexes'])).out).not.toContain('trips');
+    await client.sql('DROP TABLE trips');
+  },
+);
 
 test('an index is reported as unused until a statement uses it, unless it enforces a constraint', async () => {
   await client.createCollection({ name: 'crew' });

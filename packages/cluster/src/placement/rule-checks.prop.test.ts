@@ -1,5 +1,5 @@
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { nodeChangeOf } from '../state/node-change.ts';
 import { mayStore, type PlacementRule } from '../state/placement-rule.ts';
@@ -11,6 +11,7 @@ const regions = ['a', 'b', 'c', 'd'];
 
 test.each(seedsByEffort(1, 5, 100))(
   'every accepted rule is met, and no move leaves its regions; seed %i',
+  longTest,
   (seed) => {
     const random = new Prng(seed);
     let accepted = 0;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { replaceTextFile } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { makeSimEnv, SimScheduler, type SimEnv } from '@themisdb/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { ClusterClock } from './cluster-clock.ts';
 
 const hour = 3_600_000;
@@ -84,6 +84,7 @@ const cases = [month, -month].flatMap((errorMs) =>
 
 test.each(sampleByEffort(cases, 1))(
   'one of three clocks is wrong by %i days %s: no order of starts and restarts lets it matter',
+  longTest,
   async (_days, when, errorMs) => {
     for (const order of orders)
       for (const restarted of [1, 2, 3])

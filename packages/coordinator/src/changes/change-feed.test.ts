@@ -6,6 +6,7 @@ import {
   type ChangeFeed,
 } from '@themisdb/storage';
 import { doc, idOf } from '@themisdb/storage/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 const never = new AbortController().signal;
@@ -25,54 +26,60 @@ async function followAll(store: ChangeFeed, request: ChangesRequest): Promise<re
   }
 }
 
-test('changes of all shards come in one order, those of a transaction together', async () => {
-  await withShards(1, 4, async ({ store }) => {
-    const a = await store.createCollection('default', { name: 'a' });
-    const b = await store.createCollection('other', { name: 'b' });
-    const insert = (n: number, size: number): Promise<unknown> =>
-      runTransaction(store, {}, (t) =>
-        t.insertMany(
-          a,
-          Array.from({ length: size }, (_, i) => doc({ _key: `${n}-${i}`, n })),
-        ),
-      );
-    // Run single-shard and multi-shard transactions concurrently.
-    await Promise.all(Array.from({ length: 40 }, (_, n) => insert(n, n % 3 === 0 ? 7 : 1)));
-    const all = await followAll(store, { limit: 1000 });
-    expect(all.length).toBe(14 * 7 + 26);
-    const versions = all.map(({ timestamp }) => timestamp);
-    expect(versions).toEqual(versions.toSorted((x, y) => (x < y ? -1 : x > y ? 1 : 0)));
-    const runs = all.filter(({ timestamp }, i) => timestamp !== all[i - 1]?.timestamp);
-    expect(runs.length).toBe(40);
-    for (const { timestamp, document } of all)
-      expect(runs.find((run) => run.timestamp === timestamp)!.document!['n']).toBe(document!['n']);
-    for (const limit of [1, 3, 100]) expect(await followAll(store, { limit })).toEqual(all);
-    const half = all[60]!.token;
-    expect(await followAll(store, { after: half, limit: 9 })).toEqual(all.slice(61));
+test(
+  'changes of all shards come in one order, those of a transaction together',
+  longTest,
+  async () => {
+    await withShards(1, 4, async ({ store }) => {
+      const a = await store.createCollection('default', { name: 'a' });
+      const b = await store.createCollection('other', { name: 'b' });
+      const insert = (n: number, size: number): Promise<unknown> =>
+        runTransaction(store, {}, (t) =>
+          t.insertMany(
+            a,
+            Array.from({ length: size }, (_, i) => doc({ _key: `${n}-${i}`, n })),
+          ),
+        );
+      // Run single-shard and multi-shard transactions concurrently.
+      await Promise.all(Array.from({ length: 40 }, (_, n) => insert(n, n % 3 === 0 ? 7 : 1)));
+      const all = await followAll(store, { limit: 1000 });
+      expect(all.length).toBe(14 * 7 + 26);
+      const versions = all.map(({ timestamp }) => timestamp);
+      expect(versions).toEqual(versions.toSorted((x, y) => (x < y ? -1 : x > y ? 1 : 0)));
+      const runs = all.filter(({ timestamp }, i) => timestamp !== all[i - 1]?.timestamp);
+      expect(runs.length).toBe(40);
+      for (const { timestamp, document } of all)
+        expect(runs.find((run) => run.timestamp === timestamp)!.document!['n']).toBe(
+          document!['n'],
+        );
+      for (const limit of [1, 3, 100]) expect(await followAll(store, { limit })).toEqual(all);
+      const half = all[60]!.token;
+      expect(await followAll(store, { after: half, limit: 9 })).toEqual(all.slice(61));
 
-    const { next } = await store.readChanges({ after: 'now', limit: 1 });
-    await runTransaction(store, {}, async (t) => {
-      await t.update(a, idOf(a, '1-0'), doc({ n: 100 }));
-      await t.insert(b, doc({ _key: 'y', n: 3 }));
+      const { next } = await store.readChanges({ after: 'now', limit: 1 });
+      await runTransaction(store, {}, async (t) => {
+        await t.update(a, idOf(a, '1-0'), doc({ n: 100 }));
+        await t.insert(b, doc({ _key: 'y', n: 3 }));
+      });
+      const upTo = (await store.readChanges({ after: 'now', limit: 1 })).next;
+      await runTransaction(store, {}, (t) => t.remove(a, idOf(a, '1-0')));
+      await store.dropCollection(await store.truncateCollection(b));
+      const later = await followAll(store, { after: next, limit: 100 });
+      expect(later.map(brief).sort()).toEqual([
+        ['drop', 'b', undefined, false],
+        ['insert', 'b', 3, false],
+        ['remove', 'a', undefined, true],
+        ['truncate', 'b', undefined, false],
+        ['update', 'a', 100, true],
+      ]);
+      const names = async (request: Partial<ChangesRequest>): Promise<string[]> =>
+        (await followAll(store, { after: next, limit: 1, ...request })).map((c) => c.operation);
+      expect(await names({ namespace: 'other' })).toEqual(['insert', 'truncate', 'drop']);
+      expect(await names({ collection: 'a' })).toEqual(['update', 'remove']);
+      expect(await names({ collection: 'a', upTo })).toEqual(['update']);
     });
-    const upTo = (await store.readChanges({ after: 'now', limit: 1 })).next;
-    await runTransaction(store, {}, (t) => t.remove(a, idOf(a, '1-0')));
-    await store.dropCollection(await store.truncateCollection(b));
-    const later = await followAll(store, { after: next, limit: 100 });
-    expect(later.map(brief).sort()).toEqual([
-      ['drop', 'b', undefined, false],
-      ['insert', 'b', 3, false],
-      ['remove', 'a', undefined, true],
-      ['truncate', 'b', undefined, false],
-      ['update', 'a', 100, true],
-    ]);
-    const names = async (request: Partial<ChangesRequest>): Promise<string[]> =>
-      (await followAll(store, { after: next, limit: 1, ...request })).map((c) => c.operation);
-    expect(await names({ namespace: 'other' })).toEqual(['insert', 'truncate', 'drop']);
-    expect(await names({ collection: 'a' })).toEqual(['update', 'remove']);
-    expect(await names({ collection: 'a', upTo })).toEqual(['update']);
-  });
-});
+  },
+);
 
 test('waiting ends with a change on any shard, or with the signal', async () => {
   await withShards(2, 3, async ({ store, env }) => {

@@ -62,6 +62,7 @@ async function mustBeIntact(stores: ReadonlyMap<number, ShardStore>): Promise<vo
 
 test.each([10, 3000])(
   'a split of %i entities takes two entries in the log of the source',
+  longTest,
   (count) =>
     withShards(
       1,

@@ -4,7 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, type Transaction } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { doc, idOf, mustAgree, nearIndex } from '@themisdb/storage/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -24,6 +24,7 @@ async function moveSome(store: Coordinator, prng: Prng): Promise<void> {
 
 test.each(seedsByEffort(1, 3, 5))(
   'a search over several shards sees what a scan sees: old snapshots, own writes, writers and moves beside it, seed %i',
+  longTest,
   async (seed) => {
     const body = async ({
       store,

@@ -3,6 +3,7 @@ import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { objectFrom } from '@themisdb/base';
 import type { ColumnSpec, ForeignKeySpec } from '@themisdb/catalog';
+import { byEffort } from '@themisdb/testing/effort';
 import type { Collection, Database } from '../embedded/types.ts';
 import { openTestDatabase, testRootKeys, withDatabase } from '../testing/test-database.ts';
 
@@ -34,7 +35,7 @@ async function people(database: Database, count: number): Promise<Collection> {
   return collection;
 }
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('columns are added, dropped, renamed and retyped at once, and keep their indexes', () =>
     withDatabase({ shards }, async ({ database }) => {
       const table = await people(database, 3);

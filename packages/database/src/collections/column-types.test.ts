@@ -2,6 +2,7 @@ import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { describe, expect, test } from 'vitest';
 import type { Value } from '@themisdb/base';
 import type { ColumnSpec } from '@themisdb/catalog';
+import { byEffort } from '@themisdb/testing/effort';
 import type { Collection, Database } from '../embedded/types.ts';
 import { testRootKeys, withDatabase } from '../testing/test-database.ts';
 
@@ -27,7 +28,7 @@ function usesIndex(database: Database, query: string, params = {}): boolean {
   return JSON.stringify(database.explain(query, params)).includes('by_it');
 }
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('sums, means and arithmetic of decimals are exact wherever the value has travelled', () =>
     withDatabase({ shards }, async ({ database }) => {
       await table(database, [short], [0.1, '0.20', 19.99, '19.99', null]);

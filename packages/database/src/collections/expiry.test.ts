@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import type { Database } from '../embedded/types.ts';
 import { withDatabase, type TestDatabase } from '../testing/test-database.ts';
 import { Expiry, type ExpiryDeps } from './expiry.ts';
@@ -20,7 +21,7 @@ async function expireFor(
   expiry.close();
 }
 
-describe.each([1, 3])('a TTL index on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('a TTL index on %i shards', (shards) => {
   test('removes entities when their time has passed, and no others', () =>
     withDatabase({ shards }, async (world) => {
       const { database, env } = world;

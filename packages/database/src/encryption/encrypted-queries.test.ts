@@ -3,7 +3,7 @@ import {
   scriptFiles,
   type ScriptTarget,
 } from '@themisdb/testing/encrypted-copies';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { Collections } from '../collections/collections.ts';
 import type { Database } from '../embedded/types.ts';
@@ -15,6 +15,7 @@ const options = { rootKeys: () => testRootKeys(7) };
 
 test.each(sampleByEffort(scriptFiles, 2))(
   '%s returns the same results when every attribute is encrypted',
+  longTest,
   (file) =>
     withDatabase(options, async ({ env, open, database }) => {
       const { database: plain } = await openTestDatabase(env);

@@ -5,7 +5,7 @@ import { defaultNamespace, NdjsonReader, themisError } from '@themisdb/protocol'
 import { runTransaction, type ShardWriteSet } from '@themisdb/storage';
 import type { CollectionSpec } from '@themisdb/catalog';
 import { Participant } from '@themisdb/storage/testing';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { withDatabase, type TestDatabase } from '../testing/test-database.ts';
 import { ImportLedger } from './import-ledger.ts';
 import { Importer, type OnDuplicate } from './importer.ts';
@@ -85,6 +85,7 @@ test.each(kinds)('an import of %s prepares nothing', (_, spec, rowOf) =>
 
 test.each(sampleByEffort(kinds, 1))(
   '%s are stored once despite lost commits, races and range moves',
+  longTest,
   (_, spec, rowOf) =>
     withDatabase({ shards: 4 }, async (database) => {
       const { prng } = database.env;

@@ -303,6 +303,7 @@ test('an altered, torn or missing file is reported, and never read as data', lon
 
 test.each(seeds(byEffort(1, 30, 1000)))(
   'a repair from a later state of another engine loses no write, seed %i',
+  longTest,
   async (seed) => {
     const env = makeSimEnv(seed);
     const { prng, disk } = env;

@@ -1,11 +1,12 @@
 import { compareBytes, TimeSlice, toHex } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { KvEntry } from '../engine.ts';
 import { entriesOfBlock } from './block.ts';
 import { Sorter } from './sorter.ts';
 
-test.each([Infinity, 30_000, 1200])(
+test.each(sampleByEffort([30_000, Infinity, 1200], 1))(
   'keys of any length sort stably in %d bytes, and leave no file',
   async (bytesMax) => {
     const env = makeSimEnv(1);

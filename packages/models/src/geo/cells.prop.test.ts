@@ -1,6 +1,6 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { expect, test } from 'vitest';
-import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { runToCompletion, unmetered } from '../contract/meter.ts';
 import {
   numberAt,
@@ -17,7 +17,7 @@ import { s2 } from './s2.ts';
 import { angle, earthRadius } from './vector.ts';
 
 /** Every location near a point, or touching a shape, lies in the index ranges that the search reads. */
-test.each(sampleByEffort([1, 2, 3], 1))('no place is missed (seed %i)', (seed) => {
+test.each(sampleByEffort([1, 2, 3], 1))('no place is missed (seed %i)', longTest, (seed) => {
   const prng = new Prng(seed);
   const shapes = Array.from({ length: 150 }, () => {
     const shape = randomShape(prng);

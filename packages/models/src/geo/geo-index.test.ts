@@ -1,5 +1,6 @@
 import { objectFrom } from '@themisdb/base';
 import type { IndexInfo } from '@themisdb/catalog';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
 import { geoIndex } from './geo-index.ts';
 
@@ -11,15 +12,19 @@ const ring = Array.from({ length: count + 1 }, (_, i) =>
 const documentOf = (positions: number[][]) =>
   objectFrom({ s: objectFrom({ type: 'Polygon', coordinates: [positions] }) });
 
-test('a large shape is indexed in time slices, after which a write does no more geometry', () => {
-  const [valid, open] = [documentOf(ring), documentOf(ring.slice(1))];
-  for (const document of [valid, open])
-    expect([...geoIndex.precompute!(index)!(document)!].length).toBeGreaterThan(0);
-  const cosine = vi.spyOn(Math, 'cos');
-  geoIndex.check!(index)(valid);
-  const tuples = geoIndex.tuplesOf!(index)(valid);
-  expect(() => geoIndex.check!(index)(open)).toThrow('a ring must end where it begins');
-  expect(cosine).not.toHaveBeenCalled();
-  cosine.mockRestore();
-  expect(tuples).toEqual(geoIndex.tuplesOf!(index)(documentOf(ring)));
-});
+test(
+  'a large shape is indexed in time slices, after which a write does no more geometry',
+  longTest,
+  () => {
+    const [valid, open] = [documentOf(ring), documentOf(ring.slice(1))];
+    for (const document of [valid, open])
+      expect([...geoIndex.precompute!(index)!(document)!].length).toBeGreaterThan(0);
+    const cosine = vi.spyOn(Math, 'cos');
+    geoIndex.check!(index)(valid);
+    const tuples = geoIndex.tuplesOf!(index)(valid);
+    expect(() => geoIndex.check!(index)(open)).toThrow('a ring must end where it begins');
+    expect(cosine).not.toHaveBeenCalled();
+    cosine.mockRestore();
+    expect(tuples).toEqual(geoIndex.tuplesOf!(index)(documentOf(ring)));
+  },
+);

@@ -1,4 +1,5 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { runToCompletion, unmetered } from '../contract/meter.ts';
 import { shapeOf, type GeoShape } from './geo-shape.ts';
@@ -62,7 +63,7 @@ test('points are inside where S2 says so', () => {
   }
 });
 
-test('long borders are not compared edge by edge', () => {
+test('long borders are not compared edge by edge', longTest, () => {
   const count = 3000;
   const [outer, inner] = [1, 0.99].map((radius) => shape('Polygon', [star(count, () => radius)]));
   let units = 0;

@@ -1,5 +1,6 @@
 import { compareValues, Prng } from '@themisdb/base';
 import { decimals } from '@themisdb/sql';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { decimalSortKey, divideToDigits, tryDecimal, tryExactNumber } from './decimal.ts';
 
@@ -29,7 +30,7 @@ test.each([
   expect(modes.map((mode) => textOf(decimals.round(of(text), places, mode)))).toEqual(results);
 });
 
-test('sort keys, comparison and text agree with doubles on short numbers', () => {
+test('sort keys, comparison and text agree with doubles on short numbers', longTest, () => {
   const prng = new Prng(1);
   const draw = (): number => Number(`${prng.between(-120, 120)}e${prng.between(-3, 3)}`);
   for (let n = 0; n < 3_000; n++) {

@@ -76,7 +76,7 @@ describe.each(tested)('the nearest by $name', ({ name, measure, isSimilarity }) 
     vectors.forEach((vector, slot) => index.put(slot, recordOf(vector)));
   });
 
-  test('are all found before the HNSW graph is built', () => {
+  test('are all found before the HNSW graph is built', longTest, () => {
     expect(index.waiting).toBe(count);
     expect(recallOf(0.95)).toBe(1);
   });

@@ -15,6 +15,7 @@ import {
 } from '@themisdb/sharding';
 import { type Shard } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { openWal } from '@themisdb/wal';
 import { makeQueryEngine } from '../engine.ts';
 import { TestDatabase } from '../testing/test-database.ts';
@@ -202,12 +203,13 @@ const dividing = new ShardMap(
 );
 
 describe('a tenant costs one shard', () => {
-  test('for every kind of read', () =>
+  test('for every kind of read', longTest, () =>
     withTenants(equalArcs(4), async (_, narrow) => {
       for (const [name, text, rows] of reads)
         expect(await narrow.query(text, { t: 'acme' }), name).toEqual(rows);
       await expect(narrow.query('FOR o IN orders RETURN 1')).rejects.toThrow('was touched');
-    }));
+    }),
+  );
 
   test('when its rows are streamed', () =>
     withTenants(equalArcs(4), async (_, narrow) => {
@@ -230,7 +232,7 @@ describe('a tenant costs one shard', () => {
     }));
 });
 
-test('results and constraints do not change if a boundary divides a value', () =>
+test('results and constraints do not change if a boundary divides a value', longTest, () =>
   withTenants(dividing, async (database) => {
     const { shardMap } = database.store as Coordinator;
     const urns = await database.query('FOR c IN customers FILTER c.tenant == "acme" RETURN c._urn');
@@ -246,7 +248,8 @@ test('results and constraints do not change if a boundary divides a value', () =
       ).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
     await database.query('FOR c IN customers FILTER c.tenant == "acme" REMOVE c IN customers');
     expect(await database.query('RETURN LENGTH(orders)')).toEqual([40]);
-  }));
+  }),
+);
 
 test('a filter routes no scan whose other rows could change the result', () =>
   withTenants(equalArcs(4), async (database) => {

@@ -6,7 +6,7 @@ import { TestDatabase } from '../testing/test-database.ts';
 
 const check = (text: string): void => checkSize(parse(text), text);
 
-test('terms and loops are limited, and a long literal is not', () => {
+test('terms and loops are limited, and a long literal is not', longTest, () => {
   check(`RETURN [${'{a: -1}, '.repeat(13_000)}]`);
   check(`FOR d IN c RETURN [${'d.a + 1, '.repeat(9_000)}]`);
   for (const text of [

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { byEffort } from '@themisdb/testing/effort';
 import type { QueryLimits, QueryOptions } from '../contract/query-engine.ts';
 import { plainValue, TestDatabase } from '../testing/test-database.ts';
 
@@ -17,7 +18,7 @@ async function ask(
   return [run.stats.resultCache, ...rows];
 }
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   const withBooks = (
     body: (database: TestDatabase) => Promise<void>,
     limits: Partial<QueryLimits> = {},

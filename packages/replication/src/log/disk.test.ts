@@ -34,23 +34,27 @@ async function fill(leader: Replica): Promise<number> {
   }
 }
 
-test('a sole member on a full disk rejects writes, serves reads, and recovers automatically', () =>
-  withGroup(81, [1], async (group, replica) => {
-    const { disk } = group.member(1).env;
-    disk.setCapacity(disk.usedBytes());
-    const written = await fill(replica);
-    await replica.awaitReadable(strong, soon);
-    expect(await get(replica, `full${written - 1}`)).toBe(written - 1);
-    expect(await get(replica, `full${written}`)).toBeUndefined();
-    disk.setCapacity(Number.POSITIVE_INFINITY);
-    await put(replica, 'k0', 100);
-    group.crash(1);
-    const again = await group.open(1, [1]);
-    expect(await get(again, 'k0')).toBe(100);
-    expect(await get(again, `full${written}`)).toBeUndefined();
-  }));
+test(
+  'a sole member on a full disk rejects writes, serves reads, and recovers automatically',
+  longTest,
+  () =>
+    withGroup(81, [1], async (group, replica) => {
+      const { disk } = group.member(1).env;
+      disk.setCapacity(disk.usedBytes());
+      const written = await fill(replica);
+      await replica.awaitReadable(strong, soon);
+      expect(await get(replica, `full${written - 1}`)).toBe(written - 1);
+      expect(await get(replica, `full${written}`)).toBeUndefined();
+      disk.setCapacity(Number.POSITIVE_INFINITY);
+      await put(replica, 'k0', 100);
+      group.crash(1);
+      const again = await group.open(1, [1]);
+      expect(await get(again, 'k0')).toBe(100);
+      expect(await get(again, `full${written}`)).toBeUndefined();
+    }),
+);
 
-test('a leader on a full disk refuses; the others keep what was acknowledged', () =>
+test('a leader on a full disk refuses; the others keep what was acknowledged', longTest, () =>
   withGroup(82, [1, 2, 3], async (group, leader) => {
     const { disk } = group.member(leader.nodeId).env;
     disk.setCapacity(disk.usedBytes());
@@ -60,7 +64,8 @@ test('a leader on a full disk refuses; the others keep what was acknowledged', (
     await put(await group.leader(), 'k0', 100);
     await expectEqual(group, [1, 2, 3]);
     expect(await get(leader, `full${written - 1}`)).toBe(written - 1);
-  }));
+  }),
+);
 
 test('a removed replica on a full disk is deleted when space returns, and can be added again', () =>
   withGroup(84, [1, 2, 3], async (group, leader) => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { type SimOptions, SimGroup } from '../testing/sim-group.ts';
 import type { RaftReplica } from '../replica/replica.ts';
 import { expectEqual, makeCollection, put } from '../testing/group-use.ts';
@@ -54,7 +55,7 @@ test('the WAL is truncated up to the start of the cache, and no further', () =>
     }
   }));
 
-test('a restarted leader serves a slightly lagging follower from the log', () =>
+test('a restarted leader serves a slightly lagging follower from the log', longTest, () =>
   withGroup({}, async (group) => {
     const leader = await group.leader();
     const straggler = leader.nodeId === 1 ? 2 : 1;
@@ -67,7 +68,8 @@ test('a restarted leader serves a slightly lagging follower from the log', () =>
     await expectEqual(group, ids);
     const told = group.member(straggler).env.log.lines.map(({ message }) => message);
     expect(told).not.toContain('fetching a snapshot');
-  }));
+  }),
+);
 
 test('a sole member caches no entries until another joins', async () => {
   const group = new SimGroup(142, { checkpointBytes: 4000 });

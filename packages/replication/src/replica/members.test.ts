@@ -151,6 +151,7 @@ async function missRemoval(
 
 test.each(['keeps running', 'restarts', 'loses its engine'])(
   'a deleted replica that %s does not elect a member that has missed its removal',
+  longTest,
   (event) =>
     withGroup(85, async (group) => {
       const { leader, stale, node } = await missRemoval(group);

@@ -153,31 +153,35 @@ test.each(sampleByEffort([12, 11, 13], 1))(
 
 // Found by cluster-wide power failures: a leader that had not yet applied its log served reads from a
 // stale engine, and reported that a collection did not exist.
-test('an elected replica is not the leader until it has applied all earlier commits', async () => {
-  const group = new SimGroup(5);
-  await group.run(async () => {
-    await group.start([1, 2, 3]);
-    await createCollection((await group.leader()).store);
-    for (let n = 0; n < 30; n++) await put(await group.leader(), `k${n}`, n);
-    let seen = 0;
-    for (let round = 0; round < 5; round++) {
-      let acknowledged = 0n;
-      for (let n = 0; n < 10; n++) acknowledged = await put(await group.leader(), `k${n}`, round);
-      for (const id of [1, 2, 3]) group.crash(id);
-      for (const id of [1, 2, 3]) {
-        const replica = await group.open(id, [1, 2, 3]);
-        replica.onRoleChange(({ role, leader }) => {
-          if (role === 'leader') {
-            seen++;
-            expect(replica.store.lastCommit).toBeGreaterThanOrEqual(acknowledged);
-          } else expect(leader).not.toBe(id);
-        });
+test(
+  'an elected replica is not the leader until it has applied all earlier commits',
+  longTest,
+  async () => {
+    const group = new SimGroup(5);
+    await group.run(async () => {
+      await group.start([1, 2, 3]);
+      await createCollection((await group.leader()).store);
+      for (let n = 0; n < 30; n++) await put(await group.leader(), `k${n}`, n);
+      let seen = 0;
+      for (let round = 0; round < 5; round++) {
+        let acknowledged = 0n;
+        for (let n = 0; n < 10; n++) acknowledged = await put(await group.leader(), `k${n}`, round);
+        for (const id of [1, 2, 3]) group.crash(id);
+        for (const id of [1, 2, 3]) {
+          const replica = await group.open(id, [1, 2, 3]);
+          replica.onRoleChange(({ role, leader }) => {
+            if (role === 'leader') {
+              seen++;
+              expect(replica.store.lastCommit).toBeGreaterThanOrEqual(acknowledged);
+            } else expect(leader).not.toBe(id);
+          });
+        }
+        await group.leader();
       }
-      await group.leader();
-    }
-    expect(seen).toBeGreaterThanOrEqual(5);
-  });
-});
+      expect(seen).toBeGreaterThanOrEqual(5);
+    });
+  },
+);
 
 test('a replica that is elected does not lead before its node knows cluster time', () =>
   withTrio(77, async (group, leader) => {

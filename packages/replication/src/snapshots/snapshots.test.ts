@@ -109,7 +109,7 @@ test('an interrupted fetch resumes where it stopped', longTest, () =>
 test.each([
   { snapshotBytesPerSecond: 20_000, perSecond: 20_000 },
   { snapshotBytesPerSecond: undefined, perSecond: 100_000_000 },
-])('a replica sends $perSecond bytes a second of its state', (limit) =>
+])('a replica sends $perSecond bytes a second of its state', longTest, (limit) =>
   withStraggler(53, async (group) => {
     const { nodeId } = await group.leader();
     await group.stop(nodeId);
@@ -128,7 +128,7 @@ test.each([
   }),
 );
 
-test('a snapshot stays pinned for a minute after it was read', () =>
+test('a snapshot stays pinned for a minute after it was read', longTest, () =>
   withStraggler(54, async (group) => {
     const { serveSnapshot } = group.receiver((await group.leader()).nodeId);
     const never = new AbortController().signal;
@@ -144,20 +144,25 @@ test('a snapshot stays pinned for a minute after it was read', () =>
     expect(await read(id)).toBe(id);
     await group.sleep(60_100);
     await expect(read(id)).rejects.toMatchObject({ code: 'SNAPSHOT_GONE' });
-  }));
+  }),
+);
 
-test('a replica whose engine is lost gets its state from a peer and keeps its log and votes', () =>
-  withStraggler(51, async (group, straggler) => {
-    await group.open(straggler, [1, 2, 3]);
-    await expectEqual(group, [1, 2, 3]);
-    const term = group.replica(straggler).status().term;
-    group.crash(straggler);
-    group.loseEngine(straggler);
-    await group.open(straggler, [1, 2, 3], { rebuild: true });
-    expect(group.replica(straggler).status().term).toBeGreaterThanOrEqual(term);
-    await put(await group.leader(), 'k0', 7);
-    await expectEqual(group, [1, 2, 3]);
-  }));
+test(
+  'a replica whose engine is lost gets its state from a peer and keeps its log and votes',
+  longTest,
+  () =>
+    withStraggler(51, async (group, straggler) => {
+      await group.open(straggler, [1, 2, 3]);
+      await expectEqual(group, [1, 2, 3]);
+      const term = group.replica(straggler).status().term;
+      group.crash(straggler);
+      group.loseEngine(straggler);
+      await group.open(straggler, [1, 2, 3], { rebuild: true });
+      expect(group.replica(straggler).status().term).toBeGreaterThanOrEqual(term);
+      await put(await group.leader(), 'k0', 7);
+      await expectEqual(group, [1, 2, 3]);
+    }),
+);
 
 test(
   'a replica with an empty log is not rebuilt from a peer that lacks what it has acknowledged',
@@ -211,6 +216,7 @@ test('an installation may outlast the timeout of the leader, under writes', long
 
 test.each(['is gone', 'is damaged'])(
   'where the file of an installation that was begun %s, the state is fetched again',
+  longTest,
   (how) =>
     withStraggler(27, async (group, straggler) => {
       group.slowDown(straggler, 400);
@@ -246,20 +252,24 @@ test('an engine that is full for a while is waited for during an installation', 
   }),
 );
 
-test('what is left of a fetch is removed at the next start; other shards have their own', () =>
-  withStraggler(56, async (group, straggler) => {
-    group.breakSnapshots = Number.POSITIVE_INFINITY;
-    await group.open(straggler, [1, 2, 3]);
-    await group.until(() => snapshotFiles(group, straggler).length > 0);
-    const { disk } = group.member(straggler).env;
-    await (await disk.open('snapshots/2-other', { create: true })).close();
-    group.kill(straggler);
-    group.cut(straggler);
-    await group.open(straggler, [1, 2, 3]);
-    expect(snapshotFiles(group, straggler)).toEqual(['snapshots/2-other']);
-  }));
+test(
+  'what is left of a fetch is removed at the next start; other shards have their own',
+  longTest,
+  () =>
+    withStraggler(56, async (group, straggler) => {
+      group.breakSnapshots = Number.POSITIVE_INFINITY;
+      await group.open(straggler, [1, 2, 3]);
+      await group.until(() => snapshotFiles(group, straggler).length > 0);
+      const { disk } = group.member(straggler).env;
+      await (await disk.open('snapshots/2-other', { create: true })).close();
+      group.kill(straggler);
+      group.cut(straggler);
+      await group.open(straggler, [1, 2, 3]);
+      expect(snapshotFiles(group, straggler)).toEqual(['snapshots/2-other']);
+    }),
+);
 
-test('a closed replica serves no snapshot and ends the current transfer', () =>
+test('a closed replica serves no snapshot and ends the current transfer', longTest, () =>
   withStraggler(55, async (group) => {
     const { nodeId } = await group.leader();
     const { signal } = new AbortController();
@@ -274,9 +284,10 @@ test('a closed replica serves no snapshot and ends the current transfer', () =>
       'holds no replica',
     );
     await group.sleep(120_000);
-  }));
+  }),
+);
 
-test('a failed replica serves no snapshot, because its data may be corrupt', () =>
+test('a failed replica serves no snapshot, because its data may be corrupt', longTest, () =>
   withStraggler(57, async (group) => {
     const leader = await group.leader();
     leader.quarantine(new Error('planted'));
@@ -284,4 +295,5 @@ test('a failed replica serves no snapshot, because its data may be corrupt', () 
     expect(() => group.receiver(leader.nodeId).serveSnapshot(9, { shard: 1 }, signal)).toThrow(
       'has stopped',
     );
-  }));
+  }),
+);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { connect, type ConnectionOptions } from 'node:tls';
 import { auditEvents, UserTraffic } from '@themisdb/auth';
 import { silentLog } from '@themisdb/base';
+import { longTest } from '@themisdb/testing/effort';
 import { afterAll, expect, test } from 'vitest';
 import { makeConfig } from '../config/config.ts';
 import { makeNodeEnv } from '../env/index.ts';
@@ -68,50 +69,58 @@ test('a change stream ends when its login expires', async () => {
   expect([text.includes('UNAUTHENTICATED'), text.includes('"insert"')]).toEqual([true, false]);
 });
 
-test('a generated password is long and expires after a week; a chosen one does not expire', async () => {
-  const [anna, ben] = [await addUser('anna'), await addUser('ben')];
-  expect(anna).toMatch(/^(\w{4}-){5}\w{4}$/);
-  const choose = (next: string): Promise<TestResponse> =>
-    visitor.send('PUT', '/auth/password', {
-      json: { old: ben, new: next },
-      headers: basic('ben', ben),
-    });
-  expect([(await choose(ben)).code, (await choose('correct horse')).status]).toEqual([
-    'INVALID_FIELD',
-    204,
-  ]);
-  aheadMs = 6 * dayMs;
-  expect((await get('/auth/whoami', basic('anna', anna))).status).toBe(200);
-  aheadMs = 7 * dayMs;
-  expect((await get('/auth/whoami', basic('anna', anna))).text).toMatch(
-    /first password has expired/,
-  );
-  expect((await get('/auth/whoami', basic('anna', 'a guess'))).text).not.toMatch(/expired/);
-  aheadMs = 300 * dayMs;
-  expect((await get('/auth/whoami', basic('ben', 'correct horse'))).status).toBe(200);
-});
-
-test('users see their own logins, their use is audited, and no listing contains a hash', async () => {
-  const password = await addUser('cleo');
-  await logIn('dan', await addUser('dan'));
-  await logIn('cleo', password);
-  const { json, text } = await get('/auth/logins', {
-    authorization: `Bearer ${await logIn('cleo', password)}`,
-  });
-  expect(json.logins).toHaveLength(2);
-  const { id } = json.logins.find((one: { is_current: boolean }) => one.is_current);
-  while (
-    !new RegExp(`CREDENTIAL_USED[^}]+${id}`).test(
-      (await admin.send('GET', '/api/admin/audit')).text,
-    )
-  )
-    await sleep(100);
-  await admin.send('POST', '/api/admin/api-keys', { json: { user: 'cleo' } });
-  for (const list of ['users', 'api-keys'])
-    expect(text + (await admin.send('GET', `/api/admin/${list}`)).text).not.toMatch(
-      /scrypt|hash|th[kl]_/,
+test(
+  'a generated password is long and expires after a week; a chosen one does not expire',
+  longTest,
+  async () => {
+    const [anna, ben] = [await addUser('anna'), await addUser('ben')];
+    expect(anna).toMatch(/^(\w{4}-){5}\w{4}$/);
+    const choose = (next: string): Promise<TestResponse> =>
+      visitor.send('PUT', '/auth/password', {
+        json: { old: ben, new: next },
+        headers: basic('ben', ben),
+      });
+    expect([(await choose(ben)).code, (await choose('correct horse')).status]).toEqual([
+      'INVALID_FIELD',
+      204,
+    ]);
+    aheadMs = 6 * dayMs;
+    expect((await get('/auth/whoami', basic('anna', anna))).status).toBe(200);
+    aheadMs = 7 * dayMs;
+    expect((await get('/auth/whoami', basic('anna', anna))).text).toMatch(
+      /first password has expired/,
     );
-});
+    expect((await get('/auth/whoami', basic('anna', 'a guess'))).text).not.toMatch(/expired/);
+    aheadMs = 300 * dayMs;
+    expect((await get('/auth/whoami', basic('ben', 'correct horse'))).status).toBe(200);
+  },
+);
+
+test(
+  'users see their own logins, their use is audited, and no listing contains a hash',
+  longTest,
+  async () => {
+    const password = await addUser('cleo');
+    await logIn('dan', await addUser('dan'));
+    await logIn('cleo', password);
+    const { json, text } = await get('/auth/logins', {
+      authorization: `Bearer ${await logIn('cleo', password)}`,
+    });
+    expect(json.logins).toHaveLength(2);
+    const { id } = json.logins.find((one: { is_current: boolean }) => one.is_current);
+    while (
+      !new RegExp(`CREDENTIAL_USED[^}]+${id}`).test(
+        (await admin.send('GET', '/api/admin/audit')).text,
+      )
+    )
+      await sleep(100);
+    await admin.send('POST', '/api/admin/api-keys', { json: { user: 'cleo' } });
+    for (const list of ['users', 'api-keys'])
+      expect(text + (await admin.send('GET', `/api/admin/${list}`)).text).not.toMatch(
+        /scrypt|hash|th[kl]_/,
+      );
+  },
+);
 
 test('only the documented authentication methods work', async () => {
   const token = await logIn('eve', await addUser('eve'));

@@ -382,62 +382,66 @@ test('a call needs USAGE on the schema of the function', async () => {
   ).toBeDefined();
 });
 
-test('every writer reaches partitions through their parent, under its privileges and policies', async () => {
-  await admin.query(`CREATE TABLE parted (id serial PRIMARY KEY, n int DEFAULT 0 CHECK (n < 9)) PARTITION BY LIST (id);
+test(
+  'every writer reaches partitions through their parent, under its privileges and policies',
+  longTest,
+  async () => {
+    await admin.query(`CREATE TABLE parted (id serial PRIMARY KEY, n int DEFAULT 0 CHECK (n < 9)) PARTITION BY LIST (id);
     CREATE TABLE parted_a PARTITION OF parted FOR VALUES IN (1, 99); CREATE TABLE parted_b PARTITION OF parted FOR VALUES IN (2, 3, 4, 98);
     INSERT INTO parted VALUES (99); GRANT SELECT, INSERT ON parted TO visitor; GRANT USAGE ON parted_id_seq TO visitor`);
-  const aql = (query: string): Probe => ['POST /query/aql', { query }];
-  const merge: Probe = [
-    'POST /query/sql',
-    { query: 'MERGE INTO parted USING (SELECT) s ON true WHEN MATCHED THEN DELETE' },
-  ];
-  expect(JSON.stringify(await must(['GET /changefeed?collection=parted'], ann))).toContain(
-    '"id":99',
-  );
-  for (const probe of [aql('REMOVE "99" IN parted'), aql('UPDATE "99" WITH {} IN parted'), merge])
-    expect((await send(ann, probe)).status).toBe(403);
+    const aql = (query: string): Probe => ['POST /query/aql', { query }];
+    const merge: Probe = [
+      'POST /query/sql',
+      { query: 'MERGE INTO parted USING (SELECT) s ON true WHEN MATCHED THEN DELETE' },
+    ];
+    expect(JSON.stringify(await must(['GET /changefeed?collection=parted'], ann))).toContain(
+      '"id":99',
+    );
+    for (const probe of [aql('REMOVE "99" IN parted'), aql('UPDATE "99" WITH {} IN parted'), merge])
+      expect((await send(ann, probe)).status).toBe(403);
 
-  await admin.query(
-    'GRANT ALL ON parted TO visitor; ALTER TABLE parted ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON parted USING (id < 50)',
-  );
-  expect(await must(['POST /entity/parted', {}], ann)).toMatchObject({
-    _id: 'parted_a/1',
-  });
-  await must(aql('INSERT {} INTO parted'), ann);
-  await must(['POST /batch/put', { items: [{ collection: 'parted', entity: {} }] }], ann);
-  const lines = [2, 4, 5, 98, 99].map((id) => JSON.stringify({ id, n: 5 })).join('\n');
-  expect(
-    await must(['POST /collections/parted/import', lines, '?on_duplicate=update'], ann),
-  ).toMatchObject({ created: 1, updated: 1, failed: 3 });
-  await must(aql('FOR r IN parted UPDATE r WITH { n: r.n + 1 } IN parted'), ann);
-  await must(aql('REMOVE "3" IN parted'), ann);
-  for (const [query, code] of Object.entries({
-    'REMOVE "99" IN parted': 'ENTITY_NOT_FOUND',
-    'REMOVE { _id: "parted_a/99", _key: "99" } IN parted': 'ENTITY_NOT_FOUND',
-    'UPDATE "1" WITH { id: 3 } IN parted': 'SCHEMA_VIOLATION',
-    'UPSERT { id: 1 } INSERT {} UPDATE {} IN parted': 'MODEL_MISMATCH',
-  }))
-    expect((await send(ann, aql(query))).code, query).toBe(code);
-  expect(await outcomeOf(admin.query('SET LOCAL ROLE visitor; UPDATE parted SET n = 9'))).toBe(
-    '23514',
-  );
-  expect(await must(['GET /collections/parted', undefined, '?count=exact'], ann)).toMatchObject({
-    count: 3,
-  });
-  expect((await admin.query('SELECT array_agg(n ORDER BY id) AS n FROM parted')).rows).toEqual([
-    { n: [1, 6, 6, 0] },
-  ]);
-  await must(merge, ann);
-  expect((await admin.query('SELECT id FROM parted')).rows).toEqual([{ id: 99 }]);
-
-  expect((await send(ann, ['GET /changefeed?collection=parted'])).status).toBe(403);
-  for (const table of ['parted_a', 'parted']) {
-    await admin.query(`DROP TABLE ${table}`);
+    await admin.query(
+      'GRANT ALL ON parted TO visitor; ALTER TABLE parted ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON parted USING (id < 50)',
+    );
+    expect(await must(['POST /entity/parted', {}], ann)).toMatchObject({
+      _id: 'parted_a/1',
+    });
+    await must(aql('INSERT {} INTO parted'), ann);
+    await must(['POST /batch/put', { items: [{ collection: 'parted', entity: {} }] }], ann);
+    const lines = [2, 4, 5, 98, 99].map((id) => JSON.stringify({ id, n: 5 })).join('\n');
     expect(
-      JSON.stringify(await must(['GET /changefeed?collection=parted_a'], editor)),
-    ).not.toContain('"id":99');
-  }
-});
+      await must(['POST /collections/parted/import', lines, '?on_duplicate=update'], ann),
+    ).toMatchObject({ created: 1, updated: 1, failed: 3 });
+    await must(aql('FOR r IN parted UPDATE r WITH { n: r.n + 1 } IN parted'), ann);
+    await must(aql('REMOVE "3" IN parted'), ann);
+    for (const [query, code] of Object.entries({
+      'REMOVE "99" IN parted': 'ENTITY_NOT_FOUND',
+      'REMOVE { _id: "parted_a/99", _key: "99" } IN parted': 'ENTITY_NOT_FOUND',
+      'UPDATE "1" WITH { id: 3 } IN parted': 'SCHEMA_VIOLATION',
+      'UPSERT { id: 1 } INSERT {} UPDATE {} IN parted': 'MODEL_MISMATCH',
+    }))
+      expect((await send(ann, aql(query))).code, query).toBe(code);
+    expect(await outcomeOf(admin.query('SET LOCAL ROLE visitor; UPDATE parted SET n = 9'))).toBe(
+      '23514',
+    );
+    expect(await must(['GET /collections/parted', undefined, '?count=exact'], ann)).toMatchObject({
+      count: 3,
+    });
+    expect((await admin.query('SELECT array_agg(n ORDER BY id) AS n FROM parted')).rows).toEqual([
+      { n: [1, 6, 6, 0] },
+    ]);
+    await must(merge, ann);
+    expect((await admin.query('SELECT id FROM parted')).rows).toEqual([{ id: 99 }]);
+
+    expect((await send(ann, ['GET /changefeed?collection=parted'])).status).toBe(403);
+    for (const table of ['parted_a', 'parted']) {
+      await admin.query(`DROP TABLE ${table}`);
+      expect(
+        JSON.stringify(await must(['GET /changefeed?collection=parted_a'], editor)),
+      ).not.toContain('"id":99');
+    }
+  },
+);
 
 test('a view has the user and the claims of the AQL query that reads it', async () => {
   await admin.query(`CREATE FUNCTION my_sub() RETURNS text STABLE RETURN current_setting('request.jwt.claims', true)::jsonb ->> 'sub';

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { routes } from '../http/routes/index.ts';
 import { root } from '../testing/hidden-collection.ts';
 import {
@@ -152,7 +153,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-test('every route is in a table, names no collection, or is refused', async () => {
+test('every route is in a table, names no collection, or is refused', longTest, async () => {
   const tried = new Set([...lists, ...[...reads, ...writes].map(([route]) => route)]);
   for (const { method, path, permission } of routes) {
     const route = `${method} ${path}`;

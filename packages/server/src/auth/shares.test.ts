@@ -1,4 +1,5 @@
 import { Users } from '@themisdb/auth';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
 
@@ -60,14 +61,17 @@ const takers: Record<string, (headers: Headers) => Promise<number | undefined>> 
   'login codes': async (headers) => (await post('/auth/codes', headers)).status,
 };
 
-test.each(Object.keys(takers))('one API key cannot take all %s', async (name) => {
-  const take = takers[name]!;
-  const statuses: (number | undefined)[] = [];
-  while (statuses.length < 30 && statuses.at(-1) !== 429) statuses.push(await take(key));
-  expect(statuses.at(-1)).toBe(429);
-  expect(statuses).toHaveLength(name === 'login codes' ? 21 : 5);
-  expect(await take(root)).toBeLessThan(300);
-});
+test.each(sampleByEffort(Object.keys(takers), 1))(
+  'one API key cannot take all %s',
+  async (name) => {
+    const take = takers[name]!;
+    const statuses: (number | undefined)[] = [];
+    while (statuses.length < 30 && statuses.at(-1) !== 429) statuses.push(await take(key));
+    expect(statuses.at(-1)).toBe(429);
+    expect(statuses).toHaveLength(name === 'login codes' ? 21 : 5);
+    expect(await take(root)).toBeLessThan(300);
+  },
+);
 
 test('a slot is free again when its transaction or cursor ends', async () => {
   for (let i = 0; i < 10; i++) {

@@ -1,5 +1,6 @@
 import { LoginThrottle } from '@themisdb/auth';
 import { themisError } from '@themisdb/protocol';
+import { longTest } from '@themisdb/testing/effort';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { routes } from '../http/routes/index.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
@@ -98,7 +99,7 @@ test('a permission applies only in its namespaces, both in routes and in AQL', a
   expect(seen).toEqual({ namespaces: ['default', 'shop'] });
 });
 
-test('a tenant cannot learn about another through any name in a request', async () => {
+test('a tenant cannot learn about another through any name in a request', longTest, async () => {
   const theirs = { ...admin, 'x-themis-namespace': 'rival' };
   await server.send('POST', '/collections', { json: { name: 'plans' }, headers: theirs });
   await server.send('PUT', '/entity/plans/a', { json: { text: 'takeover' }, headers: theirs });

@@ -118,7 +118,7 @@ test('a live query and the change feed follow a write, and end as UNAVAILABLE wh
   await Promise.all([server.running.stop({ graceMs: 60_000 }), ...ends]);
 });
 
-test('a cancelled call, and one that is never read, stop their work', async () => {
+test('a cancelled call, and one that is never read, stop their work', longTest, async () => {
   const { db, metrics } = await start({ 'limits-receive-timeout-ms': 1000 });
   const stop = new AbortController();
   await db.live({ query: 'RETURN 1' }, stop)[Symbol.asyncIterator]().next();

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import {
   bind,
   connectSql,
@@ -84,7 +85,7 @@ test('a savepoint recovers from an error, and undoes writes', async () => {
   }
 });
 
-test('a cursor does not see later writes of its transaction', async () => {
+test('a cursor does not see later writes of its transaction', longTest, async () => {
   const { run } = await withTable();
   await run('insert into § select generate_series(1, 3000)');
   await run('begin; declare c cursor for select id from §; move 1 c; delete from §');

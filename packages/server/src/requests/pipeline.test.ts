@@ -193,7 +193,7 @@ describe.each(protocols)('%# $name', ({ name, connect }) => {
     expect((await audit('SCHEMA_CHANGED')).at(-1)).toMatchObject(entry(/^ALTER TABLE t/i));
   });
 
-  test('record: a request is counted, logged and traced', async () => {
+  test('record: a request is counted, logged and traced', longTest, async () => {
     const collector = await startCollector();
     const { server, viewer, lines, get } = await start({
       'log-level': 'debug',

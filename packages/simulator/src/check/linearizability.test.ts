@@ -90,7 +90,7 @@ function randomQueueHistory(prng: Prng): QueueOperation[] {
   });
 }
 
-test(`another model, a queue, is what its definition says, seed ${SEED}`, () => {
+test(`another model, a queue, is what its definition says, seed ${SEED}`, longTest, () => {
   const prng = new Prng(SEED);
   const counts = { linearizable: 0, violation: 0 };
   for (let round = 0; round < 5000; round++) {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { searchModel } from './model.ts';
 import { omissions } from './omissions.ts';
 import { builtRules } from './rules.ts';
@@ -13,7 +13,7 @@ for (const [name, scene] of Object.entries(scenes)) {
   });
 }
 
-for (const { rule, instead, scene, elections = 0, breaks } of omissions)
+for (const { rule, instead, scene, elections = 0, breaks } of sampleByEffort(omissions, 8))
   test(`the rule is needed: ${rule}`, () => {
     const rules = { ...builtRules, ...instead };
     expect(searchModel({ scene: scenes[scene]!, rules, elections }).violation?.what).toContain(

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { longTest } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { nestingRules, searchNestedStatements } from './nested-statements.ts';
 import { lockRules, searchRowLocks, type Actor } from './row-locks.ts';
 
@@ -17,7 +17,7 @@ test('no interleaving of three transactions loses an update or leaves an orphan'
   expect(results.reduce((sum, { states }) => sum + states, 0)).toBeGreaterThan(10_000);
 });
 
-test.each(lockRules)('the rule is needed: %s', (rule) => {
+test.each(sampleByEffort(lockRules, 2))('the rule is needed: %s', (rule) => {
   expect(scenes.some((scene) => searchRowLocks(scene, rule).violation !== undefined)).toBe(true);
 });
 

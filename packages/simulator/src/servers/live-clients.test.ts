@@ -61,7 +61,7 @@ test('idle subscriptions run no query, and send one keep-alive to each other nod
   }),
 );
 
-test('a subscriber of a node that is cut off moves to another one', () =>
+test('a subscriber of a node that is cut off moves to another one', longTest, () =>
   withSqlCluster({}, async ({ cluster, leader, followers }) => {
     const client = cluster.client({
       urls: [leader, ...followers].map(({ id }) => urlOf(id)),
@@ -77,7 +77,8 @@ test('a subscriber of a node that is cut off moves to another one', () =>
     await cluster.client({ urls: [urlOf(followers[0]!.id)] }).sql('UPDATE t SET n = 5');
     expect((await results.next()).value).toEqual([{ n: 5 }]);
     await client.close();
-  }));
+  }),
+);
 
 test.each(
   [8000, 25_000, 40_000].flatMap((ms) => [

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { withDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
-import { longTest } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 const schema = `CREATE DOMAIN positive AS int CHECK (VALUE > 0);
@@ -56,7 +56,7 @@ test(
   },
 );
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'a load checks its references together, and locks their targets, on %i shards',
   (shards) =>
     withDatabase(
@@ -78,24 +78,28 @@ test.each([1, 3])(
     ),
 );
 
-test('a statement that would fit into memory is staged only if its table lock delays no other writer', () =>
-  withDatabase(
-    { thresholds: { stagedRowsMin: 10, loadedRowsMin: 1, bulkBytesMin: 1, batchRows: 8 } },
-    async ({ open, stores }) => {
-      const sql = new TestConnection(open);
-      const staging = vi.spyOn(stores.get(1)!.participant, 'stage');
-      const isStaged = async (text: string): Promise<boolean> => {
-        staging.mockClear();
-        await sql.must(text);
-        return staging.mock.calls.some(([name]) => name === 'addRun');
-      };
-      await sql.must('CREATE TABLE t (id int PRIMARY KEY, n int)');
-      expect(await isStaged('INSERT INTO t SELECT generate_series(1, 500), 0')).toBe(true);
-      expect(await isStaged('UPDATE t SET n = n + 1')).toBe(true);
-      expect(await isStaged('UPDATE t SET n = n + 1 WHERE id BETWEEN 1 AND 12')).toBe(false);
-      expect(await isStaged('BEGIN; UPDATE t SET n = n + 1; COMMIT')).toBe(false);
-      await new TestConnection(open).must('BEGIN; INSERT INTO t VALUES (0, 0)');
-      expect(await isStaged('UPDATE t SET n = n + 1')).toBe(false);
-      expect(await sql.must('SELECT sum(n) FROM t')).toBe('1512');
-    },
-  ));
+test(
+  'a statement that would fit into memory is staged only if its table lock delays no other writer',
+  longTest,
+  () =>
+    withDatabase(
+      { thresholds: { stagedRowsMin: 10, loadedRowsMin: 1, bulkBytesMin: 1, batchRows: 8 } },
+      async ({ open, stores }) => {
+        const sql = new TestConnection(open);
+        const staging = vi.spyOn(stores.get(1)!.participant, 'stage');
+        const isStaged = async (text: string): Promise<boolean> => {
+          staging.mockClear();
+          await sql.must(text);
+          return staging.mock.calls.some(([name]) => name === 'addRun');
+        };
+        await sql.must('CREATE TABLE t (id int PRIMARY KEY, n int)');
+        expect(await isStaged('INSERT INTO t SELECT generate_series(1, 500), 0')).toBe(true);
+        expect(await isStaged('UPDATE t SET n = n + 1')).toBe(true);
+        expect(await isStaged('UPDATE t SET n = n + 1 WHERE id BETWEEN 1 AND 12')).toBe(false);
+        expect(await isStaged('BEGIN; UPDATE t SET n = n + 1; COMMIT')).toBe(false);
+        await new TestConnection(open).must('BEGIN; INSERT INTO t VALUES (0, 0)');
+        expect(await isStaged('UPDATE t SET n = n + 1')).toBe(false);
+        expect(await sql.must('SELECT sum(n) FROM t')).toBe('1512');
+      },
+    ),
+);

@@ -257,7 +257,7 @@ test.each(byEffort([3], [1, 3], [1, 3]))(
   },
 );
 
-test('a disk that fills at any point of a load fails it, and keeps nothing of it', () =>
+test('a disk that fills at any point of a load fails it, and keeps nothing of it', longTest, () =>
   withLayered({ limits: tiny }, async ({ sql, env }) => {
     await sql.must(schema);
     const outcomes = new Set<string>();
@@ -274,7 +274,8 @@ test('a disk that fills at any point of a load fails it, and keeps nothing of it
       await env.timers.sleep(15_000);
     }
     expect([...outcomes]).toEqual(['ERROR 53100', 'COPY 600']);
-  }));
+  }),
+);
 
 test('a load fails if another program fills the disk after a file has entered the log', () =>
   withLayered({ limits: tiny }, async ({ sql, env }) => {
@@ -394,7 +395,7 @@ test.each([
     ),
 );
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'the change feed has net changes if staged rows are removed and inserted again, on %i shards',
   (shards) =>
     withDatabase({ shards, thresholds: alwaysStaged }, async (opened) => {

@@ -78,7 +78,7 @@ test('a change of an empty table writes one log record', () =>
     }
   }));
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'the new indexes of an empty table serve the rest of their transaction, on %i shards',
   (shards) =>
     withDatabase({ shards }, async ({ open }) => {
@@ -145,7 +145,7 @@ test('a cached plan finds a later collection whose name it computes', () =>
     expect(await find()).toBe('k');
   }));
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'dropped entries are forgotten with their history, and temporary ones at once, on %i shards',
   (shards) =>
     withDatabase(
@@ -193,7 +193,7 @@ test.each([1, 3])(
     ),
 );
 
-test.each([1, 3])(
+test.each(byEffort([3], [1, 3]))(
   'a writer without locks waits for the change of an empty table, on %i shards',
   (shards) =>
     withDatabase({ shards }, async ({ open, database, env }) => {

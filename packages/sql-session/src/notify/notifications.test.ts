@@ -1,36 +1,39 @@
 import { withDatabase } from '@themisdb/database/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 const received = async (listener: TestConnection): Promise<string> =>
   (await listener.notified()).join();
 
-test.each([1, 3])('committed notifications arrive once and in order, on %i shards', (shards) =>
-  withDatabase({ shards }, async ({ open }) => {
-    const [a, b, listener] = [
-      new TestConnection(open),
-      new TestConnection(open),
-      new TestConnection(open),
-    ];
-    await a.must(
-      "BEGIN; CREATE TABLE t (id int); INSERT INTO t VALUES (1); NOTIFY c, 'early'; COMMIT",
-    );
-    await listener.must('LISTEN c');
-    await a.must(
-      "BEGIN; NOTIFY c, 'z'; SAVEPOINT s; NOTIFY c, 'undone'; ROLLBACK TO s; NOTIFY c, 'y'; NOTIFY c, 'z'",
-    );
-    await b.must("BEGIN; NOTIFY c, 'undone'; ROLLBACK; NOTIFY other, 'other'");
-    await new TestConnection(open, undefined, 'elsewhere').must("NOTIFY c, 'foreign'");
-    await b.must(
-      "WITH w AS (UPDATE t SET id = 2 RETURNING id) SELECT pg_notify('c', id::text) FROM w",
-    );
-    expect(await received(listener)).toBe('2');
-    await a.must("COMMIT; NOTIFY c, 'z'");
-    expect(await received(listener)).toBe('z,y,z');
-    await a.must("SELECT count(pg_notify('c', i::text)) FROM generate_series(0, 1100) i");
-    expect(await received(listener)).toBe([...Array(1101).keys()].join());
-    listener.session.close();
-  }),
+test.each(byEffort([3], [1, 3]))(
+  'committed notifications arrive once and in order, on %i shards',
+  (shards) =>
+    withDatabase({ shards }, async ({ open }) => {
+      const [a, b, listener] = [
+        new TestConnection(open),
+        new TestConnection(open),
+        new TestConnection(open),
+      ];
+      await a.must(
+        "BEGIN; CREATE TABLE t (id int); INSERT INTO t VALUES (1); NOTIFY c, 'early'; COMMIT",
+      );
+      await listener.must('LISTEN c');
+      await a.must(
+        "BEGIN; NOTIFY c, 'z'; SAVEPOINT s; NOTIFY c, 'undone'; ROLLBACK TO s; NOTIFY c, 'y'; NOTIFY c, 'z'",
+      );
+      await b.must("BEGIN; NOTIFY c, 'undone'; ROLLBACK; NOTIFY other, 'other'");
+      await new TestConnection(open, undefined, 'elsewhere').must("NOTIFY c, 'foreign'");
+      await b.must(
+        "WITH w AS (UPDATE t SET id = 2 RETURNING id) SELECT pg_notify('c', id::text) FROM w",
+      );
+      expect(await received(listener)).toBe('2');
+      await a.must("COMMIT; NOTIFY c, 'z'");
+      expect(await received(listener)).toBe('z,y,z');
+      await a.must("SELECT count(pg_notify('c', i::text)) FROM generate_series(0, 1100) i");
+      expect(await received(listener)).toBe([...Array(1101).keys()].join());
+      listener.session.close();
+    }),
 );
 
 test('LISTEN and UNLISTEN are transactional, and bad arguments are refused', () =>

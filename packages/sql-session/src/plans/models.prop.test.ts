@@ -121,68 +121,71 @@ function distancesFrom(start: number, edges: readonly (readonly number[])[]): nu
   return distances;
 }
 
-test.each(seeds)('traversals give the vertices and weights of all paths: %o', ({ seed, shards }) =>
-  withCountingSql(shards, async (database) => {
-    const { sql } = database;
-    const prng = new Prng(seed);
-    const vertex = (): number => prng.below(vertexCount);
-    const insert = (): string =>
-      `INSERT INTO e VALUES (${vertex()}, nullif(${prng.below(vertexCount + 1)}, ${vertexCount}), ${prng.below(4)})`;
-    await sql.rows(
-      'CREATE TABLE v (id int PRIMARY KEY)',
-      'CREATE TABLE e (a int REFERENCES v, b int REFERENCES v, w int)',
-      `INSERT INTO v SELECT generate_series(0, ${vertexCount - 1})`,
-      ...Array.from({ length: 10 }, insert),
-    );
-    await besideWriter(database, prng, {
-      underPolicy: () =>
-        sql.rows(
-          'CREATE ROLE reader',
-          'GRANT SELECT ON v, e TO reader',
-          'ALTER TABLE e ENABLE ROW LEVEL SECURITY',
-          'CREATE POLICY p ON e USING (w <> 1)',
-          'SET ROLE reader',
-        ),
-      write: () => [
-        prng.pick([
-          `UPDATE e SET w = ${prng.below(4)}`,
-          `UPDATE e SET b = ${vertex()}`,
-          'DELETE FROM e',
-          'DELETE FROM e',
-        ]) + ` WHERE a = ${vertex()}`,
-        insert(),
-      ],
-      async check() {
-        for (const direction of ['OUTBOUND', 'ANY']) {
-          const depths = prng.pick(['0..2', '1..2', '1..3', '1..4', '2..3', '(s.id % 3)..3']);
-          const options = prng.pick(['', '', 'uniqueVertices: "path"', 'uniqueEdges: "none"']);
-          const filter = prng.pick([
-            'true',
-            'true',
-            'p.edges[*].w ALL < 3',
-            'p.vertices[*].id NONE == 2',
-            'x.id > 1',
-          ]);
-          const nearest = (more: string, result: string): Promise<string[]> =>
-            sql.rows(`SELECT * FROM aql('FOR s IN v FOR x, y, p IN ${depths} ${direction} s e OPTIONS { ${options} } FILTER ${filter}
-              COLLECT a = s.id, b = x.id AGGREGATE d = MIN(LENGTH(p.edges)) ${more} RETURN [a, b, ${result}]') ORDER BY 1`);
-          expect(await nearest('', 'd'), [depths, direction, options, filter].join()).toEqual(
-            await nearest(', n = SUM(1)', 'n > 0 && d'),
-          );
-        }
-        const edges = (await sql.rows('SELECT * FROM e WHERE b IS NOT NULL')).map((row) =>
-          row.split('|').map(Number),
-        );
-        const start = vertex();
-        expect(
-          await sql.rows(`SELECT id, coalesce(sum((edge->>'w')::int), 0), count(*) = count(DISTINCT vertex)
-            FROM v, shortest_path('e', 'v/${start}', 'v/' || id, 'outbound', 'w') GROUP BY 1 ORDER BY 1`),
-        ).toEqual(
-          distancesFrom(start, edges).flatMap((sum, id) =>
-            sum < Infinity ? `${id}|${sum}|t` : [],
+test.each(seeds)(
+  'traversals give the vertices and weights of all paths: %o',
+  longTest,
+  ({ seed, shards }) =>
+    withCountingSql(shards, async (database) => {
+      const { sql } = database;
+      const prng = new Prng(seed);
+      const vertex = (): number => prng.below(vertexCount);
+      const insert = (): string =>
+        `INSERT INTO e VALUES (${vertex()}, nullif(${prng.below(vertexCount + 1)}, ${vertexCount}), ${prng.below(4)})`;
+      await sql.rows(
+        'CREATE TABLE v (id int PRIMARY KEY)',
+        'CREATE TABLE e (a int REFERENCES v, b int REFERENCES v, w int)',
+        `INSERT INTO v SELECT generate_series(0, ${vertexCount - 1})`,
+        ...Array.from({ length: 10 }, insert),
+      );
+      await besideWriter(database, prng, {
+        underPolicy: () =>
+          sql.rows(
+            'CREATE ROLE reader',
+            'GRANT SELECT ON v, e TO reader',
+            'ALTER TABLE e ENABLE ROW LEVEL SECURITY',
+            'CREATE POLICY p ON e USING (w <> 1)',
+            'SET ROLE reader',
           ),
-        );
-      },
-    });
-  }),
+        write: () => [
+          prng.pick([
+            `UPDATE e SET w = ${prng.below(4)}`,
+            `UPDATE e SET b = ${vertex()}`,
+            'DELETE FROM e',
+            'DELETE FROM e',
+          ]) + ` WHERE a = ${vertex()}`,
+          insert(),
+        ],
+        async check() {
+          for (const direction of ['OUTBOUND', 'ANY']) {
+            const depths = prng.pick(['0..2', '1..2', '1..3', '1..4', '2..3', '(s.id % 3)..3']);
+            const options = prng.pick(['', '', 'uniqueVertices: "path"', 'uniqueEdges: "none"']);
+            const filter = prng.pick([
+              'true',
+              'true',
+              'p.edges[*].w ALL < 3',
+              'p.vertices[*].id NONE == 2',
+              'x.id > 1',
+            ]);
+            const nearest = (more: string, result: string): Promise<string[]> =>
+              sql.rows(`SELECT * FROM aql('FOR s IN v FOR x, y, p IN ${depths} ${direction} s e OPTIONS { ${options} } FILTER ${filter}
+              COLLECT a = s.id, b = x.id AGGREGATE d = MIN(LENGTH(p.edges)) ${more} RETURN [a, b, ${result}]') ORDER BY 1`);
+            expect(await nearest('', 'd'), [depths, direction, options, filter].join()).toEqual(
+              await nearest(', n = SUM(1)', 'n > 0 && d'),
+            );
+          }
+          const edges = (await sql.rows('SELECT * FROM e WHERE b IS NOT NULL')).map((row) =>
+            row.split('|').map(Number),
+          );
+          const start = vertex();
+          expect(
+            await sql.rows(`SELECT id, coalesce(sum((edge->>'w')::int), 0), count(*) = count(DISTINCT vertex)
+            FROM v, shortest_path('e', 'v/${start}', 'v/' || id, 'outbound', 'w') GROUP BY 1 ORDER BY 1`),
+          ).toEqual(
+            distancesFrom(start, edges).flatMap((sum, id) =>
+              sum < Infinity ? `${id}|${sum}|t` : [],
+            ),
+          );
+        },
+      });
+    }),
 );

@@ -84,32 +84,36 @@ test('an invalid shape in a filter is an error, with and without an index', () =
     }
   }));
 
-test('edges are straight in a geometry and arcs in a geography, with and without an index', () =>
-  withCountingSql(1, async ({ sql }) => {
-    const box = 'ST_MakeEnvelope(0, 40, 80, 41, 4326)';
-    await sql.rows(
-      'CREATE TABLE shapes (name text, g geometry)',
-      `INSERT INTO shapes VALUES ('box', ${box}), ('inside', 'POINT(40 40.5)'), ('border', 'POINT(40 40)'),
+test(
+  'edges are straight in a geometry and arcs in a geography, with and without an index',
+  longTest,
+  () =>
+    withCountingSql(1, async ({ sql }) => {
+      const box = 'ST_MakeEnvelope(0, 40, 80, 41, 4326)';
+      await sql.rows(
+        'CREATE TABLE shapes (name text, g geometry)',
+        `INSERT INTO shapes VALUES ('box', ${box}), ('inside', 'POINT(40 40.5)'), ('border', 'POINT(40 40)'),
         ('north', 'POINT(40 48)'), ('long', 'LINESTRING(-170 0, 170 0)'), ('none', NULL)`,
-    );
-    for (let pass = 0; pass < 2; pass++) {
-      for (const [filter, names] of Object.entries({
-        [`ST_Intersects(g, ${box})`]: 'border box inside',
-        [`ST_Within(g, ${box})`]: 'box inside',
-        [`ST_Intersects(g, ${box}::geography)`]: 'box north',
-        "ST_Covers(g, 'POINT(40 40.5)')": 'box inside',
-        "ST_Intersects(g, 'POINT(0 0)')": 'long',
-        "ST_Intersects(g::geography, 'POINT(0 0)')": '',
-        'ST_Within(g, ST_MakeEnvelope(-180, -90, 180, 40.7))': 'border inside long',
-      })) {
-        const found = await sql.rows(`SELECT name FROM shapes WHERE ${filter} ORDER BY 1`);
-        expect.soft(found.join(' '), filter).toBe(names);
-        const plan = await sql.rows(`EXPLAIN SELECT FROM shapes WHERE ${filter}`);
-        expect.soft(plan.join().includes('shapes_g_idx'), filter).toBe(pass === 1);
+      );
+      for (let pass = 0; pass < 2; pass++) {
+        for (const [filter, names] of Object.entries({
+          [`ST_Intersects(g, ${box})`]: 'border box inside',
+          [`ST_Within(g, ${box})`]: 'box inside',
+          [`ST_Intersects(g, ${box}::geography)`]: 'box north',
+          "ST_Covers(g, 'POINT(40 40.5)')": 'box inside',
+          "ST_Intersects(g, 'POINT(0 0)')": 'long',
+          "ST_Intersects(g::geography, 'POINT(0 0)')": '',
+          'ST_Within(g, ST_MakeEnvelope(-180, -90, 180, 40.7))': 'border inside long',
+        })) {
+          const found = await sql.rows(`SELECT name FROM shapes WHERE ${filter} ORDER BY 1`);
+          expect.soft(found.join(' '), filter).toBe(names);
+          const plan = await sql.rows(`EXPLAIN SELECT FROM shapes WHERE ${filter}`);
+          expect.soft(plan.join().includes('shapes_g_idx'), filter).toBe(pass === 1);
+        }
+        await sql.rows('CREATE INDEX ON shapes USING gist (g)');
       }
-      await sql.rows('CREATE INDEX ON shapes USING gist (g)');
-    }
-  }));
+    }),
+);
 
 test('coordinates are written with the digits of PostGIS', () =>
   withCountingSql(1, async ({ sql }) => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
 
 test('a plan does not depend on the nulls and digits of the values that it stores', () =>
@@ -44,23 +45,27 @@ const partitioned = [
   'INSERT INTO p SELECT i, i FROM generate_series(0, 23) i',
 ];
 
-test('parameters prune partitions while planning, and each partition keeps its plan', () =>
-  withCountingSql(1, async ({ sql, measure }) => {
-    await sql.rows(...partitioned);
-    const text = 'SELECT v FROM p WHERE k = $1';
-    const { rows } = await sql.outcome(`EXPLAIN ${text}`, ['7']);
-    expect(new Set(rows!.join().match(/\bp\d+\b/g))).toEqual(new Set(['p3']));
-    for (let k = 0; k < 24; k += 2) await measure(text, [String(k)]);
-    for (let k = 1; k < 24; k += 2) {
-      expect(await measure(text, [String(k)])).toMatchObject({ isPlanCached: true, rowsRead: 2 });
-      expect((await sql.outcome(text, [String(k)])).rows).toEqual([[String(k)]]);
-    }
-    for (const k of [null, '30']) expect((await sql.outcome(text, [k])).rows).toEqual([]);
-    await sql.rows('CREATE TABLE rest PARTITION OF p DEFAULT', 'INSERT INTO p VALUES (30, 30)');
-    expect((await sql.outcome(text, ['30'])).rows).toEqual([['30']]);
-  }));
+test(
+  'parameters prune partitions while planning, and each partition keeps its plan',
+  longTest,
+  () =>
+    withCountingSql(1, async ({ sql, measure }) => {
+      await sql.rows(...partitioned);
+      const text = 'SELECT v FROM p WHERE k = $1';
+      const { rows } = await sql.outcome(`EXPLAIN ${text}`, ['7']);
+      expect(new Set(rows!.join().match(/\bp\d+\b/g))).toEqual(new Set(['p3']));
+      for (let k = 0; k < 24; k += 2) await measure(text, [String(k)]);
+      for (let k = 1; k < 24; k += 2) {
+        expect(await measure(text, [String(k)])).toMatchObject({ isPlanCached: true, rowsRead: 2 });
+        expect((await sql.outcome(text, [String(k)])).rows).toEqual([[String(k)]]);
+      }
+      for (const k of [null, '30']) expect((await sql.outcome(text, [k])).rows).toEqual([]);
+      await sql.rows('CREATE TABLE rest PARTITION OF p DEFAULT', 'INSERT INTO p VALUES (30, 30)');
+      expect((await sql.outcome(text, ['30'])).rows).toEqual([['30']]);
+    }),
+);
 
-test('in a function, $1 prunes partitions by the argument of the function', () =>
+test('in a function, $1 prunes partitions by the argument of the function', longTest, () =>
   withCountingSql(1, async ({ sql }) => {
     await sql.rows(
       ...partitioned,
@@ -70,4 +75,5 @@ test('in a function, $1 prunes partitions by the argument of the function', () =
     );
     const text = 'SELECT v, in_code(1, 9) FROM in_sql(1, 7) v WHERE v > $1 AND v < $2';
     expect(await sql.outcome(text, ['0', '20'])).toMatchObject({ rows: [['7', '9']] });
-  }));
+  }),
+);

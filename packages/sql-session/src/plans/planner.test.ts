@@ -139,7 +139,7 @@ test('a plan is shared by similar values, and replaced after the data has change
   }),
 );
 
-test('the sample is uniform under a shard key', () =>
+test('the sample is uniform under a shard key', longTest, () =>
   withCountingSql(2, async ({ sql }) => {
     await sql.rows(
       'CREATE TABLE t (tenant int, id int, copy int, PRIMARY KEY (tenant, id)) WITH (shard_key = tenant)',
@@ -149,7 +149,8 @@ test('the sample is uniform under a shard key', () =>
       const [line] = await sql.rows(`EXPLAIN SELECT * FROM t WHERE copy = ${tenant}`);
       expect(Math.abs(Number(/rows=(\d+)/.exec(line!)![1]) - 600), line).toBeLessThan(120);
     }
-  }));
+  }),
+);
 
 test('a partial index holds only the rows of its predicate, and a unique one also those with nulls', () =>
   withCountingSql(2, async ({ sql, open }) => {
@@ -255,7 +256,7 @@ test('the rows read include those that shards read ahead', () =>
     expect((await measure('SELECT id FROM t')).rowsRead).toBe(400);
   }));
 
-test('joins adapt to their outer rows, and statistics to updates of any column', () =>
+test('joins adapt to their outer rows, and statistics to updates of any column', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(
       'CREATE TABLE t (id int PRIMARY KEY, n int)',
@@ -278,7 +279,8 @@ test('joins adapt to their outer rows, and statistics to updates of any column',
     expect(await estimate()).toContain('rows=1)');
     await sql.rows('UPDATE t SET n = 9');
     expect(await estimate()).toContain('rows=2100)');
-  }));
+  }),
+);
 
 test('lower() and ILIKE convert each character on its own', () =>
   withCountingSql(1, async ({ sql }) => {

@@ -13,6 +13,7 @@ const graph = (vertices: number): string[] =>
 
 test.each([1, 4])(
   'a traversal reads each edge once, unless its paths matter, on %i shards',
+  longTest,
   (shards) =>
     withCountingSql(shards, async ({ sql, measure, env }) => {
       await sql.rows(
@@ -114,7 +115,7 @@ test.each([
   }),
 );
 
-test('the first traversal loads the lists of links whose indexes lack the far end', () =>
+test('the first traversal loads the lists of links whose indexes lack the far end', longTest, () =>
   withCountingSql(1, async ({ sql, measure, env }) => {
     await sql.rows(
       ...graph(50),
@@ -125,7 +126,8 @@ test('the first traversal loads the lists of links whose indexes lack the far en
     await env.timers.sleep(1000);
     // The vertex has 50 edges. The other records are vertices.
     expect((await measure(text)).recordsFetched).toBe(first.recordsFetched - 50);
-  }));
+  }),
+);
 
 const edgeCount = byEffort(4000, 20_000, 300_000);
 
@@ -169,25 +171,27 @@ test.each(byEffort([1], [1, 4]))(
   },
 );
 
-test.each([1, 4])('adjacency lists follow changes of the tables, on %i shards', (shards) =>
-  withCountingSql(shards, async ({ sql, env }) => {
-    await sql.rows(...graph(12), `INSERT INTO e SELECT ${squares}`, lightest);
-    const check = async (text: string, expected: string, ...changes: string[]): Promise<void> => {
-      await env.timers.sleep(1000);
-      expect(await sql.rows('BEGIN', ...changes, text)).toEqual([expected]);
-      expect(await sql.rows('COMMIT', text)).toEqual([expected]);
-      await env.timers.sleep(1000);
-      expect(await sql.rows(text)).toEqual([expected]);
-    };
-    await check(
-      lightest,
-      '5',
-      'ALTER TABLE e RENAME w TO old',
-      'ALTER TABLE e ADD w int DEFAULT 5',
-    );
-    await check(lightest, '11', 'ALTER TABLE e ALTER w TYPE bigint USING old');
-    await check(lightest.replaceAll('v/', 'u/'), '11', 'ALTER TABLE v RENAME TO u');
-  }),
+test.each(byEffort([4], [1, 4]))(
+  'adjacency lists follow changes of the tables, on %i shards',
+  (shards) =>
+    withCountingSql(shards, async ({ sql, env }) => {
+      await sql.rows(...graph(12), `INSERT INTO e SELECT ${squares}`, lightest);
+      const check = async (text: string, expected: string, ...changes: string[]): Promise<void> => {
+        await env.timers.sleep(1000);
+        expect(await sql.rows('BEGIN', ...changes, text)).toEqual([expected]);
+        expect(await sql.rows('COMMIT', text)).toEqual([expected]);
+        await env.timers.sleep(1000);
+        expect(await sql.rows(text)).toEqual([expected]);
+      };
+      await check(
+        lightest,
+        '5',
+        'ALTER TABLE e RENAME w TO old',
+        'ALTER TABLE e ADD w int DEFAULT 5',
+      );
+      await check(lightest, '11', 'ALTER TABLE e ALTER w TYPE bigint USING old');
+      await check(lightest.replaceAll('v/', 'u/'), '11', 'ALTER TABLE v RENAME TO u');
+    }),
 );
 
 test('a traversal can be cancelled in the middle', longTest, () =>
@@ -202,7 +206,7 @@ test('a traversal can be cancelled in the middle', longTest, () =>
   }),
 );
 
-test('a recursion looks up a few edges, and builds a hash table for many', () =>
+test('a recursion looks up a few edges, and builds a hash table for many', longTest, () =>
   withCountingSql(1, async ({ sql, measure }) => {
     await sql.rows(
       'CREATE TABLE e AS SELECT g / 4 AS a, g AS b FROM generate_series(1, 4000) g',
@@ -214,7 +218,8 @@ test('a recursion looks up a few edges, and builds a hash table for many', () =>
     const { result, recordsFetched } = await measure(text, ['0']);
     expect(result).toMatch(/^SELECT 4001/);
     expect(recordsFetched).toBeLessThan(1100);
-  }));
+  }),
+);
 
 test('a transaction sees a link whose null end it has set', () =>
   withCountingSql(1, async ({ sql, env }) => {

@@ -41,28 +41,32 @@ test('a publication sends its tables, schemas, partitions and documents, and not
     expect(await sql.query('CREATE PUBLICATION q FOR TABLE r WHERE (id > 1)')).toBe('ERROR 0A000');
   }));
 
-test('every row of a transaction that is staged and spans pages is sent once, with an LSN of its own', () =>
-  withDatabase({ shards: 2, limits: { bulkBytesMin: 2000 } }, async ({ open }) => {
-    const [sql, lsns] = [new TestConnection(open), [] as Lsn[]];
-    const sent = await followPublication(sql, lsns);
-    await sent('CREATE TABLE t (id int PRIMARY KEY, n int); CREATE PUBLICATION p FOR ALL TABLES');
-    await sql.query(
-      'BEGIN; COPY t (id) FROM STDIN',
-      Array.from({ length: 1200 }, (_, i) => `${i}\n`),
-    );
-    const copy = new Map<string, string>();
-    for (const line of await sent(
-      'UPDATE t SET n = 1 WHERE id = 1; DELETE FROM t WHERE id IN (2, 3); INSERT INTO t VALUES (3, 3); COMMIT',
-    )) {
-      const [type, , id, n] = line.split(/[ ,]/);
-      if (type === 'delete') copy.delete(id!);
-      else if (type === 'insert')
-        expect(copy.size, line).toBeLessThan(copy.set(id!, `${id}|${n}`).size);
-      else if (copy.has(id!)) copy.set(id!, `${id}|${n}`);
-    }
-    expect([...copy.values()].sort().join(', ')).toBe(await sql.query('TABLE t'));
-    expect(new Set(lsns).size).toBe(lsns.length);
-  }));
+test(
+  'every row of a transaction that is staged and spans pages is sent once, with an LSN of its own',
+  longTest,
+  () =>
+    withDatabase({ shards: 2, limits: { bulkBytesMin: 2000 } }, async ({ open }) => {
+      const [sql, lsns] = [new TestConnection(open), [] as Lsn[]];
+      const sent = await followPublication(sql, lsns);
+      await sent('CREATE TABLE t (id int PRIMARY KEY, n int); CREATE PUBLICATION p FOR ALL TABLES');
+      await sql.query(
+        'BEGIN; COPY t (id) FROM STDIN',
+        Array.from({ length: 1200 }, (_, i) => `${i}\n`),
+      );
+      const copy = new Map<string, string>();
+      for (const line of await sent(
+        'UPDATE t SET n = 1 WHERE id = 1; DELETE FROM t WHERE id IN (2, 3); INSERT INTO t VALUES (3, 3); COMMIT',
+      )) {
+        const [type, , id, n] = line.split(/[ ,]/);
+        if (type === 'delete') copy.delete(id!);
+        else if (type === 'insert')
+          expect(copy.size, line).toBeLessThan(copy.set(id!, `${id}|${n}`).size);
+        else if (copy.has(id!)) copy.set(id!, `${id}|${n}`);
+      }
+      expect([...copy.values()].sort().join(', ')).toBe(await sql.query('TABLE t'));
+      expect(new Set(lsns).size).toBe(lsns.length);
+    }),
+);
 
 test.each([
   [1, {}],

@@ -1,4 +1,5 @@
 import { withDatabase } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -18,7 +19,7 @@ const conditions = [
   'EXISTS (SELECT FROM t u WHERE u.o = t.o AND (u.id = same(2) OR u.id > 9))',
 ];
 
-test('the planner assumes nothing about the result of a stable function', () =>
+test('the planner assumes nothing about the result of a stable function', longTest, () =>
   withDatabase({ shards: 3 }, async ({ open }) => {
     const sql = new TestConnection(open);
     await sql.must(`CREATE TABLE t (id int PRIMARY KEY, o text UNIQUE, j jsonb);
@@ -30,7 +31,8 @@ test('the planner assumes nothing about the result of a stable function', () =>
         .soft(await sql.query(query), condition)
         .toBe(await sql.must(query.replaceAll('same', '')));
     }
-  }));
+  }),
+);
 
 test('a definition cannot use a computed field, which would depend on the search path of its reader', () =>
   withDatabase({}, async ({ open }) => {

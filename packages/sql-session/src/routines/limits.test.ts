@@ -79,7 +79,7 @@ test("the BEFORE triggers of a cascade run as the table's owner", () =>
     expect(sql.notices).toEqual(['eve', 'eve', 'postgres']);
   }));
 
-test('a table may have as many partial indexes as a job queue needs', () =>
+test('a table may have as many partial indexes as a job queue needs', longTest, () =>
   withDatabase({ shards: 1 }, async ({ open }) => {
     const sql = new TestConnection(open);
     const index = (state: number): string =>
@@ -88,4 +88,5 @@ test('a table may have as many partial indexes as a job queue needs', () =>
       `CREATE TABLE jobs (state int, a int, b int, c int, d int); ${Array.from({ length: 16 }, (_, state) => index(state)).join('')}`,
     );
     expect(await sql.query(index(16))).toBe('CREATE INDEX');
-  }));
+  }),
+);

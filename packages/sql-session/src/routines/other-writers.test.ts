@@ -2,6 +2,7 @@
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { beginImport, embeddedCaller, Expiry, Session, unrestricted } from '@themisdb/database';
 import { withDatabase } from '@themisdb/database/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -19,7 +20,7 @@ const schema = `CREATE DOMAIN amount AS int CHECK (VALUE >= 0) DEFAULT 1;
   CREATE TRIGGER c AFTER INSERT ON t EXECUTE FUNCTION tally()`;
 const drain = 'DELETE FROM tally RETURNING *';
 
-test('a restore fires nothing, and afterwards every writer fires the triggers', () =>
+test('a restore fires nothing, and afterwards every writer fires the triggers', longTest, () =>
   withDatabase({ shards: 1 }, async (source) => {
     await new TestConnection(source.open).must(
       `${schema}; INSERT INTO t VALUES (1, 1, '(Rome,2)'); ${drain}`,
@@ -81,7 +82,8 @@ test('a restore fires nothing, and afterwards every writer fires the triggers', 
     );
     expect(await sql.must('SELECT id, edits FROM t')).toBe('10|1, 11|1, 12|1, 4|2');
     await open.close();
-  }));
+  }),
+);
 
 test('writers that conflict in a trigger take effect exactly once', () =>
   withDatabase({ shards: 3 }, async ({ open, database }) => {

@@ -1,4 +1,5 @@
 import { withDatabase } from '@themisdb/database/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -7,7 +8,7 @@ const openCursor = `DECLARE c CURSOR FOR
   SELECT (SELECT n FROM t WHERE id = 1) FROM generate_series(1, 4000) UNION ALL SELECT n FROM t WHERE id > 1;
   FETCH 1 FROM c`;
 
-describe.each([1, 3])('an open cursor on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('an open cursor on %i shards', (shards) => {
   test.each([
     { writer: 'its own', level: 'READ COMMITTED' },
     { writer: 'its own', level: 'REPEATABLE READ' },

@@ -54,7 +54,7 @@ async function rowsOf(db: Database, query: string): Promise<readonly unknown[]> 
 
 await (await import('@themisdb/sql')).loadSqlParser();
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('after any write, each kind of query has the result of an ordinary run', () =>
     withLive(shards, async ({ db, env }) => {
       const { prng } = env;

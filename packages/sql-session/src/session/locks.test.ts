@@ -120,24 +120,28 @@ test('an uncommitted column protects its enum type', () =>
   }));
 
 describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
-  test('AQL and HTTP writers wait for locks, and do not starve beside a stream of transactions', () =>
-    withAccounts({ shards }, async ({ a, b, c, database, env }) => {
-      let [isDone, count] = [false, 0];
-      const streams = [a, b, c].map(async (each) => {
-        for (; !isDone; count++) {
-          await each.must(`BEGIN; ${bump(1)}; ${bump(2)}`);
-          await env.timers.sleep(20);
-          await each.must('COMMIT');
-        }
-      });
-      for (let i = 0; i < 10; i++)
-        await database.query('FOR r IN t UPDATE r WITH { n: r.n + 1 } IN t').all();
-      isDone = true;
-      await Promise.all(streams);
-      expect(await a.must('SELECT n FROM t WHERE id <= 3')).toBe(
-        [count + 10, count + 10, 10].map(String).sort().join(', '),
-      );
-    }));
+  test(
+    'AQL and HTTP writers wait for locks, and do not starve beside a stream of transactions',
+    longTest,
+    () =>
+      withAccounts({ shards }, async ({ a, b, c, database, env }) => {
+        let [isDone, count] = [false, 0];
+        const streams = [a, b, c].map(async (each) => {
+          for (; !isDone; count++) {
+            await each.must(`BEGIN; ${bump(1)}; ${bump(2)}`);
+            await env.timers.sleep(20);
+            await each.must('COMMIT');
+          }
+        });
+        for (let i = 0; i < 10; i++)
+          await database.query('FOR r IN t UPDATE r WITH { n: r.n + 1 } IN t').all();
+        isDone = true;
+        await Promise.all(streams);
+        expect(await a.must('SELECT n FROM t WHERE id <= 3')).toBe(
+          [count + 10, count + 10, 10].map(String).sort().join(', '),
+        );
+      }),
+  );
 
   test('an online index build lets open transactions finish', () =>
     withAccounts({ shards }, async ({ a, b, env }) => {
@@ -241,14 +245,15 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
 
   // The lower limit makes the load leave the write buffer.
   const max = shards === 1 ? 2500 : 100_000;
-  test('rows of a COPY can refer to later ones', () =>
+  test('rows of a COPY can refer to later ones', longTest, () =>
     withAccounts({ shards, limits: { transactionWritesMax: max } }, async ({ a }) => {
       await a.must('CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree)');
       const rows = Array.from({ length: 1001 }, (_, i) => `${i}\t${i === 0 ? 1000 : '\\N'}\n`);
       expect(await a.query('COPY tree FROM STDIN', rows.slice(0, -1))).toBe('ERROR 23503');
       await a.must('COPY tree FROM STDIN', rows);
       expect(await a.must('SELECT count(*), max(parent) FROM tree')).toBe('1001|1000');
-    }));
+    }),
+  );
 
   test('pg_locks shows the locks and waits of all connections', () =>
     withAccounts({ shards }, async ({ a, b, env }) => {

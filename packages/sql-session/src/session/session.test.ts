@@ -11,6 +11,7 @@ import {
   unrestricted,
 } from '@themisdb/database';
 import { sqlError } from '@themisdb/sql';
+import { byEffort, sampleByEffort } from '@themisdb/testing/effort';
 import { bump, withAccounts } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -109,17 +110,25 @@ test('commands that do not wait return no promise', () =>
     return Promise.resolve();
   }));
 
-test.each<[string, (i: number) => string]>([
-  ['settings', (i) => `SELECT set_config('a.b${i}', repeat('x', 16000), false)`],
-  ['savepoints', (i) => `SAVEPOINT s; SELECT set_config('a.b', repeat('x', 16000) || ${i}, true)`],
-  ['prepared statements', (i) => `PREPARE p${i} AS SELECT 1${', 1'.repeat(100)}`],
-  ['cursors', (i) => `DECLARE c${i} CURSOR FOR SELECT 1${', 1'.repeat(100)}`],
-  [
-    'advisory locks',
-    (i) => `SELECT count(pg_advisory_lock(${i}, n)) FROM generate_series(1, 50) n`,
-  ],
-  ['notices', () => 'SELECT count(pg_advisory_unlock(n)) FROM generate_series(1, 10000) n'],
-])('%s count against the memory of their user', (_, text) =>
+test.each<[string, (i: number) => string]>(
+  sampleByEffort(
+    [
+      ['settings', (i) => `SELECT set_config('a.b${i}', repeat('x', 16000), false)`],
+      [
+        'savepoints',
+        (i) => `SAVEPOINT s; SELECT set_config('a.b', repeat('x', 16000) || ${i}, true)`,
+      ],
+      ['prepared statements', (i) => `PREPARE p${i} AS SELECT 1${', 1'.repeat(100)}`],
+      ['cursors', (i) => `DECLARE c${i} CURSOR FOR SELECT 1${', 1'.repeat(100)}`],
+      [
+        'advisory locks',
+        (i) => `SELECT count(pg_advisory_lock(${i}, n)) FROM generate_series(1, 50) n`,
+      ],
+      ['notices', () => 'SELECT count(pg_advisory_unlock(n)) FROM generate_series(1, 10000) n'],
+    ],
+    2,
+  ),
+)('%s count against the memory of their user', (_, text) =>
   withAccounts({ queryLimits: { memoryBytesTotalMax: 2 ** 20 } }, async ({ open }) => {
     const { used } = open.queries.memory;
     const own = new TestConnection(open);
@@ -134,7 +143,7 @@ test.each<[string, (i: number) => string]>([
   }),
 );
 
-describe.each([1, 3])('on %i shards', (shards) => {
+describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test.each([
     ['BEGIN; SELECT pg_advisory_xact_lock(1)', 'UPDATE t SET n = 1; COMMIT'],
     ['SELECT pg_advisory_lock(1)', bump(1)],

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { hasCode } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import type { IndexSpec } from '@themisdb/catalog';
 import { allOf, doc, idOf, openTestStore, withStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
@@ -10,7 +10,7 @@ import { verify } from '../verify.ts';
 const byN: IndexSpec = { type: 'persistent', fields: ['n'] };
 const uniqueN: IndexSpec = { ...byN, unique: true };
 
-test('builds over existing data, reports its progress, and is idempotent', () =>
+test('builds over existing data, reports its progress, and is idempotent', longTest, () =>
   withStore(
     1,
     async ({ store }) => {
@@ -36,7 +36,8 @@ test('builds over existing data, reports its progress, and is idempotent', () =>
       expect(again.id).toBeGreaterThan(index.id);
     },
     { limits: { sortBytes: 100_000 } },
-  ));
+  ),
+);
 
 test('equal values stop a unique index, which is gone then', () =>
   withStore(2, async ({ store }) => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
-import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { CrashWorkload } from '../testing/crash-workload.ts';
 import { openTestStore, type TestStore } from '../testing/test-store.ts';
 
@@ -40,6 +40,7 @@ test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
 
 test.each(seedsByEffort(1, 3, 6))(
   'a full disk refuses writes, keeps reads, and passes; refused writes never come back, seed %i',
+  longTest,
   async (seed) => {
     const env = makeSimEnv(seed);
     const workload = new CrashWorkload(env.prng.fork(), 4);

@@ -8,7 +8,7 @@ import type { KeyText } from '../format/keys.ts';
 import { RecentWrites, writtenKeyBytes, type Written, type WrittenKeys } from './recent-writes.ts';
 
 // Compares commits, rollbacks and pruning with a model that keeps a plain list of all writes.
-test.each(seedsByEffort(1, 3, 6))('agrees with a list of all writes, seed %i', (seed) => {
+test.each(seedsByEffort(1, 3, 6))('agrees with a list of all writes, seed %i', longTest, (seed) => {
   const prng = new Prng(seed);
   const recent = new RecentWrites();
   let log: { index: number; keys: KeyText[]; range?: { gte: KeyText; lt: KeyText } }[] = [];

@@ -2,7 +2,7 @@ import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
 import { Prng } from '@themisdb/base';
 import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Transaction } from '../contract/transaction.ts';
 import { rangeOf, space, type KeySpace } from '../format/keys.ts';
@@ -126,7 +126,7 @@ function copyOf(model: Model): Model {
 }
 
 describe.each(sampleByEffort([1, 2, 3], 1))('seed %i', (seed) => {
-  test('holds what was written, across seals and crashes', async () => {
+  test('holds what was written, across seals and crashes', longTest, async () => {
     const env = makeSimEnv(seed);
     const prng = new Prng(seed);
     const engine = makeMemoryEngine({ crashable: true });

@@ -66,6 +66,7 @@ test.each(byEffort([3], [1, 3]))(
 
 test.each([Infinity, 5000])(
   'documents that are sorted in their stored form come out unchanged, when spilling at %d bytes',
+  longTest,
   (spillThresholdBytes) =>
     withDocuments(
       async (database) => {
@@ -84,16 +85,17 @@ test.each([Infinity, 5000])(
     ),
 );
 
-test('a sort of ten times the memory limit is merged in several passes', () =>
+test('a sort of ten times the memory limit is merged in several passes', longTest, () =>
   TestDatabase.with(async (database) => {
     const text = 'FOR i IN 0..9999 SORT i % 1000 RETURN i';
     const run = await database.start(text, {}, { memoryLimit: 200_000, batchSize: 100 });
     const expected = Array.from({ length: 10_000 }, (_, i) => (i % 10) * 1000 + Math.floor(i / 10));
     expect(await run.all()).toEqual(expected);
     expect(run.stats.peakMemoryUsage).toBeLessThan(200_000);
-  }));
+  }),
+);
 
-test('concurrent queries spill instead of exhausting the shared memory', () =>
+test('concurrent queries spill instead of exhausting the shared memory', longTest, () =>
   TestDatabase.with(
     async (database) => {
       const text = 'FOR i IN 1..10000 SORT -i COLLECT AGGREGATE c = COUNT_DISTINCT(i) RETURN c';
@@ -101,7 +103,8 @@ test('concurrent queries spill instead of exhausting the shared memory', () =>
       expect(counts.flat()).toEqual([10_000, 10_000, 10_000, 10_000]);
     },
     { memoryBytesTotalMax: 4_000_000 },
-  ));
+  ),
+);
 
 test('open cursors of sorts leave room for the rows that each has in flight', () =>
   TestDatabase.with(
@@ -152,6 +155,7 @@ test('rows that were delivered no longer count, whatever the size of the batches
 
 test.each(byEffort([3], [1, 3]))(
   'the result of a strict read waits on disk, on %i shards',
+  longTest,
   (shards) =>
     withDocuments(
       async (database) => {

@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { errorCatalog } from '@themisdb/protocol';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { startTestServer, type TestResponse, type TestServer } from '../../testing/test-server.ts';
 
 // Each bad input must get one typed error below 500, change nothing, and leave the server running.
@@ -24,14 +24,14 @@ beforeAll(async () => {
     json: { name: 'secrets' },
     headers: { 'x-themis-namespace': 'tenant' },
   });
+  before = await state();
 });
 afterAll(() => server.stop());
 
-beforeEach(async () => {
-  before = await state();
-});
 afterEach(async () => {
-  expect(await state()).toBe(before);
+  const after = await state();
+  expect.soft(after).toBe(before);
+  before = after;
   expect((await server.send('GET', '/livez')).status).toBe(200);
 });
 

@@ -180,15 +180,19 @@ test(
   },
 );
 
-test('an import ends at the timeout of the client, even while the client pauses', async () => {
-  const { response, passedMs } = await pausedImport({ 'x-request-timeout': '400000' });
-  time.advance(399_000 - passedMs);
-  await inFlight(1);
-  time.advance(2_000);
-  expect((await response).json.error).toMatchObject(committed);
-});
+test(
+  'an import ends at the timeout of the client, even while the client pauses',
+  longTest,
+  async () => {
+    const { response, passedMs } = await pausedImport({ 'x-request-timeout': '400000' });
+    time.advance(399_000 - passedMs);
+    await inFlight(1);
+    time.advance(2_000);
+    expect((await response).json.error).toMatchObject(committed);
+  },
+);
 
-test('an import with a stuck commit reports what was committed before', async () => {
+test('an import with a stuck commit reports what was committed before', longTest, async () => {
   const { outgoing, response } = await pausedImport();
   disk.stick();
   const held = disk.held();

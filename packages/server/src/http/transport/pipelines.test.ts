@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 
 let server: TestServer;
@@ -62,12 +63,16 @@ test('an invalid timeout header is rejected even by routes without a deadline', 
   }
 });
 
-test('a connection that pipelines without end is closed, and others can still pipeline', async () => {
-  const waiting = 'GET /changefeed?after=now&wait_ms=60000 HTTP/1.1\r\nhost: localhost\r\n\r\n';
-  expect(await sendAtOnce(waiting + put(1).repeat(6000))).toBe('');
-  const received = await sendAtOnce(put(3) + get().repeat(100) + get('connection: close\r\n'));
-  expect(received.match(/"n":3/g)).toHaveLength(101);
-});
+test(
+  'a connection that pipelines without end is closed, and others can still pipeline',
+  longTest,
+  async () => {
+    const waiting = 'GET /changefeed?after=now&wait_ms=60000 HTTP/1.1\r\nhost: localhost\r\n\r\n';
+    expect(await sendAtOnce(waiting + put(1).repeat(6000))).toBe('');
+    const received = await sendAtOnce(put(3) + get().repeat(100) + get('connection: close\r\n'));
+    expect(received.match(/"n":3/g)).toHaveLength(101);
+  },
+);
 
 test('many reads that wait for one write cause no warning about a leak', async (context) => {
   const warnings: string[] = [];

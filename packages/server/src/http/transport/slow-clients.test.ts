@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 
 // The receive timeout is 100 ms. Each test checks what the server does when it expires.
@@ -40,7 +41,7 @@ test('an import that stops in the middle keeps what came before', async () => {
   expect(keys).toEqual(['a']);
 });
 
-test('a response that is not read', async () => {
+test('a response that is not read', longTest, async () => {
   const body = '{"query":"FOR i IN 1..100000000 RETURN CONCAT(i, \\" and some more text\\")"}';
   const request = head('/query/aql', body.length).replace(
     '\r\n\r\n',

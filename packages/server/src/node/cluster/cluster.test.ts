@@ -49,7 +49,7 @@ describe('a write at any node', () => {
     expect([broken.status, broken.code]).toEqual([400, 'BAD_JSON']);
   });
 
-  test('may have a large body and a large response', async () => {
+  test('may have a large body and a large response', longTest, async () => {
     const text = 'x'.repeat(3_000_000);
     const put = await follower.send('PUT', '/entity/c%2Flarge?return_new=true', { json: { text } });
     expect(put.json.new.text).toHaveLength(text.length);

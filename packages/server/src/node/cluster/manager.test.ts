@@ -77,16 +77,20 @@ test(
   },
 );
 
-test('a removed node says so instead of letting clients wait, until it is added again', async () => {
-  const operator = await Operator.simulate();
-  const second = await operator.addNode();
-  await operator.order('members', { type: 'remove', id: second.id });
-  // The node learns of its removal shortly afterwards.
-  while (!(await second.aql('RETURN 1')).text.includes('node 2 was removed'))
-    await operator.cluster.sleep(50);
-  await operator.order('members', { type: 'add', id: second.id });
-  await operator.expectAllItems(second);
-});
+test(
+  'a removed node says so instead of letting clients wait, until it is added again',
+  longTest,
+  async () => {
+    const operator = await Operator.simulate();
+    const second = await operator.addNode();
+    await operator.order('members', { type: 'remove', id: second.id });
+    // The node learns of its removal shortly afterwards.
+    while (!(await second.aql('RETURN 1')).text.includes('node 2 was removed'))
+      await operator.cluster.sleep(50);
+    await operator.order('members', { type: 'add', id: second.id });
+    await operator.expectAllItems(second);
+  },
+);
 
 test.each([false, true])(
   'a hot shard is split on suggestion, or automatically: %s',

@@ -72,6 +72,7 @@ test.each([
   ['list', 'sort'],
 ] as const)(
   'a start that fails to %s %s leaves no replica running, and can be repeated',
+  longTest,
   async (method, path) => {
     const folder = mkdtempSync(join(tmpdir(), 'themis-open-'));
     await (await openData(folder, { shards: 2 })).close();

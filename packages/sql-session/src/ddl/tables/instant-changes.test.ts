@@ -1,5 +1,6 @@
 import { withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { TestSql } from '../../testing/index.ts';
 
@@ -37,33 +38,42 @@ async function costOf(
   };
 }
 
-test.each([
-  ['t ADD c int NOT NULL DEFAULT 7', 'sum(c) FROM t', '63'],
-  ['t ADD c int DEFAULT 7, ALTER c SET DEFAULT 8', 'sum(c) FROM t', '63'],
-  ['t ADD c int, ALTER c SET DEFAULT 8', 'count(c) FROM t', '0'],
-  [
-    `t ADD c jsonb DEFAULT '{"a": [1]}', ADD b int8 DEFAULT 9007199254740993`,
-    "c->'a', b FROM t LIMIT 1",
-    '[1]|9007199254740993',
-  ],
-  ['t ADD c timestamptz DEFAULT now()', 'count(c), count(DISTINCT c) FROM t', '9|1'],
-  ['t DROP n', '* FROM t WHERE id = 2', '2|S2|0.50'],
-  ['t DROP s, ADD s text', 'count(s) FROM t', '0'],
-  ['t DROP id CASCADE', '* FROM t WHERE n = 2', '2|S2|0.50'],
-  ['t RENAME TO u', 'u._id, n FROM u JOIN child ON id = child.t', 'u/2|2'],
-  ['child RENAME TO kid', '* FROM kid WHERE t = 2', '2'],
-  ['t RENAME n TO m', 'id FROM t WHERE m = 3', '3'],
-  ['t RENAME s TO name', "id FROM t WHERE lower(name) = 's3'", '3'],
-  ['t RENAME id TO key', 'n FROM t JOIN child ON key = child.t', '2'],
-  ['child RENAME t TO parent', '* FROM child WHERE parent = 2', '2'],
-  [
-    't ALTER n TYPE int, ALTER id TYPE bigint USING id::bigint',
-    'n * 100000 FROM t WHERE id = 2',
-    '200000',
-  ],
-  ['t ALTER s TYPE varchar(9), ALTER d TYPE numeric(9, 2)', 's, d FROM t WHERE id = 2', 'S2|0.50'],
-  ['t ALTER s TYPE text', "id FROM t WHERE lower(s) = 's3'", '3'],
-])('ALTER TABLE %s writes no row and builds no index', (change, query, row) =>
+test.each(
+  sampleByEffort(
+    [
+      ['t ADD c int NOT NULL DEFAULT 7', 'sum(c) FROM t', '63'],
+      ['t ADD c int DEFAULT 7, ALTER c SET DEFAULT 8', 'sum(c) FROM t', '63'],
+      ['t ADD c int, ALTER c SET DEFAULT 8', 'count(c) FROM t', '0'],
+      [
+        `t ADD c jsonb DEFAULT '{"a": [1]}', ADD b int8 DEFAULT 9007199254740993`,
+        "c->'a', b FROM t LIMIT 1",
+        '[1]|9007199254740993',
+      ],
+      ['t ADD c timestamptz DEFAULT now()', 'count(c), count(DISTINCT c) FROM t', '9|1'],
+      ['t DROP n', '* FROM t WHERE id = 2', '2|S2|0.50'],
+      ['t DROP s, ADD s text', 'count(s) FROM t', '0'],
+      ['t DROP id CASCADE', '* FROM t WHERE n = 2', '2|S2|0.50'],
+      ['t RENAME TO u', 'u._id, n FROM u JOIN child ON id = child.t', 'u/2|2'],
+      ['child RENAME TO kid', '* FROM kid WHERE t = 2', '2'],
+      ['t RENAME n TO m', 'id FROM t WHERE m = 3', '3'],
+      ['t RENAME s TO name', "id FROM t WHERE lower(name) = 's3'", '3'],
+      ['t RENAME id TO key', 'n FROM t JOIN child ON key = child.t', '2'],
+      ['child RENAME t TO parent', '* FROM child WHERE parent = 2', '2'],
+      [
+        't ALTER n TYPE int, ALTER id TYPE bigint USING id::bigint',
+        'n * 100000 FROM t WHERE id = 2',
+        '200000',
+      ],
+      [
+        't ALTER s TYPE varchar(9), ALTER d TYPE numeric(9, 2)',
+        's, d FROM t WHERE id = 2',
+        'S2|0.50',
+      ],
+      ['t ALTER s TYPE text', "id FROM t WHERE lower(s) = 's3'", '3'],
+    ],
+    6,
+  ),
+)('ALTER TABLE %s writes no row and builds no index', (change, query, row) =>
   withTable(async (sql, database) => {
     await sql.rows('SELECT * FROM t');
     expect(await costOf(database, () => sql.rows(`ALTER TABLE ${change}`))).toEqual({

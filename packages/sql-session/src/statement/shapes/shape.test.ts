@@ -74,7 +74,7 @@ const setup = [
   `INSERT INTO t (id, s, v, at) SELECT i, i, 'v' || i, '2026-01-01 00:00Z' FROM generate_series(1, 20) i`,
 ];
 
-test('after two statements of a shape, the others are neither parsed nor planned', () =>
+test('after two statements of a shape, the others are neither parsed nor planned', longTest, () =>
   withCountingSql(2, async ({ sql, measure }) => {
     await sql.rows(...setup);
     const { cache } = sql.session.engine;
@@ -97,7 +97,8 @@ test('after two statements of a shape, the others are neither parsed nor planned
         expect(isPlanCached, text).toBe(true);
       }
     expect(parsed.size).toBe(statements(0).length);
-  }));
+  }),
+);
 
 test('sharing a plan changes no row, type, error or position', longTest, async () => {
   const statements = [
@@ -208,30 +209,34 @@ describe('scripts and the JSON interface', () => {
       expect(open.queries.plansMade).toBe(before[1]);
     }));
 
-  test('give the same results, errors and positions with and without sharing', async () => {
-    const scripts = [
-      `SELECT id FROM t WHERE id = «'1'|'one'»`,
-      `SELECT 'é'; SELECT id FROM t WHERE id = «'1'|'one'»`,
-      `SHOW timezone; SELECT id FROM t WHERE id = «1|2» AND missing`,
-      `DELETE FROM t WHERE id = «1|2»; COMMIT; SELECT id FROM t WHERE id = «1|2» AND AND`,
-      `DELETE FROM t WHERE id = «1|2»; COMMIT; COMMIT «|COMMIT»`,
-      `DELETE FROM t WHERE id = «3|4»; SELECT «1|'open»`,
-      `SELECT 'é' FROM t WHERE id = «1|2»; BEGIN`,
-      `SELECT 1; SET TIME ZONE «'Asia/Tokyo'|'nowhere'»; SELECT count(*) FROM t WHERE at = '2026-01-01 09:00'`,
-      `SELECT 1; SELECT id FROM t WHERE id = 5 / «1|0»`,
-      `ALTER TABLE t ALTER s TYPE «int|bigint»; UPDATE t SET s = «'99998'|'99999'» WHERE id = 5 RETURNING s`,
-    ].flatMap(pairOf);
-    const run = async (thresholds: Partial<Thresholds>): Promise<unknown[]> => {
-      const outcomes: unknown[] = [];
-      await withDatabase({ thresholds }, async ({ open }) => {
-        await new TestSql(open).rows(...setup);
-        const json = jsonSql(open);
-        for (const text of [...scripts, ...scripts]) outcomes.push([text, await json(text)]);
-      });
-      return outcomes;
-    };
-    expect(await run({ literalChangesMin: 0 })).toEqual(await run({ cachedTextLengthMax: 0 }));
-  });
+  test(
+    'give the same results, errors and positions with and without sharing',
+    longTest,
+    async () => {
+      const scripts = [
+        `SELECT id FROM t WHERE id = «'1'|'one'»`,
+        `SELECT 'é'; SELECT id FROM t WHERE id = «'1'|'one'»`,
+        `SHOW timezone; SELECT id FROM t WHERE id = «1|2» AND missing`,
+        `DELETE FROM t WHERE id = «1|2»; COMMIT; SELECT id FROM t WHERE id = «1|2» AND AND`,
+        `DELETE FROM t WHERE id = «1|2»; COMMIT; COMMIT «|COMMIT»`,
+        `DELETE FROM t WHERE id = «3|4»; SELECT «1|'open»`,
+        `SELECT 'é' FROM t WHERE id = «1|2»; BEGIN`,
+        `SELECT 1; SET TIME ZONE «'Asia/Tokyo'|'nowhere'»; SELECT count(*) FROM t WHERE at = '2026-01-01 09:00'`,
+        `SELECT 1; SELECT id FROM t WHERE id = 5 / «1|0»`,
+        `ALTER TABLE t ALTER s TYPE «int|bigint»; UPDATE t SET s = «'99998'|'99999'» WHERE id = 5 RETURNING s`,
+      ].flatMap(pairOf);
+      const run = async (thresholds: Partial<Thresholds>): Promise<unknown[]> => {
+        const outcomes: unknown[] = [];
+        await withDatabase({ thresholds }, async ({ open }) => {
+          await new TestSql(open).rows(...setup);
+          const json = jsonSql(open);
+          for (const text of [...scripts, ...scripts]) outcomes.push([text, await json(text)]);
+        });
+        return outcomes;
+      };
+      expect(await run({ literalChangesMin: 0 })).toEqual(await run({ cachedTextLengthMax: 0 }));
+    },
+  );
 });
 
 test('a text without a statement can be repeated, as the ping of a driver is', () =>

@@ -174,34 +174,39 @@ test.each(sampleByEffort([1, 2, 4], 1))(
   },
 );
 
-test('adjacency lists are evicted when they outgrow the memory, and return when they fit', async () => {
-  await withStore(
-    5,
-    async ({ env, store }) => {
-      const links = await store.createCollection('default', { name: 'links', type: 'edge' });
-      const degreeAfter = async (added: number): Promise<unknown> => {
+test(
+  'adjacency lists are evicted when they outgrow the memory, and return when they fit',
+  longTest,
+  async () => {
+    await withStore(
+      5,
+      async ({ env, store }) => {
+        const links = await store.createCollection('default', { name: 'links', type: 'edge' });
+        const degreeAfter = async (added: number): Promise<unknown> => {
+          await write(store, async (t) => {
+            for (let i = 0; i < added; i++)
+              await t.insert(links, doc({ _from: 'c/a', _to: 'c/b' }));
+          });
+          await env.timers.sleep(100);
+          const t = store.begin({ readOnly: true });
+          const [edges] = await t.edges(links, { end: '_from', vertices: ['c/a'] });
+          t.rollback();
+          return edges?.targets.length;
+        };
+        expect(await degreeAfter(400)).toBeUndefined();
+        expect(await degreeAfter(1)).toBe(401);
+        expect(await degreeAfter(2000)).toBeUndefined();
         await write(store, async (t) => {
-          for (let i = 0; i < added; i++) await t.insert(links, doc({ _from: 'c/a', _to: 'c/b' }));
+          for await (const records of t.scan(links))
+            for (const { uuid } of records) await t.remove(links, uuid);
         });
-        await env.timers.sleep(100);
-        const t = store.begin({ readOnly: true });
-        const [edges] = await t.edges(links, { end: '_from', vertices: ['c/a'] });
-        t.rollback();
-        return edges?.targets.length;
-      };
-      expect(await degreeAfter(400)).toBeUndefined();
-      expect(await degreeAfter(1)).toBe(401);
-      expect(await degreeAfter(2000)).toBeUndefined();
-      await write(store, async (t) => {
-        for await (const records of t.scan(links))
-          for (const { uuid } of records) await t.remove(links, uuid);
-      });
-      await degreeAfter(1);
-      expect(await degreeAfter(1)).toBe(2);
-    },
-    { indexMemoryBytes: 120_000 },
-  );
-});
+        await degreeAfter(1);
+        expect(await degreeAfter(1)).toBe(2);
+      },
+      { indexMemoryBytes: 120_000 },
+    );
+  },
+);
 
 test('a search of a slowly loading index reports its progress without blocking others', async () => {
   const env = makeSimEnv(6);

@@ -186,29 +186,33 @@ test(
   },
 );
 
-test('a restart reads little, and memory stays within the budget, whatever the size', async () => {
-  const indexMemoryBytes = new MemoryBudget(40_000);
-  await withIndex(
-    async (scene) => {
-      const { env, engine, store, c } = scene;
-      await insert(store, c, 805);
-      await check(store);
-      await settle(env);
-      const { cachedBytes } = NodeResources.of(indexMemoryBytes);
-      expect(cachedBytes).toBeGreaterThan(0);
-      expect(cachedBytes).toBeLessThan(indexMemoryBytes.freeBytes);
-      expect(layoutOf(store).length).toBeLessThan(16);
-      await close(scene);
-      const reads = countReads(engine);
-      const again = await openTestStore(env, engine, options);
-      await again.store.context.searchIndexes.loaded(store.catalog().byId(c.id)!.indexes[0]!);
-      expect(reads.count).toBeLessThan(50);
-      await check(again.store);
-      return again;
-    },
-    { indexMemoryBytes },
-  );
-});
+test(
+  'a restart reads little, and memory stays within the budget, whatever the size',
+  longTest,
+  async () => {
+    const indexMemoryBytes = new MemoryBudget(40_000);
+    await withIndex(
+      async (scene) => {
+        const { env, engine, store, c } = scene;
+        await insert(store, c, 805);
+        await check(store);
+        await settle(env);
+        const { cachedBytes } = NodeResources.of(indexMemoryBytes);
+        expect(cachedBytes).toBeGreaterThan(0);
+        expect(cachedBytes).toBeLessThan(indexMemoryBytes.freeBytes);
+        expect(layoutOf(store).length).toBeLessThan(16);
+        await close(scene);
+        const reads = countReads(engine);
+        const again = await openTestStore(env, engine, options);
+        await again.store.context.searchIndexes.loaded(store.catalog().byId(c.id)!.indexes[0]!);
+        expect(reads.count).toBeLessThan(50);
+        await check(again.store);
+        return again;
+      },
+      { indexMemoryBytes },
+    );
+  },
+);
 
 test('many indexes together leave as little work for a restart as two', () =>
   withIndex(async ({ store, env }) => {
@@ -239,7 +243,7 @@ function unsealedIn(store: OneShard, all: readonly CollectionInfo[]): number {
     .reduce((sum, { writes }) => sum + writes, 0);
 }
 
-test('writers wait when the sealings of many indexes do not keep up', () =>
+test('writers wait when the sealings of many indexes do not keep up', longTest, () =>
   withIndex(async ({ store, env, engine }) => {
     const all = await createMany(store, 12);
     const write = engine.write.bind(engine);
@@ -256,7 +260,8 @@ test('writers wait when the sealings of many indexes do not keep up', () =>
     // An index with few unsealed writes may always take one more batch.
     expect(most).toBeLessThanOrEqual(3 * options.segmentLimits.memoryEntities + 5 * all.length);
     await settle(env);
-  }));
+  }),
+);
 
 test('after a restart, the index that a search waits for is recovered first', async () => {
   const env = makeSimEnv(1);

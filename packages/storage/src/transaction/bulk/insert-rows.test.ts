@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { hasCode, utf8Encode } from '@themisdb/base';
 import type { MemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
-import { sampleByEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort, seedsByEffort } from '@themisdb/testing/effort';
 import type { CollectionInfo, IndexSpec } from '@themisdb/catalog';
 import type { EncodedRows } from '../../contract/transaction.ts';
 import { makeWorld, randomDocument } from '../../testing/model.ts';
@@ -196,48 +196,52 @@ describe('beside other transactions', () => {
 
 // Inserts batches of rows, cuts the power at a random time and reopens the store. Acknowledged batches must
 // be present, and all others must be atomic.
-test.each(seedsByEffort(1, 4, 8))('power cuts leave whole batches, seed %i', async (seed) => {
-  const env = makeSimEnv(seed);
-  const rowsEach = 20;
-  let [attempted, acknowledged] = [0, 0];
-  const first = await env.run(async () => {
-    const opened = await openTestStore(env, undefined, { checkpointBytes: 20_000 });
-    await makeCollection(opened.store);
-    return opened;
-  });
-  await env.run(async () => {
-    const { store } = first;
-    const c = store.catalog().find('default', 'c')!;
-    const work = async (): Promise<void> => {
-      for (;;) {
-        const n = attempted++;
-        await load(
-          store,
-          c,
-          Array.from({ length: rowsEach }, (_, i) => ({ _key: `${n}-${i}`, a: n, b: i })),
-        );
-        acknowledged = Math.max(acknowledged, n + 1);
+test.each(seedsByEffort(1, 4, 8))(
+  'power cuts leave whole batches, seed %i',
+  longTest,
+  async (seed) => {
+    const env = makeSimEnv(seed);
+    const rowsEach = 20;
+    let [attempted, acknowledged] = [0, 0];
+    const first = await env.run(async () => {
+      const opened = await openTestStore(env, undefined, { checkpointBytes: 20_000 });
+      await makeCollection(opened.store);
+      return opened;
+    });
+    await env.run(async () => {
+      const { store } = first;
+      const c = store.catalog().find('default', 'c')!;
+      const work = async (): Promise<void> => {
+        for (;;) {
+          const n = attempted++;
+          await load(
+            store,
+            c,
+            Array.from({ length: rowsEach }, (_, i) => ({ _key: `${n}-${i}`, a: n, b: i })),
+          );
+          acknowledged = Math.max(acknowledged, n + 1);
+        }
+      };
+      work().catch(() => undefined);
+      await env.timers.sleep(2 + env.prng.float() * 40);
+    });
+    env.crash();
+    const engine = (first.engine as MemoryEngine).crash(env.prng);
+    const { store } = await env.run(() => openTestStore(env, engine));
+    await env.run(async () => {
+      expect((await verify(store)).faults).toEqual([]);
+      const c = store.catalog().find('default', 'c')!;
+      const t = store.begin({ readOnly: true });
+      const counts = new Map<number, number>();
+      for (const record of await allOf(t.scan(c))) {
+        const { a } = record.document() as { a: number };
+        counts.set(a, (counts.get(a) ?? 0) + 1);
       }
-    };
-    work().catch(() => undefined);
-    await env.timers.sleep(2 + env.prng.float() * 40);
-  });
-  env.crash();
-  const engine = (first.engine as MemoryEngine).crash(env.prng);
-  const { store } = await env.run(() => openTestStore(env, engine));
-  await env.run(async () => {
-    expect((await verify(store)).faults).toEqual([]);
-    const c = store.catalog().find('default', 'c')!;
-    const t = store.begin({ readOnly: true });
-    const counts = new Map<number, number>();
-    for (const record of await allOf(t.scan(c))) {
-      const { a } = record.document() as { a: number };
-      counts.set(a, (counts.get(a) ?? 0) + 1);
-    }
-    t.rollback();
-    expect(acknowledged).toBeGreaterThan(0);
-    expect(counts.size).toBeGreaterThanOrEqual(acknowledged);
-    expect(counts.size).toBeLessThanOrEqual(attempted);
-    for (const count of counts.values()) expect(count).toBe(rowsEach);
-  });
-});
+      t.rollback();
+      expect(acknowledged).toBeGreaterThan(0);
+      expect(counts.size).toBeGreaterThanOrEqual(acknowledged);
+      expect(counts.size).toBeLessThanOrEqual(attempted);
+      for (const count of counts.values()) expect(count).toBe(rowsEach);
+    });
+  },
+);

@@ -168,7 +168,7 @@ test('sends heartbeats only while idle', async () => {
   expect((await follower.next())?.remark).toBe('still here');
 });
 
-test('outlives the request timeout, unless the client sets one', async () => {
+test('outlives the request timeout, unless the client sets one', longTest, async () => {
   const limited = await follow('after=now', { 'x-request-timeout': '20000' });
   const unlimited = await follow('after=now');
   await limited.next();

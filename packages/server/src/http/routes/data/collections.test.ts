@@ -165,27 +165,31 @@ describe('import', () => {
     expect(few.json).toMatchObject({ failed: 3, errors: [{ line: 1 }] });
   });
 
-  test('on_duplicate ignores, replaces or updates; the last line of a key wins', async () => {
-    const line = '{"_key":"k1","a":1}\n{"_key":"k1","b":2}\n';
-    expect((await send(line, '?on_duplicate=ignore')).json).toMatchObject({
-      ignored: 2,
-      created: 0,
-    });
-    expect((await server.send('GET', '/entity/people2%2Fk1')).json).toMatchObject({ i: 1 });
-    expect((await send(line, '?on_duplicate=update')).json).toMatchObject({ updated: 2 });
-    expect((await server.send('GET', '/entity/people2%2Fk1')).json).toMatchObject({
-      i: 1,
-      a: 1,
-      b: 2,
-    });
-    const many = Array.from({ length: 4500 }, (_, i) => `{"_key":"k1","n":${i}}`).join('\n');
-    expect((await send(many, '?on_duplicate=replace')).json).toMatchObject({
-      updated: 4500,
-      failed: 0,
-    });
-    const { json } = await server.send('GET', '/entity/people2%2Fk1');
-    expect([json.n, json.a]).toEqual([4499, undefined]);
-  });
+  test(
+    'on_duplicate ignores, replaces or updates; the last line of a key wins',
+    longTest,
+    async () => {
+      const line = '{"_key":"k1","a":1}\n{"_key":"k1","b":2}\n';
+      expect((await send(line, '?on_duplicate=ignore')).json).toMatchObject({
+        ignored: 2,
+        created: 0,
+      });
+      expect((await server.send('GET', '/entity/people2%2Fk1')).json).toMatchObject({ i: 1 });
+      expect((await send(line, '?on_duplicate=update')).json).toMatchObject({ updated: 2 });
+      expect((await server.send('GET', '/entity/people2%2Fk1')).json).toMatchObject({
+        i: 1,
+        a: 1,
+        b: 2,
+      });
+      const many = Array.from({ length: 4500 }, (_, i) => `{"_key":"k1","n":${i}}`).join('\n');
+      expect((await send(many, '?on_duplicate=replace')).json).toMatchObject({
+        updated: 4500,
+        failed: 0,
+      });
+      const { json } = await server.send('GET', '/entity/people2%2Fk1');
+      expect([json.n, json.a]).toEqual([4499, undefined]);
+    },
+  );
 
   test('a line beyond the limit fails alone', async () => {
     const small = await startTestServer({ 'limits.bodyBytesMax': 2048 });
@@ -201,40 +205,44 @@ describe('import', () => {
   });
 });
 
-test('a refused change is visible neither in the collections nor in the change feed', async () => {
-  const columns = [
-    { name: 'n', type: 'int' },
-    { name: 'price', type: 'decimal' },
-  ];
-  const get = async (path: string): Promise<unknown> => (await server.send('GET', path)).json;
-  const alter = (json: object) => server.send('PATCH', '/collections/child', { json });
-  for (const name of ['parent', 'child'])
-    await server.send('POST', '/collections', { json: { name, model: 'relational', columns } });
-  await server.aql('FOR i IN 1..2 INSERT {n: 1} INTO child');
-  const observe = (): Promise<unknown[]> =>
-    Promise.all(['/collections/parent', '/collections/child', '/changefeed?limit=1000'].map(get));
-  const before = await observe();
-  const refused = [
-    await alter({ alterColumns: [{ name: 'price', notNull: true }] }),
-    await alter({ alterColumns: [{ name: 'n', type: 'uuid' }] }),
-    await alter({ addColumns: [{ name: 'z', type: 'int', unique: true, default: 1 }] }),
-    await alter({ addForeignKeys: [{ column: 'n', references: { collection: 'parent' } }] }),
-    await server.send('POST', '/collections/child/indexes', {
-      json: { fields: ['n'], unique: true },
-    }),
-    await server.send('PUT', '/entity/child/k', { json: { price: '1,5' } }),
-  ];
-  expect(refused.map(({ status }) => status >= 400)).not.toContain(false);
-  expect(refused.at(-1)!.json.error.message).toMatch(/column price .* the value was "1,5"$/);
-  expect(await observe()).toEqual(before);
+test(
+  'a refused change is visible neither in the collections nor in the change feed',
+  longTest,
+  async () => {
+    const columns = [
+      { name: 'n', type: 'int' },
+      { name: 'price', type: 'decimal' },
+    ];
+    const get = async (path: string): Promise<unknown> => (await server.send('GET', path)).json;
+    const alter = (json: object) => server.send('PATCH', '/collections/child', { json });
+    for (const name of ['parent', 'child'])
+      await server.send('POST', '/collections', { json: { name, model: 'relational', columns } });
+    await server.aql('FOR i IN 1..2 INSERT {n: 1} INTO child');
+    const observe = (): Promise<unknown[]> =>
+      Promise.all(['/collections/parent', '/collections/child', '/changefeed?limit=1000'].map(get));
+    const before = await observe();
+    const refused = [
+      await alter({ alterColumns: [{ name: 'price', notNull: true }] }),
+      await alter({ alterColumns: [{ name: 'n', type: 'uuid' }] }),
+      await alter({ addColumns: [{ name: 'z', type: 'int', unique: true, default: 1 }] }),
+      await alter({ addForeignKeys: [{ column: 'n', references: { collection: 'parent' } }] }),
+      await server.send('POST', '/collections/child/indexes', {
+        json: { fields: ['n'], unique: true },
+      }),
+      await server.send('PUT', '/entity/child/k', { json: { price: '1,5' } }),
+    ];
+    expect(refused.map(({ status }) => status >= 400)).not.toContain(false);
+    expect(refused.at(-1)!.json.error.message).toMatch(/column price .* the value was "1,5"$/);
+    expect(await observe()).toEqual(before);
 
-  expect((await alter({ alterColumns: [{ name: 'n', notNull: true }] })).json.schemaVersion).toBe(
-    2,
-  );
-  expect((await alter({ dropColumns: ['price'] })).json.schemaVersion).toBe(3);
-  await server.send('POST', '/collections/child/indexes', { json: { fields: ['n'] } });
-  expect(await get('/collections/child')).toMatchObject({ schemaVersion: 4 });
-});
+    expect((await alter({ alterColumns: [{ name: 'n', notNull: true }] })).json.schemaVersion).toBe(
+      2,
+    );
+    expect((await alter({ dropColumns: ['price'] })).json.schemaVersion).toBe(3);
+    await server.send('POST', '/collections/child/indexes', { json: { fields: ['n'] } });
+    expect(await get('/collections/child')).toMatchObject({ schemaVersion: 4 });
+  },
+);
 
 test('the progress of a text index counts the entities that it has loaded', longTest, async () => {
   await server.send('POST', '/collections', { json: { name: 'essays' } });

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import { makeFakeTime, type FakeTime } from '../../../testing/fake-time.ts';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
@@ -183,7 +184,7 @@ describe('NDJSON', () => {
     expect([status, code]).toEqual([400, 'AQL_PARSE']);
   });
 
-  test('a client that leaves ends the query', async () => {
+  test('a client that leaves ends the query', longTest, async () => {
     const message = await server.open('POST', '/query/aql', {
       ...accept,
       json: { query: 'FOR i IN 1..100000000 RETURN CONCAT("some text to fill the buffers ", i)' },

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '@themisdb/testing/effort';
 import {
   startTestServer,
   type TestResponse,
@@ -63,42 +64,46 @@ test('the filter applies before the top k are chosen', async () => {
   expect(await search({ embedding, collection: 'words', filter: either })).toEqual(['cat', 'car']);
 });
 
-test('a filter looks into arrays, and a range takes only values of its type', async () => {
-  const vector = { dimension: 2 };
-  await server.send('POST', '/collections', { json: { name: 'goods', model: 'vector', vector } });
-  // Enough entities for the index to apply the filter itself.
-  await server.aql(
-    'FOR i IN 1..300 INSERT { embedding: [1, i / 1000], tags: "plain", price: 9 } INTO goods',
-  );
-  const goods = [
-    { _key: 'priced', embedding: [1, 1], price: 3, tags: ['red', 'new'], kinds: [{ size: 4 }] },
-    { _key: 'unpriced', embedding: [1, 2], tags: [], kinds: { size: 5 } },
-    { _key: 'odd', embedding: [1, 3], price: 'ask', tags: 'red' },
-  ];
-  await server.aql('FOR g IN @goods INSERT g INTO goods', { goods });
-  const cases: [object, string[]][] = [
-    [{ price: { lt: 5 } }, ['priced']],
-    [{ price: { gt: 10 } }, []],
-    [{ price: { exists: false } }, ['unpriced']],
-    [{ price: null }, ['unpriced']],
-    [{ tags: 'red' }, ['priced', 'odd']],
-    [{ tags: ['red', 'new'] }, ['priced']],
-    [{ tags: { in: ['new', 'old'] } }, ['priced']],
-    [{ tags: { all: ['new', 'red'] } }, ['priced']],
-    [{ tags: { nin: ['plain', 'new'] } }, ['unpriced', 'odd']],
-    [{ tags: { ne: 'red' }, price: { ne: 9 } }, ['unpriced']],
-    [{ 'kinds.size': { gte: 4 } }, ['priced', 'unpriced']],
-    [{ 'kinds.size': 4 }, ['priced']],
-  ];
-  for (const [filter, keys] of cases) {
-    const found = await search({ collection: 'goods', embedding: [1, 0], filter });
-    expect(found, JSON.stringify(filter)).toEqual(keys);
-  }
-  const json = { collection: 'goods', embedding: [1, 0], filter: { tags: { in: 'red' } } };
-  const refused = await server.send('POST', '/vector/search', { json });
-  expect(refused.json.error.message).toBe('the filter on "tags" needs an array for "in"');
-  await server.send('DELETE', '/collections/goods');
-});
+test(
+  'a filter looks into arrays, and a range takes only values of its type',
+  longTest,
+  async () => {
+    const vector = { dimension: 2 };
+    await server.send('POST', '/collections', { json: { name: 'goods', model: 'vector', vector } });
+    // Enough entities for the index to apply the filter itself.
+    await server.aql(
+      'FOR i IN 1..300 INSERT { embedding: [1, i / 1000], tags: "plain", price: 9 } INTO goods',
+    );
+    const goods = [
+      { _key: 'priced', embedding: [1, 1], price: 3, tags: ['red', 'new'], kinds: [{ size: 4 }] },
+      { _key: 'unpriced', embedding: [1, 2], tags: [], kinds: { size: 5 } },
+      { _key: 'odd', embedding: [1, 3], price: 'ask', tags: 'red' },
+    ];
+    await server.aql('FOR g IN @goods INSERT g INTO goods', { goods });
+    const cases: [object, string[]][] = [
+      [{ price: { lt: 5 } }, ['priced']],
+      [{ price: { gt: 10 } }, []],
+      [{ price: { exists: false } }, ['unpriced']],
+      [{ price: null }, ['unpriced']],
+      [{ tags: 'red' }, ['priced', 'odd']],
+      [{ tags: ['red', 'new'] }, ['priced']],
+      [{ tags: { in: ['new', 'old'] } }, ['priced']],
+      [{ tags: { all: ['new', 'red'] } }, ['priced']],
+      [{ tags: { nin: ['plain', 'new'] } }, ['unpriced', 'odd']],
+      [{ tags: { ne: 'red' }, price: { ne: 9 } }, ['unpriced']],
+      [{ 'kinds.size': { gte: 4 } }, ['priced', 'unpriced']],
+      [{ 'kinds.size': 4 }, ['priced']],
+    ];
+    for (const [filter, keys] of cases) {
+      const found = await search({ collection: 'goods', embedding: [1, 0], filter });
+      expect(found, JSON.stringify(filter)).toEqual(keys);
+    }
+    const json = { collection: 'goods', embedding: [1, 0], filter: { tags: { in: 'red' } } };
+    const refused = await server.send('POST', '/vector/search', { json });
+    expect(refused.json.error.message).toBe('the filter on "tags" needs an array for "in"');
+    await server.send('DELETE', '/collections/goods');
+  },
+);
 
 test('uncommitted vectors are visible only to their own transaction', async () => {
   const transaction = (await server.send('POST', '/transaction/begin', { json: {} })).json.id;

@@ -21,6 +21,12 @@ const suites = {
     guide: 'packages/sql-session/src/testing/writes/README.md',
     command: onSources('packages/sql-session/src/testing/writes/main.ts'),
   },
+  concurrency: {
+    summary:
+      'compares random programs of concurrent sessions with PostgreSQL, and shrinks each fault',
+    guide: 'packages/sql-session/src/testing/concurrency/README.md',
+    command: onSources('packages/sql-session/src/testing/concurrency/main.ts'),
+  },
   'sql-clients': {
     summary: 'compares real drivers, ORMs and migration tools on ThemisDB and on PostgreSQL',
     guide: 'conformance/sql/clients/README.md',

@@ -180,11 +180,8 @@ test('lost ordinary changes expire, and the feed skips none in silence', longTes
   });
 });
 
-for (const [remedy, options] of [
-  ['DROP TABLE big', {}],
-  ['TRUNCATE big', longTest],
-] as const)
-  test(`a replica whose snapshot meets lost data keeps its copy until ${remedy}`, options, () =>
+for (const remedy of ['DROP TABLE big', 'TRUNCATE big'])
+  test(`a replica whose snapshot meets lost data keeps its copy until ${remedy}`, longTest, () =>
     withSqlCluster({ machine }, async (given) => {
       const { cluster, leader, followers } = given;
       const [stale, current] = followers as [SimServer, SimServer];

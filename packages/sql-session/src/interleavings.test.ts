@@ -5,7 +5,7 @@ import { themisServer } from './testing/concurrent-sessions.ts';
 import { play, scripts } from './testing/interleavings.ts';
 
 describe.each(scripts)('$name', ({ scenarios }) => {
-  for (const { title, steps, transcript } of sampleByEffort(scenarios, 8))
+  for (const { title, steps, transcript } of sampleByEffort(scenarios, 3))
     test(title, async () => {
       for (const shards of byEffort([1], [1, 4]))
         expect(

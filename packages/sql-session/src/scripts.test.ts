@@ -11,8 +11,9 @@ const setups = byEffort([{ shards: 1 }], [usual, ...spilling.slice(1)], [usual, 
 
 /** The scripts that take longest. */
 const longScripts = new Set(
-  'access column-privileges definitions dependents effects functions oids partitions statements subqueries table-changes tables'
-    .split(' ')
+  `access column-privileges definitions dependents domains effects enums functions oids partitions
+  schemas statements subqueries table-changes tables types`
+    .split(/\s+/)
     .map((name) => `${name}.sql`),
 );
 

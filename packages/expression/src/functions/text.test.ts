@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { objectFrom } from '@themisdb/base';
+import { sampleByEffort } from '@themisdb/testing/effort';
 import { both, bothWays, runTimeSliced, testContext, type Cases } from '../testing/evaluate.ts';
 import { matchesAcross } from './text.ts';
 
@@ -83,12 +84,17 @@ test.each([
   expect(() => steps.next()).toThrow(expect.objectContaining({ code: 'LIMIT_EXCEEDED' }));
 });
 
-test.each([
-  { TERMS: ['abd'] },
-  { WILDCARD: '%a%b%c%d%e%f%' },
-  { LEVENSHTEIN_MATCH: ['xyz', 3, false] },
-  { PHRASE: ['abc abc abd'] },
-])('a text of 1 MB is searched in turns: %j', (pattern) => {
+test.each(
+  sampleByEffort(
+    [
+      { TERMS: ['abd'] },
+      { WILDCARD: '%a%b%c%d%e%f%' },
+      { LEVENSHTEIN_MATCH: ['xyz', 3, false] },
+      { PHRASE: ['abc abc abd'] },
+    ],
+    1,
+  ),
+)('a text of 1 MB is searched in turns: %j', (pattern) => {
   const { value, turns } = runTimeSliced(
     (context) => matchesAcross([longText, objectFrom(pattern), 'text_en'], context),
     { sliceUnits: 100_000 },

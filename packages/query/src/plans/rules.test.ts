@@ -2,7 +2,7 @@ import { objectFrom } from '@themisdb/base';
 import { describe, expect, test } from 'vitest';
 import { indexKinds } from '@themisdb/models';
 import { ruleNames } from '@themisdb/planner';
-import { longTest } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { TestDatabase } from '../testing/test-database.ts';
 
 const rules = ruleNames(indexKinds);
@@ -96,7 +96,7 @@ describe('every rule', () => {
     expect(names.sort()).toEqual(rules.toSorted());
   });
 
-  test.each(Object.entries(examples))(
+  test.each(sampleByEffort(Object.entries(examples), 10))(
     '%s changes the plan, but not the result',
     async (name, text) => {
       const shards = name === 'gather-from-shards' ? 3 : 1;

@@ -48,7 +48,7 @@ test('a new member learns everything before it votes', () =>
     await expectEqual(group, [1, 2, 3, 4]);
   }));
 
-test('membership outlives restarts, also of a member that came later', () =>
+test('membership outlives restarts, also of a member that came later', longTest, () =>
   withGroup(62, async (group) => {
     await group.open(4);
     await (await group.leader()).changeMembers({ type: 'add', nodeId: 4 });
@@ -59,26 +59,31 @@ test('membership outlives restarts, also of a member that came later', () =>
     expect(votersOf(leader)).toEqual([1, 2, 3, 4]);
     await put(leader, 'k0', 100);
     await expectEqual(group, [1, 2, 3, 4]);
-  }));
+  }),
+);
 
-test('a member that lost its disk is replaced under a new id, and the old id is ignored', () =>
-  withGroup(63, async (group) => {
-    const leader = await group.leader();
-    const lost = otherThan(leader);
-    group.wipe(lost);
-    const emptied = await group.open(lost, [1, 2, 3]);
-    await group.until(() => emptied.status().role === 'failed');
-    expect(emptied.status().failureCode).toBe('REPLICA_DATA_LOST');
-    await group.stop(lost);
-    await group.open(4);
-    await (await group.leader()).changeMembers({ type: 'replace', nodeId: lost, by: 4 });
-    expect(votersOf(await group.leader())).not.toContain(lost);
-    await put(await group.leader(), 'k0', 200);
-    await expectEqual(
-      group,
-      [1, 2, 3, 4].filter((id) => id !== lost),
-    );
-  }));
+test(
+  'a member that lost its disk is replaced under a new id, and the old id is ignored',
+  longTest,
+  () =>
+    withGroup(63, async (group) => {
+      const leader = await group.leader();
+      const lost = otherThan(leader);
+      group.wipe(lost);
+      const emptied = await group.open(lost, [1, 2, 3]);
+      await group.until(() => emptied.status().role === 'failed');
+      expect(emptied.status().failureCode).toBe('REPLICA_DATA_LOST');
+      await group.stop(lost);
+      await group.open(4);
+      await (await group.leader()).changeMembers({ type: 'replace', nodeId: lost, by: 4 });
+      expect(votersOf(await group.leader())).not.toContain(lost);
+      await put(await group.leader(), 'k0', 200);
+      await expectEqual(
+        group,
+        [1, 2, 3, 4].filter((id) => id !== lost),
+      );
+    }),
+);
 
 test('a removed node can rejoin and reuses its data', () =>
   withGroup(77, async (group) => {
@@ -104,6 +109,7 @@ test('a removed node can rejoin and reuses its data', () =>
 
 test.each(sampleByEffort([81, 82, 83], 1))(
   'a removed replica gives its space back, and its node can be added again, seed %i',
+  longTest,
   (seed) =>
     withGroup(seed, async (group) => {
       const leader = await group.leader();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { byEffort, longTest } from '@themisdb/testing/effort';
+import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { expectEqual, get, put, soon, strong } from '../testing/group-use.ts';
 import {
   areQuiesced,
@@ -126,15 +126,18 @@ const faults: Record<string, [strike: (group: SimGroup) => unknown, withinMs: nu
   ],
 };
 
-test.each(Object.keys(faults))('quiesced groups get new leaders after %s', (name) =>
-  whenIdle(8, async (group) => {
-    const [strike, withinMs] = faults[name]!;
-    const before = terms(group, [2]);
-    strike(group);
-    await group.sleep(withinMs);
-    for (const [n, term] of terms(group, [2]).entries()) expect(term).toBeGreaterThan(before[n]!);
-    for (const replica of replicasOn(group, [2, 3])) expect(replica.status().leader).toBeDefined();
-  }),
+test.each(sampleByEffort(Object.keys(faults), 2))(
+  'quiesced groups get new leaders after %s',
+  (name) =>
+    whenIdle(8, async (group) => {
+      const [strike, withinMs] = faults[name]!;
+      const before = terms(group, [2]);
+      strike(group);
+      await group.sleep(withinMs);
+      for (const [n, term] of terms(group, [2]).entries()) expect(term).toBeGreaterThan(before[n]!);
+      for (const replica of replicasOn(group, [2, 3]))
+        expect(replica.status().leader).toBeDefined();
+    }),
 );
 
 test.each([

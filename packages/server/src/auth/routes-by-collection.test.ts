@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { longTest } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { routes } from '../http/routes/index.ts';
 import { root } from '../testing/hidden-collection.ts';
 import {
@@ -184,7 +184,12 @@ test.each(lists)('%s leaves out what is hidden', async (route) => {
   }
 });
 
-test.each(writes.map((probe) => [probe]))('%j writes only what may be written', async (probe) => {
+test.each(
+  sampleByEffort(
+    writes.map((probe) => [probe]),
+    6,
+  ),
+)('%j writes only what may be written', async (probe) => {
   await must(root, ['PUT /entity/{urn}', {}]);
   const before = (await must(root, ['GET /changefeed?after=now'])).next;
   for (const who of Object.values(callers)) {

@@ -48,13 +48,18 @@ test.each(['SELECT FROM t', 'SHOW timezone', 'SELECT pg_sleep(2)'])(
 describe.each([lockFirst, bump(1), 'TRUNCATE t', 'COPY t FROM STDIN'])(
   'a transaction that has expired after %s',
   (work) => {
-    test.each([
-      ['COMMIT', 'ERROR 25P03', 'I'],
-      ['COMMIT AND CHAIN', 'ERROR 25P03', 'I'],
-      ['SELECT 1', 'ERROR 25P03', 'E'],
-      ['ROLLBACK TO s', 'ERROR 25P03', 'E'],
-      ['ROLLBACK', 'ROLLBACK', 'I'],
-    ])('has no locks, and answers %s with %s', (text, outcome, status) =>
+    test.each(
+      sampleByEffort(
+        [
+          ['COMMIT', 'ERROR 25P03', 'I'],
+          ['COMMIT AND CHAIN', 'ERROR 25P03', 'I'],
+          ['SELECT 1', 'ERROR 25P03', 'E'],
+          ['ROLLBACK TO s', 'ERROR 25P03', 'E'],
+          ['ROLLBACK', 'ROLLBACK', 'I'],
+        ],
+        6,
+      ),
+    )('has no locks, and answers %s with %s', (text, outcome, status) =>
       withAccounts({ limits }, async ({ a, b, env, open }) => {
         await a.must(`BEGIN; SELECT pg_advisory_xact_lock(1); ${work}; SAVEPOINT s`, lines);
         await env.timers.sleep(open.limits.transactionIdleMs + 1);

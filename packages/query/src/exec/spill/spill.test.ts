@@ -106,7 +106,7 @@ test('concurrent queries spill instead of exhausting the shared memory', longTes
   ),
 );
 
-test('open cursors of sorts leave room for the rows that each has in flight', () =>
+test('open cursors of sorts leave room for the rows that each has in flight', longTest, () =>
   TestDatabase.with(
     async (database) => {
       const text = 'FOR i IN 1..@count LET s = CONCAT(i, @padding) SORT s RETURN s';
@@ -124,7 +124,8 @@ test('open cursors of sorts leave room for the rows that each has in flight', ()
       }
     },
     { memoryBytesTotalMax: 8_000_000 },
-  ));
+  ),
+);
 
 test.each(byEffort([3], [1, 3]))(
   'the large values of a batch do not add up, on %i shards',

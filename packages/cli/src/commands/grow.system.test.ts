@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
+import { open } from '@themisdb/server';
 import { freePorts } from '@themisdb/testing/server-process';
 import { commandPath, sleep } from '../testing/processes.ts';
 
@@ -66,6 +67,8 @@ test('data spreads over new nodes and comes back, and no write fails', async () 
   const options = { env: { ...process.env, THEMIS_URL: url } };
   try {
     for (const args of commands) {
+      if (args[0] === 'topology')
+        await expect(open(join(folder, 'data'))).rejects.toThrow('a node of a cluster');
       if (args[0] === 'start') await start(args);
       else
         printed.set(

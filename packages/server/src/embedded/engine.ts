@@ -1,7 +1,8 @@
-import { hasCode } from '@themisdb/base';
+import { hasCode, type Env } from '@themisdb/base';
+import { StateCopy } from '@themisdb/cluster';
 import { LiveQueries, makeDatabase } from '@themisdb/database';
 import type { KvEngine } from '@themisdb/kv';
-import { defaultNamespace } from '@themisdb/protocol';
+import { defaultNamespace, themisError } from '@themisdb/protocol';
 import {
   dropTemporarySchema,
   embeddedSql,
@@ -44,6 +45,7 @@ export async function openEngine(
   const { lifetime, connections } = host;
   const hasFolder = (options.env ?? memory) === undefined;
   const env = options.env ?? lifetime.adapt(envOf(path, options));
+  if (hasFolder) await mustNotBeInCluster(path, env);
   const reserve = await openReserve(env, options);
   const data = await openData(path, {
     ...options,
@@ -138,4 +140,13 @@ export async function openEngine(
         return await imageOf(memory);
       }),
   };
+}
+
+/** A member cannot serve without its peers, and a guest that took its folder over would keep it from starting again. */
+async function mustNotBeInCluster(path: string, { disk }: Env): Promise<void> {
+  const { state } = await StateCopy.open(disk);
+  if (state === undefined || state.nodes.length <= 1) return;
+  throw themisError('CONFIG_INVALID', {
+    message: `the folder ${path} belongs to a node of a cluster; start that node with themisdb start, and connect with ThemisClient or a PostgreSQL driver`,
+  });
 }

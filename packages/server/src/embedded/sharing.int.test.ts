@@ -286,8 +286,12 @@ describe('when the connection to the owner breaks', () => {
     await expect.poll(values).toEqual([1, 2]);
     await proxy.cut();
     expect(await committing).toBe('40003');
-    expect(await code('INSERT INTO t VALUES (3)')).toBe('INSERT');
-    expect(await values()).toEqual([1, 2, 3]);
+    await client.query('BEGIN');
+    proxy.mute();
+    const afterRollback = code('ROLLBACK; INSERT INTO t VALUES (3)');
+    await expect.poll(values).toEqual([1, 2, 3]);
+    await proxy.cut();
+    expect([await afterRollback, await code('ROLLBACK')]).toEqual(['40003', 'ROLLBACK']);
 
     for (const state of [
       'SET ROLE ann',

@@ -49,9 +49,10 @@ export class OwnerConnection implements Backend {
   private constructor(invitation: Invitation, socket: Socket) {
     this.#invitation = invitation;
     this.#socket = socket;
-    this.#closed = new Promise((resolve) => socket.once('close', resolve)).then(() => {
-      for (const stream of this.#streams) stream.destroy();
-    });
+    // The clients of those streams must learn the fate of their statements before the database counts as closed.
+    this.#closed = closeOf(socket).then(() =>
+      Promise.all([...this.#streams].map((stream) => closeOf(stream.destroy()))),
+    );
   }
 
   /** Returns undefined if the owner has gone, and `late` if it exists but does not respond. */
@@ -284,6 +285,9 @@ export class OwnerConnection implements Backend {
     return outcome.value;
   }
 }
+
+const closeOf = (stream: Duplex): Promise<unknown> =>
+  new Promise((resolve) => stream.once('close', resolve));
 
 /** Returns whether the other side is the owner. Another program may have taken the address of one that has crashed. */
 async function greet(

@@ -17,7 +17,8 @@ import { PipeEnd } from './pipe.ts';
 type Status = 'I' | 'T' | 'E';
 
 const endsBatch = (type: string): boolean => type === 'Q' || type === 'S' || type === 'F';
-const mentionsCommit = /\b(commit|end)\b/i;
+/** After a ROLLBACK, the statements that follow in its batch commit on their own. */
+const mayCommit = /\b(commit|end)\b|\b(rollback|abort)\b[^;]*;\s*\S/i;
 const isCommit = /^\s*(commit|end)(\s+(work|transaction))?[\s;]*$/i;
 const isRollback = /^\s*(rollback|abort)(\s+(work|transaction))?[\s;]*$/i;
 const failedTransaction = bytesOf({ type: 'Q', body: Buffer.from('BEGIN; SELECT 1 / 0\0') });
@@ -204,7 +205,7 @@ export class PostgresRelay {
     if (owner === undefined) return this.#end();
     if (status === undefined)
       return isCancelRequest(this.#startup!) ? this.#end() : void this.#connect();
-    const isUncertain = status === 'I' || this.#texts.some((text) => mentionsCommit.test(text));
+    const isUncertain = status === 'I' || this.#texts.some((text) => mayCommit.test(text));
     if (this.#state !== 'none' && this.#isRunning) return this.#end(unknownOutcome());
     // Its client may be waiting for a notification, or rely on a lock.
     if (this.#state === 'shared') return this.#end(lostSession());

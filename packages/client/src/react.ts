@@ -4,10 +4,15 @@ import type { ThemisClient } from './client.ts';
 import { stringifyJson } from './json.ts';
 
 export interface LiveState<Row> {
-  /** Undefined until the first result arrives, and after an error. */
+  /** Until the first result arrives, `initialRows`. Undefined after an error. */
   readonly rows?: Row[];
   /** The error that has ended the subscription. */
   readonly error?: Error;
+}
+
+export interface LiveHookOptions<Row> {
+  /** The rows that a server has rendered for the component's first query. They are not shown for a later one. */
+  readonly initialRows?: Row[] | undefined;
 }
 
 /**
@@ -24,11 +29,13 @@ export function useLiveQuery<Row = unknown>(
   client: Pick<ThemisClient, 'live'>,
   query: string | RowsOf<Row> | undefined,
   params?: Readonly<Record<string, unknown>> | readonly unknown[],
+  { initialRows }: LiveHookOptions<Row> = {},
 ): LiveState<Row> {
   const key = stringifyJson([
     typeof query === 'object' ? [query.query, query.params] : query,
     params,
   ]);
+  const [firstKey] = useState(key);
   const [last, setLast] = useState<{ client: object; key: string; state: LiveState<Row> }>();
   useEffect(() => {
     if (query === undefined) return undefined;
@@ -45,7 +52,8 @@ export function useLiveQuery<Row = unknown>(
     };
     // The key stands for the query and its parameters, which are new objects in each render.
   }, [client, key]);
-  return last?.client === client && last.key === key ? last.state : loading;
+  if (last?.client === client && last.key === key) return last.state;
+  return initialRows !== undefined && key === firstKey ? { rows: initialRows } : loading;
 }
 
 const loading = {};

@@ -1,0 +1,12 @@
+import { createElement } from 'react';
+import { renderToString } from 'react-dom/server';
+import { expect, test } from 'vitest';
+import { useLiveQuery } from './react.ts';
+
+test('a server renders the initial rows, and does not subscribe', () => {
+  const client = { live: () => expect.unreachable() };
+  const Names = ({ initialRows }: { initialRows?: string[] }): string =>
+    useLiveQuery(client, 'TABLE names', [], { initialRows }).rows?.join() ?? 'loading';
+  expect(renderToString(createElement(Names, { initialRows: ['Ada', 'Bob'] }))).toBe('Ada,Bob');
+  expect(renderToString(createElement(Names))).toBe('loading');
+});

@@ -106,7 +106,7 @@ describe('other runtimes', () => {
     writeFileSync(join(cwd, 'main.ts'), program);
     return cwd;
   };
-  beforeAll(() => run('npm', ['install', ...flags, '--prefix', tools, 'tsx@4']));
+  beforeAll(() => run('npm', ['install', ...flags, '--prefix', tools, 'tsx@4', 'jest@30']));
 
   test("tsx runs the README's first sample", async () => {
     const cwd = emptyProject('module', embeddedSample!);
@@ -117,6 +117,19 @@ describe('other runtimes', () => {
     const [imports, ...body] = embeddedSample!.split('\n');
     const cwd = emptyProject('commonjs', `${imports}\nvoid (async () => {${body.join('\n')}})();`);
     expect((await run(tsx, ['main.ts'], { cwd, env })).stdout).toBe(liveRows);
+  });
+
+  test('Jest runs it with its flag for ES modules', async () => {
+    const cwd = emptyProject('commonjs', '');
+    const jestTest = `test('a query', async () => {
+      const db = await (await import('themisdb')).open('data');
+      expect((await db.sql('SELECT 1 AS n')).rows).toStrictEqual([{ n: 1 }]);
+      await db.close();
+    }, 600_000);`;
+    writeFileSync(join(cwd, 'query.test.js'), jestTest);
+    const jest = join(tools, 'node_modules/jest/bin/jest.js');
+    const options = ['--experimental-vm-modules', jest, '--config', '{"transform":{}}'];
+    await run(process.execPath, options, { cwd, env });
   });
 
   for (const [name, command, ...args] of [

@@ -284,7 +284,8 @@ pub enum ErrorCode {
     QueryMemory,
     /// The query produced more rows than maxRows.
     QueryRows,
-    /// An SQL script, a procedure or a query with commitEvery stopped after a part of its work may have been committed.
+    /// An SQL script, a procedure or a query with commitEvery stopped after a part of its work
+    /// may have been committed.
     QueryIncomplete,
     /// The query was killed.
     QueryKilled,

@@ -793,7 +793,8 @@ class QueryRows(ExhaustedError):
 
 
 class QueryIncomplete(ConflictError):
-    """An SQL script, a procedure or a query with commitEvery stopped after a part of its work may have been committed."""
+    """An SQL script, a procedure or a query with commitEvery stopped after a part of its work
+    may have been committed."""
 
     code = "QUERY_INCOMPLETE"
 

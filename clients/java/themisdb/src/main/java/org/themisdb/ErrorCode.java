@@ -474,7 +474,10 @@ public enum ErrorCode {
   /** The query produced more rows than maxRows. */
   QUERY_ROWS(ErrorKind.EXHAUSTED, false),
 
-  /** An SQL script, a procedure or a query with commitEvery stopped after a part of its work may have been committed. */
+  /**
+   * An SQL script, a procedure or a query with commitEvery stopped after a part of its work
+   * may have been committed.
+   */
   QUERY_INCOMPLETE(ErrorKind.CONFLICT, false),
 
   /** The query was killed. */

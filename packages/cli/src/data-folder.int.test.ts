@@ -1,4 +1,12 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
@@ -33,6 +41,20 @@ test('commands work on a folder, whether or not a program has it open', async ()
     code: 0,
   });
   expect((await run(['export', 'films', '--data', restored])).out).toContain('Heat');
+});
+
+test('a copy of a folder gets a source of its own, so that a restore asks which one to take', async () => {
+  const [data, copy, target] = ['original', 'copy', 'both'].map((name) => join(root, name));
+  const sql = (folder: string, text: string) => run(['shell', '-e', text, '--data', folder]);
+  await (await open(data!)).close();
+  await sql(data!, 'CREATE TABLE t AS SELECT 1 n');
+  await run(['backup', target!, '--data', data!]);
+  cpSync(data!, copy!, { recursive: true });
+  for (const folder of [data!, copy!]) {
+    await sql(folder, 'UPDATE t SET n = n + 1');
+    expect(await run(['backup', target!, '--data', folder])).toMatchObject({ code: 0 });
+  }
+  expect((await run(['restore', target!, '--data', join(root, 'none')])).err).toContain('--source');
 });
 
 test('a mistyped folder is not created', async () => {

@@ -236,7 +236,7 @@ export class BackupService {
       const deps = await this.#backupDeps(signal);
       const manifest = await takeIncremental(deps).catch(async (error: unknown) => {
         if (!hasCode(error, 'INVALID_FIELD')) throw error;
-        await this.#leaveSource(deps.source);
+        await this.leaveSource(deps.source);
         return undefined;
       });
       if (manifest !== undefined)
@@ -249,7 +249,7 @@ export class BackupService {
    * Takes a new identity, because the backups of the present one show another history. A copy of this cluster's disks
    * has written them, or this cluster has since gone back to an earlier state.
    */
-  async #leaveSource(previous: string): Promise<void> {
+  async leaveSource(previous: string): Promise<string> {
     const fresh = this.#newSource();
     const { source } = await this.#store.change((state) =>
       state.source === previous ? { ...state, source: fresh } : state,
@@ -257,6 +257,7 @@ export class BackupService {
     const message =
       'the newest backup belongs to another history, so further backups get a new source';
     this.#deps.env.log.write('warn', message, { previous, source });
+    return source!;
   }
 
   async #backupDeps(signal: AbortSignal): Promise<BackupDeps> {

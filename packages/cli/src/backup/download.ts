@@ -20,10 +20,19 @@ export async function downloadBackup(deps: DownloadDeps, isFull: boolean): Promi
     return await download(deps, origin, previous);
   } catch (error) {
     if (previous === undefined || !hasCode(error, 'CHANGES_TRIMMED', 'INVALID_FIELD')) throw error;
-    deps.terminal.stderr.write(
-      `${error.code === 'INVALID_FIELD' ? 'The last backup belongs to another history of the database' : 'The changes since the last backup are not available'}; taking a full backup.\n`,
+    const { stderr } = deps.terminal;
+    if (error.code === 'CHANGES_TRIMMED') {
+      stderr.write('The changes since the last backup are not available; taking a full backup.\n');
+      return download(deps, origin, undefined);
+    }
+    // A copy of the data folder has the same identity, and a restore must be able to tell the two apart.
+    const fresh = await deps.client.request<{ source: string }>('POST', `${backupsPath}/source`, {
+      json: { previous: source },
+    });
+    stderr.write(
+      `The last backup belongs to another history of the database; taking a full backup with the new source ${fresh.source}.\n`,
     );
-    return download(deps, origin, undefined);
+    return download(deps, { ...origin, ...fresh }, undefined);
   }
 }
 

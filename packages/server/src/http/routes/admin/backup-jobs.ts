@@ -152,6 +152,20 @@ export const backupJobRoutes: readonly Route[] = [
     handle: async ({ services }) => json(200, { source: await services.backups.source() }),
   }),
   defineRoute({
+    ...place,
+    method: 'POST',
+    path: `${path}/source`,
+    summary:
+      'Give further backups a new identity, because a copy of this cluster has the same one.',
+    body: { schema: z.strictObject({ previous: ownSource }).meta({ id: 'NewSourceRequest' }) },
+    responses: {
+      200: { description: 'The new identity.', schema: z.object({ source: ownSource }) },
+    },
+    errors: [],
+    handle: async ({ services }, { body }) =>
+      json(200, { source: await services.backups.leaveSource(body.previous) }),
+  }),
+  defineRoute({
     ...submitting,
     path,
     audit: 'BACKUP_REQUESTED',

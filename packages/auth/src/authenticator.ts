@@ -75,9 +75,10 @@ export class Authenticator {
   #namesRole(credential: Credential | undefined): boolean {
     const { snapshot } = this.#state;
     if (credential?.type === 'password') return snapshot.user(credential.user) !== undefined;
-    return (
-      credential?.type === 'bearer' && isLoginToken(credential.token) && snapshot.users().length > 0
-    );
+    const isLogin =
+      credential?.type === 'session' ||
+      (credential?.type === 'bearer' && isLoginToken(credential.token));
+    return isLogin && snapshot.users().length > 0;
   }
 
   /** Whether an issuer has turned authentication on, although no administrator exists who could create users. */

@@ -103,6 +103,14 @@ test('on a server without an administrator, the token of a role stays that role'
   const { token } = await anyone.request<{ token: string }>('POST', '/auth/login', { json });
   const ann = closing(new ThemisClient({ url: server.url, auth: { token } }));
   expect((await ann.sql('SELECT current_user AS name')).rows).toEqual([{ name: 'ann' }]);
+  const session = await fetch(`${server.url}/auth/session`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(json),
+  });
+  const headers = { cookie: session.headers.get('set-cookie')!.split(';')[0]! };
+  const whoami = await fetch(`${server.url}/auth/whoami`, { headers });
+  expect(await whoami.json()).toMatchObject({ user: 'ann' });
   await ann.request('POST', '/auth/logout');
   await expect(ann.sql('SELECT')).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
   await anyone.sql('DROP TABLE t; DROP ROLE ann');

@@ -107,6 +107,10 @@ test('no writer stores U+0000 in a table, whose dump could not be restored', () 
       { h: { [bad]: '' } },
       { p: { a: bad } },
       { j: [{ k: bad }] },
+      { j: { '\0': 1 } },
+      { j: { '\0': [] } },
+      { j: { '\0': '7', more: 1 } },
+      { j: [{ '\0digits': 1 }] },
     ];
     for (const row of rows) {
       const refusal = { code: 'SCHEMA_VIOLATION', details: { sqlstate: '22021' } };
@@ -133,4 +137,5 @@ test('no writer stores U+0000 in a table, whose dump could not be restored', () 
     ])
       expect(await sql.query(statement), statement).toBe('ERROR 22021');
     expect(await sql.must('SELECT count(*) FROM t')).toBe('0');
+    expect(await sql.query('COPY documents TO STDOUT')).toBe('ERROR 22P05');
   }));

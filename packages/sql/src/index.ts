@@ -42,7 +42,13 @@ export { decodeText, isUtf8Name, withoutNul } from './types/define.ts';
 export { enumOf, enumType } from './types/enums.ts';
 export { tryParseBoolean } from './types/integers.ts';
 export { toDocument, toJsonText } from './types/json-forms.ts';
-export { documentText, fromJsonb, isJsonObject, plainDocument } from './types/json.ts';
+export {
+  documentText,
+  fromJsonb,
+  isJsonObject,
+  plainDocument,
+  withoutNulEscape,
+} from './types/json.ts';
 export { formatType, typeModifier } from './types/modifiers.ts';
 export {
   triggerArguments,

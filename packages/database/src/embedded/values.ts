@@ -74,7 +74,7 @@ function fromObject(input: object, path: string, depth: number): Value {
   if (input instanceof Uint8Array) return toHex(input);
   if (Array.isArray(input)) {
     // A vector has hundreds of numbers, whose paths are not worth building.
-    return input.map((item: unknown, i) =>
+    return Array.from(input, (item: unknown, i) =>
       typeof item === 'number' && Number.isFinite(item)
         ? fromDouble(item)
         : toValue(item ?? null, `${path}[${i}]`, depth + 1),

@@ -5,8 +5,9 @@ import {
   withDigits,
   digitsAttribute,
   type Value,
+  type ValueObject,
 } from '@themisdb/base';
-import { decimals, isJsonText } from '@themisdb/sql';
+import { decimals, isJsonObject, isJsonText } from '@themisdb/sql';
 import { doubleDigits, isWideDecimal, tryUuid } from '@themisdb/protocol';
 import type { ColumnSpec, ColumnType } from '@themisdb/catalog';
 import { formatChecks } from '../document/formats.ts';
@@ -105,11 +106,16 @@ export function holdsNul(value: Value, column: DeclaredType): boolean {
   if (isArray(value)) return value.some((item) => holdsNul(item, column));
   if (!isObject(value)) return false;
   for (const name in value) {
-    // The stored forms of jsonb and of nested arrays have these attributes.
-    const isMark = name === '\0' || name === digitsAttribute;
+    const isMark = name === digitsAttribute || (name === '\0' && isWrapper(value, column));
     if ((!isMark && name.includes('\0')) || holdsNul(value[name]!, column)) return true;
   }
   return false;
+}
+
+/** Whether an object is the stored form of a scalar of jsonb, or of an inner array of an array. */
+function isWrapper(value: ValueObject, { sql }: DeclaredType): boolean {
+  if (Object.keys(value).length > 1) return false;
+  return isArray(value['\0']) ? sql?.type !== 'jsonb' : !isJsonObject(value);
 }
 
 /** Returns hexadecimal digits in lower case, whose order is that of the bytes. */

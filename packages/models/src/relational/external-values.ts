@@ -10,6 +10,7 @@
 // `tryStored` accepts both forms, because restores and migrations write stored rows again.
 
 import {
+  digitsAttribute,
   equalValues,
   isArray,
   isObject,
@@ -211,7 +212,7 @@ export function overwrittenJson(stored: Value, given: Value): Value {
 }
 
 /**
- * Checks a client's document for the one encoding that is also an ordinary value, and returns the document.
+ * Checks a client's document for the encodings that are also ordinary values, and returns the document.
  *
  * @throws SCHEMA_VIOLATION
  */
@@ -222,14 +223,28 @@ export function mustBeExternal(
   if (columns === undefined) return document;
   for (const column of columns) {
     const { name } = column;
-    const value = encodingOf(column) === 'float' ? document[name] : undefined;
-    if (value !== undefined && externalValue(value, 'float') !== value)
+    const encoding = encodingOf(column);
+    const value = encoding && document[name];
+    if (value === undefined) continue;
+    if (encoding !== 'float' && showsDigits(value))
+      throw themisError('SCHEMA_VIOLATION', {
+        message: `column ${name} of ${table} cannot hold the character U+0000`,
+        details: { collection: table, pointer: `/${name}`, sqlstate: '22021' },
+      });
+    if (encoding === 'float' && externalValue(value, 'float') !== value)
       throw themisError('SCHEMA_VIOLATION', {
         message: `column ${name} of ${table} holds numbers, "NaN", "Infinity" and "-Infinity"; the value was false`,
         details: { collection: table, pointer: `/${name}`, keyword: column.type },
       });
   }
   return document;
+}
+
+function showsDigits(value: Value): boolean {
+  if (isArray(value)) return value.some(showsDigits);
+  if (!isObject(value)) return false;
+  for (const name in value) if (name === digitsAttribute || showsDigits(value[name]!)) return true;
+  return false;
 }
 
 /** In an export, this attribute lists the columns whose null is a JSON null instead of NULL. */

@@ -16,6 +16,7 @@ import {
   sqlError,
   types,
   unsupported,
+  withoutNulEscape,
   type ParsedStatement,
   type pg,
   type SqlType,
@@ -220,6 +221,11 @@ async function copyTo(
   if (columns === undefined) throw sqlError('0A000', 'COPY query must have a RETURNING clause');
   const format = formatFor(columns);
   const lineOf = lineWriter(format);
+  // A dump must not contain a value that its restore would refuse.
+  const textOf = (value: Value, type: SqlType): string => {
+    const text = type.output(value, target.context);
+    return type === types.jsonb ? withoutNulEscape(text) : text;
+  };
   let count = 0;
   // Clients expect the header in the same message as the first row, or as the trailer.
   async function* binaryRows(): AsyncGenerator<Uint8Array[], void> {
@@ -233,11 +239,7 @@ async function copyTo(
     for await (const rows of batchesOf(target, select, [], signal)) {
       count += rows.length;
       yield rows.map((row) =>
-        lineOf(
-          row.map((value, i) =>
-            value === null ? null : columns![i]!.type.output(value, target.context),
-          ),
-        ),
+        lineOf(row.map((value, i) => (value === null ? null : textOf(value, columns![i]!.type)))),
       );
     }
   }

@@ -278,12 +278,17 @@ function checkJson(text: string, context: SqlContext = utcContext): string {
   return text;
 }
 
-function parseJsonb(text: string, context: SqlContext = utcContext): Value {
+/** A document can contain U+0000, but the text of a jsonb value cannot. @throws 22P05 */
+export function withoutNulEscape(text: string): string {
   if (text.includes('\\u0000') && text.replaceAll('\\\\', '').includes('\\u0000'))
     throw sqlError('22P05', 'unsupported Unicode escape sequence', {
       detail: '\\u0000 cannot be converted to text.',
     });
-  return toJsonb(parseDocument(text, context));
+  return text;
+}
+
+function parseJsonb(text: string, context: SqlContext = utcContext): Value {
+  return toJsonb(parseDocument(withoutNulEscape(text), context));
 }
 
 export const json: SqlType = defineType({

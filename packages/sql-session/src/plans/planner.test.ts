@@ -2,6 +2,8 @@
 import { expect, test, vi } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
 import { withCountingSql } from '../testing/rows-read.ts';
+import { withDatabase } from '@themisdb/database/testing';
+import { TestConnection } from '../testing/sql-connection.ts';
 
 test(
   "an index on a document's attribute serves every operator, whatever the types of the values",
@@ -302,4 +304,17 @@ test("AQL's LOWER uses an index on lower() wherever the two agree", () =>
       expect(result).toMatch(/^SELECT 1 /);
       expect(rowsRead).toBe(text === 'ab' ? 1 : 4);
     }
+  }));
+
+test('a system table is planned once, and not for each order of its join', () =>
+  withDatabase({}, async ({ env, open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE VIEW v AS SELECT attname AS name FROM pg_attribute JOIN pg_class c ON c.oid = attrelid
+      JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_type t ON t.oid = atttypid`);
+    // The optimizer reads the clock after each of its steps.
+    const steps = vi.spyOn(env.clock, 'monotonicMs');
+    await sql.must(
+      'EXPLAIN SELECT FROM pg_attribute LEFT JOIN v a ON a.name = attname LEFT JOIN v b ON b.name = attname',
+    );
+    expect(steps.mock.calls.length).toBeLessThan(600);
   }));

@@ -2,7 +2,7 @@
 
 import { operandsOf } from '@themisdb/expression';
 import { builtIn } from '@themisdb/sql';
-import type { DerivedNode, JoinNode, PlanNode, SubqueryNode } from '../../plan/node.ts';
+import type { DerivedNode, JoinNode, PlanNode, SubqueryNode, FilterNode } from '../../plan/node.ts';
 import { isUncorrelated } from '../../plan/variables.ts';
 import { buildCost, costs, shares } from '../cost-factors.ts';
 import { estimateNode } from '../cost.ts';
@@ -21,6 +21,9 @@ import { keyOf } from '../../plan/join-keys.ts';
 
 const unnest = builtIn('unnest(anyarray)');
 
+/** The nodes of a table in which no condition can use an index, such as a system table or a list of values. */
+const unindexed = new Set<PlanNode['type']>(['function-scan', 'enumerate', 'filter', 'return']);
+
 const assumedRounds = 10;
 export const once: Demand = { runs: 1, isOnce: true, wanted: Infinity };
 
@@ -30,62 +33,80 @@ export class DerivedMethods {
   readonly #filters: ReadyFilters;
   readonly #context: SearchContext;
   readonly #keys: readonly ReturnType<typeof keyOf>[];
-  #lateral: DerivedNode | undefined;
+  /** The filters that are no keys of a hash join. */
+  readonly #residual: readonly FilterNode[];
+  /** The table with the other filters inside, if they can reach an index there. */
+  readonly #lateral: DerivedNode | undefined;
+  /** A hashed table runs once, so its plan is the same after any steps. */
+  #hashed: { readonly whole: Planned; readonly method: Method } | undefined;
 
   constructor(node: DerivedNode, filters: ReadyFilters, context: SearchContext) {
     this.#node = node;
     this.#filters = filters;
     this.#context = context;
     this.#keys = filters.nodes.map(({ condition }) => keyOf(condition, node.variable));
+    this.#residual = filters.nodes.filter((_, i) => this.#keys[i] === undefined);
+    const keyed = filters.nodes.filter((_, i) => this.#keys[i] !== undefined);
+    const mayPush =
+      keyed.length > 0 &&
+      context.isOn('push-filters-into-subqueries') &&
+      acceptsFilters(node) &&
+      hasNoEffects(node) &&
+      !node.bodies.flat().every(({ type }) => unindexed.has(type));
+    this.#lateral = mayPush ? withFilters(node, keyed, context) : undefined;
   }
 
   *list(load: Load): Planning<Method[]> {
-    const [node, context, filters] = [this.#node, this.#context, this.#filters.nodes];
+    const node = this.#node;
+    const context = this.#context;
     const isHashed =
       node.keys !== undefined ||
       (!load.isOnce && isUncorrelated(node) && context.isOn('hash-derived-tables'));
-    const all = { ...load, wanted: Infinity };
-    const whole = yield* planDerived(node, isHashed ? once : all, context);
+    const { whole, method } = isHashed
+      ? (this.#hashed ??= yield* this.#planHashed())
+      : yield* this.#planRepeated(load);
     context.estimator.sizes.set(node.variable, whole.rows);
-    const rows = node.keys
-      ? 1
-      : whole.rows * context.estimator.selectivity(this.#filters.independent, node.variable);
-    const residual = filters.filter((_, i) => this.#keys[i] === undefined);
-    const methodOf = (planned: Planned, rest: typeof filters): Method => ({
-      ...planned,
-      nodes: withEstimate(planned.nodes[0]!, rest, rows),
-      rows,
-      sorted: 0,
-    });
-    const methods: Method[] = [];
-    if (isHashed) {
-      const keys = [...(node.keys ?? []), ...this.#keys.filter((key) => key !== undefined)];
-      methods.push({
-        ...methodOf({ ...whole, nodes: [{ ...(whole.nodes[0] as DerivedNode), keys }] }, residual),
-        cost: costs.hash * (keys.length > 0 ? 1 : whole.rows),
-        setupCost: whole.setupCost + whole.cost + buildCost(whole.rows),
-        uses: node.keys ? whole.uses : [...whole.uses, 'hash-derived-tables'],
-      });
-    } else {
-      const first = { ...load, wanted: Math.max(1, whole.rows * load.share) };
-      methods.push(
-        methodOf(load.share < 1 ? yield* planDerived(node, first, context) : whole, filters),
-      );
-    }
-    if (residual.length === filters.length || !acceptsFilters(node) || !hasNoEffects(node))
-      return methods;
-    if (!context.isOn('push-filters-into-subqueries')) return methods;
-    this.#lateral ??= withFilters(
-      node,
-      filters.filter((each) => !residual.includes(each)),
-      context,
-    );
-    const lateral = yield* planDerived(this.#lateral, all, context);
+    if (this.#lateral === undefined) return [method];
+    const lateral = yield* planDerived(this.#lateral, { ...load, wanted: Infinity }, context);
     // It is worth the risk of many more outer rows only if the conditions have reached an index.
-    if (lateral.cost + lateral.setupCost < (whole.cost + whole.setupCost) / 4)
-      methods.push(methodOf(lateral, residual));
-    return methods;
+    return lateral.cost + lateral.setupCost < (whole.cost + whole.setupCost) / 4
+      ? [method, filtered(lateral, this.#residual, method.rows)]
+      : [method];
   }
+
+  *#planHashed(): Planning<{ whole: Planned; method: Method }> {
+    const node = this.#node;
+    const whole = yield* planDerived(node, once, this.#context);
+    const keys = [...(node.keys ?? []), ...this.#keys.filter((key) => key !== undefined)];
+    const nodes = [{ ...(whole.nodes[0] as DerivedNode), keys }];
+    const method = {
+      ...filtered({ ...whole, nodes }, this.#residual, this.#matchesIn(whole)),
+      cost: costs.hash * (keys.length > 0 ? 1 : whole.rows),
+      setupCost: whole.setupCost + whole.cost + buildCost(whole.rows),
+      uses: node.keys ? whole.uses : [...whole.uses, 'hash-derived-tables'],
+    };
+    return { whole, method };
+  }
+
+  *#planRepeated(load: Load): Planning<{ whole: Planned; method: Method }> {
+    const whole = yield* planDerived(this.#node, { ...load, wanted: Infinity }, this.#context);
+    const rows = this.#matchesIn(whole);
+    const first = { ...load, wanted: Math.max(1, whole.rows * load.share) };
+    const read = load.share < 1 ? yield* planDerived(this.#node, first, this.#context) : whole;
+    return { whole, method: filtered(read, this.#filters.nodes, rows) };
+  }
+
+  /** The estimated number of rows that join one outer row. */
+  #matchesIn({ rows }: Planned): number {
+    const { variable, keys } = this.#node;
+    const { estimator } = this.#context;
+    estimator.sizes.set(variable, rows);
+    return keys ? 1 : rows * estimator.selectivity(this.#filters.independent, variable);
+  }
+}
+
+function filtered(planned: Planned, filters: readonly FilterNode[], rows: number): Method {
+  return { ...planned, nodes: withEstimate(planned.nodes[0]!, filters, rows), rows, sorted: 0 };
 }
 
 function* planDerived(

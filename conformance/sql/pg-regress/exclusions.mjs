@@ -12,7 +12,7 @@ const byDesign = new RegExp(
     'range (or base )?type|inheritance|on a view|CHECK OPTION',
     'exclusion constraint|prepared transaction|scroll|backward|COPY with a file',
     'type _?(point|line|lseg|box|path|polygon|circle|money|xml|\\w+range)\\b',
-    'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|Xml',
+    'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|XML',
     'setting DateStyle',
   ].join('|'),
 );

@@ -301,6 +301,8 @@ export interface RoutineFlags {
   readonly isShaped?: boolean;
   /** Whether the routine returns the `CallSteps` that compute its result. */
   readonly isInterruptible?: boolean;
+  /** Whether PostgreSQL 15 lacks the function. A schema for that version may define its own, which then takes precedence. */
+  readonly isNewer?: boolean;
 }
 
 /** One overload of a function or an operator, or one kind of conversion. Each is one object. */
@@ -320,7 +322,7 @@ export type RoutineKey = readonly [
 
 /** A function, operator, aggregate or conversion with concrete types. Equal routines are one object. */
 export interface Routine extends Required<
-  Omit<RoutineFlags, 'passes' | 'isShaped' | 'isInterruptible'>
+  Omit<RoutineFlags, 'passes' | 'isShaped' | 'isInterruptible' | 'isNewer'>
 > {
   readonly signature: Signature;
   /** Its `RoutineKey` as JSON. */

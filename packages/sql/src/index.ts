@@ -111,3 +111,4 @@ export {
   sortKeyRoutine,
 } from './types/conversions.ts';
 export { builtIn, builtInOverloads, builtIns } from './functions/index.ts';
+export { uuidOf } from './functions/crypto.ts';

@@ -31,6 +31,7 @@ async function load(): Promise<SqlParser> {
         throw parseError(error as ParserFailure, text);
       }
       if (text.length > depthMax / 4) checkDepth(result);
+      if (/\d_\d|\b0[box]/i.test(text)) normalizeNumbers(result);
       if (text.length > packedLengthMin)
         for (const { stmt } of result.stmts ?? []) packLongLists(stmt!);
       return split(result, text);
@@ -66,6 +67,18 @@ function checkDepth(tree: unknown, depth = 0): void {
   if (depth > depthMax) throw tooDeep();
   if (Array.isArray(tree)) for (const item of tree) checkDepth(item, depth + 1);
   else for (const name in tree) checkDepth(Reflect.get(tree, name), depth + 1);
+}
+
+/** The parser converts a literal such as `0xFF` or `1_000` only if it is an integer of 32 bits. This converts the others. */
+function normalizeNumbers(tree: unknown): void {
+  if (typeof tree !== 'object' || tree === null) return;
+  if (!('fval' in tree) || typeof tree.fval !== 'string')
+    return Object.values(tree).forEach(normalizeNumbers);
+  const plain = tree.fval.replaceAll('_', '');
+  // A longer literal stays as it is, and is then refused as a numeric.
+  tree.fval = plain.replace(/(?<=^-?)0[box][\da-f]{1,1000}$/i, (literal) =>
+    String(BigInt(literal)),
+  );
 }
 
 function split({ stmts = [] }: ParseResult, text: string): ParsedStatement[] {

@@ -24,6 +24,8 @@ export interface Table extends SourcedTable {
   readonly view?: CollectionInfo | undefined;
   /** Set for a function that returns a composite type, which the whole row then has. */
   readonly rowType?: SqlType | undefined;
+  /** Whether the name is made up, as for a subquery without an alias. A stored text must not use it. */
+  readonly isUnnamed?: boolean | undefined;
   /** The positions of the columns that determine all others. */
   readonly primaryKey?: readonly number[] | undefined;
   /** For a function that returns scalars: whether the table's name stands for its only column. */
@@ -118,7 +120,7 @@ export class Scope<Cte = unknown> {
     if (found !== undefined && this.resolutions !== undefined) {
       const isShadowed =
         found.table !== undefined && this.findTable(found.table.name)?.table !== found.table;
-      this.resolutions.note(location, { column: { ...found, isShadowed } });
+      this.resolutions.note(location, { column: { ...asWritten(found), isShadowed } });
     }
     return found;
   }
@@ -142,7 +144,7 @@ export class Scope<Cte = unknown> {
         table: named?.table ?? owners.get(column),
         scope: named?.scope ?? this,
       }));
-    this.resolutions?.note(location, { star, table: named?.table });
+    this.resolutions?.note(location, { star: star.map(asWritten), table: named?.table });
     return star;
   }
 
@@ -233,6 +235,10 @@ export class Scope<Cte = unknown> {
     const hint = table && `Perhaps you meant to reference the column "${table.name}.${near}".`;
     return sqlError('42703', `column ${shown} does not exist`, { location, hint });
   }
+}
+
+function asWritten(found: FoundColumn): FoundColumn {
+  return found.table?.isUnnamed === true ? { ...found, table: undefined } : found;
 }
 
 /** The value of a column, which differs once its query level is grouped. */

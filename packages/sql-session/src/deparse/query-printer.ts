@@ -175,6 +175,7 @@ export class QueryPrinter extends ExpressionPrinter {
     }
     if ('RangeSubselect' in item) {
       const { lateral, subquery, alias } = item.RangeSubselect;
+      if (alias === undefined) throw new Unprintable();
       return `${lateral === true ? 'LATERAL ' : ''}(${this.subquery(subquery!)})${this.#alias(alias)}`;
     }
     const join = nodeAs(item, 'JoinExpr');

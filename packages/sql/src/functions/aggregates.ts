@@ -2,7 +2,7 @@
 import { compareValues, type Numeric, type Value } from '@themisdb/base';
 import type { Accumulator } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { total, type Library } from '../routines/definition.ts';
+import { total, newer, type Library } from '../routines/definition.ts';
 import type { List } from '../types/containers.ts';
 import {
   add,
@@ -191,11 +191,16 @@ function defineFloatStatistics(library: Library): void {
 
 export function defineAggregates(library: Library): void {
   library.aggregate('count(any?) → int8', () => new Count(), total);
+  library.aggregate(
+    'any_value(anyelement) → anyelement',
+    () => new Reduce({ combine: (first) => first }),
+    { ...total, ...newer },
+  );
   defineSums(library);
   defineExactSpreads(library);
   defineFloatStatistics(library);
   defineOrderedSets(library);
-  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval timetz inet citext tid xid8 anyarray anyenum'.split(
+  for (const type of 'int2 int4 int8 float4 float8 numeric oid text bpchar date time timestamp timestamptz interval timetz inet citext tid xid8 bytea anyarray anyenum'.split(
     ' ',
   )) {
     for (const [name, direction] of [

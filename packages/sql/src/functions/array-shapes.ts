@@ -1,9 +1,9 @@
 /** The functions that concern the dimensions of arrays, and the routines for subscripts. */
-import { equalValues, isArray, type Value } from '@themisdb/base';
-import { spend } from '../budget.ts';
+import { equalValues, isArray, compareValues, type Value } from '@themisdb/base';
+import { spend, callUnitsMax, documentUnits } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import type { Library } from '../routines/definition.ts';
+import { newer, volatile, type Library } from '../routines/definition.ts';
 import { shallow, shaped, takesNulls, total } from '../routines/definition.ts';
 import { lowerBoundOf, otherLowerBound, type List } from '../types/containers.ts';
 import {
@@ -189,7 +189,63 @@ function accumulated(element: SqlType, arrays: readonly (List | null)[]): List {
   return stacked(element, arrays);
 }
 
+/** The functions that rearrange the first dimension of an array. */
+function defineOrders(library: Library): void {
+  const flags = { ...shaped, ...newer };
+  library.define<[List]>(
+    'array_reverse(anyarray) → anyarray',
+    ([items]) => items.toReversed(),
+    flags,
+  );
+  library.generic<[List, boolean?, boolean?]>(
+    'array_sort(anyarray, bool?, bool?) → anyarray',
+    ({ result }) => {
+      const element = result.element!;
+      return ([items, isDescending = false, nullsFirst = isDescending], context) => {
+        if (!element.isComparable)
+          throw sqlError(
+            '42883',
+            `could not identify a comparison function for type ${element.displayName}`,
+          );
+        const keyed = items
+          .filter((item) => item !== null)
+          .map((item) => ({ item, key: result.sortKey!(innerArray(element, item) ?? [item]) }));
+        spend(
+          context,
+          (Math.log2(keyed.length + 1) *
+            documentUnits(
+              keyed.map(({ key }) => key),
+              callUnitsMax,
+            )) /
+            8,
+        );
+        keyed.sort((a, b) => (isDescending ? -1 : 1) * compareValues(a.key, b.key));
+        const sorted = keyed.map(({ item }) => item);
+        const nulls = items.filter((item) => item === null);
+        return nullsFirst ? [...nulls, ...sorted] : [...sorted, ...nulls];
+      };
+    },
+    flags,
+  );
+  for (const signature of ['array_shuffle(anyarray)', 'array_sample(anyarray, int4)'])
+    library.define<[List, number?]>(
+      `${signature} → anyarray`,
+      ([items, count = items.length], context) => {
+        if (count < 0 || count > items.length)
+          throw sqlError('22023', `sample size must be between 0 and ${items.length}`);
+        const shuffled = [...items];
+        for (let i = 0; i < count; i++) {
+          const other = i + Math.floor(context.random() * (items.length - i));
+          [shuffled[i], shuffled[other]] = [shuffled[other]!, shuffled[i]!];
+        }
+        return shuffled.slice(0, count);
+      },
+      { ...flags, ...volatile },
+    );
+}
+
 export function defineArrayShapes(library: Library): void {
+  defineOrders(library);
   defineBounds(library);
   defineSubscripts(library);
   const [array, item, flags] = [

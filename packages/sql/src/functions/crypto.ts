@@ -8,12 +8,13 @@ import { uuidBytes, uuidFromBytes, type Uuid } from '@themisdb/protocol';
 import { spend } from '../budget.ts';
 import type { CallSteps, SqlContext } from '../contract.ts';
 import { sqlError, unsupported } from '../errors.ts';
-import type { Library } from '../routines/definition.ts';
+import { newer, type Library } from '../routines/definition.ts';
 import { total, volatile } from '../routines/definition.ts';
 import { invalidParameter, quoted } from '../types/define.ts';
 import { types } from '../types/registry.ts';
 import { bytesOf } from '../types/strings.ts';
 import { bcrypt, bcryptBase64 } from './bcrypt.ts';
+import { dayTime, fromMillis, timestampValue } from '../types/calendar.ts';
 
 const hashes = new Map<string, CHash>(
   Object.entries({ md5, sha1, sha224, sha256, sha384, sha512 }),
@@ -87,10 +88,27 @@ function* crypt(
   );
 }
 
-function uuidOf(bytes: Uint8Array, version: number): string {
+export function uuidOf(bytes: Uint8Array, version: number): string {
   return uuidFromBytes(
     bytes.with(6, (bytes[6]! & 0x0f) | (version << 4)).with(8, (bytes[8]! & 0x3f) | 0x80),
   );
+}
+
+/** The time of a UUID of version 1 begins this long before 1970. */
+const gregorianEpochMs = 12_219_292_800_000;
+
+/** Only the variant of RFC 9562 has versions. */
+function versionOf(uuid: string): number | null {
+  return '89ab'.includes(uuid[19]!) ? Number.parseInt(uuid[14]!, 16) : null;
+}
+
+function timeOf(uuid: string): string | null {
+  const [low, middle, high] = uuid.split('-') as [string, string, string];
+  if (versionOf(uuid) === 7) return timestampValue(fromMillis(Number.parseInt(low + middle, 16)));
+  if (versionOf(uuid) !== 1) return null;
+  const micros = BigInt(`0x${high.slice(1)}${middle}${low}`) / 10n;
+  const start = fromMillis(Number(micros / 1_000n) - gregorianEpochMs);
+  return timestampValue(dayTime(start.days, start.micros + Number(micros % 1_000n)));
 }
 
 function defineUuids(library: Library): void {
@@ -99,11 +117,25 @@ function defineUuids(library: Library): void {
     (_, context) => uuidOf(context.randomBytes(16), 4),
     { ...volatile, ...total },
   );
+  library.define('uuidv4() → uuid', (_, context) => uuidOf(context.randomBytes(16), 4), {
+    ...volatile,
+    ...total,
+    ...newer,
+  });
+  library.define<[string]>('uuid_extract_version(uuid) → int2', ([uuid]) => versionOf(uuid), {
+    ...total,
+    ...newer,
+  });
+  library.define<[string]>(
+    'uuid_extract_timestamp(uuid) → timestamptz',
+    ([uuid]) => timeOf(uuid),
+    newer,
+  );
   library.define(
     'uuid_generate_v1 uuid_generate_v1mc() → uuid',
     (_, context) => {
       // The time counts 100 ns since 1582. A random multicast address stands for the node.
-      const ticks = (BigInt(Math.floor(context.clockMs()) + 12_219_292_800_000) * 10_000n)
+      const ticks = (BigInt(Math.floor(context.clockMs()) + gregorianEpochMs) * 10_000n)
         .toString(16)
         .padStart(16, '0');
       const bytes = concatBytes(

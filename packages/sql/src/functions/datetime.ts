@@ -10,7 +10,7 @@ import {
 } from '@themisdb/protocol';
 import type { RoutineFlags, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { stable, total, volatile, type Library } from '../routines/definition.ts';
+import { stable, total, volatile, newer, type Library } from '../routines/definition.ts';
 import {
   datePart,
   dateValue,
@@ -497,6 +497,31 @@ export function defineDateTime(library: Library): void {
       dayTime(days, roundHalfEven((Number(seconds) - days * 86_400) * microsPerSecond)),
     );
   });
+  for (const [name, signed] of Object.entries({
+    date_add: (by: Interval) => by,
+    date_subtract: negated,
+  }))
+    library.define<[string, Interval, string?]>(
+      `${name}(timestamptz, interval, text?) → timestamptz`,
+      ([value, by, zone], context) =>
+        addInterval(
+          value,
+          signed(by),
+          zone === undefined ? sessionZone(context) : timeZoneOf(zone, true),
+        ),
+      { ...stable, ...newer },
+    );
+  // The parser makes these calls for AT LOCAL.
+  library.define<[string]>(
+    'timezone(timestamptz) → timestamp',
+    ([value], context) => localTimestamp(value, sessionZone(context)),
+    { ...stable, ...newer },
+  );
+  library.define<[string]>(
+    'timezone(timestamp) → timestamptz',
+    ([value], context) => zonedTimestamp(value, sessionZone(context)),
+    { ...stable, ...newer },
+  );
   const current = { ...stable, ...total };
   library.define(
     'now transaction_timestamp current_timestamp() → timestamptz',

@@ -11,7 +11,7 @@ import {
   type Budget,
 } from '../budget.ts';
 import type { SqlContext, SqlType } from '../contract.ts';
-import { sqlError } from '../errors.ts';
+import { sqlError, sqlstateOf } from '../errors.ts';
 import {
   shallow,
   shaped,
@@ -497,7 +497,35 @@ function defineJsonb(library: Library): void {
   );
 }
 
+function hasUniqueKeys(text: Value, context: SqlContext): boolean {
+  const type = jsonAccess.typeOf(text);
+  if (type === 'array')
+    return jsonAccess.elements(text, context).every((item) => hasUniqueKeys(item, context));
+  const entries = type === 'object' ? jsonAccess.entries(text, context) : [];
+  return (
+    new Map(entries).size === entries.length &&
+    entries.every(([, item]) => hasUniqueKeys(item, context))
+  );
+}
+
+/** The predicate IS JSON. `kind` is `any`, `scalar`, `array` or `object`. */
+function isJson(
+  [text, kind, needsUniqueKeys]: [string, string, boolean],
+  context: SqlContext,
+): boolean {
+  try {
+    types.json.input(text, context);
+  } catch (error) {
+    if (sqlstateOf(error) === '22P02') return false;
+    throw error;
+  }
+  const type = jsonAccess.typeOf(text);
+  const found = type === 'array' || type === 'object' ? type : 'scalar';
+  return (kind === 'any' || kind === found) && (!needsUniqueKeys || hasUniqueKeys(text, context));
+}
+
 export function defineJson(library: Library): void {
+  library.define('json:test(text, text, bool) → bool', isJson);
   defineAccessors(library, 'json', jsonAccess);
   defineAccessors(library, 'jsonb', jsonbAccess);
   defineBuilders(library, 'json', jsonBuilder);

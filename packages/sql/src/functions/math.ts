@@ -1,8 +1,8 @@
 /** The mathematical operators and functions (manual, section 9.3). */
-import type { Numeric } from '@themisdb/base';
-import type { RoutineFlags } from '../contract.ts';
+import { toHex, type Numeric } from '@themisdb/base';
+import type { RoutineFlags, SqlContext } from '../contract.ts';
 import { sqlError } from '../errors.ts';
-import { slow, total, verySlow, volatile, type Library } from '../routines/definition.ts';
+import { slow, total, verySlow, volatile, newer, type Library } from '../routines/definition.ts';
 import {
   add,
   compareDecimals,
@@ -41,6 +41,12 @@ type Pair<T> = readonly [T, T];
 function nonZero<T extends Numeric>(divisor: T): T {
   if (divisor === 0) throw divisionByZero();
   return divisor;
+}
+
+function randomBetween(low: bigint, high: bigint, context: SqlContext): bigint {
+  if (low > high) throw invalidParameter('lower bound must be less than or equal to upper bound');
+  // With 64 bits more than the widest range has, the remainder has no measurable bias.
+  return low + (BigInt(`0x${toHex(context.randomBytes(16))}`) % (high - low + 1n));
 }
 
 function greatestDivisor(a: bigint, b: bigint): bigint {
@@ -154,6 +160,17 @@ function defineIntegers(library: Library): void {
       `to_hex(${type}) → text`,
       ([a]) => BigInt.asUintN(bits, BigInt(a)).toString(16),
       total,
+    );
+    for (const [name, radix] of Object.entries({ to_bin: 2, to_oct: 8 }))
+      library.define<[Numeric]>(
+        `${name}(${type}) → text`,
+        ([a]) => BigInt.asUintN(bits, BigInt(a)).toString(radix),
+        { ...total, ...newer },
+      );
+    library.define<Pair<Numeric>>(
+      `random(${type}, ${type}) → ${type}`,
+      ([low, high], context) => check(randomBetween(BigInt(low), BigInt(high), context)),
+      { ...volatile, ...newer },
     );
     library.define<[Numeric, Numeric, Numeric?]>(
       `generate_series(${type}, ${type}, ${type}?) → setof ${type}`,
@@ -298,6 +315,17 @@ function defineFloats(library: Library): void {
     total,
   );
   library.define('pi() → float8', () => Math.PI, total);
+  library.define<[Float?, Float?]>(
+    'random_normal(float8?, float8?) → float8',
+    ([mean = 0, deviation = 1], context) => {
+      // The Box-Muller transform.
+      const radius = Math.sqrt(-2 * Math.log(1 - context.random()));
+      return toFloat(
+        Number(mean) + Number(deviation) * radius * Math.sin(2 * Math.PI * context.random()),
+      );
+    },
+    { ...volatile, ...newer },
+  );
   library.define('random() → float8', (_, context) => context.random(), { ...volatile, ...total });
   library.define<[Float, Float, Float, number]>(
     'width_bucket(float8, float8, float8, int4) → int4',

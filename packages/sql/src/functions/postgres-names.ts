@@ -1,4 +1,4 @@
-/** The functions and operators of PostgreSQL 15 that are missing here. They fail with 0A000, unlike a misspelt name. */
+/** The functions and operators of PostgreSQL that are missing here. They fail with 0A000, unlike a misspelt name. */
 
 /** `a_(b c)` stands for `a_b a_c`. A name may stay in the list after its function is implemented. */
 const listing = `
@@ -178,6 +178,9 @@ varcharout varcharsend varchartypmodin varchartypmodout websearch_to_tsquery wid
 xid8cmp xid8eq xid8ge xid8gt xid8in xid8le xid8lt xid8ne xid8out xid8send xideq xideqint4 xidin xidneq xidneqint4
 xidout xidsend xml xmlagg xmlcomment xmlconcat2 xmlexists xmlvalidate xpath xpath_exists
 pgp_(sym_encrypt sym_decrypt sym_encrypt_bytea sym_decrypt_bytea pub_encrypt pub_decrypt pub_encrypt_bytea pub_decrypt_bytea key_id)
+casefold crc32 crc32c erf erfc gamma lgamma pg_input_(is_valid error_info) pg_basetype system_user to_regtypemod
+unicode_(assigned version) json_(agg_strict object_agg_strict object_agg_unique object_agg_unique_strict)
+jsonb_(agg_strict object_agg_strict object_agg_unique object_agg_unique_strict)
 armor dearmor encrypt decrypt encrypt_iv decrypt_iv 
 *= *<> *< *<= *> *>= ~<~ ~<=~ ~>~ ~>=~ <<| |>> @@ @@@ <<= >>= ~= |&> &<| ?|| ?-| ?- ?# <^ >^ -|- ## &> &< !! @-@ @?`;
 

@@ -162,7 +162,9 @@ export function chooseOverload<Own extends Overload & { readonly precedesCatalog
 ): Own | undefined {
   const builtIn = extraRoutines
     ? candidatesOf(
-        [...extraRoutines.filter((each) => each.name === name), ...builtIns().named(name)],
+        [...extraRoutines, ...builtIns().named(name)].filter(
+          (each) => each.name === name && !each.isNewer,
+        ),
         args.length,
       )
     : [];

@@ -106,6 +106,7 @@ function parseDefinition(
     passes: flags.passes ?? 1,
     isInterruptible: flags.isInterruptible ?? false,
     isShaped: flags.isShaped ?? false,
+    isNewer: flags.isNewer ?? false,
   };
 }
 
@@ -200,6 +201,9 @@ export const takesNulls: RoutineFlags = { isStrict: false };
 /** For routines that depend on the session, for example on its time zone. */
 export const stable: RoutineFlags = { volatility: 'stable' };
 export const volatile: RoutineFlags = { volatility: 'volatile' };
+
+/** For the functions that PostgreSQL has added since version 15. */
+export const newer: RoutineFlags = { isNewer: true };
 
 /** For routines that regard the dimensions of arrays. */
 export const shaped: RoutineFlags = { isShaped: true };

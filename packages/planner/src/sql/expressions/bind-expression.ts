@@ -8,7 +8,6 @@ import {
   sqlstateOf,
   typeOfNumber,
   types,
-  unsupported,
   untyped,
   type pg,
   type SqlType,
@@ -49,7 +48,6 @@ import {
   nodeAs,
   nodesAs,
   resolveTypeName,
-  typeOfNode,
   unqualified,
   type ModifiedType,
   walk,
@@ -78,6 +76,7 @@ import { inDomain, rowTypeOf } from '../user-types.ts';
 import { bindItems, bindSlot, type Items } from '../queries/value-lists.ts';
 import { asAttribute, attributeAs } from './attributes.ts';
 import { isKnownInAdvance } from '../routines/bind-routine.ts';
+import { unsupportedSyntax } from '../unsupported-syntax.ts';
 
 /** Binds an expression: resolves its names, determines its type, and chooses the routines that compute it. */
 export function bindExpression(node: pg.Node, site: Site): Typed {
@@ -108,6 +107,7 @@ function bindNode(node: pg.Node, site: Site): Typed {
     return nullTest(value, node.NullTest.nulltesttype === 'IS_NULL', site, fieldsOf);
   }
   if ('BooleanTest' in node) return bindBooleanTest(node.BooleanTest, site);
+  if ('JsonIsPredicate' in node) return bindJsonTest(node.JsonIsPredicate, site);
   if ('CaseExpr' in node) return bindCase(node.CaseExpr, site);
   if ('CoalesceExpr' in node) return bindCoalesce(node.CoalesceExpr.args!, site);
   if ('MinMaxExpr' in node) return bindExtreme(node.MinMaxExpr, site);
@@ -140,13 +140,7 @@ function bindNode(node: pg.Node, site: Site): Typed {
   const location = locationOf(node);
   if ('SetToDefault' in node)
     throw sqlError('42601', 'DEFAULT is not allowed in this context', { location });
-  if ('CurrentOfExpr' in node)
-    throw unsupported('WHERE CURRENT OF', 'Identify the row by its primary key.');
-  throw unsupported(
-    `the expression ${typeOfNode(node)}`,
-    'See the differences from PostgreSQL in the documentation.',
-    location,
-  );
+  throw unsupportedSyntax(node);
 }
 
 function bindConstant(
@@ -464,6 +458,25 @@ function bindBooleanTest({ arg, booltesttype }: pg.BooleanTest, site: Site): Typ
     (wanted) => binary(wanted === test.includes('NOT') ? '!=' : '==', value.expression, expected),
     [value],
   );
+}
+
+function bindJsonTest(
+  { expr, item_type, unique_keys = false, location }: pg.JsonIsPredicate,
+  site: Site,
+): Typed {
+  const { context } = site;
+  const value = attributeAs(types.text, resolved(bindExpression(expr!, site), context), context);
+  const { type } = value;
+  if (type.category !== 'S' && type !== types.json && type !== types.jsonb && type !== types.bytea)
+    throw sqlError('42804', `cannot use type ${type.displayName} in IS JSON predicate`, {
+      location,
+    });
+  const text =
+    type === types.bytea
+      ? callFunction('convert_from', [value, constant('UTF8', types.name)], site)
+      : cast(value, { type: types.text, typmod: -1 }, context, location);
+  const kind = constant(item_type!.replace('JS_TYPE_', '').toLowerCase(), types.text);
+  return callFunction('json:test', [text, kind, constant(unique_keys, types.bool)], site);
 }
 
 function bindCast({ arg, typeName, location }: pg.TypeCast, site: Site): Typed {

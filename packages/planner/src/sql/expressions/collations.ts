@@ -8,10 +8,11 @@ import {
   resolveOperator,
   sqlError,
   types,
-  type pg,
-  type SqlType,
   isBuiltInCollation,
   qualifiedName,
+  unsupported,
+  type pg,
+  type SqlType,
 } from '@themisdb/sql';
 import {
   type CollationRef,
@@ -121,6 +122,11 @@ export function bindCollatedCall(
   operands: readonly Typed[],
   context: BindContext,
 ): Typed | undefined {
+  if (name === 'array_sort' && localeOf(operands) !== undefined)
+    throw unsupported(
+      'array_sort() under a collation',
+      'Use ARRAY(SELECT e FROM unnest(…) e ORDER BY e).',
+    );
   if (operands.length !== 1) return undefined;
   const { type } = operands[0]!;
   const collation = commonCollation(operands);

@@ -32,7 +32,7 @@ import {
   type Table,
 } from '../scope.ts';
 import { sampled } from './table-sample.ts';
-import { namesOf, nodeAs, typeOfNode } from '../tree.ts';
+import { namesOf, nodeAs } from '../tree.ts';
 import {
   arrayOf,
   constant,
@@ -54,6 +54,7 @@ import { noteUse } from '../resolutions.ts';
 import { definitionsOf, isUncorrelated, rowVariablesOf } from '../../plan/variables.ts';
 import { isVolatileNode } from '../../plan/volatility.ts';
 import { readSpool, spoolOf } from './value-lists.ts';
+import { unsupportedSyntax } from '../unsupported-syntax.ts';
 
 /** The place of an item in a FROM clause. */
 interface FromSite {
@@ -123,17 +124,15 @@ function bindAnyItem(item: pg.Node, site: FromSite): Relation {
     noteRowTypes(item.RangeFunction, rowTypes, relation.tables[0]!, context.schema);
     return relation;
   }
-  if (!('RangeSubselect' in item))
-    throw unsupported(`${typeOfNode(item)} in FROM`, 'Use a subquery.');
+  if (!('RangeSubselect' in item)) throw unsupportedSyntax(item);
   const { lateral, subquery, alias } = item.RangeSubselect;
-  if (alias === undefined)
-    throw sqlError('42601', 'subquery in FROM must have an alias', {
-      hint: 'For example, FROM (SELECT ...) [AS] foo.',
-    });
   const outer = lateral === true ? new NameScope(scope, earlier) : scope;
-  const clause = site.locking?.clauseFor(alias.aliasname!, site.isNullable);
+  const name = alias?.aliasname ?? `unnamed_subquery_${context.id()}`;
+  const clause = site.locking?.clauseFor(name, site.isNullable);
   const query = inheriting(nodeAs(subquery, 'SelectStmt')!, clause);
-  return fromSelect(context.binders.select(query, outer, context), alias.aliasname!, alias, site);
+  const relation = fromSelect(context.binders.select(query, outer, context), name, alias, site);
+  if (alias !== undefined) return relation;
+  return { ...relation, tables: [{ ...relation.tables[0]!, isUnnamed: true }] };
 }
 
 /** Makes one table the only one of a relation, under its alias. */

@@ -39,12 +39,14 @@ import { definePrivilegeFunctions } from './privileges.ts';
 import { namesMatching, systemRows } from '../tables/system-rows.ts';
 import { visibleDatabases } from '../tables/server-rows.ts';
 import { unlessInvalid } from '../names/bound-text.ts';
+import { defineUuidV7 } from './uuidv7.ts';
 
 export const sessionFunctions: readonly RoutineDefinition[] = definitions;
 
 defineCatalogFunctions();
 defineReplicationFunctions();
 definePrivilegeFunctions();
+defineUuidV7();
 
 // The binder calls these for the system tables.
 define<[string, number?, Value?]>(

@@ -11,8 +11,8 @@ const byDesign = new RegExp(
     'INHERIT|column privilege',
     'range (or base )?type|inheritance|on a view|CHECK OPTION',
     'exclusion constraint|prepared transaction|scroll|backward|COPY with a file',
-    'type _?(point|line|lseg|box|path|polygon|circle|money|xml|\\w+range)\\b',
-    'function (point|line|lseg|box|path|polygon|circle|\\w+range)\\(|XML',
+    'type _?(point|line|lseg|box|path|polygon|circle|money|xml|\\w+multirange|any\\w*range)\\b',
+    'function (point|line|lseg|box|path|polygon|circle|\\w*multirange)\\(|XML',
     'setting DateStyle',
   ].join('|'),
 );

@@ -25,6 +25,8 @@ const samples: Readonly<Record<string, readonly [string, string]>> = {
   uuid: ['0'.repeat(32), 'f'.repeat(32)],
   'date timestamp timestamptz': ['0044-03-15 BC', '2026-01-31'],
   'time timetz': ['09:00', '10:00:00.5'],
+  'int4range int8range numrange': ['(,9]', '[9,10)'],
+  'daterange tsrange tstzrange': ['empty', '(0044-03-15 BC,infinity]'],
   interval: ['9 days', '1 mon'],
   'json jsonb': [escaped, `{${escaped}: [1.50, null]}`],
   jsonpath: ['$', `$.${escaped}`],

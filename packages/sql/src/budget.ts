@@ -110,6 +110,14 @@ export function measureOf(type: SqlType): Measure | undefined {
   if (type.length > 0) return undefined;
   if (name === 'numeric') return decimalUnits;
   if (name === 'vector') return (value) => (isArray(value) ? value.length : 0);
+  if (type.subtype !== undefined) {
+    const measureBound = measureOf(type.subtype);
+    return (bounds, room) =>
+      ((bounds as readonly (readonly Value[])[] | null) ?? []).reduce(
+        (units, [value]) => units + elementUnits + (measureBound?.(value!, room) ?? 0),
+        0,
+      );
+  }
   const parts = fields?.map((field) => field.type) ?? (element && [element]);
   if (parts === undefined) return documentUnits;
   const measures = parts.map(measureOf);

@@ -19,6 +19,7 @@
  * | timestamp, timestamptz | `2026-01-31T12:00:00.000000Z`, `infinity` or `-infinity` |
  * | time | `12:00:00.000000` |
  * | interval | `[months, days, microseconds]` |
+ * | ranges | an array of two bounds, or an empty one; see types/ranges.ts |
  * | jsonb | the value itself; see types/json.ts for a lone JSON null and for exact numbers |
  * | arrays, int2vector, oidvector, vector | an array of the elements; see dimensions.ts |
  * | record, composite types | an array of the fields; see `describedRecord` for a record whose fields are not known in advance |
@@ -103,7 +104,7 @@ export interface OutputFormats {
 
 /** `pg_type.typcategory`. */
 export type TypeCategory =
-  'A' | 'B' | 'C' | 'D' | 'E' | 'I' | 'N' | 'P' | 'S' | 'T' | 'U' | 'V' | 'X' | 'Z';
+  'A' | 'B' | 'C' | 'D' | 'E' | 'I' | 'N' | 'P' | 'R' | 'S' | 'T' | 'U' | 'V' | 'X' | 'Z';
 
 export interface RecordField {
   readonly name: string;
@@ -172,6 +173,8 @@ export interface SqlType {
   readonly isComparable: boolean;
   /** For arrays, int2vector and oidvector. */
   readonly element?: SqlType;
+  /** For ranges: the type of their bounds. */
+  readonly subtype?: SqlType;
   /** The type of an array of this type. */
   readonly array?: SqlType;
   /** The extension that has the type in PostgreSQL, which installs it in the schema `public`. */

@@ -10,9 +10,9 @@ type Items = readonly Value[];
 
 const dimensionsMax = 6;
 
-export function wrapsInnerArrays({ name, element, fields }: SqlType): boolean {
+export function wrapsInnerArrays({ name, element, fields, subtype }: SqlType): boolean {
   return (
-    (element ?? fields) !== undefined ||
+    (element ?? fields ?? subtype) !== undefined ||
     name === 'numeric' ||
     name === 'jsonb' ||
     name === 'interval' ||

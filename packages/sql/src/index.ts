@@ -112,3 +112,4 @@ export {
 } from './types/conversions.ts';
 export { builtIn, builtInOverloads, builtIns } from './functions/index.ts';
 export { uuidOf } from './functions/crypto.ts';
+export { holdsTimes } from './types/ranges.ts';

@@ -2,6 +2,7 @@ import { compareValues, type Value } from '@themisdb/base';
 import type { SqlType } from '../contract.ts';
 import { shaped, slow, takesNulls, total, type Library } from '../routines/definition.ts';
 import { types } from '../types/registry.ts';
+import { rangeTypes } from '../types/ranges.ts';
 
 const tests: Readonly<Record<string, (order: number) => boolean>> = {
   '=': (order) => order === 0,
@@ -27,7 +28,7 @@ export function comparatorOf({ sortKey }: SqlType): (a: Value, b: Value) => numb
 
 export function defineComparisons(library: Library): void {
   for (const [symbol, test] of Object.entries(tests)) {
-    for (const type of compared) {
+    for (const type of [...compared, ...rangeTypes.map(({ name }) => name)]) {
       library.generic(
         `${symbol}(${type}, ${type}) → bool`,
         ({ parameters }) => {

@@ -29,6 +29,7 @@ import { defineVariadicCalls } from './variadic.ts';
 import { defineShapes } from './shapes.ts';
 import type { Signature } from '../contract.ts';
 import { defineInputAndOutput } from './input-output.ts';
+import { defineRanges } from './ranges.ts';
 
 let library: Library | undefined;
 /** The signatures that other modules named before the library was loaded. */
@@ -80,6 +81,7 @@ export function builtIns(): Library {
     defineArrayShapes,
     defineJsonPath,
     defineNetwork,
+    defineRanges,
     defineBits,
     defineHstore,
     defineShapes,

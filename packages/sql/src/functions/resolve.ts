@@ -349,7 +349,8 @@ function instantiateConversion(converting: Routine): ScalarRoutine {
   if (name === 'load' || name === 'stack' || name === 'identity') return routine;
   const result = converting.resultType;
   // The texts of times and object names are parsed word by word.
-  const isParsed = type.category === 'S' && /^_?(date|time|interval|reg)/.test(result.name);
+  const isParsed =
+    type.category === 'S' && /^_?(date|time|ts(tz)?range|interval|reg)/.test(result.name);
   const counted = metered(
     routine,
     { parameters: [type], result },

@@ -171,6 +171,20 @@ export class Adversary {
           : []),
       ];
     }
+    if (type.subtype !== undefined)
+      return [
+        ...this.#samplesOf(type.subtype).map(
+          ([name, value]) =>
+            [
+              `[${name},)`,
+              [
+                [value, 0],
+                [null, -1],
+              ],
+            ] as const,
+        ),
+        ['empty', []],
+      ];
     const size = this.#size;
     const parsed = (...texts: readonly string[]): Samples =>
       texts.map((text) => [text.slice(0, 30), type.input(text, testContext())]);

@@ -42,6 +42,7 @@ import { untyped } from './untyped.ts';
 import { toDocument } from './json-forms.ts';
 import { geometryDocument, inWgs84, isSpatial, shapeOfJson, type Shape } from './shapes.ts';
 import { conversion } from './conversions.ts';
+import { holdsTimes } from './ranges.ts';
 
 type Convert = (value: Value, context: SqlContext) => Value;
 
@@ -319,8 +320,8 @@ defineVectorCasts();
 
 /** Whether the text form of a type depends on the session. */
 export function hasStableText(type: SqlType): boolean {
-  const { category, name, fields } = type.element ?? type;
-  return category === 'D' || name.startsWith('reg') || fields !== undefined;
+  const { name, fields } = type.element ?? type;
+  return holdsTimes(type) || name.startsWith('reg') || fields !== undefined;
 }
 
 const unchanged: Rule = {

@@ -13,6 +13,7 @@ export interface TypeSpec<T extends Value> {
   readonly isComparable?: boolean;
   readonly length?: number;
   readonly element?: SqlType;
+  readonly subtype?: SqlType;
   readonly extension?: string;
   readonly delimiter?: string;
   readonly input: (text: string, context: SqlContext, typmod?: number) => T;

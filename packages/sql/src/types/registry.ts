@@ -57,6 +57,7 @@ import { tsquery } from './tsquery.ts';
 import { regconfig, tsvector } from './tsvector.ts';
 import { untyped } from './untyped.ts';
 import { geography, geometry } from './shapes.ts';
+import { rangeTypes } from './ranges.ts';
 
 type ElementName =
   | 'bool'
@@ -111,6 +112,7 @@ export type TypeName =
 
 const arrayOids: readonly (readonly [SqlType, number])[] = [
   ...otherSystemTypes,
+  ...rangeTypes.map((type) => [type, type.oid + 1] as const),
   [bool, 1000],
   [bytea, 1001],
   [char, 1002],

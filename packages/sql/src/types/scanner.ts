@@ -60,6 +60,10 @@ export class BinaryReader {
     this.#bytes = bytes;
   }
 
+  get isAtEnd(): boolean {
+    return this.#at === this.#bytes.length;
+  }
+
   take(length: number): Uint8Array {
     if (length < 0 || this.#at + length > this.#bytes.length) throw invalidBinary();
     return this.#bytes.subarray(this.#at, (this.#at += length));

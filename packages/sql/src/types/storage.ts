@@ -32,6 +32,7 @@ import { typeModifier } from './modifiers.ts';
 import { numericLimits } from './numeric.ts';
 import { types } from './registry.ts';
 import { conversion } from './conversions.ts';
+import { utcContext } from '../budget.ts';
 
 type Conversion = (value: Value, context?: SqlContext) => Value;
 type Conversions = Omit<ColumnStorage, `${string}Routine`>;
@@ -139,6 +140,13 @@ function conversionsOf(type: SqlType, typmod: number): Conversions {
   if (type.category === 'P' || type === types.unknown)
     throw sqlError('42P16', `a column cannot have the pseudo-type ${type.displayName}`);
   if (type.fields !== undefined) return compositeConversions(type.fields);
+  if (type.subtype !== undefined)
+    return {
+      column: { type: 'string' },
+      isOrdered: false,
+      store: (range) => type.output(range, utcContext),
+      load: (stored) => type.input(stored as string, utcContext),
+    };
   if (type.element !== undefined) {
     const { store, load, column } = conversionsOf(type.element, typmod);
     // Inner arrays are wrapped only if a stored element can be a list.

@@ -14,11 +14,12 @@ import {
   types,
   untyped,
   utcContext,
+  conversion,
+  conversions,
+  holdsTimes,
   type CastContext,
   type SqlType,
   type Routine,
-  conversion,
-  conversions,
 } from '@themisdb/sql';
 import { relativeTime, valueBytes, type Call } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
@@ -233,7 +234,7 @@ export function tryCoerce(
 
 /** A plan is reused, so a literal such as `'now'` has to be read when it runs. Only a definition fixes it. */
 function isRelativeTime(text: Value, type: SqlType): boolean {
-  return (type.element ?? type).category === 'D' && relativeTime.test(text as string);
+  return holdsTimes(type) && relativeTime.test(text as string);
 }
 
 function literalAs(

@@ -111,7 +111,8 @@ interface RangeDraft extends Pick<StoredRange, 'role'> {
 
 /** Whether the value of a literal can depend on the time zone, the date style or the time. */
 function dependsOnSession(type: SqlType, text: string): boolean {
-  if (type.element !== undefined) return dependsOnSession(type.element, '');
+  const part = type.element ?? type.subtype;
+  if (part !== undefined) return dependsOnSession(part, '');
   if (type.fields !== undefined)
     return type.fields.some((field) => dependsOnSession(field.type, ''));
   return (

@@ -60,6 +60,7 @@ export function defaultOperatorClass(type: SqlType, method: string): string {
   const scalar = method === 'gist' ? gistScalarName(type) : undefined;
   if (scalar !== undefined) return `gist_${scalar}_ops`;
   if (type === types.hstore) return `${method}_hstore_ops`;
+  if (type.subtype !== undefined) return method === 'brin' ? 'range_inclusion_ops' : 'range_ops';
   const alias =
     type === types.varchar
       ? 'text'
@@ -142,7 +143,7 @@ export function invertedClassOf(method: string, name: string | undefined, type: 
       `${method} ${(name && checkedOperatorClass(name, method, type)) ?? defaultOperatorClass(type, method)}`
     ];
   if (found !== undefined) return found[1];
-  if (method === 'gin' ? type.isComparable : gistScalarName(type) !== undefined)
+  if (method === 'gin' ? type.isComparable : (gistScalarName(type) ?? type.subtype) !== undefined)
     return 'scalar_ops';
   if (type === types.tsquery)
     throw unsupported('a GiST index on tsquery', 'Use an index of the method btree.');

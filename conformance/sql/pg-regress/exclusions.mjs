@@ -10,7 +10,7 @@ const byDesign = new RegExp(
     '^((CREATE|ALTER|DROP|COMMENT ON) (EVENT TRIGGER|RULE|LANGUAGE)|LANGUAGE )',
     'INHERIT|column privilege',
     'range (or base )?type|inheritance|on a view|CHECK OPTION',
-    'exclusion constraint|prepared transaction|scroll|backward|COPY with a file',
+    'an exclusion constraint|prepared transaction|scroll|backward|COPY with a file',
     'type _?(point|line|lseg|box|path|polygon|circle|money|xml|\\w+multirange|any\\w*range)\\b',
     'function (point|line|lseg|box|path|polygon|circle|\\w*multirange)\\(|XML',
     'setting DateStyle',

@@ -224,7 +224,7 @@ export interface SqlIndex {
   readonly isGlobal?: boolean | undefined;
   readonly nullsNotDistinct?: boolean | undefined;
   /** The kind of constraint that the index belongs to. */
-  readonly constraint?: 'primary' | 'unique' | undefined;
+  readonly constraint?: 'primary' | 'unique' | 'exclusion' | undefined;
   readonly deferrable?: Deferrable | undefined;
   /** The access method, unless it is `btree`. */
   readonly method?: string | undefined;
@@ -236,7 +236,7 @@ export interface SqlIndex {
    * index on `fields`, while a unique index on these equivalent expressions enforces the constraint.
    */
   readonly claimFields?: readonly string[] | undefined;
-  /** The fields and the uniqueness of the collection's index that implements this one. */
+  /** The fields and the uniqueness of the collection's index that implements this one. A key with `&&` has the last field. */
   readonly fields: readonly string[];
   readonly isEnforcing: boolean;
   /** Set if it is a text index: the configuration of its analyzer. */
@@ -247,6 +247,8 @@ export interface SqlIndexKey {
   /** Undefined if the key is an expression. */
   readonly column?: string | undefined;
   readonly text: StoredSql;
+  /** In an exclusion constraint: the operator by which two rows conflict. */
+  readonly operator?: '=' | '&&' | undefined;
   /** Undefined for the default of the key's type. */
   readonly operatorClass?: string | undefined;
   /** The `siglen` of a GiST class, which only tunes PostgreSQL's storage. */

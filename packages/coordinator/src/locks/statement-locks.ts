@@ -195,7 +195,8 @@ export class StatementLocks implements TableLocks {
       return this.#keepRow(text, lockedRow.bytes);
     const { transactionWritesMax } = state.context.limits;
     this.#requested ??= { rows: {}, tables: new Set(), fetched: new HeldRows(), count: 0 };
-    if (this.#holder.mark + ++this.#requested.count > transactionWritesMax)
+    if (this.#requested.rows[policy]?.modes.has(text) !== true) this.#requested.count++;
+    if (this.#holder.mark + this.#requested.count > transactionWritesMax)
       throw themisError('TRANSACTION_TOO_LARGE', {
         message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
       });

@@ -354,7 +354,10 @@ function columnOfField(collection: CollectionInfo, field: string): string | unde
   if (key !== undefined) return columnPairsOf(key)[key.fields!.indexOf(field)]!.column;
   const index = sql?.indexes?.find(
     ({ fields, keys, predicate }) =>
-      predicate === undefined && fields.length === keys.length && fields.includes(field),
+      predicate === undefined &&
+      keys.every(({ operator }) => operator !== '&&') &&
+      fields.length === keys.length &&
+      fields.includes(field),
   );
   const name = index?.keys[index.fields.indexOf(field)]!.column;
   return name && findColumn(columns, name)?.name;

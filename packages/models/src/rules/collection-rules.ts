@@ -9,6 +9,7 @@ import { foreignKeyRule } from '../relational/foreign-keys.ts';
 import { mustNotBeMaterialized } from '../relational/sql-rules.ts';
 import { awaitedDefaultsRule } from '../relational/awaited-defaults.ts';
 import { routingRule } from '../relational/partition-rules.ts';
+import { exclusionRule } from '../relational/exclusion.ts';
 
 /** The rules of a collection for its model, which storage runs on every write. */
 export function collectionRules(
@@ -29,6 +30,7 @@ export function collectionRules(
     schema && schemaRule(collection, schema),
     edgeRule(collection, catalog),
     vertexRule(collection, catalog),
+    exclusionRule(collection, compile),
     foreignKeyRule(collection, catalog),
     ...codeRules(collection),
   ].filter((rule) => rule !== undefined);

@@ -34,6 +34,7 @@ export const ruleKinds = [
   /** Keeps values unique across the keys of a rotation. */
   'key rotation',
   'edge removal',
+  'exclusion constraints',
   'foreign keys',
   'after triggers',
   /** Logs each write as an event. */

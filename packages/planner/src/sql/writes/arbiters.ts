@@ -10,10 +10,12 @@ import { nodesAs } from '../tree.ts';
 import { hasAttributes } from '../collection-table.ts';
 import { storedExpression } from '../stored/print-stored.ts';
 
-/** A unique constraint or index, in the terms of SQL. */
+/** A unique index or a constraint, in the terms of SQL. */
 interface Arbiter {
   readonly name: string;
   readonly keys: readonly pg.Node[];
+  /** For an exclusion constraint: the operator of each key. */
+  readonly operators?: readonly (string | undefined)[] | undefined;
   readonly predicate?: pg.Node | undefined;
   readonly nullsNotDistinct?: boolean | undefined;
   readonly deferrable?: Deferrable | undefined;
@@ -41,10 +43,11 @@ function arbitersOf({ context, columns }: Target, collection: CollectionInfo): A
       .filter(({ attribute, isHidden }) => attribute === '_key' && isHidden !== true)
       .map(({ name }) => ({ name: `${collection.name}_pkey`, keys: [columnNode(name)] })),
     ...declared
-      .filter(({ isUnique }) => isUnique)
-      .map(({ name, keys, predicate, nullsNotDistinct, deferrable }) => ({
+      .filter(({ isUnique, constraint }) => isUnique || constraint === 'exclusion')
+      .map(({ name, constraint, keys, predicate, nullsNotDistinct, deferrable }) => ({
         name,
         deferrable,
+        operators: constraint === 'exclusion' ? keys.map(({ operator }) => operator) : undefined,
         keys: keys.map(({ text }) => storedExpression(text, context.schema)),
         predicate:
           predicate === undefined ? undefined : storedExpression(predicate, context.schema),
@@ -89,6 +92,8 @@ function chooseArbiters(
   }
   if (infer.conname !== undefined) {
     const named = all.filter(({ name }) => name === infer.conname);
+    if (action === 'ONCONFLICT_UPDATE' && named.some(({ operators }) => operators))
+      throw sqlError('42809', 'ON CONFLICT DO UPDATE not supported with exclusion constraints');
     if (named.length > 0) return named;
     throw sqlError(
       '42704',
@@ -102,8 +107,10 @@ function chooseArbiters(
   for (const key of keys) bind(key, site);
   if (infer.whereClause !== undefined && site.context.schema.resolutions !== undefined)
     bind(infer.whereClause, site);
-  const found = all.filter((each) =>
-    isInferred(each, { keys, predicate: infer.whereClause }, site),
+  const found = all.filter(
+    (each) =>
+      each.operators === undefined &&
+      isInferred(each, { keys, predicate: infer.whereClause }, site),
   );
   if (found.length > 0) return found;
   throw sqlError(

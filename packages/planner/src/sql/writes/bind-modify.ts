@@ -15,7 +15,7 @@ import {
   type Scope,
   type Site,
 } from '../context.ts';
-import { compare, isDistinct } from '../expressions/operators.ts';
+import { compare, isDistinct, applyOperator, ownKey } from '../expressions/operators.ts';
 import { scanPartitions, isInPartition, scanTable } from '../partitions.ts';
 import { Scope as NameScope, type Names, type Table } from '../scope.ts';
 import { typeOfPart, withPart } from '../expressions/subscripts.ts';
@@ -28,8 +28,10 @@ import {
   literal,
   truthOf,
   typed,
-  type Typed,
   variable,
+  binary,
+  element,
+  type Typed,
 } from '../expressions/typed.ts';
 import { mustHaveOneLength, ValuesList } from '../queries/value-lists.ts';
 import { SetCalls } from '../queries/set-calls.ts';
@@ -233,7 +235,7 @@ function noDefault({ name, type, spec }: TableColumn): Typed {
 
 /** Binds the search for the row with which a proposed row conflicts. Without privileges, no policy applies. */
 function bindConflictSearch(
-  { table, keys, predicate, nullsNotDistinct, deferrable }: TableArbiter,
+  { table, keys, operators, predicate, nullsNotDistinct, deferrable }: TableArbiter,
   { insert, excluded }: { insert: Expression; excluded: Table },
   privileges: '' | 'r',
   target: Target,
@@ -262,7 +264,8 @@ function bindConflictSearch(
         : key,
       site,
     );
-  for (const key of keys) {
+  const range = keys.find((_, i) => operators?.[i] === '&&');
+  for (const key of keys.filter((each) => each !== range)) {
     const [a, b] = [keyOf(key, ofExisting), keyOf(key, ofProposed)];
     body.push(
       context.filter(
@@ -272,7 +275,28 @@ function bindConflictSearch(
       ),
     );
   }
+  if (range !== undefined)
+    body.push(...findOverlap(keyOf(range, ofExisting), keyOf(range, ofProposed), context));
   return { body, row: variable(row) };
+}
+
+/** The existing ranges do not overlap each other, so only the last that starts before the end of the proposed one can overlap it. */
+function findOverlap(existing: Typed, proposed: Typed, context: BindContext): PlanNode[] {
+  const key = ownKey(existing, 'ordering', context).expression;
+  // The key of a range is the pair of the positions of its bounds, and no position is as great as [2].
+  const end = arrayOf([element(ownKey(proposed, 'ordering', context).expression, 1), literal([2])]);
+  return [
+    context.filter(binary('>', key, literal([]))),
+    context.filter(binary('<', key, end)),
+    {
+      type: 'sort',
+      id: context.id(),
+      keys: [{ expression: key, descending: true }],
+      top: undefined,
+    },
+    context.limit(literal(1)),
+    context.filter(truthOf(applyOperator('&&', existing, proposed, context))),
+  ];
 }
 
 function bindOnConflict(

@@ -86,10 +86,10 @@ export function compileIndex(draft: TableDraft, index: DraftIndex): SqlIndex {
         `the encrypted column "${secret}" in a primary key`,
         'A primary key is stored in plaintext. Use UNIQUE, and another primary key.',
       );
-    if (secret !== undefined && secret !== field)
+    if (secret !== undefined && (secret !== field || index.constraint === 'exclusion'))
       throw unsupported(
         `an index that computes with the encrypted column "${secret}"`,
-        'Leave out expressions, WHERE and DEFERRABLE, and use a type whose values are compared as they are stored, such as text.',
+        'Leave out expressions, WHERE, EXCLUDE and DEFERRABLE, and use a type whose values are compared as they are stored, such as text.',
       );
   }
   return { ...plain, fields: encryptedIndex(draft, indexOfSql(plain)).fields };
@@ -103,6 +103,11 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
     index.predicate === undefined ? undefined : storedExpression(index.predicate, schema);
   const { method } = index;
   if (isInverted(method) && !isOrderedGist(draft, index)) {
+    if (constraint === 'exclusion')
+      throw unsupported(
+        'an exclusion constraint on a key of a search index',
+        'Use EXCLUDE USING btree, or UNIQUE.',
+      );
     const table = {
       name: draft.name,
       model: 'relational',
@@ -121,7 +126,7 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
     };
   }
   const fields = keys.map(({ column, text, operatorClass }) => {
-    if (isUnique && operatorClass !== undefined)
+    if ((isUnique || constraint === 'exclusion') && operatorClass !== undefined)
       mustKeepEquality(operatorClass, draft.compile(text, { kind: 'index expression' }).type);
     const type = column === undefined ? undefined : sqlColumnType(draft.column(column));
     if (type?.type.isComparable === false)
@@ -141,6 +146,15 @@ export function compileFields(draft: TableDraft, index: DraftIndex): SqlIndex {
       throw sqlError('42P17', 'functions in index expression must be marked IMMUTABLE');
     return partial.text!;
   });
+  if (constraint === 'exclusion') {
+    const fieldsWith = (operator: string): string[] =>
+      fields.filter((_, i) => keys[i]!.operator === operator);
+    return {
+      ...index,
+      fields: [...new Set(fieldsWith('=')), ...fieldsWith('&&')],
+      isEnforcing: false,
+    };
+  }
   if (index.deferrable !== undefined) {
     const claimFields = keys.map(({ text }) =>
       claimField(draft.compile(text, { kind: 'index expression' }).text!),

@@ -109,7 +109,7 @@ function includedColumns(
     : names.map((name) => columnOfAttribute(draft.column(name).name));
 }
 
-function mustBeFreeIndexName(draft: TableDraft, name: string): void {
+export function mustBeFreeIndexName(draft: TableDraft, name: string): void {
   const found = draft.ddl.relations.named({ schema: draft.schema, name });
   const isOwn =
     found !== undefined && 'table' in found && found.table.collection.id === draft.old?.id;
@@ -184,9 +184,7 @@ export function addIndex(
       };
     },
   );
-  const parts = nodesAs(indexParams, 'IndexElem').map(
-    ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
-  );
+  const parts = keyNamesOf(indexParams);
   const name = idxname ?? draft.freeName(distinctNames([...parts, ...(included ?? [])]), 'idx');
   const isGlobal = isOn(optionsOf(options).get('global')) || undefined;
   draft.indexes.push({
@@ -200,6 +198,13 @@ export function addIndex(
     included,
     tuning: tuningOf(options),
   });
+}
+
+/** The parts of a generated name that stand for the keys of an index. */
+export function keyNamesOf(keys: readonly pg.Node[] | undefined): string[] {
+  return nodesAs(keys, 'IndexElem').map(
+    ({ name, expr }) => name ?? sqlTree.columnNameOf(expr!) ?? 'expr',
+  );
 }
 
 function signatureBytesOf(options: pg.Node[], method: string): number {

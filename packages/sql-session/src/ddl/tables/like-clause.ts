@@ -83,7 +83,12 @@ export function addIndexes(
           ...index.keys.map(({ column, text }) => column ?? nameOf(text)),
           ...(index.included ?? []),
         ]);
-    const name = draft.freeName(parts, isPrimary ? 'pkey' : index.constraint ? 'key' : 'idx');
+    const name = draft.freeName(
+      parts,
+      { primary: 'pkey', unique: 'key', exclusion: 'excl', none: 'idx' }[
+        index.constraint ?? 'none'
+      ],
+    );
     draft.indexes.push({
       ...index,
       name,

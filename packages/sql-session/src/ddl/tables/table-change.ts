@@ -17,6 +17,7 @@ import {
   type SqlDefinition,
   type Dependent,
   type DefinitionPart,
+  type SqlIndex,
 } from '@themisdb/catalog';
 import { defaultOfColumn, nextvalText, sqlTree, declaredColumn, castName } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
@@ -45,6 +46,7 @@ import { isWidening } from './widening.ts';
 import { current, forPartitions, inherit, setBound } from './partition-draft.ts';
 import { boundCheck } from './partition-bounds.ts';
 import { mustBeComparable } from './foreign-key.ts';
+import { conflictQuery } from './exclusion-constraints.ts';
 
 const { itemsOf, nodeAs, nodesAs } = sqlTree;
 
@@ -472,6 +474,24 @@ export class TableChange {
     if (checksDependents) await this.#releaseSequences(sequences);
     await dropOrphans(sequences, ddl);
     if (checksDependents) await this.#checkByQuery(columns, sql);
+    if (Object.keys(this.renamed).length === 0) await this.#checkExclusions(sql);
+  }
+
+  /** Checks the existing rows against the exclusion constraints that are new, or whose keys may have new values. */
+  async #checkExclusions({ indexes = [] }: SqlDefinition): Promise<void> {
+    const { ddl, name, schema } = this.draft;
+    const formOf = ({ fields, keys }: SqlIndex): string =>
+      [...fields, ...keys.map(({ operator }) => operator)].join();
+    const hasNewValues = this.#changed.size > 0 || this.#dropped.length > 0;
+    const checked = hasNewValues ? [] : (this.#old.sql?.indexes ?? []).map(formOf);
+    for (const index of indexes) {
+      if (index.constraint !== 'exclusion' || checked.includes(formOf(index))) continue;
+      if ((await queryLockedTable(conflictQuery(index, qualifiedName(name, schema), ddl), ddl)) > 0)
+        throw sqlError('23P01', `could not create exclusion constraint "${index.name}"`, {
+          constraint: index.name,
+          detail: 'The keys of two existing rows conflict.',
+        });
+    }
   }
 
   /** A constraint that the statement has dropped and added again is a new object. Storage numbers the parts that lack an oid. */

@@ -52,6 +52,7 @@ import { foreignKeyOf } from './foreign-key.ts';
 import { defineSequence } from '../sequences/sequence-options.ts';
 import { columnTuningAfter } from './tuning.ts';
 import { expressionDefinition } from '../../system-catalog/functions/definitions.ts';
+import { addExclusion } from './exclusion-constraints.ts';
 
 const { namesOf, nodeAs, nodesAs } = sqlTree;
 
@@ -452,6 +453,7 @@ export class TableDraft {
       this.#pendingKeys.push({ constraint, columns: listed(constraint.fk_attrs) });
     else if (contype === 'CONSTR_PRIMARY' || contype === 'CONSTR_UNIQUE')
       addKey(this, constraint, listed(constraint.keys));
+    else if (contype === 'CONSTR_EXCLUSION') addExclusion(this, constraint);
     else if (contype === 'CONSTR_CHECK') {
       const { columns } = this.compile(raw_expr!, { kind: 'check constraint' });
       this.checks.push({
@@ -462,8 +464,8 @@ export class TableDraft {
       });
     } else
       throw unsupported(
-        contype === 'CONSTR_EXCLUSION' ? 'an exclusion constraint' : 'this kind of constraint',
-        'Use UNIQUE, or check the condition in a SERIALIZABLE transaction.',
+        'NOT NULL as a constraint of the table',
+        'Declare it on the column, or use ALTER COLUMN … SET NOT NULL.',
         location,
       );
   }
@@ -587,6 +589,14 @@ export class TableDraft {
           '0A000',
           'unique constraint on partitioned table must include all partitioning columns',
         );
+    if (
+      this.properties.partitioning &&
+      this.indexes.some(({ constraint }) => constraint === 'exclusion')
+    )
+      throw unsupported(
+        'an exclusion constraint on a partitioned table',
+        'Add it to each partition.',
+      );
     if (this.properties.partitioning && this.checks.some(({ isNoInherit }) => isNoInherit))
       throw sqlError('42P16', `cannot add NO INHERIT constraint to partitioned table "${name}"`);
     const indexes = this.indexes.map((index) => compileIndex(this, index));

@@ -94,13 +94,15 @@ export function constraintDefinition(
     check &&
       `CHECK (${expressionDefinition(check, catalog.relations.having(oid)[0], isPretty, catalog)})`,
     foreignKey && foreignKeyText(foreignKey, columns, catalog),
-    index &&
+    kind === 'x' && exclusionText(index!, isPretty, catalog),
+    kind !== 'x' &&
+      index &&
       clauses(
         kind === 'p' ? 'PRIMARY KEY' : 'UNIQUE',
         index.nullsNotDistinct && 'NULLS NOT DISTINCT',
         `(${listOf(columns)})`,
       ),
-    index?.included && `INCLUDE (${listOf(index.included)})`,
+    kind !== 'x' && index?.included && `INCLUDE (${listOf(index.included)})`,
     isNoInherit && 'NO INHERIT',
     deferrable && 'DEFERRABLE',
     deferrable === 'deferred' && 'INITIALLY DEFERRED',
@@ -160,8 +162,14 @@ export function indexOptions({ isGlobal, tuning }: Index): readonly string[] | u
   return isGlobal === true ? ['global=true', ...(tuning?.options ?? [])] : tuning?.options;
 }
 
-export function indexDefinition(index: Index, isPretty: boolean, catalog: SessionCatalog): string {
-  const { name, table, keys, included, isUnique, method, predicate, nullsNotDistinct } = index;
+/** The method, the keys and the options of an index. */
+function indexClauses(
+  index: Index,
+  hasOperators: boolean,
+  isPretty: boolean,
+  catalog: SessionCatalog,
+): string {
+  const { keys, included, method, nullsNotDistinct } = index;
   const listed = keys.map((key) => {
     const { operatorClass, isDescending = false, nullsFirst = isDescending } = key;
     return clauses(
@@ -171,9 +179,9 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
       key.signatureBytes !== undefined && `(siglen='${key.signatureBytes}')`,
       isDescending && 'DESC',
       nullsFirst !== isDescending && (nullsFirst ? 'NULLS FIRST' : 'NULLS LAST'),
+      hasOperators && `WITH ${key.operator}`,
     );
   });
-  const schema = table.schema === catalog.path.temporarySchema ? 'pg_temp' : table.schema;
   const options = indexOptions(index)
     ?.map(optionPair)
     .map(
@@ -181,14 +189,31 @@ export function indexDefinition(index: Index, isPretty: boolean, catalog: Sessio
         `${option}=${quoteIdentifier(value) === value ? value : quoteLiteral(value)}`,
     );
   return clauses(
-    'CREATE',
-    isUnique && 'UNIQUE',
-    `INDEX ${quoteIdentifier(name)} ON ${table.collection.sql?.partitioning ? 'ONLY ' : ''}${isPretty ? catalog.shownName('relation', table) : qualifiedName(table.name, schema)}`,
     `USING ${method} (${listed.join(', ')})`,
     included && `INCLUDE (${listOf(included)})`,
     nullsNotDistinct && 'NULLS NOT DISTINCT',
     options && `WITH (${options.join(', ')})`,
+  );
+}
+
+export function indexDefinition(index: Index, isPretty: boolean, catalog: SessionCatalog): string {
+  const { name, table, isUnique, predicate } = index;
+  const schema = table.schema === catalog.path.temporarySchema ? 'pg_temp' : table.schema;
+  return clauses(
+    'CREATE',
+    isUnique && 'UNIQUE',
+    `INDEX ${quoteIdentifier(name)} ON ${table.collection.sql?.partitioning ? 'ONLY ' : ''}${isPretty ? catalog.shownName('relation', table) : qualifiedName(table.name, schema)}`,
+    indexClauses(index, false, isPretty, catalog),
     predicate && `WHERE ${expressionDefinition(predicate, table, isPretty, catalog)}`,
+  );
+}
+
+function exclusionText(index: Index, isPretty: boolean, catalog: SessionCatalog): string {
+  const { table, predicate } = index;
+  return clauses(
+    'EXCLUDE',
+    indexClauses(index, true, isPretty, catalog),
+    predicate && `WHERE (${expressionDefinition(predicate, table, isPretty, catalog)})`,
   );
 }
 

@@ -76,7 +76,7 @@ export interface Index extends Omit<SqlIndex, 'fields' | 'isEnforcing'> {
 export interface Constraint {
   readonly oid: number;
   readonly name: string;
-  readonly kind: 'p' | 'u' | 'c' | 'f';
+  readonly kind: 'p' | 'u' | 'x' | 'c' | 'f';
   /** Empty for a check constraint; see `constrainedColumns`. */
   readonly columns: readonly string[];
   readonly index?: Index | undefined;
@@ -582,8 +582,8 @@ function keyConstraint(index: Index): Constraint[] {
         index.oid === table.oid + oidOffsets.keyIndex
           ? table.oid + oidOffsets.keyConstraint
           : oidOfPart(table.collection, `constraint:${name}`),
-      kind: constraint === 'primary' ? 'p' : 'u',
-      columns: keys.map(({ column }) => column!),
+      kind: ({ primary: 'p', unique: 'u', exclusion: 'x' } as const)[constraint],
+      columns: keys.flatMap(({ column }) => column ?? []),
       index,
       deferrable: index.deferrable,
     },

@@ -255,7 +255,13 @@ const collationRows: RowSource = (catalog) =>
     character_set_name: 'UTF8',
   }));
 
-const constraintTypes = { p: 'PRIMARY KEY', u: 'UNIQUE', c: 'CHECK', f: 'FOREIGN KEY' } as const;
+const constraintTypes = {
+  p: 'PRIMARY KEY',
+  u: 'UNIQUE',
+  c: 'CHECK',
+  f: 'FOREIGN KEY',
+  x: null,
+} as const;
 
 export const informationSchemaRows: Readonly<Record<string, RowSource>> = {
   domains: perRelation('d', (domain, catalog) => {

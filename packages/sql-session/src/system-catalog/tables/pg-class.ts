@@ -1,6 +1,6 @@
 import { domainOf } from '@themisdb/models';
 import { isTemporary, oidOffsets, storesRows, type ReferentialAction } from '@themisdb/catalog';
-import { typeByName, types, type SqlType } from '@themisdb/sql';
+import { typeByName, types, resolveOperator, type SqlType } from '@themisdb/sql';
 import { fromInteger } from '@themisdb/base';
 import { aclOf, ownerNameOf, ownerOidOf, columnAclOf } from './access-rows.ts';
 import {
@@ -45,6 +45,7 @@ import { listedType, systemRowTypes } from './listed-types.ts';
 import { ownerOid, fixedSchemaOid } from '../names/oids.ts';
 import { tableMethodOf, tableOptions } from '../models.ts';
 import { zeros } from './pg-stat.ts';
+import { routinesNamed } from './listed-routines.ts';
 
 // The rows of the tables in `pg_catalog` that describe relations and their parts.
 
@@ -240,6 +241,15 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
   ];
 }
 
+function exclusionOperators(index: Index, catalog: SessionCatalog): number[] {
+  const columns = indexColumns(index, catalog);
+  return index.keys.map(({ operator }, i) => {
+    const { signature } = resolveOperator(operator!, columns[i]!.type, columns[i]!.type);
+    return routinesNamed(operator!).find(({ definition }) => definition?.signature === signature)!
+      .oid;
+  });
+}
+
 function constraintRow(
   constraint: Constraint,
   table: Relation,
@@ -258,7 +268,9 @@ function constraintRow(
   } = constraint;
   const inherited = parentConstraint(constraint, table, catalog);
   const target = key && referencedBy(key, catalog);
-  const numbers = constrainedColumns(constraint).map((column) => columnNumber(table, column));
+  const numbers = (index?.keys.map(({ column }) => column) ?? constrainedColumns(constraint)).map(
+    (column) => columnNumber(table, column),
+  );
   const code = (action: ReferentialAction | undefined): string =>
     key === undefined ? ' ' : action === undefined ? 'a' : actionCodes[action];
   return {
@@ -276,6 +288,7 @@ function constraintRow(
     conrelid: table.oid,
     conindid: (index ?? target?.index)?.oid,
     conkey: numbers.length === 0 ? null : numbers,
+    conexclop: kind === 'x' ? exclusionOperators(index!, catalog) : null,
     conbin: check && catalog.print(check),
     confrelid: target?.table.oid,
     confkey: target?.columns.map((column) => columnNumber(target.table, column)),
@@ -310,6 +323,7 @@ function indexRow(index: Index, table: Relation, catalog: SessionCatalog): Syste
     indisunique: isUnique,
     indnullsnotdistinct: nullsNotDistinct,
     indisprimary: constraint === 'primary',
+    indisexclusion: constraint === 'exclusion',
     indimmediate: deferrable === undefined,
     indisclustered: tuning?.isClustered,
     indisreplident: tuning?.replicaIdentity !== undefined,

@@ -171,6 +171,13 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]] | `${s
   'key rotation': 'key-rotation.test.ts',
   'edge definitions': 'collection-rules.test.ts',
   'edge removal': 'collection-rules.test.ts',
+  'exclusion constraints': [
+    {
+      name: 'an exclusion constraint',
+      ...taken,
+      after: `${taken.after}; ALTER TABLE t ADD EXCLUDE USING gist (int4range(ascii(v), ascii(v) + 1) WITH &&)`,
+    },
+  ],
   'foreign keys': [
     { name: 'a foreign key', column: 'text REFERENCES parent', before: parent },
     {

@@ -34,6 +34,7 @@ import {
   referrersOf,
   oidOfPart,
   foreignKeyPart,
+  isCompiled,
 } from '@themisdb/catalog';
 import { tryStored } from './column-types.ts';
 import { decimalSortKey } from './decimal.ts';
@@ -348,7 +349,7 @@ function matches(collection: CollectionInfo, record: StoredRecord, match: Match)
 /** The column that a field of an index can look up. */
 function columnOfField(collection: CollectionInfo, field: string): string | undefined {
   const { columns, foreignKeys = [], sql } = collection;
-  if (!field.startsWith('('))
+  if (!isCompiled(field) && !field.startsWith('('))
     return hasSeveralForms(findColumn(columns, field)) ? undefined : field;
   const key = foreignKeys.find(({ fields }) => fields?.includes(field));
   if (key !== undefined) return columnPairsOf(key)[key.fields!.indexOf(field)]!.column;

@@ -31,6 +31,7 @@ function under(
     sqlListeners: 0,
     sqlQueues: 0,
     sqlPayrolls: 0,
+    sqlBookings: 0,
     sqlMigrations: 0,
     slowSlicePercent: 0,
   };
@@ -89,6 +90,15 @@ export const sqlBugs: readonly PlantedBug[] = [
     ]),
     test: 'sql-session/src/session/session.test.ts',
   },
+  under(
+    { sqlBookings: 4, seconds: 8 },
+    'an exclusion constraint does not lock the group of a row',
+    [
+      'models/src/relational/exclusion.ts',
+      "transaction.lockRow(table, this.#parentOf(equal), 'remove', 'wait');",
+      '',
+    ],
+  ),
   under(payroll, 'an exception handler keeps the writes of its block', [
     sql('routines/execution'),
     'savepoint?.rollback();',

@@ -87,6 +87,7 @@ const described = {
   sqlQueues: 'SQL sessions that run a job queue of functions and triggers',
   sqlPayrolls:
     'SQL sessions whose functions and triggers stage their writes, beside writers of single rows',
+  sqlBookings: 'SQL sessions that book periods under an exclusion constraint',
   sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
   slowSlicePercent: 'time slices of queries that run out, on complete servers',
 } as const;
@@ -208,6 +209,7 @@ export function drawSettings(
     sqlQueues: Math.round(sometimes(0.25, 2, 3)),
     damageRun: sometimes(0.3, 5, 30),
     sqlPayrolls: Math.round(sometimes(0.25, 2, 3)),
+    sqlBookings: Math.round(sometimes(0.25, 2, 3)),
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

@@ -17,7 +17,7 @@ export interface SqlWorkload {
 }
 
 /** After these errors, a client may rely on the rollback of its transaction. */
-const rolledBack = ['40001', '40P01', '55P03', '57014', '57P03', '25P03'];
+const rolledBack = ['23P01', '40001', '40P01', '55P03', '57014', '57P03', '25P03'];
 /** After these errors, a commit may have happened. Any other error is a violation. */
 const inDoubt = ['40003', '08006', '57P01'];
 

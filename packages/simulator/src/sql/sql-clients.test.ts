@@ -14,6 +14,7 @@ const sessions = {
   sqlListeners: 2,
   sqlQueues: 2,
   sqlPayrolls: 2,
+  sqlBookings: 2,
   sqlMigrations: 1,
 };
 const fixed = { ...sessions, servers: 1, nodes: 3, clients: 0, seconds: byEffort(0.5, 8, 20) };
@@ -29,6 +30,8 @@ const important = [
   'a listener received several notifications',
   'a function ended as committed',
   'a staged payment ended as committed',
+  'a booking ended as committed',
+  'error 23P01',
   'error 40001',
   'error 57014',
 ];

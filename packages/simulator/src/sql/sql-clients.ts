@@ -1,6 +1,7 @@
 import type { Settings } from '../config/settings.ts';
 import type { ServerCluster } from '../servers/server-cluster.ts';
 import { Announcements } from './announcements.ts';
+import { Bookings } from './bookings.ts';
 import { SqlClient, type SqlWorkload } from './client.ts';
 import { advisoryLocks, explicitLocks, isolationLevels, Lists } from './lists.ts';
 import { Loads } from './loads.ts';
@@ -35,6 +36,7 @@ export class SqlClients {
       [new Announcements(), settings.sqlListeners],
       [new Queue(), settings.sqlQueues],
       [new Payroll(), settings.sqlPayrolls],
+      [new Bookings(), settings.sqlBookings],
     ];
     this.#sessions = new Map(sessions.filter(([, count]) => count > 0));
     this.#tables = [...this.#sessions.keys()].flatMap(({ tables }) => tables);

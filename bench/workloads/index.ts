@@ -51,6 +51,7 @@ import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { django, orm, queue, sysbench, tpcc } from './sql/transactions.ts';
 import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
+import { bookings } from './sql/bookings.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
 import { dashboards } from './sql/dashboards.ts';
 import { tpch, tpchLarge } from './sql/tpch.ts';
@@ -82,6 +83,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     givingWay,
     triggerCost,
     policy,
+    bookings,
     hotRows,
     bulk,
     wholeTable,

@@ -73,6 +73,8 @@ export class Scope<Cte = unknown> {
   grouped: Grouped | undefined;
   variables: Variables | undefined;
   resolutions: Resolutions | undefined;
+  /** If set, it collects the columns of this level that a name has meant. */
+  referenced: Set<Column> | undefined;
 
   constructor(parent?: Scope<Cte>, names: Names = { tables: [], columns: [] }) {
     this.parent = parent;
@@ -117,6 +119,7 @@ export class Scope<Cte = unknown> {
   findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
     if (this.findVariable(parts, location) !== undefined) return undefined;
     const found = this.#declared(parts, location) ?? this.#attribute(parts, location);
+    found?.scope.referenced?.add(found.column);
     if (found !== undefined && this.resolutions !== undefined) {
       const isShadowed =
         found.table !== undefined && this.findTable(found.table.name)?.table !== found.table;
@@ -144,6 +147,7 @@ export class Scope<Cte = unknown> {
         table: named?.table ?? owners.get(column),
         scope: named?.scope ?? this,
       }));
+    for (const { column, scope } of star) scope.referenced?.add(column);
     this.resolutions?.note(location, { star: star.map(asWritten), table: named?.table });
     return star;
   }

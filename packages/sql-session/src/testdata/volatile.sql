@@ -136,3 +136,20 @@ SELECT count(*) FROM invoices a JOIN invoices b ON $1::int > 0 AND b.id = checke
 --> ["0"]
 SELECT count(*) FROM invoices WHERE $1::int < 0 AND id = checked($1) \bind ["-1"];
 --> ERROR P0001
+-- Its value is also there if a condition without columns is false.
+SELECT count(*), (SELECT id FROM invoices WHERE id = checked(1)) FROM invoices WHERE false HAVING checked(1) = 1;
+--> SELECT 1 (count 20, id 23)
+--> ["0","1"]
+-- Any reference to the outer row makes a volatile subquery run for each of them.
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT gen_random_uuid() u, (SELECT max(j.id) FROM invoices j WHERE j.id = i.id)) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT gen_random_uuid() u FROM (SELECT i.*) unused) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT gen_random_uuid() u WHERE i.id = i.id OR true) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT a FROM invoices LEFT JOIN (SELECT 1 a) constant ON true WHERE id = 1 FOR UPDATE;
+--> SELECT 1 (a 23)
+--> ["1"]

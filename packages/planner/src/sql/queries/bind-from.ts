@@ -127,10 +127,14 @@ function bindAnyItem(item: pg.Node, site: FromSite): Relation {
   if (!('RangeSubselect' in item)) throw unsupportedSyntax(item);
   const { lateral, subquery, alias } = item.RangeSubselect;
   const outer = lateral === true ? new NameScope(scope, earlier) : scope;
+  const referenced = new Set<Column>();
+  if (lateral === true) outer.referenced = referenced;
   const name = alias?.aliasname ?? `unnamed_subquery_${context.id()}`;
-  const clause = site.locking?.clauseFor(name, site.isNullable);
+  const clause = site.locking?.clauseForQuery(name, site.isNullable);
   const query = inheriting(nodeAs(subquery, 'SelectStmt')!, clause);
-  const relation = fromSelect(context.binders.select(query, outer, context), name, alias, site);
+  const relation = fromSelect(context.binders.select(query, outer, context), name, alias, site, {
+    referenced,
+  });
   if (alias !== undefined) return relation;
   return { ...relation, tables: [{ ...relation.tables[0]!, isUnnamed: true }] };
 }
@@ -247,7 +251,7 @@ function fromSelect(
   name: string,
   alias: pg.Alias | undefined,
   { context, locking }: FromSite,
-  isCte = false,
+  { isCte = false, referenced = [] }: { isCte?: boolean; referenced?: Iterable<Column> } = {},
 ): Relation {
   const { lockedRows = [] } = select;
   const values = select.outputs.map(({ value }) => resolved(value, context));
@@ -283,7 +287,10 @@ function fromSelect(
   const bodies = [[...nodes, context.return(exports.result(0))]];
   const isVolatile = isVolatileQuery(select);
   // Such a query runs again for each outer row that it names, even in a column that is not used.
-  if (isVolatile) exports.dependOn(outerVariablesOf(values, select.nodes));
+  if (isVolatile) {
+    const named = Array.from(referenced, (column) => column.get());
+    exports.dependOn(outerVariablesOf([...values, ...named], select.nodes));
+  }
   return relationOf(
     [{ type: 'derived', id: context.id(), variable: exports.variable, bodies, isVolatile }],
     { name, columns },
@@ -304,7 +311,7 @@ function bindNamed(range: pg.RangeVar, site: FromSite): Relation {
   const name = relname!;
   if (range === context.subject?.range) return fromSubject(context.subject, context);
   const cte = schemaname === undefined ? scope.findCte(name) : undefined;
-  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, site, true);
+  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, site, { isCte: true });
   const transition =
     schemaname === undefined &&
     scope.variables &&

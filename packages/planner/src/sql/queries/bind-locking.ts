@@ -34,6 +34,8 @@ const policies: Readonly<Record<pg.LockWaitPolicy, WaitPolicy>> = {
 interface Clause extends pg.LockingClause {
   /** Set if an outer query takes the locks. */
   readonly isDeferred?: boolean;
+  /** Set within a subquery on the nullable side of an outer join. */
+  readonly isNullable?: boolean;
 }
 
 /** @param conflict Names the part of the query with which its rows no longer correspond to rows of tables. */
@@ -68,8 +70,16 @@ export class Locking {
     this.#clauses = nodesAs(select.lockingClause, 'LockingClause');
   }
 
-  /** Combines the clauses that apply to a table, view or subquery. Functions and WITH queries are never locked. */
+  /** Like `clauseForQuery`, for a table or a view. @throws 0A000 on the nullable side of an outer join. */
   clauseFor(name: string, isNullable: boolean): pg.LockingClause | undefined {
+    const clause: Clause | undefined = this.clauseForQuery(name, isNullable);
+    if (clause?.isNullable !== true) return clause;
+    const message = `${wordsOf(clause)} cannot be applied to the nullable side of an outer join`;
+    throw sqlError('0A000', message);
+  }
+
+  /** Combines the clauses that apply to a subquery. Functions and WITH queries are never locked. */
+  clauseForQuery(name: string, isNullable: boolean): pg.LockingClause | undefined {
     const clauses = this.#clauses.filter(
       ({ lockedRels }) =>
         lockedRels === undefined ||
@@ -83,9 +93,12 @@ export class Locking {
     const waitPolicy = (Object.keys(policies) as pg.LockWaitPolicy[]).findLast((each) =>
       clauses.some((clause) => (clause.waitPolicy ?? 'LockWaitBlock') === each),
     )!;
-    if (!isNullable) return { strength, waitPolicy };
-    const message = `${wordsOf({ strength })} cannot be applied to the nullable side of an outer join`;
-    throw sqlError('0A000', message);
+    const combined: Clause = {
+      strength,
+      waitPolicy,
+      isNullable: isNullable || clauses.some((clause) => clause.isNullable === true),
+    };
+    return combined;
   }
 
   addTable(table: Table, clause: pg.LockingClause, context: BindContext): void {

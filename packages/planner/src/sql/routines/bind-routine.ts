@@ -278,7 +278,8 @@ function emitCall(
     value,
     through: (values, { code }, caller) => code.call(call, values as readonly Value[], caller),
     effect: volatility === 'volatile' ? 'code' : undefined,
-    isCrossable: isCondition || volatility !== 'volatile',
+    // The whole statement can read a value of the prelude, also after an aggregate of no rows.
+    isCrossable: !isFixed && (isCondition || volatility !== 'volatile'),
   });
   return typed(variable(target), result.type, [], { location, declared: result.domain });
 }

@@ -40,9 +40,10 @@ const uses: [values: unknown[], expressions: string[]][] = [
   ],
   [
     [Buffer.from('hi'), Uint8Array.of(104, 105, 33).subarray(1), new Uint8Array()],
-    ['md5($1)', '$1::bytea'],
+    ['md5($1)', '$1::bytea', '$1::text', '$1::int2'],
   ],
-  [[new Date(1.7e12 + 5), new Date('-000043-03-15')], ['$1::timestamptz']],
+  [[new Date(1.7e12 + 5), new Date('-000043-03-15'), new Date('0000-06-01')], ['$1::timestamptz']],
+  [[{ toPostgres: () => '1 day' }], ['$1::interval']],
   [
     [[], [1, null, undefined], [[1.5], [NaN]], [[1], [2, 3]], ['a,b', 'NULL', '', '"\\'], [{}]],
     ['$1::text[]', '$1::numeric[]', '$1::text::text[]'],

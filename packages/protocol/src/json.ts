@@ -543,7 +543,8 @@ export class JsonParser {
   #longInteger(literal: string, start: number): Value {
     if (this.#readNumber !== undefined) return this.#readNumber(literal);
     const value = tryParseInteger(literal);
-    if (value !== undefined) return value;
+    if (value !== undefined)
+      return this.#keepsDigits && String(value) !== literal ? keepDigits(literal) : value;
     if (!Number.isFinite(Number(literal))) this.#raise('NUMBER_OUT_OF_RANGE', tooLarge, start);
     const shown = literal.length > 60 ? `${literal.slice(0, 60)}…` : literal;
     const why = `the integer ${shown} is beyond 64 bits and would lose digits; send it as a string`;

@@ -7,7 +7,7 @@ import type { SqlResponse } from './sql.ts';
 const dimensionsMax = 6;
 
 /**
- * Returns the fields `params` and `types` of a request. As with node-postgres, the statement decides the types, except for bytes.
+ * Returns the fields `params` and `types` of a request. As with node-postgres, the statement decides the types, and bytes are a value's binary form.
  * Objects are left to the conversion of documents.
  */
 export function sqlParameters(values: readonly unknown[]): { params: unknown[]; types: string[] } {
@@ -17,12 +17,17 @@ export function sqlParameters(values: readonly unknown[]): { params: unknown[]; 
     });
   return {
     params: Array.from(values, (value) => parameterOf(value, 0)),
-    types: Array.from(values, (value) => (isBytes(value) ? 'bytea' : 'unknown')),
+    types: Array.from(values, (value) => (isBytes(value) ? 'binary' : 'unknown')),
   };
 }
 
 function isBytes(value: unknown): value is Uint8Array | ArrayBuffer {
   return value instanceof Uint8Array || value instanceof ArrayBuffer;
+}
+
+/** By this method, the classes of libraries for node-postgres spell their values. */
+function hasToPostgres(value: unknown): value is { toPostgres(): unknown } {
+  return typeof (value as { toPostgres?: unknown } | null | undefined)?.toPostgres === 'function';
 }
 
 function parameterOf(value: unknown, depth: number): unknown {
@@ -31,6 +36,7 @@ function parameterOf(value: unknown, depth: number): unknown {
   if (isBytes(value)) return `\\x${toHex(new Uint8Array(value))}`;
   if (Array.isArray(value) && depth < dimensionsMax)
     return Array.from(value, (item) => parameterOf(item, depth + 1));
+  if (hasToPostgres(value)) return parameterOf(value.toPostgres(), depth + 1);
   // JSON would turn these into null.
   const isInvalidDate = value instanceof Date && Number.isNaN(value.getTime());
   if (isInvalidDate || typeof value === 'function' || typeof value === 'symbol')

@@ -30,11 +30,14 @@ export function declaredTypesOf({ params = [], types: names }: Parameters): Decl
       details: { path: ['types'] },
     });
   // The plan is then shared with the requests that declare nothing.
-  return names.every((name) => name === 'unknown') ? [] : names.map(typeNamed);
+  return names.every(isOpen) ? [] : names.map(typeNamed);
 }
 
+/** Whether the statement decides the type. A parameter that is declared `binary` has the binary form of that type. */
+const isOpen = (name: string): boolean => name === 'unknown' || name === 'binary';
+
 function typeNamed(name: string): SqlType | undefined {
-  if (name === 'unknown') return undefined;
+  if (isOpen(name)) return undefined;
   const isList = name.endsWith('[]');
   const named = typesByName.get(isList ? name.slice(0, -2) : name);
   const type = isList ? named?.array : named;
@@ -58,6 +61,10 @@ export function paramsOf(
   return parameterTypes.map((type, i) => {
     const value = params[i]!;
     if (value === null) return null;
+    if (names?.[i] === 'binary') {
+      const bytes = types.bytea.input(textOf(types.bytea, value, reading), context);
+      return type.receive(types.bytea.send(bytes));
+    }
     const text = textOf(type, value, reading);
     return type.input(text, liveRowsMax === undefined ? context : withoutClock(context, value));
   });
@@ -81,7 +88,7 @@ function textOf(type: SqlType, value: Value, reading: Reading): string {
 function stringText(type: SqlType, text: string, { isTyped }: Reading): string {
   if (type === types.bytea) return isTyped || text.startsWith('\\x') ? text : `\\x${text}`;
   // SQL does not read the expanded years of ISO 8601.
-  const expanded = isTime(type) ? /^([+-]\d{4,9})(-.*)/.exec(text) : null;
+  const expanded = isTime(type) ? /^([+-]\d{4,9}|0000(?=.*Z$))(-.*)/.exec(text) : null;
   if (expanded === null) return text;
   const year = Number(expanded[1]);
   return `${padded(year < 1 ? 1 - year : year, 4)}${expanded[2]!}${year < 1 ? ' BC' : ''}`;

@@ -7,7 +7,7 @@ export const parameterTypes: z.ZodType<string[] | null | undefined> = z
   .nullish()
   .meta({
     description:
-      'For SQL: the built-in type of each parameter, such as `numeric` or `integer[]`, or `unknown` to let the statement decide. With this field, a string is also the text of a `bytea`, and not its hexadecimal digits.',
+      'For SQL: the built-in type of each parameter, such as `numeric` or `integer[]`, or `unknown` to let the statement decide. So does `binary`, whose value is the binary form of that type, written like a `bytea`. With this field, a string is also the text of a `bytea`, and not its hexadecimal digits.',
   });
 
 /**
@@ -19,16 +19,16 @@ export function bodyWithAllDigits<Body>(
   params: readonly unknown[],
 ): Awaitable<Body | undefined> {
   const body = ctx.received!;
-  if (params.every((value) => typeof value === 'string') || !mayHaveFraction(body))
-    return undefined;
+  if (params.every((value) => typeof value === 'string') || !mayLoseDigits(body)) return undefined;
   return ctx.parse(body, { ...ctx.services.jsonLimits, keepsDigits: true }) as Awaitable<Body>;
 }
 
-/** Looks for a digit before a point or an exponent. */
-function mayHaveFraction(body: Uint8Array): boolean {
-  for (let i = 1; i < body.length; i++) {
-    const isMark = body[i] === 0x2e || (body[i]! | 0x20) === 0x65;
-    if (isMark && body[i - 1]! >= 0x30 && body[i - 1]! <= 0x39) return true;
+/** Looks for a digit before a point or an exponent, or for more digits than an integer of 64 bits is sure to hold. */
+function mayLoseDigits(body: Uint8Array): boolean {
+  let digits = 0;
+  for (const byte of body) {
+    if (digits > 18 || (digits > 0 && (byte === 0x2e || (byte | 0x20) === 0x65))) return true;
+    digits = byte >= 0x30 && byte <= 0x39 ? digits + 1 : 0;
   }
   return false;
 }

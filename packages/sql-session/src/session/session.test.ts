@@ -115,8 +115,8 @@ test('commands that do not wait return no promise', () =>
     return Promise.resolve();
   }));
 
-test.each<[string, (i: number) => string]>(
-  sampleByEffort(
+test.each(
+  sampleByEffort<[string, (i: number) => string]>(
     [
       ['settings', (i) => `SELECT set_config('a.b${i}', repeat('x', 16000), false)`],
       [

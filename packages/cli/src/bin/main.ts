@@ -26,12 +26,14 @@ export async function main(args: readonly string[], terminal: Terminal): Promise
   const end = args.includes('--') ? args.indexOf('--') : args.length;
   const isVerbose = args.slice(0, end).includes('--verbose');
   try {
-    await program
-      .parseAsync(
+    try {
+      await program.parseAsync(
         args.filter((arg, i) => arg !== '--verbose' || i > end),
         { from: 'user' },
-      )
-      .finally(() => dataFlag.served?.close());
+      );
+    } finally {
+      await dataFlag.served?.close();
+    }
   } catch (error) {
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;

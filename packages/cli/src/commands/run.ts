@@ -30,7 +30,11 @@ Examples:
     )
     .action(async (words: string[], { data, namespace }: RunFlags) => {
       const served = await serveFolder(data, namespace);
-      fail(await run(words, served.port, terminal).finally(() => served.close()));
+      try {
+        fail(await run(words, served.port, terminal));
+      } finally {
+        await served.close();
+      }
     });
 };
 

@@ -111,7 +111,11 @@ export class SqlConnection {
   async #cancel(): Promise<void> {
     const other = await this.#open();
     const { processID } = this.#client as unknown as { processID: number };
-    await other.query('SELECT pg_cancel_backend($1)', [processID]).finally(() => other.end());
+    try {
+      await other.query('SELECT pg_cancel_backend($1)', [processID]);
+    } finally {
+      await other.end();
+    }
   }
 
   close(): Promise<void> {

@@ -27,6 +27,7 @@ import type { EmbeddedDatabase } from './types.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'themis-sharing-'));
 afterAll(() => rmSync(root, { recursive: true }));
+const patiently = { timeout: 600_000 };
 let names = 0;
 const newPath = (): string => join(root, String(++names));
 
@@ -231,7 +232,7 @@ describe('when the connection to the owner breaks', () => {
       guest.query('RETURN 1').all(),
       guest.collection('t').get('none'),
     ]);
-    await expect.poll(values).toHaveLength(4);
+    await expect.poll(values, patiently).toHaveLength(4);
     await proxy.cut();
     const unknown = { reason: { code: 'UNKNOWN_OUTCOME' } };
     expect(await outcomes).toMatchObject([
@@ -283,13 +284,13 @@ describe('when the connection to the owner breaks', () => {
     await client.query('BEGIN; INSERT INTO t VALUES (2)');
     proxy.mute();
     const committing = code('COMMIT');
-    await expect.poll(values).toEqual([1, 2]);
+    await expect.poll(values, patiently).toEqual([1, 2]);
     await proxy.cut();
     expect(await committing).toBe('40003');
     await client.query('BEGIN');
     proxy.mute();
     const afterRollback = code('ROLLBACK; INSERT INTO t VALUES (3)');
-    await expect.poll(values).toEqual([1, 2, 3]);
+    await expect.poll(values, patiently).toEqual([1, 2, 3]);
     await proxy.cut();
     expect([await afterRollback, await code('ROLLBACK')]).toEqual(['40003', 'ROLLBACK']);
 

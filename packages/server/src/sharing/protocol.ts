@@ -96,6 +96,7 @@ export function readLine(socket: Socket): Promise<string | undefined> {
       if (end + 1 < received.length) socket.unshift(received.subarray(end + 1));
       resolve(received.toString('utf8', 0, end));
     };
-    socket.on('data', take).once('close', () => resolve(undefined));
+    const fail = (): void => resolve(undefined);
+    socket.on('data', take).once('error', fail).once('close', fail);
   });
 }

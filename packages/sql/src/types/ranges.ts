@@ -30,7 +30,7 @@ const successors = new Map<SqlType, (value: Value) => Value | undefined>([
 ]);
 
 /** The place of a bound among all others, as a sort key. */
-export function positionOf({ sortKey }: SqlType, [value, step]: Bound): Value {
+function positionOf({ sortKey }: SqlType, [value, step]: Bound): Value {
   return value === null ? [-step] : [0, sortKey?.(value) ?? value, step];
 }
 

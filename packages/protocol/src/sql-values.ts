@@ -38,6 +38,7 @@ function parameterOf(value: unknown, depth: number): unknown {
     return Array.from(value, (item) => parameterOf(item, depth + 1));
   if (hasToPostgres(value)) return parameterOf(value.toPostgres(), depth + 1);
   // JSON would turn these into null.
+  // oxlint-disable-next-line no-restricted-globals -- This does not read the clock.
   const isInvalidDate = value instanceof Date && Number.isNaN(value.getTime());
   if (isInvalidDate || typeof value === 'function' || typeof value === 'symbol')
     throw themisError('INVALID_FIELD', {

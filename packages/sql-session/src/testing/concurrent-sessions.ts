@@ -64,7 +64,7 @@ export function postgresServer(connections: readonly ReferenceConnection[]): Ser
       );
     const findWaits = async (running: ReadonlySet<string>): Promise<Waits> => {
       const waits = new Map<string, readonly string[]>();
-      for (const name of [...running]) {
+      for (const name of running) {
         const pid = pids[sessionNames.indexOf(name)];
         const blockers = await monitor.query(`SELECT unnest(pg_blocking_pids(${pid}))`);
         waits.set(

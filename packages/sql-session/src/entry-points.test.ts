@@ -55,7 +55,7 @@ async function outcomeThrough(
     // A later `currval` runs on the connection.
     const { byOid, lastOid } = this.sequences.drawn;
     for (const [oid, value] of byOid) connection.sequences.drawn.byOid.set(oid, value);
-    connection.sequences.drawn.lastOid = lastOid ?? connection.sequences.drawn.lastOid;
+    if (lastOid !== undefined) connection.sequences.drawn.lastOid = lastOid;
     hasEnded = isLast;
     return tag;
   });

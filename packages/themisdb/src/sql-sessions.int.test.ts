@@ -247,7 +247,7 @@ describe.each(Object.keys(subjects))('%s', (name) => {
     [`UPDATE notes SET tenant = 'x' WHERE id = 1`, 'SELECT'],
     [`UPDATE notes SET tenant = 'x' WHERE id = 1`, 'ALTER TABLE notes ADD n int'],
     [
-      'SELECT FROM notes WHERE id = 1 FOR UPDATE',
+      'DELETE FROM notes WHERE id = 1',
       'SAVEPOINT s; CREATE TABLE made (); ROLLBACK TO s; INSERT INTO notes VALUES (3)',
     ],
   ])('%s takes no lock, and each retry starts afresh, also with %s', async (first, second) => {

@@ -529,8 +529,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { block, runner, portals } = this;
     if (block.hasBegun || runner.hasWritten || portals.mustHold) return perform(this.#commit());
     // After plain queries, there is nothing to wait for.
-    void block.beginCommit();
-    void block.finishCommit();
+    block.commitNothing();
     return this.#committed();
   }
 

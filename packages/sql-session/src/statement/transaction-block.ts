@@ -470,13 +470,24 @@ export class TransactionBlock implements ConstraintModes {
    * `finishCommit`. After an error of either, it must call `fail`.
    */
   beginCommit(): Awaitable<void> {
+    this.#enterCommit();
+    return this.#checkDeferred('all');
+  }
+
+  /** The whole commit of a block whose transaction has not begun. */
+  commitNothing(): void {
+    assert(!this.hasBegun, 'a transaction that has begun is sent to the store');
+    this.#enterCommit();
+    this.#committed();
+  }
+
+  #enterCommit(): void {
     if (this.isAborted) {
       this.rollback();
       throw this.#abortReason!;
     }
     this.mustNotBeAborted();
     this.#on('commit');
-    return this.#checkDeferred('all');
   }
 
   /** Returns a promise only if the database's transaction has begun. */

@@ -41,6 +41,7 @@ export { StateCopy } from './state/state-copy.ts';
 export type { Metadata } from './manager/state-keeper.ts';
 export { OwnedIds, type Owner } from './requests/owned-ids.ts';
 export {
+  listsCommits,
   mayHaveTakenEffect,
   refusedOnArrival,
   unknownOutcome,

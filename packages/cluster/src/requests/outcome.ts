@@ -19,7 +19,8 @@ export const inconclusiveCodes = [
  * this node was the leader.
  */
 export function listsCommits(error: unknown): boolean {
-  return isThemisError(error) && error.details['committed'] !== undefined;
+  if (!isThemisError(error)) return false;
+  return error.code === 'QUERY_INCOMPLETE' || error.details['committed'] !== undefined;
 }
 
 /** Whether a forwarded request that got no response may have been executed by the other node. */

@@ -1,5 +1,5 @@
 import { andThen, hasCode, isThemisError, merge, type Awaitable } from '@themisdb/base';
-import { tokenAhead } from '@themisdb/cluster';
+import { listsCommits, tokenAhead } from '@themisdb/cluster';
 import {
   beginTransaction,
   idempotencyRecordKey,
@@ -176,7 +176,7 @@ async function readLocallyOrForward(
   try {
     return await read();
   } catch (error) {
-    if (remote === undefined || followsCommit(error)) throw error;
+    if (remote === undefined || listsCommits(error)) throw error;
   } finally {
     hasReturned = true;
   }
@@ -297,12 +297,7 @@ function isUnknownName(error: unknown): boolean {
 
 /** Whether an outdated catalog on this node could have caused the error, and the request has committed nothing. */
 function isCatalogError(error: unknown): boolean {
-  return revealsState(error) && !hasCode(error, ...dataErrorCodes) && !followsCommit(error);
-}
-
-/** Whether the request has committed a part of its work, and so must not run again. */
-function followsCommit(error: unknown): boolean {
-  return isThemisError(error) && error.details['committed'] !== undefined;
+  return revealsState(error) && !hasCode(error, ...dataErrorCodes) && !listsCommits(error);
 }
 
 /** Lets this node's catalog catch up after `error`, and returns whether the request should run again. */

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { connectSql } from '../../../testing/postgres-client.ts';
 import { startTestServer, type TestResponse } from '../../../testing/test-server.ts';
 
 test('a retry with the same idempotency key does not repeat the batches of commitEvery', async () => {
@@ -28,4 +29,22 @@ test('a retry with the same idempotency key does not repeat the batches of commi
 
   const sum = await server.aql('FOR d IN docs COLLECT AGGREGATE s = SUM(d.n) RETURN s');
   expect(sum.json.results).toEqual([70]);
+});
+
+test('a request that fails after a commit is not repeated because the catalog has changed', async () => {
+  const server = await startTestServer();
+  onTestFinished(() => server.stop());
+  const other = await connectSql(server.running.port);
+  await other.query(`CREATE TABLE t (id int PRIMARY KEY, v int, CHECK (id < 3 OR v = 0));
+    INSERT INTO t VALUES (1, 0), (2, 0), (3, 0)`);
+  await other.query('BEGIN; SELECT FROM t WHERE id = 2 FOR UPDATE');
+  const updating = server.aql(
+    'FOR d IN t SORT d.id UPDATE d WITH { v: d.v + 1 } IN t OPTIONS { commitEvery: 1 }',
+  );
+  while ((await other.query('SELECT FROM t WHERE v = 1')).rowCount === 0);
+  await server.send('POST', '/collections', { json: { name: 'unrelated' } });
+  await other.query('ROLLBACK');
+  expect((await updating).code).toBe('QUERY_INCOMPLETE');
+  expect((await other.query('SELECT max(v) FROM t')).rows).toEqual([{ max: 1 }]);
+  await other.end();
 });

@@ -45,6 +45,10 @@ const uses: [values: unknown[], expressions: string[]][] = [
   [[new Date(1.7e12 + 5), new Date('-000043-03-15'), new Date('0000-06-01')], ['$1::timestamptz']],
   [[{ toPostgres: () => '1 day' }], ['$1::interval']],
   [
+    [{ toPostgres: (convert: (part: unknown) => unknown) => convert(Buffer.from('hi')) }],
+    ['$1::text'],
+  ],
+  [
     [[], [1, null, undefined], [[1.5], [NaN]], [[1], [2, 3]], ['a,b', 'NULL', '', '"\\'], [{}]],
     ['$1::text[]', '$1::numeric[]', '$1::text::text[]'],
   ],

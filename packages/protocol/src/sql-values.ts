@@ -15,9 +15,10 @@ export function sqlParameters(values: readonly unknown[]): { params: unknown[]; 
     throw themisError('INVALID_FIELD', {
       message: 'the values of $1, $2 and so on must be an array',
     });
+  const plain = Array.from(values, plainValueOf);
   return {
-    params: Array.from(values, (value) => parameterOf(value, 0)),
-    types: Array.from(values, (value) => (isBytes(value) ? 'binary' : 'unknown')),
+    params: plain.map((value) => parameterOf(value, 0)),
+    types: plain.map((value) => (isBytes(value) ? 'binary' : 'unknown')),
   };
 }
 
@@ -25,9 +26,10 @@ function isBytes(value: unknown): value is Uint8Array | ArrayBuffer {
   return value instanceof Uint8Array || value instanceof ArrayBuffer;
 }
 
-/** By this method, the classes of libraries for node-postgres spell their values. */
-function hasToPostgres(value: unknown): value is { toPostgres(): unknown } {
-  return typeof (value as { toPostgres?: unknown } | null | undefined)?.toPostgres === 'function';
+/** The classes of libraries for node-postgres spell their values by the method `toPostgres`, which can convert their parts. */
+function plainValueOf(value: unknown): unknown {
+  const own = value as { toPostgres?(convert: typeof plainValueOf): unknown } | null | undefined;
+  return typeof own?.toPostgres === 'function' ? own.toPostgres(plainValueOf) : value;
 }
 
 function parameterOf(value: unknown, depth: number): unknown {
@@ -35,8 +37,7 @@ function parameterOf(value: unknown, depth: number): unknown {
   if (typeof value === 'bigint') return isInt64(value) ? value : String(value);
   if (isBytes(value)) return `\\x${toHex(new Uint8Array(value))}`;
   if (Array.isArray(value) && depth < dimensionsMax)
-    return Array.from(value, (item) => parameterOf(item, depth + 1));
-  if (hasToPostgres(value)) return parameterOf(value.toPostgres(), depth + 1);
+    return Array.from(value, (item) => parameterOf(plainValueOf(item), depth + 1));
   // JSON would turn these into null.
   // oxlint-disable-next-line no-restricted-globals -- This does not read the clock.
   const isInvalidDate = value instanceof Date && Number.isNaN(value.getTime());

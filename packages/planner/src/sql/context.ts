@@ -16,7 +16,7 @@ import type { LockMode, WaitPolicy } from '@themisdb/storage';
 import type { Pruning } from '../plan/bound-plan.ts';
 import type { Expression } from '../plan/expression.ts';
 import type { PlanNode, SubqueryNode } from '../plan/node.ts';
-import type { Names, Scope as NameScope, Variables } from './scope.ts';
+import type { Column, Names, Scope as NameScope, Variables } from './scope.ts';
 import {
   aqlCall,
   arrayOf,
@@ -136,6 +136,8 @@ export interface BoundSelect {
   readonly outputs: readonly Output[];
   /** Whether the nodes work row by row, so that the query can be merged into an outer one. */
   readonly isRowByRow: boolean;
+  /** For a query in FROM or WITH: the columns of outer rows that its text names. */
+  readonly outerColumns?: readonly Column[] | undefined;
   /** The rows that the outer query has to lock. See bind-locking.ts. */
   readonly lockedRows?: readonly LockedRow[] | undefined;
 }

@@ -73,14 +73,34 @@ export class Scope<Cte = unknown> {
   grouped: Grouped | undefined;
   variables: Variables | undefined;
   resolutions: Resolutions | undefined;
-  /** If set, it collects the columns of this level that a name has meant. */
-  referenced: Set<Column> | undefined;
+  /** The columns that the names of the statement have meant so far. All levels share the list. */
+  readonly #references: Pick<FoundColumn, 'column' | 'scope'>[];
 
   constructor(parent?: Scope<Cte>, names: Names = { tables: [], columns: [] }) {
     this.parent = parent;
     this.names = names;
     this.resolutions = parent?.resolutions;
     this.variables = parent?.variables;
+    this.#references = parent === undefined ? [] : parent.#references;
+  }
+
+  /** Binds a subquery of this level, and adds the columns of the outer rows that it names, even if it does not need them. */
+  withOuterColumns<Query>(bind: () => Query): Query & { readonly outerColumns: readonly Column[] } {
+    const start = this.#references.length;
+    const query = bind();
+    const outer = this.#references
+      .slice(start)
+      .filter(({ scope }) => scope.grouped === undefined && this.#isWithin(scope));
+    return { ...query, outerColumns: outer.map(({ column }) => column) };
+  }
+
+  #isWithin(scope: Scope): boolean {
+    return scope === this || (this.parent !== undefined && this.parent.#isWithin(scope));
+  }
+
+  noteReferences(columns: readonly Column[], scope: Scope): void {
+    for (const column of columns)
+      if (column.isHidden !== true) this.#references.push({ column, scope });
   }
 
   findCte(name: string): Cte | undefined {
@@ -119,7 +139,7 @@ export class Scope<Cte = unknown> {
   findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
     if (this.findVariable(parts, location) !== undefined) return undefined;
     const found = this.#declared(parts, location) ?? this.#attribute(parts, location);
-    found?.scope.referenced?.add(found.column);
+    if (found !== undefined) this.#references.push(found);
     if (found !== undefined && this.resolutions !== undefined) {
       const isShadowed =
         found.table !== undefined && this.findTable(found.table.name)?.table !== found.table;
@@ -147,7 +167,7 @@ export class Scope<Cte = unknown> {
         table: named?.table ?? owners.get(column),
         scope: named?.scope ?? this,
       }));
-    for (const { column, scope } of star) scope.referenced?.add(column);
+    this.noteReferences(named?.table.columns ?? columns, named?.scope ?? this);
     this.resolutions?.note(location, { star: star.map(asWritten), table: named?.table });
     return star;
   }

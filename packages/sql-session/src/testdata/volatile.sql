@@ -153,3 +153,20 @@ SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT gen_random_uuid() u WH
 SELECT a FROM invoices LEFT JOIN (SELECT 1 a) constant ON true WHERE id = 1 FOR UPDATE;
 --> SELECT 1 (a 23)
 --> ["1"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT gen_random_uuid() u, (SELECT to_json(i))) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT u FROM (SELECT gen_random_uuid() u WHERE i.id = i.id OR true) deeper) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (WITH c AS (SELECT gen_random_uuid() u, (SELECT i.id)) SELECT u FROM c) l;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(DISTINCT u) FROM invoices i, LATERAL (SELECT i.id, u FROM (SELECT gen_random_uuid() u) once) l;
+--> SELECT 1 (count 20)
+--> ["1"]
+CREATE VIEW constant AS SELECT 1 a;
+--> CREATE VIEW
+SELECT a FROM invoices LEFT JOIN constant ON true WHERE id = 1 FOR UPDATE;
+--> SELECT 1 (a 23)
+--> ["1"]

@@ -196,6 +196,7 @@ function bindColumnRef({ fields, location }: pg.ColumnRef, site: Site): Typed {
       : undefined;
   if (whole === undefined) return bindComputedField(parts, location, site);
   resolutions?.note(location, { table: whole.table });
+  scope.noteReferences(whole.table.columns, whole.scope);
   const outputs = columnsOf(whole.table, whole.scope, location);
   if (whole.table.isScalar === true) return outputs[0]!.value;
   const { collection = whole.table.view } = whole.table;

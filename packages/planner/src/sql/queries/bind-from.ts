@@ -127,14 +127,11 @@ function bindAnyItem(item: pg.Node, site: FromSite): Relation {
   if (!('RangeSubselect' in item)) throw unsupportedSyntax(item);
   const { lateral, subquery, alias } = item.RangeSubselect;
   const outer = lateral === true ? new NameScope(scope, earlier) : scope;
-  const referenced = new Set<Column>();
-  if (lateral === true) outer.referenced = referenced;
   const name = alias?.aliasname ?? `unnamed_subquery_${context.id()}`;
-  const clause = site.locking?.clauseForQuery(name, site.isNullable);
+  const clause = site.locking?.clauseFor(name, site.isNullable);
   const query = inheriting(nodeAs(subquery, 'SelectStmt')!, clause);
-  const relation = fromSelect(context.binders.select(query, outer, context), name, alias, site, {
-    referenced,
-  });
+  const select = outer.withOuterColumns(() => context.binders.select(query, outer, context));
+  const relation = fromSelect(select, name, alias, site);
   if (alias !== undefined) return relation;
   return { ...relation, tables: [{ ...relation.tables[0]!, isUnnamed: true }] };
 }
@@ -251,7 +248,7 @@ function fromSelect(
   name: string,
   alias: pg.Alias | undefined,
   { context, locking }: FromSite,
-  { isCte = false, referenced = [] }: { isCte?: boolean; referenced?: Iterable<Column> } = {},
+  isCte = false,
 ): Relation {
   const { lockedRows = [] } = select;
   const values = select.outputs.map(({ value }) => resolved(value, context));
@@ -288,7 +285,7 @@ function fromSelect(
   const isVolatile = isVolatileQuery(select);
   // Such a query runs again for each outer row that it names, even in a column that is not used.
   if (isVolatile) {
-    const named = Array.from(referenced, (column) => column.get());
+    const named = (select.outerColumns ?? []).map((column) => column.get());
     exports.dependOn(outerVariablesOf([...values, ...named], select.nodes));
   }
   return relationOf(
@@ -311,7 +308,7 @@ function bindNamed(range: pg.RangeVar, site: FromSite): Relation {
   const name = relname!;
   if (range === context.subject?.range) return fromSubject(context.subject, context);
   const cte = schemaname === undefined ? scope.findCte(name) : undefined;
-  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, site, { isCte: true });
+  if (cte !== undefined) return fromSelect(cte.use(location), name, alias, site, true);
   const transition =
     schemaname === undefined &&
     scope.variables &&

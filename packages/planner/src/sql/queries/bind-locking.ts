@@ -34,7 +34,7 @@ const policies: Readonly<Record<pg.LockWaitPolicy, WaitPolicy>> = {
 interface Clause extends pg.LockingClause {
   /** Set if an outer query takes the locks. */
   readonly isDeferred?: boolean;
-  /** Set within a subquery on the nullable side of an outer join. */
+  /** Set on the nullable side of an outer join, where no table can be locked. */
   readonly isNullable?: boolean;
 }
 
@@ -70,16 +70,8 @@ export class Locking {
     this.#clauses = nodesAs(select.lockingClause, 'LockingClause');
   }
 
-  /** Like `clauseForQuery`, for a table or a view. @throws 0A000 on the nullable side of an outer join. */
+  /** Combines the clauses that apply to a table, view or subquery. Functions and WITH queries are never locked. */
   clauseFor(name: string, isNullable: boolean): pg.LockingClause | undefined {
-    const clause: Clause | undefined = this.clauseForQuery(name, isNullable);
-    if (clause?.isNullable !== true) return clause;
-    const message = `${wordsOf(clause)} cannot be applied to the nullable side of an outer join`;
-    throw sqlError('0A000', message);
-  }
-
-  /** Combines the clauses that apply to a subquery. Functions and WITH queries are never locked. */
-  clauseForQuery(name: string, isNullable: boolean): pg.LockingClause | undefined {
     const clauses = this.#clauses.filter(
       ({ lockedRels }) =>
         lockedRels === undefined ||
@@ -102,6 +94,11 @@ export class Locking {
   }
 
   addTable(table: Table, clause: pg.LockingClause, context: BindContext): void {
+    if ((clause as Clause).isNullable === true)
+      throw sqlError(
+        '0A000',
+        `${wordsOf(clause)} cannot be applied to the nullable side of an outer join`,
+      );
     const collection = table.collection!;
     if (collection.model === 'timeseries')
       throw unsupported(

@@ -95,9 +95,11 @@ function declareQuery(
 ): Cte {
   const query = nodeAs(cte.ctequery, 'SelectStmt')!;
   const bindOnce = (): BoundSelect =>
-    isRecursive
-      ? bindRecursive(cte, query, scope, context)
-      : renamed(context.binders.select(query, scope, context), cte, context);
+    scope.withOuterColumns(() =>
+      isRecursive
+        ? bindRecursive(cte, query, scope, context)
+        : renamed(context.binders.select(query, scope, context), cte, context),
+    );
   let unused: BoundSelect | undefined = bindOnce();
   const isVolatile = isVolatileQuery(unused);
   let once: (() => BoundSelect) | undefined;
@@ -112,10 +114,9 @@ function declareQuery(
     const select = unused ?? bindOnce();
     unused = undefined;
     // A query that groups or sorts is computed once for all references. Any other is better merged into each.
-    once =
-      (isVolatile && !isStreamed()) || (!select.isRowByRow && isShared())
-        ? materialized(select, context)
-        : undefined;
+    const isComputedOnce = (isVolatile && !isStreamed()) || (!select.isRowByRow && isShared());
+    const isForEachRow = isVolatile && select.outerColumns!.length > 0;
+    once = isComputedOnce && !isForEachRow ? materialized(select, context) : undefined;
     return once?.() ?? select;
   };
   return { use };

@@ -11,15 +11,18 @@ export const consistencyLevels =
  * X-Themis-Consistency, and X-Themis-Commit-Token adds a lower bound. The default is `strong`, which sees
  * every acknowledged write.
  *
+ * A request with an idempotency key was sent as a possible write, whose token only orders its commit. That token must
+ * neither weaken the default level nor make a weak read wait.
+ *
  * @throws BAD_REQUEST for an invalid header, INVALID_FIELD for an invalid body option.
  */
 export function readConsistency(
-  ctx: Pick<RequestContext, 'header' | 'arrivedMs'>,
+  ctx: Pick<RequestContext, 'header' | 'arrivedMs' | 'isKeyed'>,
   inBody: string | undefined,
 ): Consistency {
   const { arrivedMs } = ctx;
   const text = inBody ?? ctx.header('x-themis-consistency');
-  const after = commitTokenOf(ctx);
+  const after = ctx.isKeyed ? undefined : commitTokenOf(ctx);
   if (text === undefined) return { arrivedMs, after, maxLagMs: after === undefined ? 0 : Infinity };
   const level = levelOf(text, inBody === undefined ? 'header' : 'body');
   return { arrivedMs, ...level, after: (level.after ?? 0n) > (after ?? 0n) ? level.after : after };

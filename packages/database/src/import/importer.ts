@@ -342,7 +342,7 @@ export class Importer implements NdjsonSink {
   #addDocument(line: number, given: ValueObject): void {
     try {
       const { collection, keyFrom } = this.#options;
-      if (this.#options.isStored !== true) mustBeExternal(collection, given);
+      if (this.#options.isStored !== true) mustBeExternal(collection, given, true);
       const document = withKey(withJsonNulls(collection, given), {
         collection: collection.name,
         from: keyFrom,

@@ -214,11 +214,13 @@ export function overwrittenJson(stored: Value, given: Value): Value {
 /**
  * Checks a client's document for the encodings that are also ordinary values, and returns the document.
  *
+ * @param mayShowDigits Set for an import, whose readers pass on the digits of jsonb in `digitsAttribute`.
  * @throws SCHEMA_VIOLATION
  */
 export function mustBeExternal(
   { name: table, columns }: Table,
   document: ValueObject,
+  mayShowDigits = false,
 ): ValueObject {
   if (columns === undefined) return document;
   for (const column of columns) {
@@ -226,7 +228,7 @@ export function mustBeExternal(
     const encoding = encodingOf(column);
     const value = encoding && document[name];
     if (value === undefined) continue;
-    if (encoding !== 'float' && showsDigits(value))
+    if (encoding !== 'float' && !mayShowDigits && showsDigits(value))
       throw themisError('SCHEMA_VIOLATION', {
         message: `column ${name} of ${table} cannot hold the character U+0000`,
         details: { collection: table, pointer: `/${name}`, sqlstate: '22021' },

@@ -75,6 +75,14 @@ function intendedDifference(
   if (ours.slice(0, round).some(hasWaited))
     return failsOnOneSide('40P01') ? 'deadlock' : 'after a wait';
   if (!hasWaited(both[0]!) && hasWaited(both[1]!) && yieldsToRow(both[0]!)) return 'existing row';
+  const followsOtherWrite = ours
+    .slice(0, round)
+    .some(
+      ({ step, outcome }) =>
+        step.session !== both[0]!.step.session && /^(DELETE|UPDATE|MERGE) [1-9]/.test(outcome),
+    );
+  if (level !== 'read committed' && yieldsToRow(both[0]!) && followsOtherWrite)
+    return 'row of the snapshot';
   if (both[0]!.step.isUnordered === true && both.some(hasFailed)) return 'order of rows';
   if (level === 'serializable' && shards > 1 && !both.some(hasWaited)) return 'later snapshot';
   return undefined;

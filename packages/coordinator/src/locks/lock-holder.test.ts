@@ -27,3 +27,23 @@ test('a request that a release has overtaken ends, instead of polling without a 
   await expect(acquiring).rejects.toThrow('withdrawn');
   holder.close();
 });
+
+test('a grant without locks is not presented again, because no heartbeat keeps it', async () => {
+  const grants: unknown[] = [];
+  const shard = {
+    lock({ grant }: { readonly grant: number | undefined }) {
+      grants.push(grant);
+      return { status: 'unchanged', grant: grants.length, blockers: [], waitedMs: 0, skipped: [] };
+    },
+    unlock: () => Promise.resolve(),
+  };
+  const holder = new LockHolder({
+    env: makeSimEnv(1),
+    shards: new Map([[1, shard]]),
+  } as unknown as LockHolderDeps);
+  await holder.acquire(1, [], { isRevealed: true });
+  for (const id of [2, 3])
+    await holder.acquire(1, [{ key: tableKey(new KeySpace(1), id), modes: lockModes.share }], {});
+  expect(grants).toEqual([undefined, undefined, 2]);
+  holder.close();
+});

@@ -451,9 +451,10 @@ async function untilReleased(here: OnShard): Promise<void> {
 
 function noteGranted(result: LockResult, here: OnShard, locks: readonly KeyLock[]): Acquired {
   const refused = result.skipped.length === 0 ? undefined : new Set(result.skipped);
-  here.grant = result.grant;
   for (const { key, modes } of locks)
     if (refused?.has(key) !== true) here.held.set(key, (here.held.get(key) ?? 0) | modes);
+  // Only a grant with locks gets heartbeats. Any other would expire, and fail the next request.
+  here.grant = here.held.size > 0 ? result.grant : undefined;
   return result as Acquired;
 }
 

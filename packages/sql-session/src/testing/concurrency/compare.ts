@@ -72,6 +72,8 @@ function intendedDifference(
     return ours.some(isFailure) !== theirs.some(isFailure);
   };
   if (level !== 'read committed' && failsOnOneSide('40001')) return 'serialization failure';
+  const hasLostLocks = ours.slice(0, round).some(({ outcome }) => outcome === 'ERROR 40001');
+  if (hasLostLocks && hasWaited(both[1]!) && !hasWaited(both[0]!)) return 'serialization failure';
   if (ours.slice(0, round).some(hasWaited))
     return failsOnOneSide('40P01') ? 'deadlock' : 'after a wait';
   if (!hasWaited(both[0]!) && hasWaited(both[1]!) && yieldsToRow(both[0]!)) return 'existing row';

@@ -285,9 +285,7 @@ export class BackupRepository {
   }
 
   /** Returns the chains of the chosen source, newest first, and a summary of the other sources. */
-  async #choose(
-    choice: SourceChoice,
-  ): Promise<{
+  async #choose(choice: SourceChoice): Promise<{
     source: string;
     chains: Chain[];
     lastManifests: Manifest[];

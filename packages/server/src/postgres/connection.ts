@@ -40,11 +40,9 @@ import type { RequestOrigin } from '../requests/pipeline.ts';
 import { problemOf } from '../requests/problem.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
 import { ReplicationCommands } from './replication.ts';
-import type { Wire } from './wire.ts';
+import { flushBytes, type Wire } from './wire.ts';
 import type { Batch, PostgresHost, SqlServices } from './host.ts';
 
-/** Output is sent before the client asks for it once this many bytes have accumulated. */
-const flushBytes = 32_768;
 const sliceMs = 5;
 const congestedMs = 20;
 const dismissalMs = 1000;
@@ -199,8 +197,8 @@ export class Connection implements Batch<SqlServices> {
   }
 
   /**
-   * Serves the batches that have arrived. It runs within the socket's callback, so a batch that need not wait is answered
-   * without a promise.
+   * Serves the batches that have arrived. It is a plain callback of the socket or of its `Rounds`, so a batch that need
+   * not wait is answered without a promise.
    *
    * @param onInput Called when there is more to do, unless the result is a promise.
    */

@@ -22,6 +22,7 @@ import { reportBug } from '../requests/broken-invariant.ts';
 import { Connection, type Login } from './connection.ts';
 import { logInLocally } from './local-login.ts';
 import { namespaceOf } from './login.ts';
+import { Rounds } from './rounds.ts';
 import { loginTimeoutMs, readStartup, type ClientFacts } from './startup.ts';
 import { Wire } from './wire.ts';
 import type { PostgresHost, SqlServices } from './host.ts';
@@ -33,12 +34,14 @@ export class PostgresListener {
   readonly #connections = new Set<Connection>();
   readonly #serving = new Set<Promise<void>>();
   readonly #host: PostgresHost;
+  readonly #rounds: Rounds;
   #lastId = 0;
 
   constructor(host: PostgresHost) {
     const { services } = host;
     this.#host = host;
     this.#services = services;
+    this.#rounds = new Rounds(services.env.timers);
     services.stopping.addEventListener('abort', () => {
       for (const wire of this.#loggingIn) wire.close(notAccepting());
       for (const connection of this.#connections) connection.terminateIfIdle(shuttingDown());
@@ -67,7 +70,7 @@ export class PostgresListener {
     tls: Pick<PostgresSocket, 'startTls' | 'onLogin'> = {},
   ): void {
     const { env, config } = this.#services;
-    const wire = new Wire(socket, env, config.limits.receiveTimeoutMs);
+    const wire = new Wire(socket, env, config.limits.receiveTimeoutMs, this.#rounds);
     const serving = this.#serve(wire, client, tls)
       .catch((error: unknown) => {
         wire.close(error);

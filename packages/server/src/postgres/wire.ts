@@ -10,9 +10,12 @@ import {
 import { FrameReader, MessageWriter, type Frame } from '@themisdb/pgwire';
 import { memoryExhausted } from '@themisdb/protocol';
 import { toSqlError } from '@themisdb/sql';
+import type { RoundMember, Rounds } from './rounds.ts';
 
 /** Reading pauses while this many bytes wait to be processed. Longer messages are charged to the user. */
 const readAheadBytes = 65_536;
+/** Output is sent before the client asks for it once this many bytes have accumulated. */
+export const flushBytes = 32_768;
 /** The time for which a closing connection waits for the client to take the last messages. */
 const lingerMs = 1_000;
 /** The intervals at which a connection whose input has backed up is tested. */
@@ -36,6 +39,10 @@ export class Wire {
   readonly #onData: (chunk: Uint8Array) => void;
   readonly #socket: Duplex;
   readonly #stallMs: number;
+  readonly #rounds: Rounds | undefined;
+  readonly #member: RoundMember;
+  /** Whether a flush has been left to the end of the round. */
+  #isFlushDue = false;
   #wake: (() => void) | undefined;
   #probeTimer: TimerHandle | undefined;
   #isAwaiting = false;
@@ -43,8 +50,11 @@ export class Wire {
   #isClosed = false;
   #chargedBytes = 0;
 
-  /** @param stallMs How long the client may pause in the middle of a message, or leave a response unread. */
-  constructor(socket: Duplex, env: BoundaryEnv, stallMs: number) {
+  /**
+   * @param stallMs How long the client may pause in the middle of a message, or leave a response unread.
+   * @param rounds Without it, input is always processed as it arrives.
+   */
+  constructor(socket: Duplex, env: BoundaryEnv, stallMs: number, rounds?: Rounds) {
     this.#socket = socket;
     this.boundary = new BugBoundary(env, (error) => {
       this.close(error);
@@ -53,6 +63,13 @@ export class Wire {
     this.#onData = this.boundary.guard(this.#receive);
     const onEnd = this.boundary.guard(this.#end);
     this.#stallMs = stallMs;
+    this.#rounds = rounds;
+    this.#member = {
+      serve: this.boundary.guard(this.#resume),
+      send: this.boundary.guard(() => {
+        if (this.#isFlushDue) this.send();
+      }),
+    };
     socket
       .on('data', this.#onData)
       .on('end', onEnd)
@@ -69,7 +86,8 @@ export class Wire {
       this.#socket.pause();
       this.#scheduleProbe();
     }
-    this.#resume();
+    if (this.#rounds === undefined) this.#resume();
+    else this.#rounds.add(this.#member);
   };
 
   /**
@@ -92,6 +110,8 @@ export class Wire {
   }
 
   readonly #end = (): void => {
+    // Input that still waits for its round has arrived before the end.
+    if (this.reader.buffered > 0) this.#resume();
     this.#hasEnded = true;
     if (this.reader.buffered === 0 || this.#socket.destroyed) this.onGone();
     else {
@@ -192,13 +212,18 @@ export class Wire {
     this.#chargedBytes = bytes;
   }
 
-  /** Sends the messages so far. Returns a promise if the client has to catch up first. */
+  /** Sends the messages so far, now or at the end of the round. Returns a promise if the client has to catch up first. */
   flush(): Promise<void> | undefined {
-    return this.send() ? undefined : this.#drained();
+    this.#isFlushDue =
+      this.#rounds?.isServing(this.#member) === true &&
+      this.out.length < flushBytes &&
+      !this.isCongested;
+    return this.#isFlushDue || this.send() ? undefined : this.#drained();
   }
 
   /** Like `flush`, without waiting. Returns false if the client has fallen behind. */
   send(): boolean {
+    this.#isFlushDue = false;
     if (this.out.length === 0) return true;
     const bytes = this.out.take();
     return this.isClosed || this.#socket.write(bytes);

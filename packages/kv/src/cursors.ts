@@ -93,6 +93,8 @@ export class MergedCursor implements KvCursor {
   key: Uint8Array = emptyBytes;
   value: Uint8Array | undefined = undefined;
   isStalled = false;
+  /** The number of tombstones that the last `advance` has passed. */
+  protected tombstones = 0;
   /** The inputs that have not ended. */
   readonly #inputs: KvCursor[];
   readonly #sign: number;
@@ -112,7 +114,8 @@ export class MergedCursor implements KvCursor {
     if (this.#last === undefined)
       for (let i = inputs.length - 1; i >= 0; i--) this.#move(inputs[i]!);
     else this.#move(this.#last);
-    for (let tombstones = 0; inputs.length > 0 && !this.isStalled;) {
+    this.tombstones = 0;
+    while (inputs.length > 0 && !this.isStalled) {
       const first = this.#first();
       if (this.isStalled) break;
       if (first.value !== undefined) {
@@ -122,7 +125,7 @@ export class MergedCursor implements KvCursor {
         return true;
       }
       this.#move(first);
-      if (++tombstones >= this.#tombstonesMax) this.isStalled = true;
+      if (++this.tombstones >= this.#tombstonesMax) this.isStalled = true;
     }
     return false;
   }

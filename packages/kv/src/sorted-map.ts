@@ -3,6 +3,7 @@ import type { KvEntry, KvRange, ScanOptions } from './engine.ts';
 import { KeySearch } from './key-search.ts';
 
 const chunkEntriesMax = 128;
+const nearbyEntries = 8;
 
 export interface MapEntry<V> {
   readonly key: Uint8Array;
@@ -167,7 +168,7 @@ export class SortedMap<V> {
   iterate({ gte, lt }: KvRange, reverse: boolean): EntryIterator<V> {
     const chunks = this.#chunks;
     const start = gte === undefined ? { chunk: 0, at: 0 } : this.#seek(gte);
-    const end = lt === undefined ? { chunk: chunks.length, at: 0 } : this.#seek(lt);
+    const end = lt === undefined ? { chunk: chunks.length, at: 0 } : this.#seekFrom(start, lt);
     return new EntryIterator(chunks, start, end, reverse);
   }
 
@@ -176,6 +177,15 @@ export class SortedMap<V> {
     const chunk = this.#searchOfChunks().lowerBound(key);
     const found = this.#chunks[chunk];
     return { chunk, at: found === undefined ? 0 : searchOf(found).lowerBound(key) };
+  }
+
+  /** Like `#seek`, but not before `start`. Most ranges are short, and their reader fetches these keys anyway. */
+  #seekFrom({ chunk, at }: Position, key: Uint8Array): Position {
+    const entries = this.#chunks[chunk]?.entries;
+    if (entries === undefined) return { chunk, at };
+    for (let i = at; i < Math.min(entries.length, at + nearbyEntries); i++)
+      if (compareBytes(entries[i]!.key, key) >= 0) return { chunk, at: i };
+    return this.#seek(key);
   }
 
   #searchOfChunks(): KeySearch<Chunk<V>> {

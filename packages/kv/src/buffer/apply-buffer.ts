@@ -1,7 +1,9 @@
 import {
   andThen,
+  compareBytes,
   hasCode,
   merge,
+  noItems,
   type Awaitable,
   type TimerHandle,
   type Timers,
@@ -9,7 +11,7 @@ import {
 } from '@themisdb/base';
 import { assert, failShared } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
-import { MergedCursor, stalledCursor } from '../cursors.ts';
+import { MergedCursor, PagedCursor, stalledCursor } from '../cursors.ts';
 import type {
   KvBatch,
   KvBlock,
@@ -28,6 +30,7 @@ import type {
 } from '../engine.ts';
 import { hashKey } from '../hash-key.ts';
 import { piecesOf } from '../runs/pack.ts';
+import { GapFinder, Gaps } from './gaps.ts';
 import { overlayScan } from './overlay-scan.ts';
 import { mergeWrites, sizeOf, WriteTable, type PointWrite } from './write-table.ts';
 import { blockOf, scanBlocks } from '../runs/block.ts';
@@ -90,6 +93,7 @@ class Layers {
   sealed: WriteTable | undefined;
   /** Taken at the first read that needs it, or else before the engine changes. */
   stored: ReadOptions | undefined;
+  readonly gaps = new Gaps();
   holders = 1;
 
   constructor(generation: number, active: WriteTable) {
@@ -232,18 +236,23 @@ class ApplyBuffer implements KvEngine {
       : overlayScan(this.#engine, range, below, writes);
   }
 
-  cursor(range: KvSpan, options: CursorOptions): KvCursor {
+  cursor(whole: KvSpan, options: CursorOptions): KvCursor {
     const { layers, sequence } = this.#view(options);
     const { reverse } = options;
+    const gte = reverse ? whole.gte : layers.gaps.skip(whole.gte, sequence);
+    if (gte !== whole.gte && compareBytes(gte, whole.lt) >= 0) return PagedCursor.over(noItems);
+    const range = { gte, lt: whole.lt };
     const snapshot = this.#stored(layers).snapshot!;
     const stored = this.#engine.cursor?.(range, { snapshot, reverse }) ?? stalledCursor;
     const active = layers.active.cursor(range, sequence, reverse);
     const sealed = layers.sealed?.cursor(range, sequence, reverse);
     if (active === undefined && sealed === undefined) return stored;
-    return new MergedCursor(
-      [active, sealed, stored].filter((each) => each !== undefined),
-      reverse,
-    );
+    const inputs = [active, sealed, stored].filter((each) => each !== undefined);
+    if (reverse) return new MergedCursor(inputs, true);
+    return new GapFinder(inputs, (firstKey = whole.lt) => {
+      // A gap in an older snapshot may have been filled since.
+      if (sequence === this.sequence) layers.gaps.add(whole.gte, firstKey, sequence);
+    });
   }
 
   async *scanBlocks(range: KvRange, options?: ReadOptions): AsyncIterable<KvBlock> {
@@ -416,7 +425,12 @@ class ApplyBuffer implements KvEngine {
 
   #add(batch: readonly PointWrite[]): void {
     const sequence = ++this.sequence;
-    for (let i = 0; i < batch.length; i++) this.layers.active.add(batch[i]!, sequence);
+    const { active, gaps } = this.layers;
+    for (let i = 0; i < batch.length; i++) {
+      const write = batch[i]!;
+      active.add(write, sequence);
+      if (write.type === 'put') gaps.notePut(write.key);
+    }
     this.#drainLater();
   }
 

@@ -74,7 +74,7 @@ export {
   sqlTypeOfColumn,
 } from './types/storage.ts';
 export { abbreviations as zoneAbbreviations, offsetText, tryTimeZone } from './types/time-zones.ts';
-export { normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';
+export { nextSqlToken, normalizeSql, sqlTokens, type SqlToken } from './tokens.ts';
 export { omittedBound } from './functions/array-shapes.ts';
 export type { KeyQuery } from './functions/gin.ts';
 export { asciiPatternMark, unmarkedPattern } from './functions/compile-regex.ts';

@@ -42,16 +42,22 @@ function lengthAt(pattern: RegExp, text: string, start: number): number {
 
 /** Splits any text into tokens, without validating it. Each character of an operator is a token of its own. */
 export function* sqlTokens(text: string): Generator<SqlToken, void> {
-  for (let start = 0; start < text.length;) {
-    const skipped = blankLength(text, start);
-    if (skipped > 0) {
-      start += skipped;
-      continue;
-    }
-    const token = tokenAt(text, start);
+  for (
+    let token = nextSqlToken(text, 0);
+    token !== undefined;
+    token = nextSqlToken(text, token.start + token.text.length)
+  )
     yield token;
-    start += token.text.length;
+}
+
+/** Returns the first token at or after a position, which must not lie within a token or a comment. */
+export function nextSqlToken(text: string, position: number): SqlToken | undefined {
+  for (let start = position; start < text.length;) {
+    const skipped = blankLength(text, start);
+    if (skipped === 0) return tokenAt(text, start);
+    start += skipped;
   }
+  return undefined;
 }
 
 function tokenAt(text: string, start: number): SqlToken {

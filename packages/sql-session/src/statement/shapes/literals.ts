@@ -1,6 +1,6 @@
 // Separates the literals of a statement from the rest of its text.
 
-import { sqlTokens, typeOfNumber, types, type SqlToken, type SqlType } from '@themisdb/sql';
+import { nextSqlToken, typeOfNumber, types, type SqlToken, type SqlType } from '@themisdb/sql';
 
 export interface Literal {
   /** A keyword is NULL, TRUE or FALSE. */
@@ -26,6 +26,14 @@ const simpleString = /^(?:'(?:[^']|'')*'|[eE]'(?:[^'\\]|''|\\\\)*')$/;
 /** The end of a text after which a minus is a sign, and not a subtraction or a part of another operator. */
 const beforeSign = /(?:[(,[] ?|[=<>+*/%-] |[\w" ]=|\b(?:between|and|then|else) )-$/i;
 
+/** A word that is neither a literal nor the prefix of a quote, such as `E` or `U&`. */
+const plainWord = String.raw`(?!null|true|false)[a-z_]\w*(?![\w$'&\x80-\uffff])`;
+/** Most of a statement consists of names and punctuation with single spaces, which can be copied in one step. */
+const plainTokens = new RegExp(
+  String.raw`(?: ?(?:${plainWord}|"[^"]*"|[(),=<>+*:]|\.(?!\d))){1,200}`,
+  'iy',
+);
+
 /** Whether a query or a write begins with this word. */
 export function isQueryWord(word: string): boolean {
   return /^(?:select|insert|update|delete|with)$/i.test(word);
@@ -41,7 +49,8 @@ export function splitLiterals(source: string): SplitText | undefined {
   let semicolon: number | undefined;
   let hasComments = false;
   // The added semicolon is a token only if all quotes and comments are closed.
-  for (const token of sqlTokens(`${source}\n;`)) {
+  const closed = `${source}\n;`;
+  for (let token = nextSqlToken(closed, 0); token; token = nextSqlToken(closed, end)) {
     const { text, start } = token;
     if (end === 0 && !isQueryWord(text)) return undefined;
     hasComments ||= start - end > 1 && /[-/]/.test(source.slice(end, start));
@@ -66,6 +75,11 @@ export function splitLiterals(source: string): SplitText | undefined {
       }
     }
     end = start + text.length;
+    plainTokens.lastIndex = end;
+    if (semicolon === undefined && plainTokens.test(closed)) {
+      piece += closed.slice(end, plainTokens.lastIndex);
+      end = plainTokens.lastIndex;
+    }
   }
   return undefined;
 }

@@ -47,6 +47,10 @@ interface Shape {
   readonly holes: readonly Hole[];
   /** A shape is `declined` if it is not a query, or if a template has failed although its statement was valid. */
   state: 'new' | 'analysed' | 'declined';
+  /** The last template, and the literal that it has in each hole, unless that is a parameter. */
+  last: { readonly text: string; readonly kept: readonly (string | undefined)[] } | undefined;
+  /** The longest statement that `last` may keep in memory. */
+  readonly lastLengthMax: number;
 }
 
 /** The types whose input depends on nothing but the text and the settings. An interval also depends on its modifier. */
@@ -75,7 +79,7 @@ const inputTypes = new Set<SqlType>([
 ]);
 
 /** This holds more shapes than the `StatementCache` holds templates. */
-const cacheBytesMax = 2 * 2 ** 20;
+const cacheBytesMax = 4 * 2 ** 20;
 
 /** The shapes of recent statements. All sessions of a node share them. */
 export class Shapes {
@@ -120,9 +124,9 @@ export class Shapes {
       changes: 0,
       type: undefined,
     }));
-    const shape: Shape = { holes, state: 'new' };
+    const shape: Shape = { holes, state: 'new', last: undefined, lastLengthMax: 2 * source.length };
     // The literals are substrings, which keep the whole text in memory.
-    this.#shapes.set(key, shape, { size: 256 + 4 * source.length + 96 * holes.length });
+    this.#shapes.set(key, shape, { size: 256 + 12 * source.length + 96 * holes.length });
     return shape;
   }
 }
@@ -164,21 +168,35 @@ function templateFor(
   isAlwaysUseful: boolean,
 ): Template | undefined {
   if (shape.state === 'declined') return undefined;
-  const { pieces, literals } = split;
+  const { literals } = split;
   const parameters: Parameter[] = [];
-  let text = pieces[0]!;
-  for (let i = 0; i < literals.length; i++) {
+  const kept = literals.map((literal, i) => {
     const hole = shape.holes[i]!;
-    const literal = literals[i]!;
-    const isReplaced = isParameter(hole) && admits(hole.position!, literal);
-    if (isReplaced) parameters.push({ hole, literal });
-    // Without the spaces, `LIKE'a%'` would become one word.
-    text += (isReplaced ? ` $${parameters.length} ` : literal.text) + pieces[i + 1]!;
-  }
+    if (!isParameter(hole) || !admits(hole.position!, literal)) return literal.text;
+    parameters.push({ hole, literal });
+    return undefined;
+  });
   // The optimizer does not see the values of more parameters.
   if (parameters.length > thresholds.separateParametersMax) return undefined;
   if (parameters.length === 0 && !isAlwaysUseful) return undefined;
-  return new Template(shape, text, split.text, parameters);
+  return new Template(shape, templateText(shape, split, kept), split.text, parameters);
+}
+
+/** Reuses the last text if it can, because the caches that follow would have to hash and compare a new one. */
+function templateText(
+  shape: Shape,
+  split: SplitText,
+  kept: readonly (string | undefined)[],
+): string {
+  const { last } = shape;
+  if (last?.kept.every((literal, i) => literal === kept[i]) === true) return last.text;
+  let text = split.pieces[0]!;
+  let number = 0;
+  // Without the spaces, `LIKE'a%'` would become one word.
+  for (const [i, literal] of kept.entries())
+    text += (literal ?? ` $${++number} `) + split.pieces[i + 1]!;
+  if (split.text.length <= shape.lastLengthMax) shape.last = { text, kept };
+  return text;
 }
 
 function admits(position: Position, { kind, text }: Literal): boolean {

@@ -48,7 +48,7 @@ export function foldedCode(operands: readonly Code[], run: Evaluate): Code {
 /** Evaluates an expression without variables. Returns undefined if it cannot be folded safely. */
 export function tryEvaluateConstant(run: Evaluate): Value | undefined {
   try {
-    return run([], makeFoldingContext());
+    return run([], new FoldingContext());
   } catch (error) {
     if (error instanceof NotFoldable || isThemisError(error)) return undefined;
     throw error;
@@ -62,45 +62,53 @@ class NotFoldable extends Error {
 const foldedBytesMax = 65_536;
 const foldedUnitsMax = 10_000;
 
+function refuse(): never {
+  throw new NotFoldable();
+}
+
 /** A context for evaluation during planning, which refuses side effects and more work than `unitsMax`. */
-export function makeFoldingContext(
-  unitsMax: number = foldedUnitsMax,
-  bytesMax: number = foldedBytesMax,
-): EvaluationContext {
-  let bytes = 0;
-  let units = 0;
-  let invariants: EvaluationContext['invariants'] | undefined;
-  const refuse = (): never => {
-    throw new NotFoldable();
-  };
-  return {
-    nowMs: 0,
-    namespace: '',
-    random: refuse,
-    randomBytes: refuse,
-    warn: refuse,
-    charge: (amount) => {
-      bytes += amount;
-      if (bytes > bytesMax) refuse();
-    },
-    get formats() {
-      return refuse();
-    },
-    get session() {
-      return refuse();
-    },
-    get listIndexes() {
-      return refuse();
-    },
-    get invariants() {
-      return (invariants ??= new QueryLocalCache({ charge() {}, release() {} }));
-    },
-    work: (amount) => {
-      units += amount;
-      return units > unitsMax && refuse();
-    },
-    nextTimeSlice: refuse,
-    canPause: false,
-    replayLog: undefined,
-  };
+export class FoldingContext implements EvaluationContext {
+  readonly nowMs: number;
+  readonly namespace = '';
+  readonly canPause = false;
+  readonly replayLog: undefined;
+  readonly random: () => never = refuse;
+  readonly randomBytes: () => never = refuse;
+  readonly warn: () => never = refuse;
+  readonly nextTimeSlice: () => never = refuse;
+  #unitsLeft: number;
+  #bytesLeft: number;
+  #invariants: EvaluationContext['invariants'] | undefined;
+
+  constructor(unitsMax: number = foldedUnitsMax, bytesMax: number = foldedBytesMax, nowMs = 0) {
+    this.#unitsLeft = unitsMax;
+    this.#bytesLeft = bytesMax;
+    this.nowMs = nowMs;
+  }
+
+  get formats(): never {
+    return refuse();
+  }
+
+  get session(): never {
+    return refuse();
+  }
+
+  get listIndexes(): never {
+    return refuse();
+  }
+
+  get invariants(): EvaluationContext['invariants'] {
+    return (this.#invariants ??= new QueryLocalCache({ charge() {}, release() {} }));
+  }
+
+  charge(bytes: number): void {
+    this.#bytesLeft -= bytes;
+    if (this.#bytesLeft < 0) refuse();
+  }
+
+  work(units: number): boolean {
+    this.#unitsLeft -= units;
+    return this.#unitsLeft < 0 && refuse();
+  }
 }

@@ -217,7 +217,8 @@ export function statementParams(
   context: SqlSchema['context'],
 ): Record<string, Value> {
   // The names are not a user's, and V8 adds numbered properties to an ordinary object much faster than to `makeObject()`.
-  const params: Record<string, Value> = { [clockParameter]: clockOf(context) };
+  const params: Record<string, Value> = {};
+  params[clockParameter] = clockOf(context);
   if (values.length > thresholds.separateParametersMax)
     params[parameterArray] = engineValue(values);
   else for (let i = 0; i < values.length; i++) params[i + 1] = engineValue(values[i]!);

@@ -1,10 +1,5 @@
 import { isThemisError, type Value } from '@themisdb/base';
-import {
-  compileExpression,
-  makeFoldingContext,
-  isMovable,
-  needsSession,
-} from '@themisdb/expression';
+import { compileExpression, FoldingContext, isMovable, needsSession } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 
 /** Returns a value for each row, or undefined if an evaluation fails, warns or takes too long. */
@@ -28,7 +23,7 @@ export function compileForPlanning(expression: Expression, names: readonly strin
     }),
   );
   return (rows, nowMs) => {
-    const context = Object.assign(makeFoldingContext(unitsMax, bytesMax), { nowMs });
+    const context = new FoldingContext(unitsMax, bytesMax, nowMs);
     return evaluate && attempt(() => rows.map((row) => evaluate(row, context)));
   };
 }

@@ -21,6 +21,11 @@ const cachedBytesMax = 24 * 1024 * 1024;
 const changedShareMax = 0.2;
 const changedRowsMin = 50;
 const writesMin = 2000;
+/**
+ * A busy table of steady size, such as a queue, would have its statements planned again every second. The writes that
+ * outdate its sample therefore double with each one, as long as the samples are younger than this.
+ */
+const busyMs = 60_000;
 /** A node does not see the writes to shards that it lacks, so a sample of all shards expires. */
 const allShardsAgeMsMax = 60_000;
 
@@ -29,6 +34,10 @@ export interface SampleStamp {
   readonly collection: CollectionInfo;
   readonly count: number;
   readonly writes: number;
+  /** On the monotonic clock. */
+  readonly takenMs: number;
+  /** Stands in for `writesMin` while the sample is younger than `busyMs`. */
+  readonly busyWrites: number;
   /** For a sample of all shards: the monotonic time at which it expires. */
   readonly expiresAtMs: number | undefined;
 }
@@ -78,14 +87,32 @@ export class Samples {
       : undefined;
   }
 
-  isCurrent({ collection, count, writes, expiresAtMs }: SampleStamp): boolean {
+  isCurrent(stamp: SampleStamp): boolean {
+    const { collection, count, expiresAtMs, busyWrites } = stamp;
     if (expiresAtMs !== undefined && this.#clock.monotonicMs() >= expiresAtMs) return false;
-    const changedMax = count * changedShareMax;
+    if (!this.#hasSteadySize(stamp)) return false;
+    const writes = this.#statistics.approximateWrites(collection) - stamp.writes;
+    if (writes <= Math.max(count * changedShareMax, writesMin)) return true;
+    return writes <= busyWrites && this.#isYoung(stamp);
+  }
+
+  #hasSteadySize({ collection, count }: SampleStamp): boolean {
     const growth = this.#statistics.approximateCount(collection) - count;
-    return (
-      Math.abs(growth) <= Math.max(changedMax, changedRowsMin) &&
-      this.#statistics.approximateWrites(collection) - writes <= Math.max(changedMax, writesMin)
-    );
+    return Math.abs(growth) <= Math.max(count * changedShareMax, changedRowsMin);
+  }
+
+  #isYoung({ takenMs }: SampleStamp): boolean {
+    return this.#clock.monotonicMs() - takenMs < busyMs;
+  }
+
+  #nextBusyWrites({ id }: CollectionInfo): number {
+    const last = this.#cache.get(id)?.stamp;
+    const isBusy =
+      last !== undefined &&
+      this.#isYoung(last) &&
+      this.#hasSteadySize(last) &&
+      !this.isCurrent(last);
+    return isBusy ? 2 * last.busyWrites : writesMin;
   }
 
   /** Discards all samples. */
@@ -119,6 +146,8 @@ export class Samples {
       collection,
       count: statistics.approximateCount(collection),
       writes: statistics.approximateWrites(collection),
+      takenMs: this.#clock.monotonicMs(),
+      busyWrites: this.#nextBusyWrites(collection),
       expiresAtMs: scope === 'all' ? this.#clock.monotonicMs() + allShardsAgeMsMax : undefined,
     };
     const omitted = new Set<string>();

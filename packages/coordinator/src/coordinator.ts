@@ -48,6 +48,7 @@ import {
   isFarAhead,
   KeyFilters,
   makeRowEncoder,
+  RecordPlaces,
   SchemaChanges,
   splitRows,
   StoreTransaction,
@@ -96,6 +97,8 @@ export interface CoordinatorOptions {
   readonly firstReplica?: FirstReplica | undefined;
   /** The interval at which abandoned commits and schema changes are looked for. Default 500. */
   readonly recoveryEveryMs?: number | undefined;
+  /** The memory for `RecordPlaces`. Default 64 KiB. */
+  readonly placeCacheBytes?: number | undefined;
 }
 
 export interface FirstReplica {
@@ -565,6 +568,7 @@ export class Coordinator implements Store, ChangeFeed {
       sequences: this.sequences,
       storedCode: this.storedCode,
       retryPriority,
+      places: new RecordPlaces(keys, this.#options.placeCacheBytes ?? 64 * 1024),
       keyMaker,
       arena,
       catalogShard,

@@ -699,7 +699,9 @@ function asStatement(
   work: () => Awaitable<Value[]>,
 ): Awaitable<Value[]> {
   if (statement === undefined) return work();
-  return execution.transaction.statement(Object.assign(codeCallerOf(execution), statement), work);
+  const { session, check, snapshot } = codeCallerOf(execution);
+  const { writes, reportsRows } = statement;
+  return execution.transaction.statement({ session, check, snapshot, writes, reportsRows }, work);
 }
 
 /** The warnings that do not depend on the rows. An SQL session gets that of a standby as a notice. */

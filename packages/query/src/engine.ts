@@ -210,7 +210,7 @@ class Engine implements QueryEngine {
       assert(request.transaction !== undefined, 'the caller of a write supplies its transaction');
       if (plan.commitEvery !== undefined) throw batchesInTransaction();
     }
-    const planMs = settings.env.clock.monotonicMs() - startMs;
+    const planMs = prepared.cached ? 0 : settings.env.clock.monotonicMs() - startMs;
     const deps = { request, prepared, settings, cached: cachedRunOf?.(prepared), planMs, startMs };
     const query = new ActiveQuery(this.#host, deps);
     try {

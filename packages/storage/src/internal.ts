@@ -106,7 +106,7 @@ export { mustExist, notUnique } from './commit/index-build.ts';
 export { mergeOverlapping, ReadSet } from './commit/read-set.ts';
 export { heldRowsMax, type FetchedRow } from './transaction/fetched-rows.ts';
 export type { GuardedReads } from './transaction/read-state.ts';
-export type { RecordPlace } from './transaction/record-place.ts';
+export { RecordPlaces, type RecordPlace } from './format/record-place.ts';
 export { TransactionState } from './transaction/state.ts';
 export type { WritesMark } from './transaction/write-state.ts';
 export { StoreTransaction } from './transaction/transaction.ts';

@@ -42,6 +42,7 @@ import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
 import { TransactionProposal } from './commit/proposal.ts';
 import { BodyArena } from './commit/document.ts';
+import { RecordPlaces } from './format/record-place.ts';
 import { KeyMaker } from './commit/key-maker.ts';
 import { RetryPriority } from './commit/retry-priority.ts';
 import { ShardSplits } from './participant/splits.ts';
@@ -177,6 +178,7 @@ function makeContext(
 
     counters,
     statistics: recovered.statistics,
+    places: new RecordPlaces(keys),
     keyMaker: new KeyMaker(env.random),
     keyFilters: keyFiltersOf(recovered),
     columns: new ColumnCache(

@@ -299,7 +299,8 @@ async function targetExists(
     return uuid !== undefined && (await transaction.reader(key.to).get(uuid)) !== undefined;
   }
   if (typeof value !== 'string') return false;
-  const target = await transaction.reader(key.to).get(uuidOfKey(key.to, value));
+  const table = transaction.reader(key.to);
+  const target = await table.get(table.uuidOf(value));
   // A lookup by a key that is a UUID ignores letter case. Require an exact match anyway. Otherwise,
   // removing the referenced entity later would not find this row, because that search compares keys
   // exactly.

@@ -110,12 +110,13 @@ function projectionKey(variable: string, steps: readonly string[]): string {
 /** The registers of the bind parameters that a plan reads at run time. */
 export class ParameterRegisters {
   readonly #layout: Layout;
-  readonly #names: readonly string[];
+  /** The parameters of SQL have numbers, and V8 would convert their names at each lookup. */
+  readonly #names: readonly (string | number)[];
   readonly #registers: readonly number[];
 
   constructor(names: readonly string[], layout: Layout) {
     this.#layout = layout;
-    this.#names = names;
+    this.#names = names.map((name) => (/^[1-9]\d{0,8}$/.test(name) ? Number(name) : name));
     this.#registers = names.map((name) => layout.declare(`@${name}`));
   }
 

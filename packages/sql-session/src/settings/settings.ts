@@ -1,4 +1,5 @@
 /** The settings of an SQL session, which SET and SHOW address. */
+import { boundSettings } from '@themisdb/planner';
 import { sqlError, type OutputFormats } from '@themisdb/sql';
 import type { SessionMemory } from './session-memory.ts';
 import {
@@ -25,8 +26,8 @@ export interface SettingValues {
   readonly local: ReadonlyMap<string, string>;
   /** The approximate size in memory. */
   readonly bytes: number;
-  /** The built-in settings that have been read, with their defaults filled in. */
-  readonly resolved: Map<string, string>;
+  /** The settings of `isResolvedOnce` that have been read, with their defaults filled in. Null means unset. */
+  readonly resolved: Map<string, string | null>;
 }
 
 function valuesOf(session: SettingValues['session'], local: SettingValues['local']): SettingValues {
@@ -127,9 +128,9 @@ export class SqlSettings {
   get(name: string): string | undefined {
     const { resolved } = this.#values;
     const known = resolved.get(name);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known ?? undefined;
     const value = this.#resolve(name);
-    if (value !== undefined && isResolvedOnce(name)) resolved.set(name, value);
+    if (isResolvedOnce(name)) resolved.set(name, value ?? null);
     return value;
   }
 
@@ -196,6 +197,8 @@ export class SqlSettings {
         : (this.#startup.get(key) ?? definition.initial);
     const value = text === undefined ? initial() : settingValue(definition, text, this.get(key));
     this.#guard.check(key, value, this);
+    // Some drivers name the usual modes in every BEGIN.
+    if (this.#isInitialMode(key) && value === this.get(key)) return;
     if (key === 'session_authorization') this.set('role', 'none', isLocal);
     const [session, local] = [new Map(this.values.session), new Map(this.values.local)];
     if (session.size + local.size > changedMax)
@@ -208,6 +211,13 @@ export class SqlSettings {
     this.#chargedBytes = bytes;
     this.#values = values;
     this.#guard.follow(this);
+  }
+
+  /** Whether a setting is a mode of the transaction whose default has never been set. */
+  #isInitialMode(key: string): boolean {
+    const fallback = transactionDefaults.get(key);
+    const { local, session } = this.#values;
+    return fallback !== undefined && !local.has(fallback) && !session.has(fallback);
   }
 
   /** Applies the SET clauses of a function. Returns the function that undoes them, and any SET LOCAL of the same names. */
@@ -270,5 +280,6 @@ const upperCase = /\p{Lu}/u;
 
 /** Whether the values alone decide a built-in setting. Every statement reads a dozen of these. */
 function isResolvedOnce(name: string): boolean {
+  if (boundSettings.includes(name)) return true;
   return settingDefinitions.has(name) && name !== 'is_superuser' && name !== 'in_hot_standby';
 }

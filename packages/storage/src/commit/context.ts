@@ -9,6 +9,7 @@ import type {
 } from '../contract/transaction.ts';
 import type { KeySpace } from '../format/keys.ts';
 import type { StoreLimits } from '../format/limits.ts';
+import type { RecordPlaces } from '../format/record-place.ts';
 import type { HybridClock } from '../format/timestamp.ts';
 import type { RetryPriority } from './retry-priority.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
@@ -41,6 +42,7 @@ export interface StorageContext {
     ): AsyncIterableIterator<KvEntry[]>;
   };
   readonly keys: KeySpace;
+  readonly places: RecordPlaces;
   readonly limits: StoreLimits;
   readonly clock: HybridClock;
 

@@ -1,4 +1,4 @@
-import type { Numeric } from '@themisdb/base';
+import type { Awaitable, Numeric } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { LockWait } from './locks.ts';
 
@@ -20,7 +20,7 @@ export interface SequenceWaiter {
 /** The sequences of SQL. They change outside the transactions that use them. */
 export interface Sequences {
   /** @throws 2200H at the end of a sequence that does not cycle. */
-  next(sequence: CollectionInfo, waiter: SequenceWaiter): Promise<Numeric>;
+  next(sequence: CollectionInfo, waiter: SequenceWaiter): Awaitable<Numeric>;
   /** Gives back the values that this process has leased but not used, so that a copy of the data has no gaps. */
   release(): Promise<void>;
   position(sequence: CollectionInfo): Promise<SequencePosition>;

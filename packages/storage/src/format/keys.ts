@@ -176,10 +176,14 @@ export class KeySpace {
   }
 
   /** The record key of the entity that owns an index entry, whose key ends with the entity's token and uuid. */
-  recordOfEntry(collectionId: number, entryKey: Uint8Array): Uint8Array {
+  recordOfEntry(
+    collectionId: number,
+    entryKey: Uint8Array,
+    end: number = entryKey.length,
+  ): Uint8Array {
     const key = this.#start(space.record, recordKeyBytes - prefixBytes);
     setU32(key, prefixBytes, collectionId);
-    copyBytes(entryKey, entryKey.length - ownerBytes, entryKey.length, key, ownedPrefixBytes);
+    copyBytes(entryKey, end - ownerBytes, end, key, ownedPrefixBytes);
     return key;
   }
 

@@ -2,7 +2,7 @@ import type { Uuid } from '@themisdb/protocol';
 import type { PendingEntry, PendingRecord } from '../commit/write-buffer.ts';
 import type { KeyText } from '../format/keys.ts';
 import type { CommittedRecord } from '../format/record.ts';
-import type { RecordPlace } from './record-place.ts';
+import type { RecordPlace } from '../format/record-place.ts';
 
 /** A record as it is stored. */
 export interface FetchedRow {

@@ -25,7 +25,7 @@ import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '..
 import { rowsPerRead, sizedScan } from '../mvcc/sized-scan.ts';
 import { mergeScan } from '../commit/merge-scan.ts';
 import { keptRowsMax, type ViewCache } from './fetched-rows.ts';
-import { RecordPlace } from './record-place.ts';
+import { RecordPlace } from '../format/record-place.ts';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 

@@ -7,6 +7,7 @@ import {
   fromInteger,
   hasCode,
   objectFrom,
+  type Awaitable,
   type Env,
   type Numeric,
   type Value,
@@ -93,22 +94,35 @@ export class LeasedSequences implements Sequences {
   }
 
   /** @throws 2200H at the end of a sequence that does not cycle. */
-  async next(sequence: CollectionInfo, user: SequenceWaiter): Promise<Numeric> {
+  next(sequence: CollectionInfo, user: SequenceWaiter): Awaitable<Numeric> {
     // Leases are judged as of the start of the call, so that even a slow renewal serves it.
     const askedMs = this.#nowMs();
+    return this.#tryDraw(sequence, askedMs) ?? this.#renewAndDraw(sequence, user, askedMs);
+  }
+
+  #tryDraw(sequence: CollectionInfo, askedMs: number): Numeric | undefined {
+    const entry = this.#entryOf(sequence);
+    if (!this.#isUsable(entry, askedMs)) return undefined;
+    const lease = entry.lease!;
+    const value = lease.next;
+    lease.next += incrementOf(entry.sequence);
+    lease.left--;
+    return fromInteger(value);
+  }
+
+  async #renewAndDraw(
+    sequence: CollectionInfo,
+    user: SequenceWaiter,
+    askedMs: number,
+  ): Promise<Numeric> {
     for (;;) {
       const entry = this.#entryOf(sequence);
-      if (this.#isUsable(entry, askedMs)) {
-        const lease = entry.lease!;
-        const value = lease.next;
-        lease.next += incrementOf(entry.sequence);
-        lease.left--;
-        return fromInteger(value);
-      }
       if (!(await user.wait((entry.renewing ??= this.#tryRenew(entry)))))
         await this.#install(() =>
           this.#runLocking(sequence, user, (each) => this.#renew(entry, each)),
         );
+      const value = this.#tryDraw(sequence, askedMs);
+      if (value !== undefined) return value;
     }
   }
 

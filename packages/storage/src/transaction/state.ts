@@ -15,7 +15,7 @@ import type { VersionCell } from '../format/record.ts';
 import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { TableLocks, TransactionContext } from './context.ts';
-import { type RecordPlace, RecentPlaces, placeOfUuid } from './record-place.ts';
+import type { RecordPlace } from '../format/record-place.ts';
 import { waitUntil, type PriorityHolder, type WaitFor } from '../commit/retry-priority.ts';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import type { Effects, Locking } from '../commit/validation.ts';
@@ -49,6 +49,7 @@ export class TransactionState {
   #status: Status = 'open';
   #memory: Lease | undefined;
   #lastPlace: RecordPlace | undefined;
+  #lastKey: { readonly key: string; readonly place: RecordPlace } | undefined;
   // These are created on first use, because most transactions only read.
   #writes: WriteState | undefined;
   #statements: StatementState | undefined;
@@ -220,13 +221,17 @@ export class TransactionState {
     if (last?.uuid === uuid && last.collectionId === id) return last;
     return (this.#lastPlace =
       this.reads.fetched?.cache?.row(id, uuid)?.place ??
-      placeOfUuid(this.context.keys, collection, uuid));
+      this.context.places.ofUuid(collection, uuid));
   }
 
   /** Implements `TableReader.uuidOf`. The read or write that follows finds the place of that uuid at hand. */
   uuidOf(collection: CollectionInfo, key: string): Uuid {
-    this.#lastPlace = RecentPlaces.in(this.context.keys).placeOf(collection, key);
-    return this.#lastPlace.uuid;
+    // A write by key asks for it to lock, to read and to write.
+    let last = this.#lastKey;
+    if (last?.key !== key || last.place.collectionId !== collection.id)
+      last = this.#lastKey = { key, place: this.context.places.ofKey(collection, key) };
+    this.#lastPlace = last.place;
+    return last.place.uuid;
   }
 
   noteRead(text: KeyText): void {

@@ -69,9 +69,10 @@ export class StoreTableReader implements TableReader {
 
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined> {
     const state = this.#state;
+    if (!(entry instanceof StoredEntry)) return this.get(entry.uuid);
     // Only these transactions look a key up by its text.
-    if (state.reads.validated !== undefined || state.hasWrites || !(entry instanceof StoredEntry))
-      return this.get(entry.uuid);
+    if (state.reads.validated !== undefined || state.hasWrites)
+      return this.get(state.context.places.ofOwner(this.#table, entry.key).uuid);
     return reader.readOwner(state, this.#table, entry);
   }
 

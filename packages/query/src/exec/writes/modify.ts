@@ -3,7 +3,6 @@ import {
   hasCode,
   isNumber,
   isThemisError,
-  merge,
   orElse,
   thresholds,
   type Awaitable,
@@ -441,7 +440,7 @@ export function writeChange(
   operation: 'update' | 'replace',
   target: Target,
   change: ValueObject,
-  writeOptions: WriteOptions,
+  writeOptions: Pick<WriteOptions, 'ifVersion' | 'key' | 'root' | 'columns' | 'keepsGenerated'>,
   deps: Routing,
   run: Execution,
 ): Awaitable<Outcome> {
@@ -462,16 +461,21 @@ export function writeChange(
               run,
             ),
     );
+  const { ifVersion, key, root, columns, keepsGenerated } = writeOptions;
   const writing =
     operation === 'replace'
       ? run.writer(collection).replace(target.uuid, change, writeOptions)
       : run
           .writer(collection)
-          .update(
-            target.uuid,
-            change,
-            merge(writeOptions, { removeNulls: !keepNull, mergeObjects }),
-          );
+          .update(target.uuid, change, {
+            ifVersion,
+            key,
+            root,
+            columns,
+            keepsGenerated,
+            removeNulls: !keepNull,
+            mergeObjects,
+          });
   if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
   return writing.catch(async (error: unknown) => {
     throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);

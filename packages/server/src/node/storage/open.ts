@@ -68,6 +68,8 @@ import { Integrity, type ScrubOptions } from './integrity.ts';
 const deltaCacheShare = 1 / 3;
 /** The part of `readCacheBytes` that holds single rows. */
 const slotShare = 1 / 3;
+/** The part of `readCacheBytes` that holds the hashes of their keys. Random keys soon touch all of it, hence the limit. */
+const places = { share: 1 / 12, bytesMax: 16 * 2 ** 20 };
 /** A hot row is written to RocksDB once for each drain. A restart replays about this much more of the log. */
 const drain = { operations: 4000, ms: 1000 };
 /** Slots would hold a second copy of rows that are in memory anyway, so only the hottest get one. */
@@ -227,7 +229,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
   }
   const firstMap = equalArcs(held.first ?? held.count);
   const replica = shards.get(catalogShardId)!;
-  const store = openCoordinator(env, held, firstMap, options);
+  const placeCacheBytes = isMemory
+    ? undefined
+    : Math.min(memory.readCacheBytes * places.share, places.bytesMax);
+  const store = openCoordinator(env, held, firstMap, options, placeCacheBytes);
   cipher.keyrings.followCatalogOf(store);
   const limits = { memoryBytesTotalMax: memory.workingBytes, ...options.queryLimits };
   const spill = disk && {
@@ -320,10 +325,12 @@ function openCoordinator(
   { replicas, count }: NodeShards,
   map: ShardMap,
   { connectShards = localShards, leaderWaitMs: timeoutMs = 5000 }: OpenDataOptions,
+  placeCacheBytes: number | undefined,
 ): Coordinator {
   return new Coordinator({
     env,
     map,
+    placeCacheBytes,
     shards: connectShards(replicas, count),
     stores: new Map([...replicas].map(([shard, { store }]) => [shard, store])),
     firstReplica: firstReplicaOf(replicas.get(catalogShardId)!, timeoutMs),
@@ -458,7 +465,9 @@ async function openRocks(
   return await openRocksDB({
     path: env.disk.nativePath('state'),
     pinsFolder,
-    cacheBytes: Math.floor(memory.readCacheBytes * (1 - deltaCacheShare - slotShare)),
+    cacheBytes: Math.floor(
+      memory.readCacheBytes * (1 - deltaCacheShare - slotShare - places.share),
+    ),
     writeBufferBytes: Math.min(memory.memtableBytes, reserve?.bufferBytes ?? Infinity),
     findsDeletedRanges: reserve?.isNear === true,
     regionPrefixBytes: ownedPrefixBytes,

@@ -1,4 +1,4 @@
-import { type Value, assert } from '@themisdb/base';
+import { type Awaitable, type Value, assert } from '@themisdb/base';
 import {
   defineFunction,
   parseQualifiedName,
@@ -77,7 +77,7 @@ export function define<Args = readonly Value[]>(
 export function defineAwaited<Args>(
   name: string,
   signature: string,
-  body: (args: Args, catalog: SessionCatalog) => Promise<Value>,
+  body: (args: Args, catalog: SessionCatalog) => Awaitable<Value>,
   flags?: SessionFlags,
 ): void {
   awaitedFunctions.add(name);

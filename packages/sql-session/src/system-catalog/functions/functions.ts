@@ -9,11 +9,10 @@ import {
   ownersOfSequence,
   sqlNameOf,
 } from '@themisdb/catalog';
-import { fromInteger, type Numeric, type Value } from '@themisdb/base';
+import { andThen, fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { denial, withResolved } from '@themisdb/database';
 import { identityFunction, sequenceStateFunction } from '@themisdb/planner';
 import { tryFormatIso, version } from '@themisdb/protocol';
-import { uuidOfKey } from '@themisdb/sharding';
 import type { LockWait } from '@themisdb/storage';
 import {
   snapshotText,
@@ -254,10 +253,9 @@ define<[number, string, LockMode, WaitPolicy, boolean?]>(
   ([id, key, mode, policy, isOfViewOwner], catalog) => {
     const { statement, whole } = catalog;
     const table = statement!.transaction && whole.byId(id);
-    if (table !== undefined)
-      statement!
-        .transaction!.writer(asLockable(table, isOfViewOwner, catalog))
-        .lockRow(uuidOfKey(table, key), mode, policy);
+    if (table === undefined) return true;
+    const writer = statement!.transaction!.writer(asLockable(table, isOfViewOwner, catalog));
+    writer.lockRow(writer.uuidOf(key), mode, policy);
     return true;
   },
   { volatility: 'volatile', needs: 'session' },
@@ -269,9 +267,8 @@ define<[number, string, LockMode, boolean?]>(
     const { statement, whole } = catalog;
     const table = statement!.transaction && whole.byId(id);
     if (table === undefined) return true;
-    return !statement!
-      .transaction!.writer(asLockable(table, isOfViewOwner, catalog))
-      .isSkipped(uuidOfKey(table, key), mode);
+    const writer = statement!.transaction!.writer(asLockable(table, isOfViewOwner, catalog));
+    return !writer.isSkipped(writer.uuidOf(key), mode);
   },
   { volatility: 'volatile', needs: 'session' },
 );
@@ -515,13 +512,13 @@ function mustWritableSequence(
   const isGranted =
     found?.sql?.kind === 'sequence' &&
     !isTemporary(found.name) &&
-    session.caller.principal.type !== 'unrestricted' &&
-    session.isAllowed(withResolved(session.caller.principal, [oid]), {
-      permission: 'entity:write',
-      namespace,
-      collection: found.name,
-      privilege: isSet ? 'w' : 'wU',
-    });
+    (session.caller.principal.type === 'unrestricted' ||
+      session.isAllowed(withResolved(session.caller.principal, [oid]), {
+        permission: 'entity:write',
+        namespace,
+        collection: found.name,
+        privilege: isSet ? 'w' : 'wU',
+      }));
   const sequence = isGranted ? found : mustSequence(oid, catalog).collection;
   if (
     statement!.transaction?.readOnly === true ||
@@ -554,12 +551,13 @@ for (const name of ['nextval', identityFunction])
   defineAwaited<[number]>(
     name,
     '(regclass) → int8',
-    async ([oid], catalog) => {
+    ([oid], catalog) => {
       const sequence = mustWritableSequence(oid, catalog, name);
-      const value = await scopeOf(catalog).sequences.next(sequence);
-      drawnIn(catalog).byOid.set(sequence.oid, value);
-      drawnIn(catalog).lastOid = sequence.oid;
-      return value;
+      return andThen(scopeOf(catalog).sequences.next(sequence), (value) => {
+        drawnIn(catalog).byOid.set(sequence.oid, value);
+        drawnIn(catalog).lastOid = sequence.oid;
+        return value;
+      });
     },
     { needs: 'shipped state' },
   );

@@ -87,13 +87,13 @@ export class SessionSequences {
   }
 
   /** @throws 2200H at the end of a sequence that does not cycle. */
-  async next(sequence: CollectionInfo): Promise<Numeric> {
-    if (!this.#isPrivate(sequence)) {
-      return await (this.aroundDraw?.(
-        sequence,
-        this.#shared.next.bind(this.#shared, sequence, this.#waiter),
-      ) ?? this.#shared.next(sequence, this.#waiter));
-    }
+  next(sequence: CollectionInfo): Awaitable<Numeric> {
+    if (this.#isPrivate(sequence)) return this.#nextPrivate(sequence);
+    const draw = (): Awaitable<Numeric> => this.#shared.next(sequence, this.#waiter);
+    return this.aroundDraw?.(sequence, draw) ?? draw();
+  }
+
+  async #nextPrivate(sequence: CollectionInfo): Promise<Numeric> {
     const position = positionAfter(sequence, await this.#privateState(sequence));
     const { first } = drawValues(sequence, { ...position, epoch: 0 }, 1n);
     await this.set(sequence, first, true);

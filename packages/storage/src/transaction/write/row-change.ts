@@ -11,7 +11,7 @@ import type { WriteOptions } from '../../contract/transaction.ts';
 import { decodeBody } from '../../format/codec/row-codec.ts';
 import { CommittedRecord, type AnyRecord } from '../../format/record.ts';
 import { readRecord } from '../reader.ts';
-import type { RecordPlace } from '../record-place.ts';
+import type { RecordPlace } from '../../format/record-place.ts';
 import type { TransactionState } from '../state.ts';
 import { columnUsageOf, type ColumnUsage } from './column-usage.ts';
 import { entryChanges, precomputeEntries, type EntryChange } from './index-changes.ts';

@@ -406,7 +406,7 @@ export class RoutineExecution {
       kind === 'lock' ? 'a locking statement' : /\w+/.exec(text)![0].toUpperCase();
     if (this.options.isStable === true)
       throw sqlError('0A000', `${verb()} is not allowed in a non-volatile function`);
-    if (this.#transaction.readOnly || this.session.parameters.get('transaction_read_only') === 'on')
+    if (this.#transaction.readOnly || this.session.parameters.common.isReadOnly)
       throw sqlError('25006', `cannot execute ${verb()} in a read-only transaction`, {
         hint:
           this.session.block.hasBegun && !this.session.block.isNested

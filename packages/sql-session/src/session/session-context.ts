@@ -18,10 +18,10 @@ export function sessionContext(
       warned.add(message);
     },
     get timeZone() {
-      return parameters.get('timezone')!;
+      return parameters.common.timeZone;
     },
     get formats() {
-      return parameters.formats;
+      return parameters.common.formats;
     },
     get nowMs() {
       return startMs();

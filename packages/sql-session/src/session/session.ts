@@ -241,7 +241,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   }
 
   lockWait(): LockWait {
-    const ownMs = this.parameters.timeoutMs('lock_timeout');
+    const ownMs = this.parameters.common.lockTimeoutMs;
     const maxMs = this.block.tokenLimits?.tokenLockWaitMs;
     return {
       signal: this.#caller.cancellation,
@@ -318,7 +318,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     const { clock } = this.engine.database.env;
     const { request } = this.#options;
     const arrivedMs = clock.monotonicMs();
-    const level = mayLag ? this.parameters.get('themis.consistency')! : undefined;
+    const level = mayLag ? this.parameters.common.consistency : undefined;
     this.activity.beginTransaction();
     // An open cursor goes on reading its earlier snapshot.
     if (this.block.takesNewSnapshot && this.portals.findLive(isAny) === undefined)

@@ -30,7 +30,7 @@ export class StatementTimeout {
   /** Each statement of a script has its own timeout. */
   restart(): void {
     const { parameters, block } = this.#session;
-    const ownMs = parameters.timeoutMs('statement_timeout') ?? Infinity;
+    const ownMs = parameters.common.statementTimeoutMs ?? Infinity;
     const timeoutMs = Math.min(ownMs, block.statementMsMax);
     const facts = timeoutMs < ownMs ? { hint: tokenHint } : undefined;
     this.#timer?.cancel();

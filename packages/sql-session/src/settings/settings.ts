@@ -1,9 +1,8 @@
 /** The settings of an SQL session, which SET and SHOW address. */
-import { boundSettings } from '@themisdb/planner';
-import { sqlError, type OutputFormats } from '@themisdb/sql';
+import { sqlError } from '@themisdb/sql';
+import { commonSettingsOf, type CommonSettings } from './common-settings.ts';
 import type { SessionMemory } from './session-memory.ts';
 import {
-  amountOf,
   changeableSetting,
   reportedSettings,
   settingDefinitions,
@@ -26,15 +25,15 @@ export interface SettingValues {
   readonly local: ReadonlyMap<string, string>;
   /** The approximate size in memory. */
   readonly bytes: number;
-  /** The settings of `isResolvedOnce` that have been read, with their defaults filled in. Null means unset. */
-  readonly resolved: Map<string, string | null>;
+  /** Computed at first use. */
+  common: CommonSettings | undefined;
 }
 
 function valuesOf(session: SettingValues['session'], local: SettingValues['local']): SettingValues {
   let bytes = 0;
   for (const values of [session, local])
     for (const [key, value] of values) bytes += 100 + 2 * (key.length + value.length);
-  return { session, local, bytes, resolved: new Map() };
+  return { session, local, bytes, common: undefined };
 }
 
 /** Copies a text, because a substring would keep all of the original in memory. */
@@ -69,7 +68,6 @@ export class SqlSettings {
   #chargedBytes = 0;
   readonly #startup: ReadonlyMap<string, string>;
   #committed = this.#values;
-  #formats: readonly [SettingValues, OutputFormats | undefined] | undefined;
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
@@ -119,55 +117,27 @@ export class SqlSettings {
     this.restore((this.#committed = valuesOf(new Map(values), none)));
   }
 
-  /** Returns a timeout in milliseconds, or undefined if it is switched off. */
-  timeoutMs(name: `${string}_timeout`): number | undefined {
-    const text = this.get(name)!;
-    return text === '0' ? undefined : amountOf(text, 'ms');
+  get common(): CommonSettings {
+    return (this.#values.common ??= commonSettingsOf((key) => this.#valueOf(key)));
   }
 
   get(name: string): string | undefined {
-    const { resolved } = this.#values;
-    const known = resolved.get(name);
-    if (known !== undefined) return known ?? undefined;
-    const value = this.#resolve(name);
-    if (isResolvedOnce(name)) resolved.set(name, value ?? null);
-    return value;
+    return this.#valueOf(settingDefinitions.has(name) ? name : name.toLowerCase());
   }
 
-  #resolve(name: string): string | undefined {
+  #valueOf(key: string): string | undefined {
     const { local, session } = this.#values;
-    const key = upperCase.test(name) ? name.toLowerCase() : name;
     const value = local.get(key) ?? session.get(key);
     if (value !== undefined) return value;
     if (key === 'is_superuser') return this.#guard.actsAsSuperuser ? 'on' : 'off';
     if (key === 'in_hot_standby' && this.isStandby()) return 'on';
     const fallback = transactionDefaults.get(key);
-    return fallback === undefined ? settingDefinitions.get(key)?.initial : this.get(fallback);
+    return fallback === undefined ? settingDefinitions.get(key)?.initial : this.#valueOf(fallback);
   }
 
   /** The settings that AND CHAIN passes on to the next transaction. */
   transactionModes(): [name: string, value: string][] {
     return [...transactionDefaults.keys()].map((name) => [name, this.get(name)!]);
-  }
-
-  /** Undefined if all formats are the defaults. */
-  get formats(): OutputFormats | undefined {
-    if (this.#formats?.[0] !== this.values) {
-      const intervalStyle = this.get('intervalstyle')!;
-      const byteaOutput = this.get('bytea_output')!;
-      const extraFloatDigits = Number(this.get('extra_float_digits'));
-      const dateOrder = this.get('datestyle')!.slice(-3);
-      const isDefault =
-        dateOrder === 'MDY' &&
-        intervalStyle === 'postgres' &&
-        byteaOutput === 'hex' &&
-        extraFloatDigits > 0;
-      this.#formats = [
-        this.values,
-        isDefault ? undefined : { intervalStyle, byteaOutput, extraFloatDigits, dateOrder },
-      ];
-    }
-    return this.#formats[1];
   }
 
   /** The spelling of a name in the result of SHOW. */
@@ -275,11 +245,3 @@ export class SqlSettings {
 const transactionDefaults = new Map(
   [...settingDefinitions.keys()].filter(isOfTransaction).map((key) => [key, `default_${key}`]),
 );
-
-const upperCase = /\p{Lu}/u;
-
-/** Whether the values alone decide a built-in setting. Every statement reads a dozen of these. */
-function isResolvedOnce(name: string): boolean {
-  if (boundSettings.includes(name)) return true;
-  return settingDefinitions.has(name) && name !== 'is_superuser' && name !== 'in_hot_standby';
-}

@@ -215,7 +215,7 @@ export class StatementRunner {
   }
 
   #mustBeWritable(tree: pg.Node): void {
-    if (this.#owner.parameters.get('transaction_read_only') !== 'on') return;
+    if (!this.#owner.parameters.common.isReadOnly) return;
     const verb = /^(Insert|Update|Delete|Merge)/.exec(Object.keys(tree)[0]!)?.[0].toUpperCase();
     throw sqlError('25006', `cannot execute ${verb ?? 'a write'} in a read-only transaction`);
   }

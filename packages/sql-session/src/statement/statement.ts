@@ -12,7 +12,6 @@ import {
 import { holderOf, mustBeAllowed, withoutAuthorization } from '@themisdb/database';
 import {
   bindStatement,
-  boundSettings,
   sqlTree,
   statementParams,
   type BindOptions,
@@ -286,14 +285,8 @@ function pathKey(catalog: SessionCatalog): string {
 
 /** The settings on which a plan depends. */
 export function settingsKey({ timeZone, formats, catalog }: StatementContext): string {
-  let key = timeZone + pathKey(catalog);
-  if (formats !== undefined) key += JSON.stringify(formats);
-  for (let i = 0; i < boundSettings.length; i++) {
-    const value = catalog.statement!.scope.setting(boundSettings[i]!);
-    // The usual key needs no new string.
-    if (value !== undefined && value !== 'pg_catalog.english') key += `\0${i}${value}`;
-  }
-  return key;
+  const key = timeZone + pathKey(catalog) + catalog.statement!.scope.parameters.common.boundKey;
+  return formats === undefined ? key : key + JSON.stringify(formats);
 }
 
 /** Replaces the enum types among those of parameters by their current definitions. */

@@ -174,8 +174,7 @@ export class TransactionBlock implements ConstraintModes {
   /** Whether each statement gets a new snapshot. */
   get isReadCommitted(): boolean {
     return (
-      this.#begun?.isReadCommitted ??
-      this.#owner.parameters.get('transaction_isolation')!.startsWith('read')
+      this.#begun?.isReadCommitted ?? this.#owner.parameters.common.isolation === 'read committed'
     );
   }
 
@@ -214,11 +213,11 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   get #isReadOnly(): boolean {
-    return this.#owner.parameters.get('transaction_read_only') === 'on';
+    return this.#owner.parameters.common.isReadOnly;
   }
 
   get skipsForeignKeys(): boolean {
-    return this.#owner.parameters.get('session_replication_role') === 'replica';
+    return this.#owner.parameters.common.isReplica;
   }
 
   isDeferred(constraint: TableConstraint): boolean {
@@ -305,7 +304,7 @@ export class TransactionBlock implements ConstraintModes {
     if (this.#state === 'idle' || this.#state === 'closed' || this.isNested) return;
     const { env, limits } = this.#owner.access.database;
     const idleMs = Math.min(
-      this.#owner.parameters.timeoutMs('idle_in_transaction_session_timeout') ?? Infinity,
+      this.#owner.parameters.common.idleTimeoutMs ?? Infinity,
       this.tokenLimits?.tokenIdleMs ?? Infinity,
       this.#tokenTimeLeftMs,
       (this.#begun?.slot ?? this.locks ?? this.#exported) !== undefined
@@ -336,13 +335,14 @@ export class TransactionBlock implements ConstraintModes {
     const { caller, database, namespace } = access;
     database.mustBeOpen();
     if (!isForOneStatement) mustBeAllowed(caller, 'transaction:use', database.isAllowed);
-    const isSerializable = parameters.get('transaction_isolation') === 'serializable';
+    const { isolation, shardKey } = parameters.common;
+    const isSerializable = isolation === 'serializable';
     // A rollback to a savepoint can undo SET TRANSACTION READ ONLY.
     const readOnly = this.#savepoints[0]?.isReadOnly ?? this.#isReadOnly;
     const { isReadCommitted } = this;
-    const prefix = prefixOfValue(parameters.get('themis.shard_key'));
+    const prefix = prefixOfValue(shardKey);
     const options: TransactionOptions = {
-      isolation: isSerializable ? 'serializable' : isReadCommitted ? 'read committed' : 'snapshot',
+      isolation,
       readOnly,
       namespace,
       ringRange: prefix === undefined ? undefined : ringRangeOfPrefix(prefix),

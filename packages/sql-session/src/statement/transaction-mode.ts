@@ -41,5 +41,9 @@ export function transactionModeOf(
 
 /** Only a transaction block observes `lock_timeout` and the replica role, and presents the advisory locks at its commit. */
 function settingsNeedLocks({ parameters, advisoryLocks, block }: ModeOwner): boolean {
-  return parameters.get('lock_timeout') !== '0' || !advisoryLocks.isEmpty || block.skipsForeignKeys;
+  return (
+    parameters.common.lockTimeoutMs !== undefined ||
+    !advisoryLocks.isEmpty ||
+    block.skipsForeignKeys
+  );
 }

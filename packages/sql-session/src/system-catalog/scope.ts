@@ -58,7 +58,7 @@ export interface SqlScope extends SequenceUser {
   setting(name: string): string | undefined;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
   settings(): readonly ListedSetting[];
-  readonly parameters: Pick<SqlSettings, 'override'>;
+  readonly parameters: Pick<SqlSettings, 'override' | 'common'>;
   readonly databaseName: string;
   readonly backendPid: number;
   readonly clientAddress: string | undefined;

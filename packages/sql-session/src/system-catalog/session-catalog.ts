@@ -67,7 +67,7 @@ import type { ClusterStatistics } from './monitor.ts';
 import { ownerOid, builtInCollationOid, builtInDatabaseOids, databaseOid } from './names/oids.ts';
 import { Relations, type Index, type Relation } from './names/relations.ts';
 import type { SqlScope } from './scope.ts';
-import { defaultSearchPath, searchPathOf, type SearchPath } from './names/search-path.ts';
+import { searchPathOf, type SearchPath } from './names/search-path.ts';
 import {
   respelled,
   type Parse,
@@ -104,7 +104,7 @@ export interface RunningStatement {
 /** The parts of a session that determine the meaning of names. */
 export type NameScope = Pick<
   SqlScope,
-  'access' | 'setting' | 'databaseName' | 'engine' | 'temporarySchema' | 'roles'
+  'access' | 'parameters' | 'databaseName' | 'engine' | 'temporarySchema' | 'roles'
 >;
 
 /** The search path of each session, which all its statements share. */
@@ -198,7 +198,7 @@ export class SessionCatalog implements SqlCatalog {
 
   get path(): SearchPath {
     const { whole } = this;
-    const setting = this.#scope.setting('search_path') ?? defaultSearchPath;
+    const setting = this.#scope.parameters.common.searchPath;
     const last = lastPaths.get(this.#scope);
     if (last?.whole === whole && last.setting === setting && last.principal === this.roles.current)
       return last.path;

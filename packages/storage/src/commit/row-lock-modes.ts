@@ -11,10 +11,9 @@ import type { PendingRecord } from './write-buffer.ts';
 export function modeOfRecord(record: PendingRecord): LockModes {
   const { collection, committed, body } = record.parts;
   if (committed === undefined || body === undefined) return modeOfWrite(body === undefined);
-  const changesKey = uniquePathsOf(collection).some(
-    (path) => !equalValues(committed.read(path), record.after!.read(path)),
-  );
-  return changesKey ? lockModes.update : lockModes['no key update'];
+  for (const path of uniquePathsOf(collection))
+    if (!equalValues(committed.read(path), record.after!.read(path))) return lockModes.update;
+  return lockModes['no key update'];
 }
 
 /** Returns the mode for a row whose new values are not known yet. @param assigned The attributes that an update sets. */

@@ -17,7 +17,7 @@ export interface SearchPath {
   readonly existing: Pick<ReadonlySet<string>, 'has'>;
 }
 
-export const defaultSearchPath = '"$user", public';
+const defaultSearchPath = '"$user", public';
 
 /** A schema exists as long as it has a collection, which can be the one that stands for the schema itself. */
 function schemasOf(catalog: Catalog, namespace: string): SearchPath['existing'] {

@@ -165,7 +165,9 @@ export class RowChange {
         : columns.codec.decodeColumns(columns.read, before.bytes, before.bodyStart);
     this.#hasAllColumns = columns === 'all columns';
     this.#old = old;
-    this.#key = (old['_key'] ?? before.key) as string;
+    // SQL addresses a row by the key that it has read, which saves deriving that from the columns again.
+    const addressed = this.#state.statements.writing?.isSql === true ? this.options.key : undefined;
+    this.#key = (old['_key'] ?? addressed ?? before.key) as string;
     if (this.operation !== 'remove')
       this.#oldPlaintext = this.rules?.decrypt?.(old, this.uuid) ?? old;
   }

@@ -17,7 +17,11 @@ export interface ThemisServer {
 }
 
 export async function startThemis(
-  { folder, command }: { readonly folder: string; readonly command: string },
+  {
+    folder,
+    command,
+    nodeFlags = [],
+  }: { readonly folder: string; readonly command: string; readonly nodeFlags?: readonly string[] },
   config: AdditionalConfig = {},
 ): Promise<ThemisServer> {
   const port = await freePortRange(1);
@@ -26,6 +30,7 @@ export async function startThemis(
     port,
     config,
     command,
+    nodeFlags,
   });
   server.start();
   await server.untilReady();

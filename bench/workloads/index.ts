@@ -48,7 +48,7 @@ import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
-import { django, orm, queue, sysbench, tpcc } from './sql/transactions.ts';
+import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
 import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
@@ -80,6 +80,8 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     orm,
     queue,
     django,
+    optuna,
+    selectOnly,
     givingWay,
     triggerCost,
     policy,

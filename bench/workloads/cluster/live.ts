@@ -3,7 +3,7 @@ import { ThemisClient } from '@themisdb/client';
 import { Latencies, load } from '../../harness/percentiles.ts';
 import { startThemisCluster, type ThemisCluster } from '../../harness/themis-cluster.ts';
 import { ours, type Workload } from '../../harness/workload.ts';
-import { probe } from '../cost/meters.ts';
+import { probe, probeFlags } from '../cost/meters.ts';
 
 const [rooms, messagesPerRoom, writesPerSecond] = [10_000, 10, 200];
 const query =
@@ -14,14 +14,10 @@ export const live: Workload = {
   title: `${rooms} live queries and ${writesPerSecond} writes a second, on three nodes with three shards`,
   defaults: { seconds: 15 },
   async *run(context) {
-    const preload = new URL(
-      `../cost/probe.js?folder=${encodeURIComponent(context.folder)}`,
-      import.meta.url,
-    );
     const cluster = await startThemisCluster(context, 3, {
       shards: 3,
       coalesces: false,
-      nodeFlagsOf: () => ['--expose-gc', '--import', preload.href],
+      nodeFlagsOf: () => ['--expose-gc', ...probeFlags(context.folder)],
     });
     const subscribers = cluster.nodes.map(({ url }) => new ThemisClient({ url }));
     try {

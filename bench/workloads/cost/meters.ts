@@ -19,6 +19,14 @@ function add(counts: Counts, name: string, amount = 1): void {
   counts[name] = (counts[name] ?? 0) + amount;
 }
 
+/** The options of Node.js with which a server loads `probe.ts`. */
+export function probeFlags(folder: string): string[] {
+  return [
+    '--import',
+    new URL(`probe.js?folder=${encodeURIComponent(folder)}`, import.meta.url).href,
+  ];
+}
+
 /** A meter of `probe.ts`. */
 export function probe(name: 'heap' | 'retained' | 'hooks'): Meter {
   return async (nodes, folder) => {
@@ -47,6 +55,8 @@ const metricNames = new Map([
   ['themis_engine_operations_total', 'keys written'],
   ['themis_sql_parses_total', 'parses'],
   ['themis_query_plans_total', 'plans'],
+  ['themis_query_programs_total', 'programs'],
+  ['themis_query_operator_runs_total', 'operator runs'],
   ['themis_statement_repeats_total', 'repeats'],
   ['themis_lock_requests_total', 'lock requests'],
   ['themis_rocksdb_iterators_total', 'iterators'],

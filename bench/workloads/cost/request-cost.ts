@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
-import { metrics, probe, systemCalls, type Counts, type Meter } from './meters.ts';
+import { metrics, probe, probeFlags, systemCalls, type Counts, type Meter } from './meters.ts';
 import { requestKinds, startLayout, warmUp, type RequestKind } from './requests.ts';
 
 const layouts = {
@@ -78,9 +78,8 @@ async function* countOn(
   layout: string,
   kinds: readonly RequestKind[],
 ): AsyncIterable<[request: string, Counts]> {
-  const preload = new URL(`probe.js?folder=${encodeURIComponent(context.folder)}`, import.meta.url);
   const cluster = await startLayout(context, layout, {
-    nodeFlagsOf: () => ['--import', preload.href],
+    nodeFlagsOf: () => probeFlags(context.folder),
   });
   const { nodes } = cluster;
   try {

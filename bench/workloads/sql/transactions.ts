@@ -7,7 +7,7 @@ import { pgbench, psql, run, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
 import { ours, type Result, type Workload } from '../../harness/workload.ts';
 import { mustStartPostgres } from '../../peers/postgres.ts';
-import { metrics } from '../cost/meters.ts';
+import { metrics, probe, probeFlags } from '../cost/meters.ts';
 
 interface Driver {
   prepare(url: string): Promise<unknown>;
@@ -21,7 +21,16 @@ interface Definition extends Omit<Workload, 'run'> {
   readonly driver: Driver;
 }
 
-const counted = ['parses', 'plans', 'repeats', 'lock requests', 'iterators'];
+const counted = [
+  'parses',
+  'plans',
+  'repeats',
+  'lock requests',
+  'iterators',
+  'programs',
+  'operator runs',
+  'heap kB',
+];
 /** PostgreSQL only has to fill its caches, whereas V8 also has to compile. */
 const postgresWarmUpSeconds = 3;
 
@@ -55,15 +64,16 @@ function define({ name, title, defaults, driver }: Definition): Workload {
         return count;
       }
 
-      const themis = await startThemis(context);
+      const themis = await startThemis({ ...context, nodeFlags: probeFlags(folder) });
       try {
         const url = sqlUrlOf(themis);
         yield await load('ThemisDB', url, themis.pid);
         await driver.send(url, warmUp, clients);
         const end = await metrics([themis.server], folder);
+        const endHeap = await probe('heap')([themis.server], folder);
         const count = yield* measure('ThemisDB', url, themis.pid);
-        const totals = await end();
-        for (const what of counted) yield ours(what, totals[what]! / count, '');
+        const totals = { ...(await endHeap()), ...(await end()) };
+        for (const what of counted) yield ours(what, (totals[what] ?? 0) / count, '');
         await driver.check?.(url);
       } finally {
         await themis.stop();
@@ -175,6 +185,16 @@ function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
   };
 }
 
+export const selectOnly: Workload = define({
+  name: 'select-only',
+  title: 'the prepared lookup of pgbench, among 100,000 rows',
+  driver: {
+    prepare: (url) => run('pgbench', '-i', url),
+    send: async (url, seconds, clients) =>
+      seconds * (await pgbench(url, '-S', '-Mprepared', `-c${clients}`, `-T${seconds}`)),
+  },
+});
+
 export const orm: Workload = define({
   name: 'orm',
   title: 'a request of four statements, with quoted names, comments and literals',
@@ -196,5 +216,16 @@ export const django: Workload = define({
     prepare: (url) => run('python3', pathOf('admin_site.py'), url),
     send: async (url, seconds) =>
       Number(await run('python3', pathOf('admin_site.py'), url, seconds)),
+  },
+});
+
+export const optuna: Workload = define({
+  name: 'optuna',
+  title: 'one worker of Optuna, through SQLAlchemy, counted in trials (needs Optuna and psycopg)',
+  defaults: { warmUp: 20 },
+  driver: {
+    prepare: (url) => run('python3', pathOf('optuna_study.py'), url, 0),
+    send: async (url, seconds) =>
+      Number(await run('python3', pathOf('optuna_study.py'), url, seconds)),
   },
 });

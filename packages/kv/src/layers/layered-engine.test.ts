@@ -493,3 +493,25 @@ test('small runs are merged while a large merge is running', longTest, () => {
     await engine.close();
   });
 });
+
+test.each([
+  ['small files in key order are merged', 2 ** 20, true],
+  ['large files in key order are not rewritten', 120, false],
+])('%s', (_name, fileBytes, isMerged) => {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
+    const engine = await withLayers(makeMemoryEngine(), env, { ...tiny, fileBytes });
+    let filesMax = 0;
+    for (const n of seeds(80)) {
+      await engine.write([ingest(staging, [n])]);
+      await env.timers.sleep(100);
+      // This deletes the inputs of merges.
+      await engine.flush();
+      filesMax = Math.max(filesMax, engine.stats().runs!.files);
+    }
+    if (isMerged) expect(filesMax).toBeLessThan(50);
+    else expect(filesMax).toBe(80);
+    expect((await contents(engine)).split(' ')).toHaveLength(80);
+    await engine.close();
+  });
+});

@@ -59,7 +59,7 @@ import {
   type Region,
   type Extent,
 } from './manifest.ts';
-import { runsMax } from './merge-policy.ts';
+import { isFragmented, runsMax } from './merge-policy.ts';
 import { Lookup, piecesOfLayer, sourcesOf, cursorsOf, innerCursor } from './read.ts';
 import { RunFiles, type RunFile } from './run-files.ts';
 import { damagedSpansOf, isDamaged, replaceDamaged } from './damage.ts';
@@ -478,7 +478,12 @@ class LayeredEngine implements KvEngine {
     runs: Parameters<Edit['addRuns']>[1],
   ): Promise<void> {
     assert(prefix.length === this.#settings.regionBytes(prefix), 'a bulk write names a region');
-    if (runs.length > 0) await edit.addRuns(prefix, runs, (run) => !this.#maintenance.isTaken(run));
+    if (runs.length === 0) return;
+    await edit.addRuns(
+      prefix,
+      runs,
+      (run) => !this.#maintenance.isTaken(run) && !isFragmented(run, this.#settings.fileBytes),
+    );
   }
 
   #scanPlain(view: View, range: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {

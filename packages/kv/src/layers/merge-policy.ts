@@ -4,6 +4,8 @@ import { Delta, runsOf, type Layer, type Region, type SortedRun } from './manife
 export const runsMax = 12;
 const mergedMin = 4;
 const mergedMax = 16;
+/** A file is small below this share of the size that a merge writes. */
+const smallFileShare = 1 / 64;
 
 function sum(runs: readonly SortedRun[], of: 'bytes' | 'entries' | 'tombstones'): number {
   return runs.reduce((total, run) => total + run[of], 0);
@@ -17,6 +19,14 @@ export function isSealDue(region: Region, foldKeys: number): boolean {
   // With few large values, the delta is what keeps the space of deleted ones from being freed.
   const hidesMuch = keys >= entries / 4 && (keys * sum(runs, 'bytes')) / entries >= 256 * foldKeys;
   return hidesMuch || keys >= Math.max(foldKeys, entries / 32);
+}
+
+/**
+ * Whether a run has so many small files that it must not be extended. A lone run is never merged, and each file that is
+ * appended to it costs time for all its others. Further files therefore begin a new run, and a merge combines them.
+ */
+export function isFragmented({ extents, bytes }: SortedRun, fileBytes: number): boolean {
+  return extents.length >= mergedMin && bytes / extents.length < smallFileShare * fileBytes;
 }
 
 /** Returns the adjacent layers of a region that should become one run next, or none. */

@@ -219,7 +219,8 @@ export class SimDisk implements Disk, DiskOperationRunner {
   }
 
   freeBytes(): number {
-    return this.#capacityBytes - this.usedBytes();
+    // Every write asks, and adding up the files would make a test with many of them quadratic.
+    return this.#capacityBytes === Infinity ? Infinity : this.#capacityBytes - this.usedBytes();
   }
 
   #spoil(

@@ -21,6 +21,7 @@ import {
   type SchemaEditor,
   type Timestamp,
   type Transaction,
+  type OptimisticTransactionOptions,
   type TransactionOptions,
   type TransactionSource,
 } from '@themisdb/storage';
@@ -181,7 +182,7 @@ export class Session implements TransactionSource {
   }
 
   /** Begins an authorized transaction.  @throws SHUTTING_DOWN */
-  begin(options?: TransactionOptions): Transaction {
+  begin(options?: OptimisticTransactionOptions): Transaction {
     this.database.mustBeOpen();
     const given = merge(this.caller.consistency, options);
     const lockTimeoutMs = this.database.tokenLimitsOf(this.caller)?.tokenLockWaitMs;

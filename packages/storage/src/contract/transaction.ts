@@ -40,13 +40,16 @@ export type Isolation = 'serializable' | 'snapshot' | 'read committed';
 export type TransactionOptions = CommonOptions &
   (Only<SnapshotOptions> | Only<OptimisticOptions> | Only<LockingOptions>);
 
+/** The options of a transaction that can be retried after a conflict. */
+export type OptimisticTransactionOptions = CommonOptions & Only<OptimisticOptions>;
+
 type Only<Mode> = Mode & {
   readonly [
     Name in Exclude<keyof (SnapshotOptions & OptimisticOptions & LockingOptions), keyof Mode>
   ]?: undefined;
 };
 
-interface CommonOptions extends Consistency {
+interface CommonOptions extends Omit<Consistency, 'mayReadClock'> {
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
@@ -63,12 +66,6 @@ interface CommonOptions extends Consistency {
   readonly signal?: (() => AbortSignal | undefined) | undefined;
   /** The number of this attempt, from 1. Later attempts use read methods that conflict less. */
   readonly attempt?: number | undefined;
-  /** The retry priority from `Store.acquirePriority`. */
-  readonly priorityLock?: PriorityLock | undefined;
-  /** Observes the waits of an optimistic transaction for the locks of pessimistic ones. */
-  readonly onLockWait?: LockWaitListener | undefined;
-  /** The limit for each of those waits. Default: none. */
-  readonly lockTimeoutMs?: number | undefined;
   /**
    * For `beginSnapshot`: a client keeps the transaction open, so it reads from this node's replicas where there are any.
    * It then survives the restart of other nodes, but they take no share of its queries.
@@ -139,6 +136,12 @@ interface SnapshotOptions {
 
 /** For a transaction that takes no locks, and is validated at its commit. */
 interface OptimisticOptions {
+  /** The retry priority from `Store.acquirePriority`. */
+  readonly priorityLock?: PriorityLock | undefined;
+  /** Observes its waits for the locks of pessimistic transactions. Those have a `LockWait` for each statement instead. */
+  readonly onLockWait?: LockWaitListener | undefined;
+  /** The limit for each of those waits. Default: none. */
+  readonly lockTimeoutMs?: number | undefined;
   /** Lets an optimistic transaction become pessimistic; see `Transaction.escalate`. */
   readonly mayEscalate?: boolean | undefined;
   /** Whether the transaction commits after one statement, so that no client can prolong its locks. */

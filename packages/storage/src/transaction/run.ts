@@ -6,7 +6,7 @@ import type {
   PriorityLock,
   Timestamp,
   Transaction,
-  TransactionOptions,
+  OptimisticTransactionOptions,
 } from '../contract/transaction.ts';
 
 export interface RetryOptions {
@@ -17,17 +17,20 @@ export interface RetryOptions {
   readonly attemptsMax?: number | undefined;
   /** Whether to fail instead of waiting for a lock or a migration, as background work must. See `lockInTheWay`. */
   readonly noWait?: boolean | undefined;
-  readonly onLockWait?: TransactionOptions['onLockWait'];
+  readonly onLockWait?: OptimisticTransactionOptions['onLockWait'];
   /** Called before each attempt. Throws to stop, for example after a deadline. */
   readonly check?: (() => void) | undefined;
   /** Returns a signal that aborts waiting for other transactions. Called only if there is a wait. */
   readonly signal?: (() => AbortSignal | undefined) | undefined;
 }
 
-export type RunOptions = TransactionOptions & RetryOptions & { readonly priorityLock?: undefined };
+export type RunOptions = OptimisticTransactionOptions &
+  RetryOptions & { readonly priorityLock?: undefined };
 
 /** The part of a store that begins transactions and grants retry priority. */
-export type TransactionSource = Pick<Store, 'begin' | 'acquirePriority' | 'isDiskThreatened'>;
+export interface TransactionSource extends Pick<Store, 'acquirePriority' | 'isDiskThreatened'> {
+  begin(options?: OptimisticTransactionOptions): Transaction;
+}
 
 export const attemptsMaxDefault = 20;
 
@@ -45,12 +48,12 @@ export const afterConflict: RetryPolicy = {
 export async function retryOnConflict<Result>(
   store: TransactionSource,
   { attemptsMax = attemptsMaxDefault, check, signal, noWait, onLockWait }: RetryOptions,
-  attempt: (begin: Store['begin'], number: number) => Awaitable<Result>,
+  attempt: (begin: TransactionSource['begin'], number: number) => Awaitable<Result>,
 ): Promise<Result> {
   let priorityLock: PriorityLock | undefined;
   let last: Transaction | undefined;
   let number = 1;
-  const begin: Store['begin'] = (options) =>
+  const begin: TransactionSource['begin'] = (options) =>
     (last = store.begin(
       merge(options, {
         priorityLock,

@@ -22,7 +22,7 @@ import type {
 } from '../contract/sequences.ts';
 import type { Store } from '../contract/store.ts';
 import type { Timestamp, Transaction } from '../contract/transaction.ts';
-import { runTransaction, type CommittedRun } from './run.ts';
+import { runTransaction, validatedError, type CommittedRun } from './run.ts';
 
 const stateKey = 'state';
 const entriesMax = 10_000;
@@ -257,15 +257,18 @@ export class LeasedSequences implements Sequences {
     work: (transaction: Transaction) => Promise<Result>,
   ): Promise<CommittedRun<Result>> {
     const lockSession = user.lockSession();
-    const options = {
-      isolation: 'read committed',
-      lockSession,
-      namespace,
-      attemptsMax: 1,
-    } as const;
-    return await runTransaction(this.#store, options, (each) =>
-      each.locks!.runStatement(() => work(each), user.lockWait()),
-    );
+    const transaction = this.#store.begin({ isolation: 'read committed', lockSession, namespace });
+    try {
+      const result = await transaction.locks!.runStatement(
+        () => work(transaction),
+        user.lockWait(),
+      );
+      return { result, timestamp: await transaction.commit() };
+    } catch (thrown) {
+      const error = await validatedError(transaction, thrown);
+      transaction.rollback();
+      throw error;
+    }
   }
 
   #nowMs(): number {

@@ -166,7 +166,15 @@ export class ActiveQuery implements QueryRun, Attempt {
     // Effects wait until the consumer asks for a row.
     if (program!.hasEffects) {
       const execution = this.#newExecution(program!.readsInEffects);
-      return this.#stream(openEffects(program!, rows, execution), execution);
+      const results = program!.hasSeveralPasses
+        ? withheld(
+            this.#program.finishPasses(rows, execution),
+            execution,
+            this.prepared,
+            this.#deps,
+          )
+        : openEffects(program!, rows, execution);
+      return this.#stream(results, execution);
     }
     this.#result = rows;
     // If the caller supplied the transaction, validating its reads is up to the caller.
@@ -466,7 +474,8 @@ export class ActiveQuery implements QueryRun, Attempt {
     this.#busy = true;
     const reading = this.#program.read(transaction, this.#startedWallMs);
     const rows = reading instanceof Promise ? yield* awaited(reading) : reading;
-    if (rows === undefined) this.#result = yield* awaited(this.#modifyByOperators(transaction));
+    if (rows === undefined || this.#program.program!.hasSeveralPasses)
+      this.#result = yield* awaited(this.#modifyInBatches(transaction, rows));
     else {
       const program = this.#program.program!;
       const execution = this.#newExecution(rows.length > 1 || program.readsInEffects);
@@ -482,7 +491,8 @@ export class ActiveQuery implements QueryRun, Attempt {
     if (this.#busy) this.#deps.settings.scheduler.end();
   }
 
-  async #modifyByOperators(transaction: Transaction): Promise<Value[]> {
+  /** @param rows Those of the first pass of a program. The operators can take over from its later ones. */
+  async #modifyInBatches(transaction: Transaction, rows: Value[] | undefined): Promise<Value[]> {
     for (;;) {
       // A write in SQL's WITH clause can precede the subquery that makes the statement start again.
       const { joinableSubqueries } = this.prepared.executable.operators;
@@ -491,7 +501,11 @@ export class ActiveQuery implements QueryRun, Attempt {
         const execution = this.#newExecution();
         return await asStatement(this.prepared.executable, execution, async () => {
           const values: Value[] = [];
-          for await (const batch of openOperators(this.prepared, execution)) {
+          const batches =
+            this.#program.declined === undefined
+              ? this.#program.finishPasses(rows!, execution)
+              : openOperators(this.prepared, execution);
+          for await (const batch of batches) {
             for (const value of batch) values.push(value);
             execution.memory.charge(bytesOf(batch));
             checkRows(values.length, this.prepared.plan, this.#deps);

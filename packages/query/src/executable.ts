@@ -40,7 +40,7 @@ export class Executable {
           reportsRows: effects.writes.some(({ options }) => options.ignoreErrors),
         }
       : undefined;
-    const compiled = compileProgram(plan, { effects, statistics });
+    const compiled = compileProgram(plan, { schema, effects, statistics });
     if (compiled instanceof Program) this.program = compiled;
     else {
       this.unsupported = compiled.reason;

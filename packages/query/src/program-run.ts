@@ -1,7 +1,7 @@
 import { type Awaitable, type Value, noItems, thresholds } from '@themisdb/base';
 import type { Transaction } from '@themisdb/storage';
 import type { QueryRequest } from './contract/query-engine.ts';
-import type { Counters } from './exec/operator.ts';
+import type { Counters, Execution } from './exec/operator.ts';
 import { pastDeadline } from './exec/run.ts';
 import type { Prepared } from './plan-cache.ts';
 import { type ActiveQueryDeps, isProfiled } from './query-host.ts';
@@ -76,6 +76,13 @@ export class ProgramRun {
         throw pastDeadline(settings.maxRuntimeMs);
       return this.#accept(rows, attempt);
     });
+  }
+
+  /** Streams the results of a program of several passes, from the rows of `read`. */
+  finishPasses(rows: Value[], run: Execution): AsyncIterable<Value[]> {
+    const first = { attempt: this.#attempt!, rows };
+    const { params } = this.#query.prepared;
+    return this.program!.finishPasses(first, params, run, (reason) => this.giveUp(reason));
   }
 
   /** Leaves a query that starts again to the operators. */

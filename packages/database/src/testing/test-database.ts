@@ -38,6 +38,8 @@ export interface TestDatabaseOptions {
   readonly roles?: RoleDirectory;
   /** The files of a database that was closed, to open it again. */
   readonly files?: TestFiles;
+  /** Default 10. */
+  readonly transactionsMax?: number;
   readonly retention?: Partial<Retention>;
   readonly limits?: Partial<StoreLimits>;
   /** The memory of the search indexes and adjacency lists of all shards. */
@@ -116,7 +118,7 @@ export async function openTestDatabase(
       limits: {
         cursorsMax: 10,
         cursorIdleMs: 60_000,
-        transactionsMax: 10,
+        transactionsMax: options.transactionsMax ?? 10,
         transactionIdleMs: 60_000,
         transactionLifeMs: 600_000,
       },

@@ -26,7 +26,7 @@ import {
 import { compileCode, type Evaluate, compileSetCall, type Call } from '@themisdb/expression';
 import { growthOf, mustAggregate, aggregatesOf } from './grouping/aggregate-code.ts';
 import { makeAnalysis } from './analysis/analyse.ts';
-import { type Chain, rowByRow } from './chain.ts';
+import { type Chain, openResults, rowByRow } from './chain.ts';
 import { makeCountCollect, makeCollect } from './grouping/collect.ts';
 import { makeCount } from './scans/count.ts';
 import { makeEnumerate, makeRangeEnumerate } from './enumerate.ts';
@@ -54,7 +54,7 @@ import { type LoweringTools, lowerScan, readAheadRowsOf, recordOf } from './scan
 import { lowerPathSearch, lowerTraversal } from './traversal/lower.ts';
 import { makeFetch, makeMaterialize } from './scans/materialize.ts';
 import { makeModify, modifyDepsOf } from './writes/modify.ts';
-import type { AnyOperator, ColumnOperator, Operator, Row } from './operator.ts';
+import type { AnyOperator, ColumnOperator, Execution, Operator, Row } from './operator.ts';
 import { makeDistinct } from './return.ts';
 import { makeSort } from './sort.ts';
 import { makeSubquery, type SubqueryDeps } from './subquery.ts';
@@ -84,6 +84,27 @@ export function lowerPlan(plan: Plan, schema: Schema, effects: Effects): Operato
   const parameters = new ParameterRegisters(plan.parameters, lowering.layout);
   const chain = lowering.chain(plan.root);
   return { chain, parameters, joinableSubqueries: lowering.joinableSubqueries };
+}
+
+/**
+ * Lowers the nodes that a program leaves to the operators, and returns a function that streams their results.
+ * @param inputs The variables that the program has computed, with their registers in its row.
+ */
+export function lowerRest(
+  nodes: Pipeline,
+  inputs: ReadonlyMap<string, number>,
+  schema: Schema,
+  effects: Effects,
+): (given: Row, run: Execution) => AsyncIterable<Value[]> {
+  const lowering = new Lowering(schema, effects);
+  const { layout } = lowering;
+  const copies = Array.from(inputs, ([name, from]) => ({ from, to: layout.declare(name) }));
+  const chain = lowering.chain(nodes);
+  return (given, run) => {
+    const row = layout.emptyRow();
+    for (const { from, to } of copies) row[to] = given[from]!;
+    return openResults(chain, row, run);
+  };
 }
 
 interface OwnShards {

@@ -10,7 +10,7 @@ import {
   isArray,
   perform,
 } from '@themisdb/base';
-import { type Call, type Evaluate, type Row, compileCode, truthy } from '@themisdb/expression';
+import { type Evaluate, type Row, compileCode, truthy } from '@themisdb/expression';
 import {
   type Effects,
   type Expression,
@@ -44,18 +44,12 @@ type RowStep = (row: Row, run: Execution) => Awaitable<Row | undefined>;
 /** Whether a node can belong to the effects. These are the nodes that treat each row on its own. */
 export function canBeStep(node: PlanNode): boolean {
   if (node.type === 'return') return !node.distinct;
-  if (node.type === 'function-scan') return node.calls.length > 0 && node.calls.every(isSingleRow);
   return (
     node.type === 'let' ||
     node.type === 'filter' ||
     node.type === 'modify' ||
     node.type === 'upsert'
   );
-}
-
-/** Whether a function in FROM returns no set. See bind-functions.ts. */
-function isSingleRow(call: Expression): call is Call {
-  return call.type === 'Call' && call.routine.signature.name === 'single_row';
 }
 
 /** Whether a step reads tables: an upsert, or a call of stored code. */
@@ -81,10 +75,6 @@ export function compileSteps(
           node.through === undefined
             ? assigning(compile(node.value), layout.declare(node.variable), node.awaits === true)
             : calling(compile(node.value), layout.declare(node.variable), node.through),
-        );
-      case 'function-scan':
-        return eachRow(
-          assigning(compileSingleRow(node.calls, compile), layout.declare(node.variable), false),
         );
       case 'return':
         return eachRow(assigning(compile(node.value), (result = layout.allocate()), false));
@@ -133,15 +123,6 @@ function* stepRows(step: RowStep, rows: readonly Row[], run: Execution): Task<Ro
 function assigning(value: Evaluate, register: number, awaits: boolean): RowStep {
   return (row, run) =>
     andThen(awaits ? value(row, run.context) : run.evaluateFor(value, row), stored, row, register);
-}
-
-/** As in any scan of functions, the last field of the row is its number. */
-function compileSingleRow(
-  calls: readonly Expression[],
-  compile: (expression: Expression) => Evaluate,
-): Evaluate {
-  const fields = calls.filter(isSingleRow).map((call) => compile(call.arguments[0]!));
-  return (row, context) => [...fields.map((field) => field(row, context)), 1];
 }
 
 function calling(
@@ -213,21 +194,25 @@ function compileFirstResult(nodes: Pipeline, compiler: Compiler): FirstResult {
   const { link, result } = compilePipeline(nodes, compiler);
   const stage = link((row, attempt) => attempt.out.push(row[result!]) > 0);
   return (row, run) => {
-    const { namespace, user, session, nowMs } = run.pausable;
-    const settings = {
-      namespace,
-      user,
-      session,
-      nowMs,
-      random: run.random,
-      memoryLimit: Infinity,
-      rowsMax: Infinity,
-    };
-    const attempt = new Attempt(run.transaction, settings);
+    const attempt = attemptWithin(run, Infinity);
     return andThen(attempt.run<Value>(stage, row), (values) => {
       assert(isArray(values), 'reads without a budget are not abandoned');
       addCounts(run.counters, attempt.counters);
       return values[0];
     });
   };
+}
+
+/** Returns an attempt for reads that follow an effect. @param rowsMax See `AttemptSettings`. */
+export function attemptWithin(run: Execution, rowsMax: number): Attempt {
+  const { namespace, user, session, nowMs } = run.pausable;
+  return new Attempt(run.transaction, {
+    namespace,
+    user,
+    session,
+    nowMs,
+    random: run.random,
+    memoryLimit: run.memory.limit,
+    rowsMax,
+  });
 }

@@ -1,11 +1,16 @@
-// Brings a plan into the form that a program needs: parts that each read first, and then have their effects.
+// Brings a plan into the form that a program needs: passes that each read first, and then have their effects.
 import {
+  type Expression,
+  type LetNode,
   type Pipeline,
+  type SubqueryNode,
   type PlanNode,
   isVolatileNode,
+  reference,
   variablesOfPipeline,
 } from '@themisdb/planner';
 import { canBeStep, readsTables } from './effects.ts';
+import { mayChangeSettings, readsSettings } from './settings.ts';
 import { callsRoutine } from './stages.ts';
 
 export interface PlanPart {
@@ -13,16 +18,80 @@ export interface PlanPart {
   readonly effects: Pipeline;
 }
 
+/** A pass that computes one variable for the rest of the plan. */
+export interface EarlyPlanPass {
+  readonly node: LetNode | SubqueryNode;
+  readonly part: PlanPart;
+  readonly rest: Pipeline;
+}
+
+/**
+ * Takes the effects that a read follows from the start of a plan. Each becomes a pass of its own:
+ *
+ *     WITH done AS (DELETE … RETURNING id) SELECT count(*) FROM done     done = DELETE …;  count the rows of done
+ *     SELECT * FROM add_jobs(…) ORDER BY id                              jobs = add_jobs(…);  sort the rows of jobs
+ */
+export function passesOf(root: Pipeline): {
+  readonly early: readonly EarlyPlanPass[];
+  readonly last: readonly PlanPart[];
+} {
+  const early: EarlyPlanPass[] = [];
+  let rest = withSubqueriesFirst(withCallsFirst(root));
+  while (startsWithEarlyEffect(rest)) {
+    const node = rest[0] as LetNode | SubqueryNode;
+    rest = rest.slice(1);
+    early.push({ node, part: partOf(isWriteInWith(node) ? node.body : returning(node)), rest });
+  }
+  return { early, last: partsOf(rest) };
+}
+
+/** Whether the variables that a pipeline computes before its first loop include an effect that a read follows. */
+function startsWithEarlyEffect(nodes: Pipeline): boolean {
+  const head = nodes.slice(0, endOfHead(nodes));
+  const at = head.findIndex((node) =>
+    node.type === 'let' ? mustRunOnce(node) : isWriteInWith(node),
+  );
+  return at >= 0 && !nodes.slice(at).every(canBeStep) && !nodes.some(maySkipInput);
+}
+
+/** The nodes before this position have exactly one row. */
+function endOfHead(nodes: Pipeline): number {
+  const end = nodes.findIndex(
+    (node) =>
+      node.type !== 'let' &&
+      !(node.type === 'subquery' && (node.isSpooled !== true || node.modifies)),
+  );
+  return Math.max(0, end);
+}
+
+/** Under `LIMIT 0`, the earlier nodes do not run at all. */
+function maySkipInput(node: PlanNode): boolean {
+  const mayBeZero = (count: Expression): boolean => count.type !== 'Number' || count.value < 1;
+  if (node.type === 'limit') return mayBeZero(node.count);
+  return node.type === 'scan' && node.limit !== undefined && mayBeZero(node.limit);
+}
+
+export function isWriteInWith(node: PlanNode): node is SubqueryNode & { isSpooled: true } {
+  return node.type === 'subquery' && node.modifies && node.isSpooled === true;
+}
+
+function returning(node: LetNode | SubqueryNode): Pipeline {
+  const value = reference(node.variable, { start: 0, end: 0 });
+  return [node, { type: 'return', id: node.id, value, distinct: false }];
+}
+
 /**
  * Returns the main statement, followed by the writes in its WITH clause whose results nobody reads. All of them read the
  * snapshot of the statement, so their reads can precede all effects. Any other plan has a single part.
  */
-export function partsOf(root: Pipeline): readonly PlanPart[] {
-  return (withUnreadWrites(root) ?? [root]).map((pipeline) => {
-    const nodes = withSubqueriesFirst(withCallInlined(pipeline));
-    const start = startOfEffects(nodes);
-    return { reads: nodes.slice(0, start), effects: nodes.slice(start) };
-  });
+function partsOf(root: Pipeline): readonly PlanPart[] {
+  return (withUnreadWrites(root) ?? [root]).map(partOf);
+}
+
+function partOf(pipeline: Pipeline): PlanPart {
+  const nodes = withSubqueriesFirst(pipeline);
+  const start = startOfEffects(nodes);
+  return { reads: nodes.slice(0, start), effects: nodes.slice(start) };
 }
 
 /** Takes apart what `withWriteQueries` of the planner has put together. */
@@ -36,11 +105,9 @@ function withUnreadWrites([union, last, ...others]: Pipeline): Pipeline[] | unde
   if (last !== undefined && !passesRowsOn) return undefined;
   const [main, ...unread] = union.bodies;
   const writes = unread.flatMap(([node]) =>
-    node?.type === 'subquery' && node.modifies && node.isSpooled === true && !returns(node.body)
-      ? [node.body]
-      : [],
+    node !== undefined && isWriteInWith(node) && !returns(node.body) ? [node.body] : [],
   );
-  if (writes.length === 0 || writes.length < unread.length) return undefined;
+  if (writes.length < unread.length) return undefined;
   return [passesRowsOn ? main! : main!.slice(0, -1), ...writes];
 }
 
@@ -50,15 +117,16 @@ function isPlainUnion({ keys, recursion }: Extract<PlanNode, { type: 'derived' }
   return keys === undefined && recursion === undefined;
 }
 
-/** In `SELECT … FROM f(…)`, the call of a function that returns one row is a derived table, although it only has effects. */
-function withCallInlined(root: Pipeline): Pipeline {
-  const [table, ...rest] = root;
+/** In `SELECT … FROM f(…)`, the call is part of a derived table, although it runs once and before all else. */
+function withCallsFirst(root: Pipeline): Pipeline {
+  const at = endOfHead(root);
+  const table = root[at];
   if (table?.type !== 'derived' || table.bodies.length > 1 || !isPlainUnion(table)) return root;
-  const body = table.bodies[0]!;
-  const last = body.at(-1);
-  if (last?.type !== 'return' || !body.every(canBeStep) || !body.some(readsTables)) return root;
-  const { id, variable } = table;
-  return [...body.slice(0, -1), { type: 'let', id, variable, value: last.value }, ...rest];
+  const body = withCallsFirst(table.bodies[0]!);
+  const head = body.slice(0, endOfHead(body));
+  const end = head.findLastIndex((node) => node.type === 'let' && mustRunOnce(node)) + 1;
+  if (end === 0 || body.some(maySkipInput)) return root;
+  return root.toSpliced(at, 1, ...body.slice(0, end), { ...table, bodies: [body.slice(end)] });
 }
 
 /** In `INSERT … VALUES (DEFAULT, (SELECT …))`, the subquery follows a volatile call on which it does not depend. */
@@ -71,7 +139,9 @@ function withSubqueriesFirst(root: Pipeline): Pipeline {
   const isParameter = (name: string): boolean =>
     name.startsWith('@') && !head.some((node) => 'variable' in node && node.variable === name);
   const isFirst = (node: PlanNode): boolean =>
-    isIndependent(node) && [...variablesOfPipeline([node])].every(isParameter);
+    isIndependent(node) &&
+    [...variablesOfPipeline([node])].every(isParameter) &&
+    !(head.some(mayChangeSettings) && readsSettings([node]));
   return [
     ...head.filter(isFirst),
     ...head.filter((node) => !isFirst(node)),

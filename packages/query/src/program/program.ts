@@ -9,17 +9,20 @@
  * 2. The effects (`effects.ts`), if there are any. They take the rows of the reads, run once, and use the same writer as the
  *    operators. The transaction then locks the rows, and repeats the whole statement if one of them has changed.
  *
+ * The two phases form a pass (`pass.ts`). A statement that reads the result of a write in WITH, or of a call of stored code,
+ * has several passes (`parts.ts`, `later-passes.ts`).
+ *
  * Both executors read through the same transaction, which decides about snapshots, shards, privileges and policies. They
  * share plans, expressions and aggregates, and each is the other's oracle in tests.
  *
  * Invariants:
  * G1. Nothing has an effect before the reads have succeeded, except that a statement by key locks its row first.
- * G2. A program whose effects have begun is never abandoned.
+ * G2. A pass whose effects have begun is never abandoned, and the operators never repeat it.
  */
 
 import { type Awaitable, type Task, type Value, andThen, thresholds } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { type Evaluate, type Row, compileCode, isMovable, valueBytes } from '@themisdb/expression';
+import { type Evaluate, type Row, compileCode, isMovable } from '@themisdb/expression';
 import {
   type Effects,
   type Expression,
@@ -27,37 +30,31 @@ import {
   type Plan,
   type PrimaryAccess,
   type Statistics,
+  eachNode,
   statementByKey,
   type PlanNode,
 } from '@themisdb/planner';
 import type { LockIntent, Transaction } from '@themisdb/storage';
 import { testOf } from '../exec/filter.ts';
 import { Layout, ParameterRegisters } from '../exec/layout.ts';
-import { HeldMemory } from '../exec/memory.ts';
+import { type Schema, lowerRest } from '../exec/lower.ts';
 import type { Execution } from '../exec/operator.ts';
 import { uuidOf } from '../exec/scans/primary-scan.ts';
-import { releaseReturned } from '../exec/writes/modify.ts';
 import type { Abandonment, Attempt, Stage } from './attempt.ts';
 import { type Compiler, Unsupported, unsupported } from './compiler.ts';
-import {
-  type Step,
-  canBeStep,
-  compileSteps,
-  runSteps,
-  findsOneRow,
-  readsTables,
-} from './effects.ts';
-import { partsOf } from './parts.ts';
-import { callsRoutine, compilePipeline } from './stages.ts';
+import { canBeStep, findsOneRow, readsTables } from './effects.ts';
+import { type EarlyPass, type PassReads, type Passes, runPasses } from './later-passes.ts';
+import { isWriteInWith, passesOf } from './parts.ts';
+import { Pass } from './pass.ts';
+import { callsRoutine } from './stages.ts';
 
 /** After a program was too large for its budget, the operators get up to this many executions before it is tried again. */
 const skippedMax = 64;
-/** The operators insert more rows in batches, and then as a load. */
-const insertedRowsMax = 64;
-/** The results of the effects are held until their end, whereas the operators pass large ones on in parts. */
-const steppedRowsMax = 1000;
+/** Each pass has a budget of its own, so their number limits the memory of a program. */
+const passesMax = 16;
 
 export interface ProgramSchema {
+  readonly schema: Schema;
   readonly effects: Effects;
   readonly statistics: Pick<Statistics, 'approximateCount'>;
 }
@@ -81,12 +78,11 @@ export class Program {
   readonly readsOneRow: boolean;
   /** Whether the effects read tables, and so need a snapshot of the transaction's writes. */
   readonly readsInEffects: boolean;
-  readonly #callsCode: boolean;
+  /** Whether `finishPasses` takes the place of `finish`. */
+  readonly hasSeveralPasses: boolean;
   readonly #parameters: ParameterRegisters;
   readonly #reads: Stage;
-  readonly #parts: readonly Part[];
-  /** Tells to which part a row of the reads belongs. */
-  readonly #partRegister: number;
+  readonly #passes: Passes;
   readonly #lockedKey:
     | { readonly table: CollectionInfo; readonly key: Evaluate; readonly scan: PrimaryAccess }
     | undefined;
@@ -94,13 +90,12 @@ export class Program {
   #skips = 0;
   #penalty = 0;
 
-  constructor(plan: Plan, { effects, statistics }: ProgramSchema) {
-    const parts = partsOf(plan.root);
+  constructor(plan: Plan, { schema, effects, statistics }: ProgramSchema) {
+    const { early, last } = passesOf(plan.root);
+    if (early.length >= passesMax) unsupported('many reads after effects');
+    const parts = [...early.map(({ part }) => part), ...last];
     const root = parts.flatMap((part) => [...part.reads, ...part.effects]);
     if (effects.writes.some((node) => !root.includes(node))) unsupported('a write in a subquery');
-    if (effects.writes.length > parts.length) unsupported('several writes');
-    // Their statement triggers fire between the parts.
-    if (effects.runsCode && parts.length > 1) unsupported('stored code beside a write in WITH');
     const layout = new Layout();
     const pure = (expression: Expression): Evaluate =>
       // The test for SKIP LOCKED is volatile, but has no effect.
@@ -118,34 +113,34 @@ export class Program {
     const byKey = parts.length === 1 ? statementByKey(root) : undefined;
     const access = byKey?.scan?.access;
     this.lock = byKey;
-    this.readsInEffects = effects.runsCode || root.some(readsTables);
+    this.hasSeveralPasses = early.length > 0;
+    this.readsInEffects = this.hasSeveralPasses || effects.runsCode || root.some(readsTables);
     // Stored code would read the newest version of the locked row beside the snapshot's versions of the others.
     if (access?.type === 'primary' && !this.readsInEffects)
       this.#lockedKey = { table: byKey!.scan!.collection, key: pure(access.value), scan: access };
 
     this.hasEffects = parts.some((part) => part.effects.length > 0);
-
-    this.#callsCode = root.some((node) => node.type === 'let' && readsTables(node));
     this.readsOneRow = !this.hasEffects && root.reduce(leavesOneRow, true);
-    const inserts = effects.writes.some(
-      (node) => node.type === 'modify' && node.operation === 'insert',
-    );
-    const { hasEffects } = this;
-    const rowsMax = inserts ? insertedRowsMax : hasEffects ? steppedRowsMax : Infinity;
-    const partRegister = (this.#partRegister = layout.allocate());
-    this.#parts = parts.map((part, number): Part => {
-      const reads = compilePipeline(part.reads, compiler);
-      const { steps, result = reads.result } = compileSteps(part.effects, effects, compiler);
-      const stage = reads.link((row, attempt) => {
-        const { out } = attempt;
-        if (out.length === rowsMax) attempt.abandon();
-        if (hasEffects) out.push(row.with(partRegister, number));
-        else if (result !== undefined) out.push(row[result]);
-        return false;
-      });
-      return { stage, steps, result };
-    });
-    this.#reads = parts.length === 1 ? this.#parts[0]!.stage : inTurn(this.#parts);
+
+    const known = plan.parameters.map((name) => `@${name}`);
+    this.#passes = {
+      early: early.map(({ node, part, rest }): EarlyPass => {
+        const pass = new Pass([part], effects, compiler);
+        known.push(node.variable);
+        const inputs = new Map(known.map((name) => [name, layout.declare(name)]));
+        let operators: EarlyPass['openRest'] | undefined;
+        return {
+          pass,
+          register: layout.declare(node.variable),
+          spooledBy: isWriteInWith(node) ? node.id : undefined,
+          openRest: (row, run) =>
+            (operators ??= lowerRest(rest, inputs, schema, effects))(row, run),
+        };
+      }),
+      last: new Pass(last, effects, compiler),
+      materialized: this.hasSeveralPasses ? materializedIn(root) : [],
+    };
+    this.#reads = (this.#passes.early[0]?.pass ?? this.#passes.last).reads;
   }
 
   /** Whether the next execution should try the program. Call it once for each. */
@@ -193,37 +188,28 @@ export class Program {
   }
 
   /** Runs the effects on the rows of `read`, and returns the results. */
-  *finish(rows: Value[], run: Execution): Task<Value[]> {
-    const parts = this.#parts;
-    const results: Value[] = [];
-    const held = new HeldMemory(run.memory);
-    for (let number = 0; number < parts.length; number++) {
-      const { steps, result } = parts[number]!;
-      const own = parts.length === 1 ? (rows as Row[]) : this.#rowsOfPart(number, rows as Row[]);
-      // As with the operators, a row passes all steps before the next only if the order of effects could show.
-      const size = run.isRowByRow || this.#callsCode ? 1 : Math.min(run.batchRows, insertedRowsMax);
-      for (let start = 0; start < own.length; start += size) {
-        if (start > 0 && run.checkpoint()) yield run.pause();
-        const batch = own.length <= size ? own : own.slice(start, start + size);
-        const done = yield* runSteps(steps, batch, run);
-        releaseReturned(run);
-        if (result !== undefined)
-          for (const row of done) {
-            results.push(row[result]!);
-            held.charge(valueBytes(row[result]!));
-          }
-        // `rows` must not keep what the effects have computed.
-        for (const row of batch) row.length = 0;
-      }
-    }
-    // The caller charges the results from now on.
-    held.release();
-    return results;
+  finish(rows: Value[], run: Execution): Task<Value[]> {
+    return this.#passes.last.finish(rows, run);
   }
 
-  #rowsOfPart(number: number, rows: readonly Row[]): Row[] {
-    return rows.filter((row) => row[this.#partRegister] === number);
+  /** Runs everything after `read`. @param onAbandoned Called if the operators take over. */
+  finishPasses(
+    first: PassReads,
+    params: Params,
+    run: Execution,
+    onAbandoned: (reason: Abandonment) => void,
+  ): AsyncIterable<Value[]> {
+    return runPasses(this.#passes, first, this.#parameters.firstRow(params), run, (reason) => {
+      if (reason === 'too many rows') this.noteTooLarge();
+      onAbandoned(reason);
+    });
   }
+}
+
+function materializedIn(nodes: readonly PlanNode[]): number[] {
+  return eachNode(nodes)
+    .filter((node) => node.type === 'subquery' && node.isSpooled === true)
+    .map(({ id }) => id);
 }
 
 /** Whether at most one row leaves a node. @param isOne Whether at most one row enters it. */
@@ -238,19 +224,4 @@ function leavesOneRow(isOne: boolean, node: PlanNode): boolean {
     default:
       return isOne && (canBeStep(node) || ['count', 'sort', 'subquery'].includes(node.type));
   }
-}
-
-/** A compiled `PlanPart`. */
-interface Part {
-  readonly stage: Stage;
-  readonly steps: readonly Step[];
-  /** The register that its RETURN fills. */
-  readonly result: number | undefined;
-}
-
-function inTurn(parts: readonly Part[]): Stage {
-  return (row, attempt) => {
-    for (const { stage } of parts) stage(row.slice(), attempt);
-    return false;
-  };
 }

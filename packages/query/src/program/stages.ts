@@ -2,7 +2,7 @@
 //
 // A stage that keeps state between its rows, such as a sort, has it in variables of its closure. That is safe because an
 // attempt is synchronous and a plan has no recursion. The stage must clear them when it ends, also after an error.
-import { type Value, assert, compareValues, isArray, noItems } from '@themisdb/base';
+import { type Value, assert, compareValues, equalValues, isArray, noItems } from '@themisdb/base';
 import {
   type Accumulator,
   type Call,
@@ -18,20 +18,22 @@ import {
   truthy,
   valueBytes,
 } from '@themisdb/expression';
-import type {
-  CollectNode,
-  CountNode,
-  DerivedNode,
-  EnumerateNode,
-  Expression,
-  JoinNode,
-  LetNode,
-  MaterializeNode,
-  Pipeline,
-  PlanNode,
-  ReturnNode,
-  SortNode,
-  SubqueryNode,
+import {
+  type AnalyticNode,
+  type CollectNode,
+  type CountNode,
+  type DerivedNode,
+  type EnumerateNode,
+  type Expression,
+  type JoinNode,
+  type LetNode,
+  type MaterializeNode,
+  type Pipeline,
+  type PlanNode,
+  type ReturnNode,
+  type SortNode,
+  type SubqueryNode,
+  isStreaming,
 } from '@themisdb/planner';
 import type { StoredRecord } from '@themisdb/storage';
 import { mustBeArray } from '../exec/enumerate.ts';
@@ -101,6 +103,8 @@ function compileNode(node: Exclude<PlanNode, ReturnNode>, input: Link, compiler:
       return compileSort(node, input, compiler);
     case 'collect':
       return compileCollect(node, input, compiler);
+    case 'analytic':
+      return compileRanking(node, input, compiler);
     default:
       return unsupported(unsupportedNodes[node.type]);
   }
@@ -113,7 +117,6 @@ const unsupportedNodes = {
   analysis: 'a graph analysis',
   lookup: 'DOCUMENT()',
   window: 'a window',
-  analytic: 'a window function',
   modify: 'a read after a write',
   upsert: 'a read after a write',
 };
@@ -179,8 +182,9 @@ function compileEnumerate({ list, variable, isSpooled }: EnumerateNode, compiler
         ? mustBeArray(given!)
         : integersBetween(bounds.from(row, context), bounds.to(row, context));
     for (let i = 0; i < items.length; i++) {
-      attempt.spend(0);
       row[register] = items.at(i)!;
+      // The rows that an earlier pass has written are not bounded by a budget.
+      attempt.spend(isSpooled === true ? valueBytes(row[register]) : 0);
       if (next(row, attempt)) return true;
     }
     return false;
@@ -430,6 +434,46 @@ function compileSort(
         return false;
       } finally {
         rows.length = 0;
+      }
+    };
+  };
+}
+
+/** The window functions that only number their sorted input. The planner also uses them to keep the order of a queue. */
+function compileRanking(node: AnalyticNode, input: Link, compiler: Compiler): Link {
+  if (!isStreaming(node)) unsupported('a window function');
+  const { partition, order, functions, limit } = node;
+  const inputs = node.inputs.map((each) => compiler.pure(each));
+  const registers = functions.map(({ variable }) => compiler.layout.declare(variable));
+  return (next) => {
+    const ranks = { row_number: 0, rank: 0, dense_rank: 0 };
+    const rankOf = ({ name }: { name: string }): number => ranks[name as keyof typeof ranks];
+    let previous: Value[] | undefined;
+    let isStopped = false;
+    const stage = input((row, attempt) => {
+      const { context } = attempt;
+      const values = inputs.map((each) => mustBeComparableAtOnce(each(row, context), context));
+      const differsIn = (keys: readonly number[]): boolean =>
+        previous === undefined || keys.some((key) => !equalValues(previous![key]!, values[key]!));
+      if (differsIn(partition)) ranks.row_number = ranks.dense_rank = 0;
+      ranks.row_number++;
+      if (ranks.row_number === 1 || differsIn(order)) {
+        ranks.rank = ranks.row_number;
+        ranks.dense_rank++;
+      }
+      previous = values;
+      if (limit !== undefined && compareValues(rankOf(limit), values[limit.input]!) > 0)
+        return true;
+      for (let i = 0; i < functions.length; i++) row[registers[i]!] = rankOf(functions[i]!);
+      return (isStopped = next(row, attempt));
+    });
+    return (row, attempt) => {
+      try {
+        isStopped = false;
+        stage(row, attempt);
+        return isStopped;
+      } finally {
+        previous = undefined;
       }
     };
   };

@@ -8,7 +8,8 @@ const ofPrograms = { test: 'sql-session/src/statement/programs.test.ts' };
 /**
  * Bugs of row slots and programs. The slots lie beneath the shards, so each way in which a row can change is one of the
  * engine's writes. A failover installs a snapshot and a move leaves a range behind, both by a range deletion. A restore and
- * a rewrite use bulk writes. The writes of a transaction that rolls back never reach the engine.
+ * a rewrite use bulk writes. The writes of a transaction that rolls back never reach the engine, but a rollback ends
+ * the locks under which it keeps rows. The bugs that let a deposed leader answer are in `bugs.ts` and `shard-bugs.ts`.
  */
 export const programBugs: readonly PlantedBug[] = [
   bug('an applied write misses its row slot', [
@@ -47,6 +48,22 @@ export const programBugs: readonly PlantedBug[] = [
       '',
     ]),
     ...ofBuffer,
+  },
+  {
+    ...bug('a transaction keeps a row after a rollback has released its lock', [
+      'storage/src/transaction/fetched-rows.ts',
+      'this.#held = undefined;',
+      '',
+    ]),
+    ...ofPrograms,
+  },
+  {
+    ...bug('each pass of a program runs a materialized query again', [
+      'query/src/program/later-passes.ts',
+      'if (values !== undefined) computed.set(id, values);',
+      '',
+    ]),
+    ...ofPrograms,
   },
   {
     ...bug('a program takes a missing row for an absent one', [

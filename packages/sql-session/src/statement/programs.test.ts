@@ -1,6 +1,8 @@
 import { withDatabase } from '@themisdb/database/testing';
 import { withThresholds } from '@themisdb/testing';
+import { longTest } from '@themisdb/testing/effort';
 import { expect, test, vi } from 'vitest';
+import { bump, withAccounts } from '../testing/accounts.ts';
 import { TestConnection } from '../testing/sql-connection.ts';
 
 const schema = `
@@ -15,6 +17,12 @@ const schema = `
   CREATE FUNCTION add_note(text) RETURNS notes LANGUAGE plpgsql AS $$
     DECLARE note notes; n int;
     BEGIN SELECT count(*) INTO n FROM notes; INSERT INTO notes (body) VALUES ($1 || n) RETURNING * INTO note; RETURN note; END $$;
+  CREATE FUNCTION add_notes(int) RETURNS SETOF notes LANGUAGE sql AS 'INSERT INTO notes (body) SELECT generate_series(1, $1) RETURNING *';
+  CREATE FUNCTION user_of(text) RETURNS int STABLE LANGUAGE sql AS 'SELECT id FROM users WHERE email = $1';
+  CREATE TABLE tags (id int PRIMARY KEY);
+  CREATE FUNCTION report() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE NOTICE '% %', TG_WHEN, TG_OP; RETURN NULL; END $$;
+  CREATE TRIGGER early BEFORE INSERT OR DELETE ON tags EXECUTE FUNCTION report();
+  CREATE TRIGGER late AFTER INSERT OR DELETE ON tags EXECUTE FUNCTION report();
   INSERT INTO users (email, team, score) SELECT 'u' || g, nullif(g % 4, 0), nullif(g % 5, 0) FROM generate_series(1, 20) g;
   INSERT INTO orders (user_id, status, total) SELECT 1 + g % 12, (ARRAY['new', 'paid', NULL])[1 + g % 3], g FROM generate_series(1, 40) g`;
 
@@ -63,7 +71,25 @@ const statements = [
   'WITH gone AS (DELETE FROM orders WHERE id = 10) SELECT total FROM orders WHERE id = 10',
   'WITH last AS (UPDATE users SET score = 1 WHERE id = 15) UPDATE users SET score = 2 WHERE id = 15',
   'SELECT id, score FROM users WHERE id IN (10, 15) ORDER BY id',
-  "SELECT currval('users_id_seq'), currval('orders_id_seq')",
+  "WITH done AS (UPDATE orders SET status = 'done' WHERE user_id = 2 RETURNING id) SELECT count(*) FROM done",
+  `WITH done AS (UPDATE orders SET status = 'lost' WHERE id = 2 RETURNING user_id)
+   SELECT o.id, o.status FROM done JOIN orders o USING (user_id)`,
+  `WITH u AS (INSERT INTO users (email) VALUES ('d') RETURNING id),
+     o AS (INSERT INTO orders (user_id, total) SELECT id, generate_series(1, 4) FROM u RETURNING id),
+     n AS (INSERT INTO notes (body) SELECT max(id) FROM o)
+   SELECT id, (SELECT count(*) FROM users WHERE email = 'd') FROM o`,
+  'WITH u AS (UPDATE users SET score = 3 WHERE id = 16 RETURNING id) DELETE FROM users WHERE id IN (TABLE u)',
+  'WITH u AS (UPDATE users SET score = 4 WHERE id = 17 RETURNING id) TABLE u LIMIT 0',
+  'SELECT id, score FROM users WHERE id IN (16, 17)',
+  'WITH t AS (INSERT INTO tags VALUES (1) RETURNING id) DELETE FROM tags WHERE id IN (SELECT generate_series(id, 9) FROM t)',
+  'WITH t AS (DELETE FROM tags WHERE id = 99) INSERT INTO tags VALUES (2)',
+  'SELECT id, body FROM add_notes(5) ORDER BY id DESC LIMIT 2',
+  'SELECT a.id, n.id FROM add_notes(2) a LEFT JOIN notes n USING (id)',
+  "SELECT id FROM orders WHERE user_id = user_of('u3')",
+  `SELECT id, row_number() OVER (ORDER BY id DESC), rank() OVER w, dense_rank() OVER w
+   FROM users WHERE id IN (1, 2, 3, 4, 5, 7, 8, 9, 12) WINDOW w AS (PARTITION BY id % 2 ORDER BY team)`,
+  'SELECT * FROM (SELECT i, rank() OVER (ORDER BY i / 2) FROM generate_series(1, 9) i) r WHERE rank <= 2',
+  "SELECT currval('users_id_seq'), currval('orders_id_seq'), currval('notes_id_seq')",
 ];
 
 /** Returns the outcome of each statement, and those that the operators have run. */
@@ -79,7 +105,7 @@ function runAll(
       await sql.must(schema);
       for (const text of statements) {
         const before = operatorRuns(open.queries);
-        outcomes.push(`${text}: ${await sql.query(text)}`);
+        outcomes.push(`${text}: ${await sql.query(text)} ${sql.notices.splice(0).join()}`);
         if (operatorRuns(open.queries) > before) declined.push(text);
       }
     });
@@ -125,6 +151,119 @@ test('a statement that is short with one parameter and long with the next change
       expect(later.at(-1)).toBe(true);
     }),
   ));
+
+test('the operators continue a statement whose later reads are abandoned, and repeat none of its effects', () =>
+  withDatabase({ queryLimits: { spillThresholdBytes: 20_000 } }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE t (id serial PRIMARY KEY)');
+    const added = 'WITH added AS (INSERT INTO t DEFAULT VALUES RETURNING id)';
+    const large = `WITH large AS (UPDATE t SET id = id RETURNING repeat('x', 1000 + id) AS body)`;
+    const run = async (text: string): Promise<string> => {
+      expect(await sql.must(`EXPLAIN ${text}`)).toContain('Executor: program');
+      const before = operatorRuns(open.queries);
+      const outcome = await sql.query(text);
+      expect(operatorRuns(open.queries)).toBe(before + 1);
+      return outcome;
+    };
+    expect(await run(`${added} SELECT sum(id) FROM added, generate_series(1, 5000)`)).toBe('5000');
+    expect(await run(`${added} SELECT 1 / (id - 2) FROM added`)).toBe('ERROR 22012');
+    expect(await sql.must("SELECT id, currval('t_id_seq') FROM t")).toBe('1|2');
+    await sql.must('INSERT INTO t SELECT generate_series(2, 100)');
+    expect(await run(`${large} SELECT sum(length(body)) FROM large`)).toBe('105050');
+  }));
+
+test.each([10, 5000])('all passes see one result of a materialized query, before %i rows', (rows) =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must("CREATE TABLE t (name text); SET app.name = 'early'");
+    const text = `WITH chosen AS (SELECT max(current_setting('app.name') || i) AS name FROM generate_series(1, 2) i),
+        added AS (INSERT INTO t TABLE chosen RETURNING set_config('app.name', 'late', false))
+      SELECT DISTINCT name FROM added, chosen, generate_series(1, ${rows})`;
+    expect(await sql.must(`EXPLAIN ${text}`)).toContain('Executor: program');
+    expect(await sql.must(text)).toBe('early2');
+  }),
+);
+
+const chosenId = "current_setting('app.id')::int";
+const chooseSecond = "set_config('app.id', '2', false)";
+
+test.each([
+  [
+    'a BEFORE STATEMENT trigger',
+    `CREATE FUNCTION choose() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN SET app.id = 2; RETURN NULL; END $$;
+     CREATE TRIGGER choose BEFORE UPDATE ON t EXECUTE FUNCTION choose();
+     UPDATE t SET n = id WHERE id = ${chosenId}`,
+  ],
+  [
+    'the main statement',
+    `WITH w AS (UPDATE t SET n = id WHERE id = ${chosenId}) SELECT ${chooseSecond}`,
+  ],
+  [
+    'an earlier call',
+    `INSERT INTO t VALUES (-${chooseSecond}::int, (SELECT id FROM t WHERE id = ${chosenId}))`,
+  ],
+])('a read sees the setting that %s has changed', (_name, text) =>
+  withAccounts({}, async ({ a }) => {
+    await a.must(`SET app.id = 1; ${text}`);
+    expect(await a.must('SELECT sum(n) FROM t')).toBe('2');
+  }),
+);
+
+test('a row is fetched again after a rollback has released its lock', () =>
+  withAccounts({}, async ({ a, b }) => {
+    await a.must(`BEGIN; ${bump(2)}; SAVEPOINT s`);
+    await a.must('SELECT n FROM t WHERE id = 1 FOR UPDATE');
+    await a.must('ROLLBACK TO s');
+    await b.must(bump(1));
+    // This locks the row without returning it.
+    await a.must('INSERT INTO t VALUES (1) ON CONFLICT (id) DO UPDATE SET n = 0 WHERE t.n < 0');
+    expect(await a.must(`${bump(1)} RETURNING n`)).toBe('2');
+  }));
+
+test('each of 500 waiters for one row updates it once, in few attempts', longTest, () =>
+  withAccounts({ transactionsMax: 501 }, async ({ a, open, env }) => {
+    await a.must(`BEGIN; ${bump(1)}`);
+    const attempts = vi.spyOn(open.queries, 'start');
+    const waiting = Array.from({ length: 500 }, (_, i) =>
+      new TestConnection(open).must(i % 2 === 0 ? bump(1) : `BEGIN; ${bump(1)}; COMMIT`),
+    );
+    await env.timers.sleep(100);
+    await a.must('COMMIT');
+    await Promise.all(waiting);
+    expect(attempts.mock.calls.length).toBeGreaterThanOrEqual(500);
+    expect(attempts.mock.calls.length).toBeLessThan(3 * 500);
+    expect(await a.must('SELECT n FROM t WHERE id = 1')).toBe('501');
+  }),
+);
+
+test.each(['SELECT n FROM t WHERE id = 1', `${bump(1)} RETURNING n - 1`])(
+  'a table can be rewritten between two attempts of %s',
+  (text) =>
+    withAccounts({}, async ({ a, b, env, files: { engine } }) => {
+      await a.must('UPDATE t SET n = 7');
+      const get = engine.get.bind(engine);
+      const reads = vi.spyOn(engine, 'get').mockImplementationOnce(async (...request) => {
+        await env.timers.sleep(5000);
+        return await get(...request);
+      });
+      const running = a.must(text);
+      await env.timers.sleep(10);
+      expect(reads).toHaveBeenCalledOnce();
+      await b.must('ALTER TABLE t ALTER n TYPE numeric, ADD extra serial');
+      expect(await running).toBe('7');
+      expect(await b.must('SELECT n FROM t WHERE id = 1')).toBe(
+        text.startsWith('SELECT') ? '7' : '8',
+      );
+    }),
+);
+
+test('a function in FROM is not called under LIMIT 0', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`${schema}; PREPARE add (int) AS SELECT id FROM add_notes(1) LIMIT $1`);
+    await sql.must('EXECUTE add (0); SELECT count(*) FROM (SELECT FROM add_notes(1) LIMIT 0) none');
+    expect(await sql.must('EXECUTE add (1)')).toBe('1');
+  }));
 
 test('the ranges that a join misses share the budget of its program', () =>
   withThresholds({ programRowsMax: 400, readsPerForcedMiss: 1 }, () =>
@@ -219,7 +358,7 @@ test('EXPLAIN names the executor', () =>
     expect(await sql.must('EXPLAIN SELECT * FROM users WHERE id = 1')).toContain(
       'Executor: program',
     );
-    expect(await sql.must('EXPLAIN SELECT rank() OVER (ORDER BY id) FROM users')).toContain(
+    expect(await sql.must('EXPLAIN SELECT lag(id) OVER (ORDER BY id) FROM users')).toContain(
       'Executor: operators, because of a window function',
     );
     expect(await sql.must('EXPLAIN ANALYZE SELECT 1')).toMatch(

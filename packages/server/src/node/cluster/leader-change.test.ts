@@ -111,10 +111,15 @@ test(
   longTest,
   async () => {
     await follower.send('PUT', '/entity/c%2Fa', { json: {} });
+    // The row and the program of this lookup are cached from here on.
+    const lookup = { query: "SELECT _key FROM c WHERE _key = 'a'" };
+    for (let i = 0; i < 3; i++)
+      expect((await leader.send('POST', '/query/sql', { json: lookup })).status).toBe(200);
     cluster.cutOff(leader);
     const headers = { 'x-request-timeout': '200' };
     const requests = [
       ['GET', '/entity/c%2Fa', undefined],
+      ['POST', '/query/sql', lookup],
       ['DELETE', '/entity/c%2Fmissing', undefined],
       ['PUT', '/entity/c%2Fa', {}],
       ['POST', '/query/aql', { query: 'FOR d IN c FILTER d.x == 1 REMOVE d IN c' }],

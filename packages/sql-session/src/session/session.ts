@@ -203,11 +203,6 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
       parameters.get('transaction_read_only'),
     ];
     parameters.set(name, value, isLocal);
-    if (/^default_transaction_/i.test(name)) {
-      // The new default applies from the next transaction on.
-      parameters.set('transaction_isolation', isolation, true);
-      parameters.set('transaction_read_only', readOnly, true);
-    }
     if (this.block.isBorrowed && parameters.get('transaction_isolation') !== isolation)
       throw sqlError('25001', 'the isolation level of this transaction cannot be changed', {
         hint: 'Give the option isolation when you begin it.',

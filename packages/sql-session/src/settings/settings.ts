@@ -168,11 +168,14 @@ export class SqlSettings {
     const value = text === undefined ? initial() : settingValue(definition, text, this.get(key));
     this.#guard.check(key, value, this);
     // Some drivers name the usual modes in every BEGIN.
-    if (this.#isInitialMode(key) && value === this.get(key)) return;
+    if (isOfTransaction(key) && value === this.get(key)) return;
     if (key === 'session_authorization') this.set('role', 'none', isLocal);
     const [session, local] = [new Map(this.values.session), new Map(this.values.local)];
     if (session.size + local.size > changedMax)
       throw sqlError('54000', `a session can have ${changedMax} settings`);
+    // A new default applies from the next transaction on.
+    if (key.startsWith('default_transaction_'))
+      for (const [mode, current] of this.transactionModes()) local.set(mode, current);
     local.delete(key);
     (isLocal || isOfTransaction(key) ? local : session).set(detached(key), detached(value));
     const values = valuesOf(session, local);
@@ -181,13 +184,6 @@ export class SqlSettings {
     this.#chargedBytes = bytes;
     this.#values = values;
     this.#guard.follow(this);
-  }
-
-  /** Whether a setting is a mode of the transaction whose default has never been set. */
-  #isInitialMode(key: string): boolean {
-    const fallback = transactionDefaults.get(key);
-    const { local, session } = this.#values;
-    return fallback !== undefined && !local.has(fallback) && !session.has(fallback);
   }
 
   /** Applies the SET clauses of a function. Returns the function that undoes them, and any SET LOCAL of the same names. */
@@ -209,14 +205,14 @@ export class SqlSettings {
     };
   }
 
-  /** RESET ALL keeps the role, unlike DISCARD ALL. */
+  /** RESET ALL keeps the role, unlike DISCARD ALL. Both keep the modes of the open transaction. */
   resetAll(keepsRole: boolean): void {
     const kept = (values: SettingValues['local']): [string, string][] =>
-      [...values].filter(([key]) => isOfTransaction(key) || (keepsRole && isAboutRole(key)));
+      [...values].filter(([key]) => keepsRole && isAboutRole(key));
     this.restore(
       valuesOf(
         new Map([...this.#startup, ...kept(this.values.session)]),
-        new Map(kept(this.values.local)),
+        new Map([...kept(this.values.local), ...this.transactionModes()]),
       ),
     );
   }

@@ -170,6 +170,12 @@ test('the operators continue a statement whose later reads are abandoned, and re
     expect(await sql.must("SELECT id, currval('t_id_seq') FROM t")).toBe('1|2');
     await sql.must('INSERT INTO t SELECT generate_series(2, 100)');
     expect(await run(`${large} SELECT sum(length(body)) FROM large`)).toBe('105050');
+    // This subquery outgrows the memory, so the statement is undone, and planned again with a join.
+    const moved = 'WITH moved AS (UPDATE t SET id = id + 1000 WHERE id = 1 RETURNING id)';
+    const isListed = 'id = 0 OR id IN (SELECT generate_series(1, 5000))';
+    expect(await run(`${moved} SELECT id FROM moved WHERE ${isListed}`)).toBe('1001');
+    const none = "SELECT n FROM nextval('t_id_seq') n WHERE n = 0 OR -n IN (TABLE t)";
+    expect(await sql.must(none)).toBe('');
   }));
 
 test.each([10, 5000])('all passes see one result of a materialized query, before %i rows', (rows) =>

@@ -152,31 +152,37 @@ test('a statement that is short with one parameter and long with the next change
     }),
   ));
 
-test('the operators continue a statement whose later reads are abandoned, and repeat none of its effects', () =>
-  withDatabase({ queryLimits: { spillThresholdBytes: 20_000 } }, async ({ open }) => {
-    const sql = new TestConnection(open);
-    await sql.must('CREATE TABLE t (id serial PRIMARY KEY)');
-    const added = 'WITH added AS (INSERT INTO t DEFAULT VALUES RETURNING id)';
-    const large = `WITH large AS (UPDATE t SET id = id RETURNING repeat('x', 1000 + id) AS body)`;
-    const run = async (text: string): Promise<string> => {
-      expect(await sql.must(`EXPLAIN ${text}`)).toContain('Executor: program');
-      const before = operatorRuns(open.queries);
-      const outcome = await sql.query(text);
-      expect(operatorRuns(open.queries)).toBe(before + 1);
-      return outcome;
-    };
-    expect(await run(`${added} SELECT sum(id) FROM added, generate_series(1, 5000)`)).toBe('5000');
-    expect(await run(`${added} SELECT 1 / (id - 2) FROM added`)).toBe('ERROR 22012');
-    expect(await sql.must("SELECT id, currval('t_id_seq') FROM t")).toBe('1|2');
-    await sql.must('INSERT INTO t SELECT generate_series(2, 100)');
-    expect(await run(`${large} SELECT sum(length(body)) FROM large`)).toBe('105050');
-    // This subquery outgrows the memory, so the statement is undone, and planned again with a join.
-    const moved = 'WITH moved AS (UPDATE t SET id = id + 1000 WHERE id = 1 RETURNING id)';
-    const isListed = 'id = 0 OR id IN (SELECT generate_series(1, 5000))';
-    expect(await run(`${moved} SELECT id FROM moved WHERE ${isListed}`)).toBe('1001');
-    const none = "SELECT n FROM nextval('t_id_seq') n WHERE n = 0 OR -n IN (TABLE t)";
-    expect(await sql.must(none)).toBe('');
-  }));
+test(
+  'the operators continue a statement whose later reads are abandoned, and repeat none of its effects',
+  longTest,
+  () =>
+    withDatabase({ queryLimits: { spillThresholdBytes: 20_000 } }, async ({ open }) => {
+      const sql = new TestConnection(open);
+      await sql.must('CREATE TABLE t (id serial PRIMARY KEY)');
+      const added = 'WITH added AS (INSERT INTO t DEFAULT VALUES RETURNING id)';
+      const large = `WITH large AS (UPDATE t SET id = id RETURNING repeat('x', 1000 + id) AS body)`;
+      const run = async (text: string): Promise<string> => {
+        expect(await sql.must(`EXPLAIN ${text}`)).toContain('Executor: program');
+        const before = operatorRuns(open.queries);
+        const outcome = await sql.query(text);
+        expect(operatorRuns(open.queries)).toBe(before + 1);
+        return outcome;
+      };
+      expect(await run(`${added} SELECT sum(id) FROM added, generate_series(1, 5000)`)).toBe(
+        '5000',
+      );
+      expect(await run(`${added} SELECT 1 / (id - 2) FROM added`)).toBe('ERROR 22012');
+      expect(await sql.must("SELECT id, currval('t_id_seq') FROM t")).toBe('1|2');
+      await sql.must('INSERT INTO t SELECT generate_series(2, 100)');
+      expect(await run(`${large} SELECT sum(length(body)) FROM large`)).toBe('105050');
+      // This subquery outgrows the memory, so the statement is undone, and planned again with a join.
+      const moved = 'WITH moved AS (UPDATE t SET id = id + 1000 WHERE id = 1 RETURNING id)';
+      const isListed = 'id = 0 OR id IN (SELECT generate_series(1, 5000))';
+      expect(await run(`${moved} SELECT id FROM moved WHERE ${isListed}`)).toBe('1001');
+      const none = "SELECT n FROM nextval('t_id_seq') n WHERE n = 0 OR -n IN (TABLE t)";
+      expect(await sql.must(none)).toBe('');
+    }),
+);
 
 test.each([10, 5000])('all passes see one result of a materialized query, before %i rows', (rows) =>
   withDatabase({}, async ({ open }) => {

@@ -67,7 +67,7 @@ function manifestOf(folder, conditions) {
 
 /** `themisdb mcp` searches these pages. */
 function copyDocs(stage) {
-  const filter = (path) => !['images', 'internals'].includes(basename(path));
+  const filter = (path) => !['images', 'internals', 'dependencies.md'].includes(basename(path));
   cpSync(join(root, 'docs'), join(stage, 'docs'), { recursive: true, filter });
 }
 

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join, posix } from 'node:path';
+import { basename, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
@@ -19,7 +19,9 @@ const filesIn = (folder, extension) =>
 const edit = (path, change) => writeFileSync(path, change(readFileSync(path, 'utf8')));
 
 /** The pages for contributors stay in the repository. */
-const isOnSite = (path) => path.startsWith('docs/') && !path.startsWith('docs/internals');
+const forContributors = ['internals', 'dependencies.md'];
+const isOnSite = (path) =>
+  path.startsWith('docs/') && !forContributors.includes(path.split('/')[1]);
 
 /** A link that leaves the site becomes the path of its target in the repository. */
 function withSiteLinks(text, page) {
@@ -90,7 +92,10 @@ function withoutInlineScripts(html) {
 }
 
 for (const folder of [join(here, 'dist'), out]) rmSync(folder, { recursive: true, force: true });
-cpSync(docs, pages, { recursive: true, filter: (path) => path !== join(docs, 'internals') });
+cpSync(docs, pages, {
+  recursive: true,
+  filter: (path) => !forContributors.includes(basename(path)),
+});
 for (const page of filesIn(pages, '.md'))
   edit(join(pages, page), (text) => withSiteLinks(text, page));
 for (const path of filesIn(pages, '.md').map((page) => join(pages, page))) {

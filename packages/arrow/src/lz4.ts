@@ -1,3 +1,4 @@
+// docs/dependencies.md says why no library does this.
 import { damaged, integerAt, rangeOf } from './flatbuffer.ts';
 
 const magic = 0x184d2204;

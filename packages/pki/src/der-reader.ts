@@ -1,3 +1,5 @@
+// Reads the few fields that `node:crypto` does not expose. docs/dependencies.md says why no library does this.
+
 /** One element of DER (X.690). */
 export interface DerElement {
   readonly tag: number;
@@ -46,6 +48,24 @@ export function readContent(bytes: Buffer | undefined, tag: number): Buffer {
 
 export function readSequence(bytes: Buffer | undefined): DerElement[] {
   return readElements(readContent(bytes, 0x30));
+}
+
+/** Returns an object identifier in dotted form. */
+export function readOid(bytes: Buffer | undefined): string {
+  const arcs: bigint[] = [];
+  let arc = 0n;
+  for (const byte of readContent(bytes, 0x06)) {
+    arc = (arc << 7n) | BigInt(byte & 0x7f);
+    // The longest arcs in use are UUIDs.
+    if (arc >> 128n > 0n) throw new MalformedDer('an object identifier is too large');
+    if (byte >= 0x80) continue;
+    arcs.push(arc);
+    arc = 0n;
+  }
+  // The first number holds two arcs.
+  const [pair = 0n, ...rest] = arcs;
+  const first = pair < 80n ? pair / 40n : 2n;
+  return [first, pair - 40n * first, ...rest].join('.');
 }
 
 /** Runs `read`, and returns undefined if it throws `MalformedDer`. */

@@ -4,7 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { identityOf, isIssuedBy, type Identity } from './identity.ts';
-import { decryptKey, encryptKey, issue, makeAuthority, revocationList } from './issue.ts';
+import {
+  decryptKey,
+  derSignature,
+  encryptKey,
+  issue,
+  makeAuthority,
+  revocationList,
+} from './issue.ts';
+import { readRevokedSerials } from './pem.ts';
 
 const nowMs = Date.now();
 const root = makeAuthority('shop root', nowMs);
@@ -71,4 +79,11 @@ test('the key of an authority opens with its passphrase only', () => {
   const text = encryptKey(root.key, 'one two three');
   expect(decryptKey(text, 'one two three')?.equals(root.key)).toBe(true);
   expect(decryptKey(text, 'wrong')).toBeUndefined();
+});
+
+test('integers are written in their shortest positive form', () => {
+  const raw = Buffer.from('7f'.padStart(64, '0') + 'ff'.repeat(32), 'hex');
+  expect(Buffer.from(derSignature(raw)).toString('hex')).toBe(`302602017f022100${'ff'.repeat(32)}`);
+  const revoked = ['F01', '0080', 'FF'].map((serial) => ({ serial, revokedMs: nowMs }));
+  expect(readRevokedSerials(revocationList(nodes, revoked, nowMs))).toEqual(['0F01', '80', 'FF']);
 });

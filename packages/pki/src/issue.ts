@@ -9,9 +9,10 @@ import {
   type KeyObject,
 } from 'node:crypto';
 import { isIP } from 'node:net';
-import * as der from './der.ts';
+import type * as X509 from '@peculiar/asn1-x509';
+import { extension, libraries, toDer } from './asn1.ts';
 import { uriOf, type Identity } from './identity.ts';
-import { extension, profileExtensions } from './profile.ts';
+import { profileExtensions } from './profile.ts';
 
 /** A certificate with its private key. */
 export interface Certified {
@@ -37,7 +38,9 @@ const dayMs = 86_400_000;
 const leewayMs = 5 * 60_000;
 const authorityDays = 3650;
 
-const ecdsaWithSha256 = der.sequence(der.oid('1.2.840.10045.4.3.2'));
+const ecdsaWithSha256 = '1.2.840.10045.4.3.2';
+const commonName = '2.5.4.3';
+const critical = { critical: true };
 
 export interface IssueOptions {
   readonly identity: Identity;
@@ -60,16 +63,21 @@ export function certifyAuthority(
   nowMs: number,
   issuer?: Authority,
 ): X509Certificate {
+  const { x509 } = libraries();
+  // A root may sign intermediates; an intermediate has a path length of zero.
+  const constraints = new x509.BasicConstraints({
+    cA: true,
+    ...(issuer && { pathLenConstraint: 0 }),
+  });
+  const usage = new x509.KeyUsage(x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign);
   return certify(issuer ?? { key, name }, {
     name,
     key,
     nowMs,
     days: authorityDays,
     extensions: [
-      // A root may sign intermediates; an intermediate has a path length of zero.
-      extension('2.5.29.19', der.sequence(der.boolean(true), ...(issuer ? [zero] : [])), true),
-      // Key usage: keyCertSign and cRLSign.
-      extension('2.5.29.15', der.bits(Uint8Array.of(0b0000_0110), 1), true),
+      extension(x509.id_ce_basicConstraints, constraints, critical),
+      extension(x509.id_ce_keyUsage, usage, critical),
     ],
   });
 }
@@ -79,19 +87,26 @@ export function issue(issuer: Certified, options: IssueOptions): Certified {
   const { identity, hosts = [], nowMs, days } = options;
   const key = makeKey();
   const isNode = identity.kind === 'node';
-  const usages = [...(isNode ? ['1.3.6.1.5.5.7.3.1'] : []), '1.3.6.1.5.5.7.3.2'];
-  const names = [uri(uriOf(identity)), ...hosts.map(hostName)];
+  const { x509 } = libraries();
+  const usages = [...(isNode ? [x509.id_kp_serverAuth] : []), x509.id_kp_clientAuth];
+  const names = [
+    { uniformResourceIdentifier: uriOf(identity) },
+    ...hosts.map((host) => (isIP(host) === 0 ? { dNSName: host } : { iPAddress: host })),
+  ].map((name) => new x509.GeneralName(name));
   const certificate = certify(issuer, {
     name: `${identity.kind} ${identity.name} of ${identity.cluster}`.slice(0, 64),
     key,
     nowMs,
     days,
     extensions: [
-      extension('2.5.29.19', der.sequence(), true),
-      // Key usage: digitalSignature.
-      extension('2.5.29.15', der.bits(Uint8Array.of(0b1000_0000), 7), true),
-      extension('2.5.29.37', der.sequence(...usages.map(der.oid))),
-      extension('2.5.29.17', der.sequence(...names)),
+      extension(x509.id_ce_basicConstraints, new x509.BasicConstraints(), critical),
+      extension(
+        x509.id_ce_keyUsage,
+        new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature),
+        critical,
+      ),
+      extension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage(usages)),
+      extension(x509.id_ce_subjectAltName, new x509.SubjectAlternativeName(names)),
       ...profileExtensions(identity),
     ],
   });
@@ -112,29 +127,29 @@ export function revocationList(
   revoked: readonly RevokedCertificate[],
   nowMs: number,
 ): string {
-  const integer = (hex: string): der.Der =>
-    der.integer(Buffer.from(hex.length % 2 === 0 ? hex : `0${hex}`, 'hex'));
-  const entries = revoked.map(({ serial, revokedMs }) =>
-    der.sequence(integer(serial), der.time(revokedMs)),
+  const { asn1, x509 } = libraries();
+  const entries = revoked.map(
+    ({ serial, revokedMs }) =>
+      new x509.RevokedCertificate({
+        userCertificate: bufferOf(asn1.Integer.fromBigInt(`0x${serial}`).valueBlock.valueHexView),
+        revocationDate: new x509.Time(new Date(revokedMs)),
+      }),
   );
-  const body = der.sequence(
-    integer('01'),
-    ecdsaWithSha256,
-    distinguishedName(commonNameOf(certificate)),
-    der.time(nowMs - leewayMs),
-    der.time(nowMs + revocationListDays * dayMs),
-    ...(entries.length === 0 ? [] : [der.sequence(...entries)]),
-    der.tagged(
-      0,
-      der.sequence(
-        extension('2.5.29.35', der.sequence(der.element(0x80, keyId(publicKeyOf(key))))),
-        extension('2.5.29.20', integer(nowMs.toString(16))),
-      ),
-    ),
-  );
-  const signed = Buffer.from(
-    der.sequence(body, ecdsaWithSha256, der.bits(sign('sha256', body, key))),
-  );
+  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ecdsaWithSha256 });
+  const tbsCertList = new x509.TBSCertList({
+    version: x509.Version.v2,
+    signature: signatureAlgorithm,
+    issuer: subjectOf(certificate),
+    thisUpdate: new x509.Time(new Date(nowMs - leewayMs)),
+    nextUpdate: new x509.Time(new Date(nowMs + revocationListDays * dayMs)),
+    ...(entries.length > 0 && { revokedCertificates: entries }),
+    crlExtensions: [
+      authorityKeyId(key),
+      extension(x509.id_ce_cRLNumber, new x509.CRLNumber(nowMs)),
+    ],
+  });
+  const signature = signatureOf(tbsCertList, key);
+  const signed = toDer(new x509.CertificateList({ tbsCertList, signatureAlgorithm, signature }));
   return `-----BEGIN X509 CRL-----\n${signed.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END X509 CRL-----\n`;
 }
 
@@ -163,49 +178,59 @@ interface Request {
   readonly key: Authority['key'];
   readonly nowMs: number;
   readonly days: number;
-  readonly extensions: readonly der.Der[];
+  readonly extensions: readonly X509.Extension[];
 }
 
 type Issuer = Authority | { readonly key: Authority['key']; readonly name: string };
 
-const zero = der.integer(Uint8Array.of(0));
-
 function certify(issuer: Issuer, request: Request): X509Certificate {
   const { name, key, nowMs, days, extensions } = request;
-  const publicKey = publicKeyOf(key);
-  const issuerKey = publicKeyOf(issuer.key);
-  const issuerName = 'name' in issuer ? issuer.name : commonNameOf(issuer.certificate);
-  const body = der.sequence(
-    der.tagged(0, der.integer(Uint8Array.of(2))),
-    der.integer(serialNumber()),
-    ecdsaWithSha256,
-    distinguishedName(issuerName),
-    der.sequence(der.time(nowMs - leewayMs), der.time(nowMs + days * dayMs)),
-    distinguishedName(name),
-    publicKey,
-    der.tagged(
-      3,
-      der.sequence(
-        extension('2.5.29.14', der.bytesOf(keyId(publicKey))),
-        extension('2.5.29.35', der.sequence(der.element(0x80, keyId(issuerKey)))),
-        ...extensions,
-      ),
-    ),
+  const { x509 } = libraries();
+  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ecdsaWithSha256 });
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
+    serialNumber: bufferOf(serialNumber()),
+    signature: signatureAlgorithm,
+    issuer: 'name' in issuer ? distinguishedName(issuer.name) : subjectOf(issuer.certificate),
+    validity: new x509.Validity({
+      notBefore: new Date(nowMs - leewayMs),
+      notAfter: new Date(nowMs + days * dayMs),
+    }),
+    subject: distinguishedName(name),
+    subjectPublicKeyInfo: publicKeyOf(key),
+    extensions: new x509.Extensions([
+      extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(keyId(key))),
+      authorityKeyId(issuer.key),
+      ...extensions,
+    ]),
+  });
+  const signatureValue = signatureOf(tbsCertificate, issuer.key);
+  return new X509Certificate(
+    toDer(new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue })),
   );
-  const signature = der.bits(
-    'sign' in issuer.key ? issuer.key.sign(body) : sign('sha256', body, issuer.key),
-  );
-  return new X509Certificate(der.sequence(body, ecdsaWithSha256, signature));
+}
+
+function signatureOf(body: object, key: Authority['key']): ArrayBuffer {
+  const bytes = toDer(body);
+  return bufferOf('sign' in key ? key.sign(bytes) : sign('sha256', bytes, key));
 }
 
 /** Converts a P-256 signature from the 64 bytes of r and s, as PKCS #11 returns it, to DER. */
 export function derSignature(raw: Uint8Array): Uint8Array {
-  return der.sequence(der.integer(raw.subarray(0, 32)), der.integer(raw.subarray(32)));
+  const { asn1 } = libraries();
+  const value = [raw.subarray(0, 32), raw.subarray(32)].map((half) =>
+    asn1.Integer.fromBigInt(`0x${Buffer.from(half).toString('hex')}`),
+  );
+  return toDer(new asn1.Sequence({ value }));
 }
 
-function publicKeyOf(key: Authority['key']): Uint8Array {
+function publicKeyOf(key: Authority['key']): X509.SubjectPublicKeyInfo {
+  const { schema, x509 } = libraries();
   const publicKey = 'sign' in key ? key.publicKey : createPublicKey(key);
-  return publicKey.export({ type: 'spki', format: 'der' });
+  return schema.AsnConvert.parse(
+    publicKey.export({ type: 'spki', format: 'der' }),
+    x509.SubjectPublicKeyInfo,
+  );
 }
 
 function makeKey(): KeyObject {
@@ -222,36 +247,34 @@ function serialNumber(): Uint8Array {
   return bytes;
 }
 
-function keyId(publicKey: Uint8Array): Uint8Array {
-  return createHash('sha1').update(publicKey.subarray(-65)).digest();
+function keyId(key: Authority['key']): Uint8Array {
+  return createHash('sha1')
+    .update(Buffer.from(publicKeyOf(key).subjectPublicKey))
+    .digest();
 }
 
-function distinguishedName(commonName: string): der.Der {
-  return der.sequence(der.set(der.sequence(der.oid('2.5.4.3'), der.text(commonName))));
-}
-
-function commonNameOf({ subject }: X509Certificate): string {
-  return subject.replace(/^CN=/, '');
-}
-
-function uri(text: string): der.Der {
-  return der.element(0x86, Buffer.from(text));
-}
-
-function hostName(host: string): der.Der {
-  if (isIP(host) === 0) return der.element(0x82, Buffer.from(host));
-  return der.element(
-    0x87,
-    isIP(host) === 4 ? Uint8Array.from(host.split('.').map(Number)) : ipv6(host),
+function authorityKeyId(key: Authority['key']): X509.Extension {
+  const { x509 } = libraries();
+  const keyIdentifier = new x509.KeyIdentifier(keyId(key));
+  return extension(
+    x509.id_ce_authorityKeyIdentifier,
+    new x509.AuthorityKeyIdentifier({ keyIdentifier }),
   );
 }
 
-/** The 16 bytes of an IPv6 address. */
-function ipv6(host: string): Uint8Array {
-  const [head = '', tail] = new URL(`http://[${host}]`).hostname.slice(1, -1).split('::');
-  const groups = (part: string): string[] => (part === '' ? [] : part.split(':'));
-  const [before, after] = [groups(head), groups(tail ?? '')];
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0');
-  const hex = [...before, ...zeros, ...after].map((group) => group.padStart(4, '0')).join('');
-  return Buffer.from(hex, 'hex');
+function distinguishedName(name: string): X509.Name {
+  const { x509 } = libraries();
+  const value = new x509.AttributeValue({ utf8String: name });
+  const attribute = new x509.AttributeTypeAndValue({ type: commonName, value });
+  return new x509.Name([new x509.RelativeDistinguishedName([attribute])]);
+}
+
+function subjectOf({ raw }: X509Certificate): X509.Name {
+  const { schema, x509 } = libraries();
+  return schema.AsnConvert.parse(raw, x509.Certificate).tbsCertificate.subject;
+}
+
+/** Copies the bytes, because they may be only a part of their buffer. */
+function bufferOf(bytes: Uint8Array): ArrayBuffer {
+  return Uint8Array.from(bytes).buffer;
 }

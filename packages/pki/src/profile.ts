@@ -1,6 +1,8 @@
 import type { X509Certificate } from 'node:crypto';
-import * as der from './der.ts';
-import { MalformedDer, readContent, readSequence, unlessMalformed } from './der-reader.ts';
+import type { Extension } from '@peculiar/asn1-x509';
+import type { Utf8String } from 'asn1js';
+import { extension, libraries } from './asn1.ts';
+import { MalformedDer, readContent, readOid, readSequence, unlessMalformed } from './der-reader.ts';
 
 /**
  * The restrictions in ThemisDB's own certificate extensions. An absent extension imposes no restriction.
@@ -60,18 +62,20 @@ export function nodeProfileError(profile: Profile): string | undefined {
 const arc = '1.3.6.1.4.1.32473.7';
 
 interface Codec {
-  write(value: never): der.Der;
+  write(value: never): object;
   read(bytes: Buffer): string | string[];
 }
 
 const readText = (bytes: Buffer): string => readContent(bytes, 0x0c).toString();
-const text: Codec = { write: der.text, read: readText };
+const writeText = (value: string): Utf8String => new (libraries().asn1.Utf8String)({ value });
+const text: Codec = { write: writeText, read: readText };
 const texts: Codec = {
-  write: (values: readonly string[]) => der.sequence(...values.map(der.text)),
+  write: (values: readonly string[]) =>
+    new (libraries().asn1.Sequence)({ value: values.map(writeText) }),
   read: (bytes) => readSequence(bytes).map(({ whole }) => readText(whole)),
 };
 const token: Codec = {
-  write: (digits: string) => der.bytesOf(Buffer.from(digits, 'hex')),
+  write: (digits: string) => new (libraries().schema.OctetString)(Buffer.from(digits, 'hex')),
   read(bytes) {
     const content = readContent(bytes, 0x04);
     if (content.length !== 8) throw new MalformedDer('a token has 8 bytes');
@@ -88,18 +92,13 @@ const fields: readonly (readonly [keyof Profile, string, Codec])[] = [
   ['role', `${arc}.6`, text],
 ];
 
-const idOf = (dotted: string): string => Buffer.from(der.oid(dotted)).toString('hex');
-const keyUsage = idOf('2.5.29.15');
-const alternativeNames = idOf('2.5.29.17');
-const basicConstraints = idOf('2.5.29.19');
-const mayBeCritical = [keyUsage, alternativeNames, basicConstraints, idOf('2.5.29.37')];
+const keyUsage = '2.5.29.15';
+const alternativeNames = '2.5.29.17';
+const basicConstraints = '2.5.29.19';
+const extendedKeyUsage = '2.5.29.37';
+const mayBeCritical = [keyUsage, alternativeNames, basicConstraints, extendedKeyUsage];
 
-export function extension(id: string, value: der.Der, isCritical = false): der.Der {
-  const critical = isCritical ? [der.boolean(true)] : [];
-  return der.sequence(der.oid(id), ...critical, der.bytesOf(value));
-}
-
-export function profileExtensions(profile: Profile): der.Der[] {
+export function profileExtensions(profile: Profile): Extension[] {
   return fields
     .filter(([name]) => profile[name] !== undefined)
     .map(([name, id, codec]) => extension(id, codec.write(profile[name] as never)));
@@ -117,7 +116,7 @@ export function readLeaf(
     if (!isLeaf(extensions)) return undefined;
     const names = readSequence(extensions.get(alternativeNames));
     const present = fields.flatMap(([name, id, codec]) => {
-      const bytes = extensions.get(idOf(id));
+      const bytes = extensions.get(id);
       return bytes === undefined ? [] : [[name, codec.read(bytes)]];
     });
     return {
@@ -139,7 +138,7 @@ function extensionsOf({ raw }: X509Certificate): Map<string, Buffer> {
   const out = new Map<string, Buffer>();
   for (const { whole } of readSequence(body.find(({ tag }) => tag === 0xa3)?.content)) {
     const parts = readSequence(whole);
-    const id = parts[0]?.whole.toString('hex') ?? '';
+    const id = readOid(parts[0]?.whole);
     const isCritical = parts.length === 3 && parts[1]!.content[0] !== 0;
     if (out.has(id)) throw new MalformedDer('an extension is duplicated');
     if (isCritical && !mayBeCritical.includes(id)) {

@@ -1,4 +1,4 @@
-import { dirname, join, normalize } from 'node:path';
+import { dirname, join, normalize, posix } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from '@themisdb/aql';
 import { files, read } from './workspace.ts';
@@ -57,8 +57,8 @@ test('links into a page lead to a place in it', () => {
 
 test('the indexes for users and for contributors lead to every page', () => {
   const lost = pages.filter((page) => {
-    const folder = page.startsWith('docs/internals/') ? 'docs/internals/' : 'docs/';
-    const path = page.slice(folder.length);
+    const folder = /^docs\/(internals\/|dependencies)/.test(page) ? 'docs/internals/' : 'docs/';
+    const path = posix.relative(folder, page);
     return path !== 'README.md' && !read(`${folder}README.md`).includes(`(${path})`);
   });
   expect(lost).toEqual([]);

@@ -4,7 +4,6 @@ import type { ThemisClient } from '@themisdb/client';
 import { themisError } from '@themisdb/protocol';
 import { withClient, type ConnectionFlags } from '../connection.ts';
 import { examinationText, examine } from '../doctor/examine.ts';
-import { zipOf } from '../doctor/zip.ts';
 import { byteSize, plural } from '../render/words.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
@@ -45,7 +44,10 @@ it does name hosts, collections and attributes. Parts that could not be collecte
         const { files, missing } = await collect(client);
         if (missing.length > 0)
           files.set('missing.txt', missing.map((line) => `${line}\n`).join(''));
-        const zip = zipOf(files);
+        const { zipSync } = await import('fflate');
+        const zip = zipSync(
+          Object.fromEntries([...files].map(([name, text]) => [name, Buffer.from(text)])),
+        );
         await writeFile(path, zip, { flag: 'wx', mode: 0o600 }).catch(
           (error: NodeJS.ErrnoException) => {
             const why = error.code === 'EEXIST' ? 'it exists already' : error.message;

@@ -21,3 +21,11 @@ test('a wrong number of rows and a wrong checksum are refused', async () => {
   await expect(verify(0, 'abc')).rejects.toThrow('counts 0 rows, but it has 6');
   await expect(verify(6, 'abd')).rejects.toThrow('the page at byte 4 fails its checksum');
 });
+
+test('nested lists that claim millions of elements are refused without allocating them', () => {
+  const lists = Buffer.from(`19${'f98080800f'.repeat(30)}`, 'hex');
+  expect(() => readThrift(lists)).toThrow('its metadata is invalid');
+  expect(() => readThrift(Buffer.concat([lists, Buffer.of(0x1b)], 2 ** 25))).toThrow(
+    'its metadata is invalid',
+  );
+});

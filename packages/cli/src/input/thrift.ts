@@ -1,3 +1,5 @@
+// docs/dependencies.md says why no library does this.
+
 /** A struct by the numbers of its fields. Only integers, lists and structs are kept. */
 export type Struct = Map<number, unknown>;
 
@@ -15,6 +17,7 @@ export function readThrift(bytes: Buffer): { readonly fields: Struct; readonly l
     return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
   };
   const value = (type: number): unknown => {
+    if (at > bytes.length) throw new RangeError('its metadata is cut off');
     if (type <= thrift.false) return undefined;
     if (type <= thrift.i64) return type === thrift.byte ? bytes.readInt8(at++) : signed();
     if (type === thrift.struct) return struct();
@@ -23,8 +26,11 @@ export function readThrift(bytes: Buffer): { readonly fields: Struct; readonly l
     const head = bytes.readUInt8(at++);
     const length = head >> 4 === 15 ? unsigned() : head >> 4;
     if (type !== thrift.list || length > bytes.length) throw new Error('its metadata is invalid');
+    // The list grows with its elements, because nested lists can claim far more than the input holds.
+    const list: unknown[] = [];
     // In a list, a Boolean takes a byte.
-    return Array.from({ length }, () => value(Math.max(thrift.byte, head & 15)));
+    while (list.length < length) list.push(value(Math.max(thrift.byte, head & 15)));
+    return list;
   };
   const struct = (): Struct => {
     const fields: Struct = new Map();

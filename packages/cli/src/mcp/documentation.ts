@@ -42,7 +42,7 @@ export function searchDocumentation(query: string, count: number): Passage[] {
 function readPassages(): Passage[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .map((path) => path.replaceAll('\\', '/'))
-    .filter((path) => path.endsWith('.md') && !path.startsWith('internals/'))
+    .filter((path) => path.endsWith('.md') && !/^(internals\/|dependencies)/.test(path))
     .flatMap((path) => passagesOf(path, readFileSync(join(folder, path), 'utf8')));
 }
 

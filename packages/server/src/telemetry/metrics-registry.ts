@@ -1,12 +1,16 @@
+import { createRequire } from 'node:module';
+import type * as PromClient from 'prom-client';
+
 /**
- * A small metrics registry that writes the Prometheus text format 0.0.4. Gauges are read at each scrape.
+ * The metrics of a server. Counters and histograms are plain numbers, because those of `prom-client` hash their labels
+ * at every update. The library writes the text format, and is loaded at the first scrape.
  */
 export class MetricsRegistry {
   readonly #families: Family[] = [];
 
   counter(name: string, help: string, labels: readonly string[] = []): Counter {
     const counter = new Counter(labels);
-    this.#families.push({ name, help, type: 'counter', write: (out) => counter.write(name, out) });
+    this.#families.push({ name, help, type: 'counter', samples: () => counter.samples() });
     return counter;
   }
 
@@ -31,29 +35,37 @@ export class MetricsRegistry {
       name,
       help,
       type: 'histogram',
-      write: (out) => histogram.write(name, out),
+      samples: () => histogram.samples(name),
     });
     return histogram;
   }
 
-  text(): string {
-    const out: string[] = [];
-    for (const { name, help, type, write } of this.#families) {
-      out.push(`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`);
-      write(out);
-    }
-    return out.join('\n') + '\n';
+  async text(): Promise<string> {
+    const { AggregatorRegistry } = createRequire(import.meta.url)(
+      'prom-client',
+    ) as typeof PromClient;
+    const metrics = this.#families.map(({ samples, ...family }) => ({
+      ...family,
+      values: samples(),
+      aggregator: 'first',
+    }));
+    const registry = AggregatorRegistry.aggregate([metrics]);
+    const texts = await Promise.all(
+      metrics.map(({ name }) => registry.getSingleMetricAsString(name)),
+    );
+    return `${texts.join('\n')}\n`;
   }
 
   #read(name: string, help: string, type: string, read: Reader): void {
-    const write = (out: string[]): void => {
-      const value = read();
-      if (typeof value === 'number') out.push(`${name} ${number(value)}`);
-      else if (value !== undefined)
-        for (const [label, text, each] of value)
-          out.push(`${name}{${labelText([label].flat(), [text].flat())}} ${number(each)}`);
+    const samples = (): Sample[] => {
+      const result = read() ?? [];
+      if (typeof result === 'number') return [{ labels: {}, value: result }];
+      return result.map(([label, text, value]) => ({
+        labels: labelsOf([label].flat(), [text].flat()),
+        value,
+      }));
     };
-    this.#families.push({ name, help, type, write });
+    this.#families.push({ name, help, type, samples });
   }
 }
 
@@ -70,12 +82,21 @@ interface Family {
   readonly name: string;
   readonly help: string;
   readonly type: string;
-  write(out: string[]): void;
+  readonly samples: () => Sample[];
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** A value in the JSON form of `prom-client`. */
+interface Sample {
+  readonly metricName?: string;
+  readonly labels: Labels;
+  value: number;
 }
 
 export class Counter {
   readonly #labels: readonly string[];
-  readonly #series = new Map<string, { value: number }>();
+  readonly #series = new Map<string, Sample>();
 
   constructor(labels: readonly string[]) {
     this.#labels = labels;
@@ -83,20 +104,20 @@ export class Counter {
 
   /** Returns the series for these label values. Hot paths should cache it. */
   series(...values: readonly string[]): { value: number } {
-    const key = labelText(this.#labels, values);
+    const key = JSON.stringify(values);
     let series = this.#series.get(key);
-    if (series === undefined) this.#series.set(key, (series = { value: 0 }));
+    if (series === undefined)
+      this.#series.set(key, (series = { labels: labelsOf(this.#labels, values), value: 0 }));
     return series;
   }
 
-  write(name: string, out: string[]): void {
-    for (const [labels, { value }] of this.#series) {
-      out.push(`${name}${braces(labels)} ${number(value)}`);
-    }
+  samples(): Sample[] {
+    return [...this.#series.values()];
   }
 }
 
 export interface HistogramSeries {
+  readonly labels: Labels;
   readonly counts: Float64Array;
   sum: number;
 }
@@ -112,10 +133,14 @@ export class Histogram {
   }
 
   series(...values: readonly string[]): HistogramSeries {
-    const key = labelText(this.#labels, values);
+    const key = JSON.stringify(values);
     let series = this.#series.get(key);
     if (series === undefined) {
-      series = { counts: new Float64Array(this.#buckets.length + 1), sum: 0 };
+      series = {
+        labels: labelsOf(this.#labels, values),
+        counts: new Float64Array(this.#buckets.length + 1),
+        sum: 0,
+      };
       this.#series.set(key, series);
     }
     return series;
@@ -128,35 +153,23 @@ export class Histogram {
     series.sum += value;
   }
 
-  write(name: string, out: string[]): void {
-    for (const [labels, { counts, sum }] of this.#series) {
-      const comma = labels === '' ? '' : ',';
+  samples(name: string): Sample[] {
+    return [...this.#series.values()].flatMap(({ labels, counts, sum }) => {
       let total = 0;
-      counts.forEach((count, i) => {
+      const buckets = Array.from(counts, (count, i) => {
         total += count;
-        const bound = i < this.#buckets.length ? String(this.#buckets[i]) : '+Inf';
-        out.push(`${name}_bucket{${labels}${comma}le="${bound}"} ${total}`);
+        const le = String(this.#buckets[i] ?? '+Inf');
+        return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: total };
       });
-      out.push(
-        `${name}_sum${braces(labels)} ${number(sum)}`,
-        `${name}_count${braces(labels)} ${total}`,
-      );
-    }
+      return [
+        ...buckets,
+        { metricName: `${name}_sum`, labels, value: sum },
+        { metricName: `${name}_count`, labels, value: total },
+      ];
+    });
   }
 }
 
-function labelText(names: readonly string[], values: readonly string[]): string {
-  return names.map((name, i) => `${name}="${escape(values[i] ?? '')}"`).join(',');
-}
-
-function escape(value: string): string {
-  return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
-}
-
-function braces(labels: string): string {
-  return labels === '' ? '' : `{${labels}}`;
-}
-
-function number(value: number): string {
-  return Number.isNaN(value) ? 'NaN' : String(value);
+function labelsOf(names: readonly string[], values: readonly string[]): Labels {
+  return Object.fromEntries(names.map((name, i) => [name, values[i] ?? '']));
 }

@@ -25,7 +25,7 @@ const status: ReplicaStatus = {
 };
 
 /** The metrics that a server reports for the given replicas, numbered from shard 1. */
-function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
+async function metricsOf(...given: readonly ReplicaStatus[]): Promise<Record<string, number>> {
   const metrics = new ServerMetrics();
   const stats = { commits: 0, conflicts: 0, appliedIndex: 0, flushedIndex: 0 };
   const counts = { bytes: 0, syncs: 0, records: 0, gets: 0, scans: 0, operations: 0 };
@@ -48,12 +48,12 @@ function metricsOf(...given: readonly ReplicaStatus[]): Record<string, number> {
   } as unknown as NodeData;
   const cluster = { nodes: { hasOthers: false } } as unknown as Cluster;
   metrics.watch({ database, data, cluster, startedMs: 0 });
-  const lines = metrics.registry.text().matchAll(/^themis_raft_(\S+) (\S+)$/gm);
+  const lines = (await metrics.registry.text()).matchAll(/^themis_raft_(\S+) (\S+)$/gm);
   return Object.fromEntries([...lines].map(([, name, value]) => [name, Number(value)]));
 }
 
-test('a follower reports its position and its lag behind the commit index', () => {
-  expect(metricsOf(status)).toEqual({
+test('a follower reports its position and its lag behind the commit index', async () => {
+  expect(await metricsOf(status)).toEqual({
     is_leader: 0,
     has_leader: 1,
     term: 7,
@@ -66,20 +66,20 @@ test('a follower reports its position and its lag behind the commit index', () =
   });
 });
 
-test('reports a leader, a caught-up replica and a replica without a leader', () => {
-  expect(metricsOf({ ...status, role: 'leader', leader: 2 })).toMatchObject({
+test('reports a leader, a caught-up replica and a replica without a leader', async () => {
+  expect(await metricsOf({ ...status, role: 'leader', leader: 2 })).toMatchObject({
     is_leader: 1,
     has_leader: 1,
   });
-  expect(metricsOf({ ...status, leader: undefined, appliedIndex: 41 })).toMatchObject({
+  expect(await metricsOf({ ...status, leader: undefined, appliedIndex: 41 })).toMatchObject({
     is_leader: 0,
     has_leader: 0,
     lag_entries: 0,
   });
 });
 
-test('with several shards each has a series of its own', () => {
-  const metrics = metricsOf(status, { ...status, role: 'leader', leader: 2, term: 9 });
+test('with several shards each has a series of its own', async () => {
+  const metrics = await metricsOf(status, { ...status, role: 'leader', leader: 2, term: 9 });
   expect(metrics).toMatchObject({
     'is_leader{shard="1"}': 0,
     'is_leader{shard="2"}': 1,

@@ -110,7 +110,7 @@ export class ServerMetrics {
   /** Returns the metrics in the Prometheus text format. Those that name collections are included on request. */
   async scrape({ withNames }: { readonly withNames: boolean }): Promise<string> {
     if (!this.#isDiskStalled()) await this.#readStoredValues();
-    return this.registry.text() + (withNames ? this.#named.text() : '');
+    return (await this.registry.text()) + (withNames ? await this.#named.text() : '');
   }
 
   #isDiskStalled = (): boolean => false;

@@ -171,12 +171,12 @@ test('metrics count responses', async () => {
   }
 });
 
-test('histograms are cumulative, labels escaped', () => {
+test('histograms are cumulative, labels escaped', async () => {
   const registry = new MetricsRegistry();
   const histogram = registry.histogram('h', 'A histogram.', [1, 2], ['l']);
   const series = histogram.series('a"b\\');
   for (const value of [0.5, 1, 1.5, 9]) histogram.observe(series, value);
-  expect(registry.text()).toBe(`# HELP h A histogram.
+  expect(await registry.text()).toBe(`# HELP h A histogram.
 # TYPE h histogram
 h_bucket{l="a\\"b\\\\",le="1"} 2
 h_bucket{l="a\\"b\\\\",le="2"} 3

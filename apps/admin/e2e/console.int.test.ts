@@ -7,7 +7,8 @@ import { inspect, violations } from './inspect.ts';
 const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = {
   overview: ['/', 'text=Everything is healthy'],
   query: ['/query?namespace=demo', '.monaco-editor'],
-  collections: ['/browse/demo', 'text=Choose a collection'],
+  collections: ['/browse/demo', 'text=Choose one to view'],
+  table: ['/browse/demo/flights', '[role=gridcell]'],
   browse: ['/browse/demo/airports?key=ATL', '.rec-row'],
   schema: ['/schema/demo/birdstrikes', 'text=by_species'],
   search: ['/search/demo/airports?words=salt+la', '.search-hit mark'],

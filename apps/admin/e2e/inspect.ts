@@ -48,7 +48,7 @@ export async function inspect(page: Page, name: string): Promise<void> {
             : await violations(page, colorRules);
         const view = `${name}-${size}-${language}-${colorScheme}`;
         faults.push(...found.map((fault) => `${view}: ${fault}`));
-        if (nth === 0 ? language === 'de' : language === 'en') await takePicture(page, view);
+        await takePicture(page, view);
       }
     }
   }

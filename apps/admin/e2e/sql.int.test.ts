@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { button, field, queryPath, see } from './find.ts';
+import { button, field, link, queryPath, see } from './find.ts';
 import { needsChromium, useConsole } from './fixture.ts';
 import { inspect } from './inspect.ts';
 import { oneNode } from './servers.ts';
@@ -90,7 +90,7 @@ SELECT 'last; ' || max(ref) AS found FROM orders`;
     ])
       await it.client.sql(text);
     const page = await it.open('/graph/demo');
-    await button(page, 'Collection: Known to').waitFor();
+    await button(page, 'Table: Known to').waitFor();
     await see(page, '2 vertices, 2 edges');
   });
 
@@ -130,16 +130,74 @@ SELECT 'last; ' || max(ref) AS found FROM orders`;
     }
   });
 
+  test('the schema page draws the foreign keys, and lists policies, triggers and indexes', async () => {
+    await it.client.sql(`CREATE SCHEMA shop;
+      CREATE TABLE shop.shelves (aisle text, _id int, keeper int REFERENCES people, PRIMARY KEY (aisle, _id));
+      CREATE TABLE books (id int PRIMARY KEY, title varchar(80), tags text[], price numeric(20,2), aisle text, shelf int,
+        author int REFERENCES people, sequel int REFERENCES books, FOREIGN KEY (aisle, shelf) REFERENCES shop.shelves);
+      INSERT INTO shop.shelves VALUES ('it''s', 1, 1), ('it''s', 2, 2), ('b', 2, 1);
+      INSERT INTO books VALUES (1, 'Emma', '{old}', 9.5, 'it''s', 2, 1, 2), (2, 'Dune', '{new}', 100, 'b', NULL, 2, NULL),
+        (3, 'Ubik', '{old}', NULL, NULL, NULL, NULL, NULL)`);
+    const page = await it.open('/schema/demo');
+    for (const name of [
+      'books (aisle, shelf) references shop.shelves',
+      'books (sequel) references books',
+    ])
+      await page.getByRole('img', { name }).waitFor();
+    for (const name of [
+      /^orders .* few not enforced – orders_pkey/,
+      /^visits 0 – kept/,
+      /^diary .* one – diary_pkey$/,
+    ])
+      await page.getByRole('row', { name }).waitFor();
+    await inspect(page, 'sql-relations');
+    await link(page.getByRole('region', { name: 'Relations' }), 'shop.shelves').click();
+    await button(page, /^Drop the table/).waitFor();
+    expect(await page.getByRole('img', { name: 'references' }).count()).toBe(2);
+  });
+
+  test('a foreign key links to its row, and one node shows no ring token', async () => {
+    const page = await it.open('/browse/demo/books?key=1');
+    await page.getByRole('columnheader', { name: 'tags text[]' }).waitFor();
+    await link(page, "Open it's").waitFor();
+    expect(await page.getByRole('main').innerText()).not.toMatch(/document|collection|token|AQL/i);
+    expect(await link(page, 'b').count()).toBe(0);
+    await link(page, "Open it's").click();
+    const shelves = page.getByRole('grid', { name: 'shelves' });
+    await shelves.waitFor();
+    expect(await shelves.getByRole('gridcell').allTextContents()).toEqual(["it's", '2', '2']);
+    await link(shelves, '2').click();
+    await see(page, 'Bob');
+    expect(await page.getByRole('gridcell').allTextContents()).toEqual(['2', 'Bob']);
+  });
+
+  test('filters compare as SQL does, and "As SQL" returns the same rows', async () => {
+    const filter = JSON.stringify([
+      ['price', '<', '20'],
+      ['tags', 'contains', 'old'],
+      ['title', 'like', '____'],
+    ]);
+    const page = await it.open(`/browse/demo/books?${new URLSearchParams({ filter })}`);
+    const titles = page.getByRole('gridcell', { name: /Emma|Dune|Ubik/ });
+    await see(page, 'Emma');
+    expect(await titles.count()).toBe(1);
+    await link(page, 'As SQL').click();
+    await page.locator('.monaco-editor').waitFor();
+    await button(page, /^Run/).click();
+    await page.getByRole('columnheader', { name: 'price numeric(20,2)' }).waitFor();
+    expect(await titles.allTextContents()).toEqual(['Emma']);
+  });
+
   test('a table is backed up and restored', async () => {
     const page = await it.open('/backups');
     await button(page, 'Back up now').click();
     await see(page, 'Last backup of the cluster');
     await it.client.sql('DROP TABLE orders');
-    await button(page, 'Restore a collection').click();
+    await button(page, 'Restore a table').click();
     const dialog = page.getByRole('dialog');
     await field(dialog, 'Namespace').fill('demo');
-    await field(dialog, 'Collection').fill('orders');
-    await button(dialog, 'Restore a collection').click();
+    await field(dialog, 'Table or collection').fill('orders');
+    await button(dialog, 'Restore a table').click();
     await page.getByRole('row', { name: /^restore-.* done/ }).waitFor();
     await inspect(page, 'backups-target');
     expect((await it.client.sql('SELECT count(*) FROM orders')).rows).toEqual([{ count: 12_000 }]);

@@ -30,14 +30,20 @@ export interface TextResult extends Partial<Pick<SqlResponse, 'row_count' | 'com
   readonly rows: readonly (readonly (string | null)[])[];
 }
 
-/** Converts the rows to objects. A column whose name is taken gets a number, as in `id_2`. */
-export function sqlObjects({ columns, rows }: SqlResponse): Record<string, unknown>[] {
+/** A column whose name is taken gets a number, as in `id_2`. */
+export function uniqueColumnNames(columns: SqlResponse['columns']): string[] {
   const names: string[] = [];
   for (const { name } of columns) {
     let unique = name;
     for (let n = 2; names.includes(unique); n++) unique = `${name}_${n}`;
     names.push(unique);
   }
+  return names;
+}
+
+/** Converts the rows to objects. */
+export function sqlObjects({ columns, rows }: SqlResponse): Record<string, unknown>[] {
+  const names = uniqueColumnNames(columns);
   return rows.map((row) => Object.fromEntries(names.map((name, i) => [name, row[i]])));
 }
 

@@ -6,6 +6,7 @@ import { go, pathTo } from '../routing/address.ts';
 import { useWords } from '../i18n/language.ts';
 import { MenuButton } from './menu-button.tsx';
 import { NamespaceMenu } from './namespace-menu.tsx';
+import { isTable } from '../lib/tables.ts';
 
 interface CollectionPlaceProps {
   /** The first segment of the page's path. */
@@ -23,9 +24,10 @@ export function CollectionBreadcrumb({
   collection,
   fits = () => true,
 }: CollectionPlaceProps): ReactElement {
-  const label = useWords({ en: 'Collection', de: 'Collection' });
+  const table = useWords({ en: 'Table', de: 'Tabelle' });
   const data = (useCollections(namespace).data ?? []).filter(fits);
   const current = data.find(({ name }) => name === collection);
+  const label = (current === undefined ? data : [current]).some(isTable) ? table : 'Collection';
   const shown = current === undefined ? collection : shownName(current);
   return (
     <>

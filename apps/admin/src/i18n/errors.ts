@@ -80,7 +80,7 @@ const titles: Readonly<Record<string, Words<string>>> = {
   REQUEST_TIMEOUT: { en: 'The request timed out', de: 'Das hat zu lange gedauert' },
   SCHEMA_VIOLATION: {
     en: "This violates the collection's schema",
-    de: 'Die Regeln der Collection lassen das nicht zu',
+    de: 'Das Schema lässt das nicht zu',
   },
   UNIQUE_VIOLATION: { en: 'This value already exists', de: 'Diesen Wert gibt es schon' },
   WRITE_CONFLICT: { en: 'Write conflict', de: 'Schreibkonflikt' },

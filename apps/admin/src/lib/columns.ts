@@ -1,3 +1,5 @@
+import { uniqueColumnNames, type SqlResponse } from '@themisdb/protocol';
+import { shortType } from './tables.ts';
 import { preview } from './preview.ts';
 import { typeOf, type ValueType } from './value-type.ts';
 
@@ -10,6 +12,7 @@ export interface ResultColumn {
   readonly name: string | undefined;
   /** The type of the non-null values, or `mixed` if their types differ. */
   readonly type: ValueType | 'mixed';
+  readonly sqlType?: string | undefined;
   /** A width in pixels that fits most values. */
   readonly width: number;
 }
@@ -37,7 +40,11 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
 export function columnsOf(
   rows: readonly unknown[],
   hidden: readonly string[] = [],
+  declared: SqlResponse['columns'] = [],
 ): readonly ResultColumn[] {
+  const sqlTypes = new Map<string | undefined, string>(
+    uniqueColumnNames(declared).map((name, i) => [name, shortType(declared[i]!.type)]),
+  );
   const found = new Map<string | undefined, { types: Set<ValueType>; characters: number }>();
   const see = (name: string | undefined, value: unknown): void => {
     let column = found.get(name);
@@ -46,7 +53,9 @@ export function columnsOf(
         name,
         (column = {
           types: new Set(),
-          characters: (name ?? 'value').length + typePx / characterPx,
+          characters:
+            (name ?? 'value').length +
+            Math.max(typePx / characterPx, sqlTypes.get(name)?.length ?? 0),
         }),
       );
     }
@@ -61,12 +70,15 @@ export function columnsOf(
   // The `_key` of an edge also comes last. It is usually generated, so it is less informative than `_from`
   // and `_to`.
   const isLast = (name: string | undefined): number =>
-    Number(bookkeeping.has(name) || (name === '_key' && found.has('_from')));
+    Number(
+      !sqlTypes.has(name) && (bookkeeping.has(name) || (name === '_key' && found.has('_from'))),
+    );
   return [...found]
     .sort(([a], [b]) => isLast(a) - isLast(b))
     .map(([name, { types, characters }]) => ({
       name,
       type: commonType(types),
+      sqlType: sqlTypes.get(name),
       width: Math.round(Math.min(320, 26 + characters * characterPx)),
     }));
 }

@@ -66,3 +66,8 @@ export interface TopologyBody {
 export function useTopology(): UseQueryResult<TopologyBody> {
   return useResponse('/api/admin/cluster', { everyMs: 3_000, isQuiet: true });
 }
+
+/** Whether data can be in more than one place, so that its position on the ring matters. */
+export function isCluster({ nodes, shards }: TopologyBody): boolean {
+  return nodes.length > 1 || shards.length > 1;
+}

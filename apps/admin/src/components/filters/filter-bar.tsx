@@ -8,15 +8,23 @@ import { useWords } from '../../i18n/language.ts';
 import { valueOf } from '../../lib/typed-value.ts';
 import { operators, type Filter, type Operator } from './filters.ts';
 import { words } from './texts.ts';
+import { sqlOperator } from './sql-selection.ts';
 import './filters.css';
 
 interface FilterBarProps {
   readonly collection: CollectionBody;
+  /** Whether the filters become SQL, which reads each value by the type of its column. */
+  readonly isSql?: boolean;
   readonly filters: readonly Filter[];
   readonly onChange: (filters: readonly Filter[]) => void;
 }
 
-export function FilterBar({ collection, filters, onChange }: FilterBarProps): ReactElement {
+export function FilterBar({
+  collection,
+  isSql = false,
+  filters,
+  onChange,
+}: FilterBarProps): ReactElement {
   const text = useWords(words);
   const [anchor, setAnchor] = useState<HTMLElement | null>(null);
   return (
@@ -24,7 +32,7 @@ export function FilterBar({ collection, filters, onChange }: FilterBarProps): Re
       {filters.map((filter, at) => (
         <span key={at} className="chipf">
           <bdi className="m">{filter.field}</bdi>
-          <span>{filter.operator}</span>
+          <span>{isSql ? sqlOperator(filter.operator) : filter.operator}</span>
           <bdi className="mono">{preview(filter.value, 30)}</bdi>
           <button
             aria-label={text.remove(filter.field)}
@@ -51,6 +59,7 @@ export function FilterBar({ collection, filters, onChange }: FilterBarProps): Re
       >
         <FilterForm
           collection={collection}
+          isSql={isSql}
           onAdd={(filter) => {
             setAnchor(null);
             onChange([...filters, filter]);
@@ -63,10 +72,11 @@ export function FilterBar({ collection, filters, onChange }: FilterBarProps): Re
 
 interface FilterFormProps {
   readonly collection: CollectionBody;
+  readonly isSql: boolean;
   readonly onAdd: (filter: Filter) => void;
 }
 
-function FilterForm({ collection, onAdd }: FilterFormProps): ReactElement {
+function FilterForm({ collection, isSql, onAdd }: FilterFormProps): ReactElement {
   const text = useWords(words);
   const { data: fields = [] } = useFields(collection.namespace, collection.name);
   const [field, setField] = useState('');
@@ -74,13 +84,14 @@ function FilterForm({ collection, onAdd }: FilterFormProps): ReactElement {
   const [typed, setTyped] = useState('');
   const add = (event: FormEvent): void => {
     event.preventDefault();
-    if (field.trim() !== '')
-      onAdd({ field: field.trim(), operator, value: valueOf(typed)?.value ?? null });
+    const parsed = valueOf(typed)?.value ?? null;
+    const value = isSql && parsed !== null ? typed : parsed;
+    if (field.trim() !== '') onAdd({ field: field.trim(), operator, value });
   };
   return (
     <form className="filter-form" onSubmit={add}>
       <label className="l">
-        {text.field}
+        {isSql ? text.column : text.field}
         <input
           className="field"
           list="fields"
@@ -91,7 +102,7 @@ function FilterForm({ collection, onAdd }: FilterFormProps): ReactElement {
         />
       </label>
       <datalist id="fields">
-        {['_key', ...fields.map(({ name }) => name)].map((name) => (
+        {(isSql ? collection.columns! : [{ name: '_key' }, ...fields]).map(({ name }) => (
           <option key={name} value={name} />
         ))}
       </datalist>
@@ -103,7 +114,9 @@ function FilterForm({ collection, onAdd }: FilterFormProps): ReactElement {
           onChange={(event) => setOperator(event.target.value as Operator)}
         >
           {operators.map((name) => (
-            <option key={name}>{name}</option>
+            <option key={name} value={name}>
+              {isSql ? sqlOperator(name) : name}
+            </option>
           ))}
         </select>
       </label>
@@ -112,7 +125,7 @@ function FilterForm({ collection, onAdd }: FilterFormProps): ReactElement {
         <input
           className="field mono"
           autoComplete="off"
-          title={text.valueHint}
+          title={isSql ? text.sqlValueHint : text.valueHint}
           value={typed}
           onChange={(event) => setTyped(event.target.value)}
         />

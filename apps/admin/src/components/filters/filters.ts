@@ -35,14 +35,12 @@ export function readFilters(text: string | null): readonly Filter[] {
 export interface Selection {
   readonly collection: string;
   readonly filters: readonly Filter[];
-  /** The attributes by which the rows are sorted. */
-  readonly order?: readonly string[] | undefined;
   readonly offset: number;
   readonly count: number;
 }
 
 /** Returns the query for one page of documents, with its values as bind parameters. */
-export function selectionQuery({ collection, filters, order, offset, count }: Selection): {
+export function selectionQuery({ collection, filters, offset, count }: Selection): {
   readonly text: string;
   readonly params: Readonly<Record<string, unknown>>;
 } {
@@ -52,25 +50,21 @@ export function selectionQuery({ collection, filters, order, offset, count }: Se
     return `  FILTER ${conditionOf(filter, `@value${i}`)}\n`;
   });
   return {
-    text: `FOR d IN @@collection\n${conditions.join('')}${sortOf(order)}  LIMIT @offset, @count\n  RETURN d`,
+    text: `FOR d IN @@collection\n${conditions.join('')}  LIMIT @offset, @count\n  RETURN d`,
     params,
   };
 }
 
 /** Returns the same query with its values inlined, for display and editing. */
-export function selectionText({ collection, filters, order, count }: Selection): string {
+export function selectionText({ collection, filters, count }: Selection): string {
   const conditions = filters.map(
     (filter) => `  FILTER ${conditionOf(filter, stringifyJson(filter.value))}\n`,
   );
-  return `FOR d IN \`${collection}\`\n${conditions.join('')}${sortOf(order)}  LIMIT ${count}\n  RETURN d`;
+  return `FOR d IN \`${collection}\`\n${conditions.join('')}  LIMIT ${count}\n  RETURN d`;
 }
 
 function attributeOf(field: string): string {
   return /^[a-z_]\w*$/i.test(field) ? `d.\`${field}\`` : `d[${JSON.stringify(field)}]`;
-}
-
-function sortOf(order: readonly string[] = []): string {
-  return order.length === 0 ? '' : `  SORT ${order.map(attributeOf).join(', ')}\n`;
 }
 
 /** Formats a filter as an AQL condition on the document `d`. */

@@ -19,7 +19,7 @@ import {
   type KeyboardEvent,
   type ReactElement,
 } from 'react';
-import type { ColumnBody } from '@themisdb/protocol';
+import type { SqlResponse } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -29,6 +29,7 @@ import { move, type Cell } from './move.ts';
 import { preview } from '../../lib/preview.ts';
 import './grid.css';
 import { compareValues } from '../../lib/value-type.ts';
+import { Link } from '../../routing/link.tsx';
 
 const features = tableFeatures({
   columnSizingFeature,
@@ -55,9 +56,11 @@ interface ResultGridProps {
   /** Draws one column of numbers as bars as well. */
   readonly hasBars?: boolean;
   /** Columns to hide. The array's identity must be stable across renders. */
-  readonly hidden?: readonly string[];
-  /** The columns of a table, whose SQL types replace the inferred ones in the header. */
-  readonly declared?: readonly ColumnBody[] | undefined;
+  readonly hidden?: readonly string[] | undefined;
+  /** The columns of an SQL result, whose types replace the inferred ones in the header. */
+  readonly declared?: SqlResponse['columns'] | undefined;
+  /** Returns the address to which a cell links, if any. */
+  readonly linkOf?: (row: unknown, column: string) => string | undefined;
 }
 
 const rowPx = 28;
@@ -73,12 +76,13 @@ export function ResultGrid({
   hasBars = false,
   hidden,
   declared,
+  linkOf,
 }: ResultGridProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   // The first rows determine the columns. Later rows may arrive while the user scrolls.
   const head = rows.length < 200 ? rows : rows[0];
-  const found = useMemo(() => columnsOf(rows, hidden), [head, hidden]);
+  const found = useMemo(() => columnsOf(rows, hidden, declared), [head, hidden, declared]);
   const bars = useMemo(() => (hasBars ? barsOf(rows, found) : undefined), [hasBars, rows, found]);
   const columns = useMemo(
     () =>
@@ -173,7 +177,7 @@ export function ResultGrid({
           </span>
           {seenColumns.map(({ index, start, size }) => {
             const header = headers[index]!;
-            const { name, type } = found[index]!;
+            const { name, type, sqlType } = found[index]!;
             const direction = header.column.getIsSorted();
             return (
               <span
@@ -192,9 +196,7 @@ export function ResultGrid({
                   onClick={header.column.getToggleSortingHandler()}
                 >
                   <bdi className="cut">{name ?? text.value}</bdi>
-                  <span className="ty">
-                    {declared?.find((each) => each.name === name)?.sql?.type ?? type}
-                  </span>
+                  <span className="ty">{sqlType ?? type}</span>
                   {direction !== false && (
                     <Icon name="down" isSmall className={direction === 'asc' ? 'turned' : ''} />
                   )}
@@ -236,6 +238,7 @@ export function ResultGrid({
                   key={column.key}
                   id={`cell-${index}-${column.index}`}
                   value={cellOf(row.original, found[column.index]!.name)}
+                  link={linkOf?.(row.original, found[column.index]!.name ?? '')}
                   at={column.index}
                   left={column.start}
                   width={column.size}
@@ -272,6 +275,7 @@ const isNumber = (type: string): boolean => type === 'int' || type === 'float';
 interface GridCellProps {
   readonly id: string;
   readonly value: unknown;
+  readonly link: string | undefined;
   readonly at: number;
   readonly left: number;
   readonly width: number;
@@ -282,6 +286,7 @@ interface GridCellProps {
 const GridCell = memo(function GridCell({
   id,
   value,
+  link,
   at,
   left,
   width,
@@ -292,6 +297,12 @@ const GridCell = memo(function GridCell({
   const isNothing = value === null;
   const kind = typeof value === 'bigint' ? 'number' : typeof value;
   const look = isNothing ? 'null' : kind === 'number' ? 'r' : kind === 'object' ? 'mono' : '';
+  const shown =
+    kind === 'number'
+      ? format.number(value as number | bigint, 20)
+      : value === undefined
+        ? ''
+        : preview(value);
   return (
     <span
       id={id}
@@ -304,11 +315,13 @@ const GridCell = memo(function GridCell({
         <i className="barc" style={{ width: `${(barPx * value) / barMax}px` }} />
       )}
       <bdi>
-        {kind === 'number'
-          ? format.number(value as number | bigint, 20)
-          : value === undefined
-            ? ''
-            : preview(value)}
+        {link === undefined ? (
+          shown
+        ) : (
+          <Link href={link} tabIndex={-1} onClick={(event) => event.stopPropagation()}>
+            {shown}
+          </Link>
+        )}
       </bdi>
     </span>
   );

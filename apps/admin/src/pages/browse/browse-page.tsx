@@ -13,7 +13,8 @@ import { DocumentList } from './document-list.tsx';
 import { DocumentPanel } from './document-panel.tsx';
 import { ImportDialog } from './import-dialog.tsx';
 import { NewDocument } from './new-document.tsx';
-import { words } from './texts.ts';
+import { ShowsTable, words } from './texts.ts';
+import { isTable } from '../../lib/tables.ts';
 import './browse.css';
 
 /**
@@ -73,41 +74,44 @@ export function BrowsePage(): ReactElement {
         <CollectionList collections={data} />
       )}
       {collection !== undefined && (
-        <div
-          className={`br ${shown !== undefined || isNew ? 'open' : ''}`}
-          onDragOver={(event) => event.preventDefault()}
-          onDrop={onDrop}
-        >
-          <DocumentList
-            collection={collection}
-            onShow={(key) => show({ key })}
-            onNew={() => show({ new: '1' })}
-            onImport={() => setFile('none')}
-          />
-          {isNew && (
-            <NewDocument
+        <ShowsTable.Provider value={isTable(collection)}>
+          <div
+            className={`br ${shown !== undefined || isNew ? 'open' : ''}`}
+            onDragOver={(event) => event.preventDefault()}
+            onDrop={onDrop}
+          >
+            <DocumentList
+              key={collection.id}
               collection={collection}
-              onClose={() => show({})}
-              onCreated={(key) => show({ key })}
+              onShow={(key) => show({ key })}
+              onNew={() => show({ new: '1' })}
+              onImport={() => setFile('none')}
             />
-          )}
-          {!isNew && shown !== undefined && (
-            <DocumentPanel
-              key={shown}
-              namespace={namespace}
-              reference={shown}
-              collections={data!}
-              onClose={() => show({})}
-            />
-          )}
-          {file !== undefined && (
-            <ImportDialog
-              collection={collection}
-              given={file === 'none' ? undefined : file}
-              onClose={() => setFile(undefined)}
-            />
-          )}
-        </div>
+            {isNew && (
+              <NewDocument
+                collection={collection}
+                onClose={() => show({})}
+                onCreated={(key) => show({ key })}
+              />
+            )}
+            {!isNew && shown !== undefined && (
+              <DocumentPanel
+                key={shown}
+                collection={collection}
+                reference={shown}
+                collections={data!}
+                onClose={() => show({})}
+              />
+            )}
+            {file !== undefined && (
+              <ImportDialog
+                collection={collection}
+                given={file === 'none' ? undefined : file}
+                onClose={() => setFile(undefined)}
+              />
+            )}
+          </div>
+        </ShowsTable.Provider>
       )}
     </Page>
   );

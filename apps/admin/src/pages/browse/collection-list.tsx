@@ -7,6 +7,7 @@ import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useWords } from '../../i18n/language.ts';
 import { words } from './texts.ts';
+import { useListTitle } from '../../i18n/list-title.ts';
 
 export function CollectionList({
   collections,
@@ -14,9 +15,10 @@ export function CollectionList({
   readonly collections: readonly CollectionBody[];
 }): ReactElement {
   const text = useWords(words);
+  const title = useListTitle(collections);
   return (
     <section className="pane choose">
-      <h2 className="lead">{text.choose}</h2>
+      <h2 className="lead">{title}</h2>
       <p className="dim">{text.chooseWhy}</p>
       <ul className="plain">
         {collections.map((collection) => (

@@ -3,9 +3,8 @@ import type { ReactElement } from 'react';
 import { Icon } from '../../theme/icon.tsx';
 import { preview } from '../../lib/preview.ts';
 import { useFormat } from '../../i18n/format.ts';
-import { useWords } from '../../i18n/language.ts';
 import { differences, writtenAt } from './edit.ts';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
 
 interface ConflictProps {
   readonly mine: Readonly<Record<string, unknown>>;
@@ -16,7 +15,7 @@ interface ConflictProps {
 
 /** Shows the differences between two concurrent edits of a document and lets the user choose one. */
 export function Conflict({ mine, theirs, onKeep, onTake }: ConflictProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const format = useFormat();
   const shown = (value: unknown): string => (value === undefined ? '–' : preview(value, 60));
   return (

@@ -1,28 +1,27 @@
-import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { Icon } from '../../theme/icon.tsx';
-import { isRecord } from '../../lib/columns.ts';
+import { cellOf } from '../../lib/columns.ts';
 import { ResultGrid } from '../../components/grid/result-grid.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
-import { clientOf } from '../../server/client.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
 import { useFormat } from '../../i18n/format.ts';
-import { useWords } from '../../i18n/language.ts';
 import { FilterBar } from '../../components/filters/filter-bar.tsx';
 import {
   readFilters,
-  selectionQuery,
   selectionText,
   writeFilters,
   type Filter,
 } from '../../components/filters/filters.ts';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
 import { isWritable } from '../../server/collections.ts';
+import { sqlSelection } from '../../components/filters/sql-selection.ts';
+import { isTable, sqlColumnName } from '../../lib/tables.ts';
+import { referencePath } from './references.ts';
+import { pageRows, usePage } from './use-page.ts';
 
-const pageRows = 500;
 /** Attributes that the grid hides. The document panel shows them. */
 const derived = ['_id', '_rev', '_urn'];
 
@@ -39,17 +38,20 @@ export function DocumentList({
   onNew,
   onImport,
 }: DocumentListProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const format = useFormat();
   const { namespace, name, count } = collection;
   const { query } = useAddress();
   const filters = readFilters(query.get('filter'));
   const page = Math.max(0, Number(query.get('page')) || 0);
-  const response = useDocuments(collection, filters, page);
-  const rows = response.data ?? [];
+  const response = usePage(collection, filters, page);
+  const { rows = [], keys = [], columns } = response.data ?? {};
   const shown = rows.slice(0, pageRows);
-  const keyOf = (at: number): string => String((shown[at] as { _key?: unknown })._key);
-  const selected = shown.findIndex((row) => isRecord(row) && row['_key'] === query.get('key'));
+  const open = (at: number): void => {
+    const key = keys[at];
+    if (typeof key === 'string') onShow(key);
+  };
+  const selected = keys.findIndex((key) => key !== null && key === query.get('key'));
   const goTo = (change: { readonly filters?: readonly Filter[]; readonly page?: number }): void =>
     go(
       pathTo(['browse', namespace, name], {
@@ -59,35 +61,35 @@ export function DocumentList({
     );
   const step = (by: number): void => {
     const next = Math.min(shown.length - 1, Math.max(0, selected + by));
-    if (shown.length > 0) onShow(keyOf(next));
+    open(next);
   };
   useKeys({ j: () => step(1), k: () => step(-1), n: onNew });
 
+  const queryText = isTable(collection)
+    ? `${sqlSelection(collection, filters)}\nLIMIT 100`
+    : selectionText({ collection: name, filters, offset: 0, count: 100 });
+  const linkOf = (row: unknown, column: string): string | undefined =>
+    referencePath(collection, sqlColumnName(collection, column), (attribute) =>
+      cellOf(row, sqlColumnName(collection, attribute)),
+    );
+  const emptyWhy = isWritable(collection) ? text.nothingWhy : '';
   const first = page * pageRows;
   return (
     <div className="lst">
       <div className="bar">
         <FilterBar
           collection={collection}
+          isSql={isTable(collection)}
           filters={filters}
           onChange={(next) => goTo({ filters: next })}
         />
         <div className="grow" />
         <Link
-          className="btn quiet sm hide-m"
-          href={pathTo(['query'], {
-            text: selectionText({
-              collection: name,
-              filters,
-              order: collection.sql?.primaryKey,
-              offset: 0,
-              count: 100,
-            }),
-            namespace,
-          })}
+          className="btn quiet sm hide-s"
+          href={pathTo(['query'], { text: queryText, namespace })}
         >
           <Icon name="query" isSmall />
-          {text.asAql}
+          {text.asQuery}
         </Link>
         {isWritable(collection) && (
           <>
@@ -108,22 +110,19 @@ export function DocumentList({
         {response.isSuccess && shown.length === 0 && (
           <Empty
             title={filters.length === 0 ? text.nothing : text.nothingFits}
-            why={filters.length === 0 ? text.nothingWhy : text.nothingFitsWhy}
+            why={filters.length === 0 ? emptyWhy : text.nothingFitsWhy}
           />
         )}
         {response.error === null && shown.length > 0 && (
           <ResultGrid
             rows={shown}
             label={name}
-            hidden={
-              collection.sql !== undefined && collection.columns !== undefined
-                ? [...derived, '_key']
-                : derived
-            }
-            declared={collection.columns}
+            hidden={isTable(collection) ? undefined : derived}
+            declared={columns}
+            linkOf={linkOf}
             firstNumber={first + 1}
             selected={selected}
-            onSelect={(at) => collection.sql?.kind !== 'view' && onShow(keyOf(at))}
+            onSelect={open}
           />
         )}
       </div>
@@ -153,27 +152,4 @@ export function DocumentList({
       </div>
     </div>
   );
-}
-
-/** Fetches one row more than the page size, to detect whether there is a next page. */
-function useDocuments(
-  collection: CollectionBody,
-  filters: readonly Filter[],
-  page: number,
-): UseQueryResult<readonly unknown[]> {
-  const { namespace, name } = collection;
-  return useQuery({
-    queryKey: ['documents', namespace, name, filters, page],
-    placeholderData: keepPreviousData,
-    queryFn: ({ signal }) => {
-      const { text, params } = selectionQuery({
-        collection: name,
-        filters,
-        order: collection.sql?.primaryKey,
-        offset: page * pageRows,
-        count: pageRows + 1,
-      });
-      return clientOf(namespace).query(text, params, { signal }).all();
-    },
-  });
 }

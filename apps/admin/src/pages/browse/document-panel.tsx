@@ -10,19 +10,19 @@ import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { useFormat } from '../../i18n/format.ts';
-import { useWords } from '../../i18n/language.ts';
 import { Conflict } from './conflict.tsx';
 import { contentOf } from './edit.ts';
 import { FieldsEditor } from './fields-editor.tsx';
 import { JsonEditor } from './json-editor.tsx';
 import { Names, Place } from './place.tsx';
 import { TooLarge } from './too-large.tsx';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
+import { isTable } from '../../lib/tables.ts';
 
 type Content = Readonly<Record<string, unknown>>;
 
 interface DocumentPanelProps {
-  readonly namespace: string;
+  readonly collection: CollectionBody;
   /** `collection/key`, or a URN. */
   readonly reference: string;
   readonly collections: readonly CollectionBody[];
@@ -33,12 +33,13 @@ interface DocumentPanelProps {
 const editMax = 200_000;
 
 export function DocumentPanel({
-  namespace,
+  collection,
   reference,
   collections,
   onClose,
 }: DocumentPanelProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
+  const { namespace } = collection;
   const client = clientOf(namespace);
   const queryKey = ['document', namespace, reference];
   const { data, error, isPending, refetch } = useQuery({
@@ -158,7 +159,7 @@ export function DocumentPanel({
               onSave={save}
             />
             <Place urn={data._urn} namespace={namespace} />
-            <Names document={data} />
+            {!isTable(collection) && <Names document={data} />}
           </div>
         </>
       )}
@@ -198,7 +199,7 @@ interface TabsProps {
 }
 
 function Tabs({ tab, onChange }: TabsProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   return (
     <div className="tabs">
       {(['fields', 'json'] as const).map((name) => (

@@ -1,4 +1,4 @@
-import { columnTypeText, type CollectionBody, type ColumnBody } from '@themisdb/protocol';
+import type { CollectionBody, ColumnBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
 import { Icon } from '../../theme/icon.tsx';
@@ -7,10 +7,11 @@ import { typeOf } from '../../lib/value-type.ts';
 import { pathTo } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
-import { useWords } from '../../i18n/language.ts';
 import { contentOf, parsedAs, parsedFor, textOf } from './edit.ts';
 import { SaveBar } from './save-bar.tsx';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
+import { shownType, sqlColumnName } from '../../lib/tables.ts';
+import { referencePath } from './references.ts';
 
 type Content = Readonly<Record<string, unknown>>;
 
@@ -22,9 +23,9 @@ interface FieldsEditorProps {
 
 /** Shows one input per attribute. Only edited attributes are changed on save. */
 export function FieldsEditor({ document, collections, onSave }: FieldsEditorProps): ReactElement {
-  const text = useWords(words);
-  const { columns = [] } =
-    collections.find(({ name }) => String(document['_id']).startsWith(`${name}/`)) ?? {};
+  const text = useBrowseWords();
+  const collection = collections.find(({ name }) => String(document['_id']).startsWith(`${name}/`));
+  const columns = collection?.columns ?? [];
   const declared = new Map(columns.map((column) => [column.name, column]));
   const content: Content = {
     ...Object.fromEntries(columns.map(({ name }) => [name, null])),
@@ -54,6 +55,12 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
     ]);
     void onSave({ ...content, ...Object.fromEntries(values) });
   };
+  const sqlValueOf = (name: string): unknown => {
+    const value = content[name];
+    return declared.get(name)?.sql?.type === 'bytea' && typeof value === 'string'
+      ? `\\x${value}`
+      : value;
+  };
   useKeys({ 'Ctrl+s': save });
   return (
     <section className="sect" aria-label={text.fields}>
@@ -61,12 +68,15 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
         {Object.entries(content).map(([name, value]) => (
           <FieldRow
             key={name}
-            name={name}
+            name={collection === undefined ? name : sqlColumnName(collection, name)}
             value={value}
             column={declared.get(name)}
             typed={typed[name] ?? shown(name)}
             fault={faultOf(parsed.get(name))}
-            link={linkOf(value, collections)}
+            link={
+              (collection && referencePath(collection, name, sqlValueOf)) ??
+              linkOf(value, collections)
+            }
             onChange={(next) => setTyped({ ...typed, [name]: next })}
           />
         ))}
@@ -117,7 +127,7 @@ function FieldRow({
   link,
   onChange,
 }: FieldRowProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const common = {
     'aria-label': name,
     'aria-invalid': fault !== undefined,
@@ -131,7 +141,7 @@ function FieldRow({
       onChange(event.target.value),
   };
   const labels = column?.type === 'string' ? column.sql?.enum?.labels : undefined;
-  const type = column === undefined ? typeOf(value) : (column.sql?.type ?? columnTypeText(column));
+  const type = column === undefined ? typeOf(value) : shownType(column);
   const isLong = typed.length > oneLineMax || typed.includes('\n');
   return (
     <div className="rec-row">

@@ -7,9 +7,8 @@ import { FailureBar } from '../../components/states.tsx';
 import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { useFormat } from '../../i18n/format.ts';
-import { useWords } from '../../i18n/language.ts';
 import { readRows, type FileContent } from './read-file.ts';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
 
 interface ImportDialogProps {
   readonly collection: CollectionBody;
@@ -21,7 +20,7 @@ interface ImportDialogProps {
 type OnDuplicate = 'error' | 'ignore' | 'replace';
 
 export function ImportDialog({ collection, given, onClose }: ImportDialogProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const { namespace, name } = collection;
   const [file, setFile] = useState(given);
   const [content, setContent] = useState<FileContent>();
@@ -113,7 +112,7 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
 }
 
 function Preview({ content: { rows, first } }: { readonly content: FileContent }): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const format = useFormat();
   return (
     <>
@@ -124,7 +123,7 @@ function Preview({ content: { rows, first } }: { readonly content: FileContent }
 }
 
 function Outcome({ response }: { readonly response: ImportResponse }): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const format = useFormat();
   const { created, updated, ignored, failed, errors } = response;
   const counts = [

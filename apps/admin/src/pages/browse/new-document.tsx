@@ -6,10 +6,9 @@ import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf, queryClient } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
-import { useWords } from '../../i18n/language.ts';
 import { parseDocument } from './edit.ts';
 import { JsonField } from './json-editor.tsx';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
 
 interface NewDocumentProps {
   readonly collection: CollectionBody;
@@ -18,8 +17,9 @@ interface NewDocumentProps {
 }
 
 export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const { namespace, name } = collection;
+  const hasSqlKey = collection.sql !== undefined && collection.columns !== undefined;
   const [key, setKey] = useState('');
   const [typed, setTyped] = useState(() => skeletonOf(collection));
   const [error, setError] = useState<unknown>();
@@ -49,14 +49,16 @@ export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps
       <div className="scroll">
         {error !== undefined && <FailureBar error={error} />}
         <section className="sect">
-          <label className="l">
-            {text.key} <span className="dim">{text.keyHint}</span>
-            <input
-              className="field mono"
-              value={key}
-              onChange={(event) => setKey(event.target.value)}
-            />
-          </label>
+          {!hasSqlKey && (
+            <label className="l">
+              {text.key} <span className="dim">{text.keyHint}</span>
+              <input
+                className="field mono"
+                value={key}
+                onChange={(event) => setKey(event.target.value)}
+              />
+            </label>
+          )}
           <JsonField typed={typed} onChange={setTyped} />
           <div className="row save-bar">
             <span className="cap grow cut bad">{'fault' in parsed && parsed.fault}</span>

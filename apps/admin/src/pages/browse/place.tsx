@@ -3,7 +3,7 @@ import type { Entity } from '@themisdb/client';
 import type { ReactElement } from 'react';
 import { clientOf } from '../../server/client.ts';
 import { quietHeader } from '../../server/requests.ts';
-import { useTopology } from '../../server/topology.ts';
+import { isCluster, useTopology } from '../../server/topology.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { writtenAt } from './edit.ts';
@@ -15,7 +15,7 @@ interface ShardOfKey {
   readonly token: string;
 }
 
-/** Shows a document's ring token, shard and leader. */
+/** In a cluster, shows a document's ring token, shard and leader. */
 export function Place({
   urn,
   namespace,
@@ -27,6 +27,7 @@ export function Place({
   const { data: topology } = useTopology();
   const { data } = useQuery({
     queryKey: ['place', urn],
+    enabled: topology !== undefined && isCluster(topology),
     staleTime: 60_000,
     queryFn: () =>
       clientOf(namespace).request<ShardOfKey>(

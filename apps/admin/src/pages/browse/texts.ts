@@ -1,13 +1,15 @@
+import { createContext, useContext } from 'react';
+import { useWords } from '../../i18n/language.ts';
+
 export const words = {
   en: {
     title: 'Browse',
-    choose: 'Choose a collection',
-    chooseWhy: 'Then you can view and edit its documents or rows here.',
-    noCollections: 'No collections yet',
+    chooseWhy: 'Choose one to view and edit its data.',
+    noCollections: 'No tables yet',
     noCollectionsWhy: 'Create one under Schema, or load the demo data from the overview.',
     toSchema: 'Schema',
     field: 'Field',
-    asAql: 'As AQL',
+    asQuery: 'As AQL',
     import: 'Import',
     document: 'Document',
     newDocument: 'New document',
@@ -72,13 +74,12 @@ export const words = {
   },
   de: {
     title: 'Inhalt',
-    choose: 'Eine Collection wählen',
-    chooseWhy: 'Ihre Dokumente oder Zeilen stehen dann hier, zum Lesen und Ändern.',
-    noCollections: 'Noch keine Collections',
+    chooseWhy: 'Eine auswählen, um ihre Daten zu lesen und zu ändern.',
+    noCollections: 'Noch keine Tabellen',
     noCollectionsWhy: 'Unter Schema eine anlegen oder in der Übersicht die Demodaten laden.',
     toSchema: 'Schema',
     field: 'Feld',
-    asAql: 'Als AQL',
+    asQuery: 'Als AQL',
     import: 'Importieren',
     document: 'Dokument',
     newDocument: 'Neues Dokument',
@@ -144,3 +145,49 @@ export const words = {
     editKey: 'bearbeiten',
   },
 };
+
+type BrowseWords = typeof words.en;
+
+/** The texts that differ for a table. */
+const tableWords = {
+  en: {
+    asQuery: 'As SQL',
+    document: 'Row',
+    newDocument: 'New row',
+    field: 'Column',
+    fields: 'Columns',
+    nothing: 'No rows',
+    nothingWhy: 'The table is empty. Add a row, or drop a file here to import it.',
+    nothingFits: 'No rows match these filters',
+    changed: (count: number) => (count === 1 ? '1 column changed' : `${count} columns changed`),
+    gone: 'Row not found',
+    conflict: (ago: string) => `Someone else changed this row ${ago}.`,
+    tooLarge: (size: string) => `This row is ${size}, which is too large to edit here.`,
+    ignore: 'keep the existing row',
+  },
+  de: {
+    asQuery: 'Als SQL',
+    document: 'Zeile',
+    newDocument: 'Neue Zeile',
+    field: 'Spalte',
+    fields: 'Spalten',
+    nothing: 'Keine Zeilen',
+    nothingWhy: 'Die Tabelle ist leer. Eine Zeile anlegen oder eine Datei hierher ziehen.',
+    nothingFits: 'Keine Zeile passt zu diesen Filtern',
+    changed: (count: number) => (count === 1 ? '1 Spalte geändert' : `${count} Spalten geändert`),
+    gone: 'Diese Zeile gibt es nicht mehr',
+    goneWhy: 'Sie wurde gelöscht, oder sie war nie da.',
+    conflict: (ago: string) => `Diese Zeile wurde ${ago} anderswo geändert.`,
+    tooLarge: (size: string) =>
+      `Diese Zeile hat ${size}: zu viel, um sie auf einer Seite zu ändern.`,
+  },
+};
+
+/** Whether the page shows a table. */
+export const ShowsTable = createContext(false);
+
+export function useBrowseWords(): BrowseWords {
+  const general = useWords(words);
+  const forTables = useWords<Partial<BrowseWords>>(tableWords);
+  return useContext(ShowsTable) ? { ...general, ...forTables } : general;
+}

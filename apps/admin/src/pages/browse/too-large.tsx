@@ -3,9 +3,8 @@ import type { ReactElement } from 'react';
 import { stringifyJson } from '@themisdb/client';
 import { download } from '../../lib/download.ts';
 import { preview } from '../../lib/preview.ts';
-import { useWords } from '../../i18n/language.ts';
 import { contentOf } from './edit.ts';
-import { words } from './texts.ts';
+import { useBrowseWords } from './texts.ts';
 
 interface TooLargeProps {
   readonly document: Entity;
@@ -13,7 +12,7 @@ interface TooLargeProps {
 }
 
 export function TooLarge({ document, size }: TooLargeProps): ReactElement {
-  const text = useWords(words);
+  const text = useBrowseWords();
   const save = (): void => {
     const file = new Blob([stringifyJson(document)], { type: 'application/json' });
     download(file, `${document._key}.json`);

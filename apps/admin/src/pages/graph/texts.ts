@@ -12,9 +12,9 @@ export const words = {
     canvas: 'Graph drawing; the adjacent list has the same content',
     none: 'No edges here yet',
     noneWhy:
-      'A graph is drawn from an edge collection, in which each edge links two documents. The demo data includes one: routes between airports.',
+      'A graph is drawn from a table with two foreign keys, or from an edge collection. The demo data includes one: routes between airports.',
     make: 'Create a collection',
-    empty: 'This collection holds no edges yet',
+    empty: 'There are no edges yet',
     emptyWhy: 'Each edge has _from and _to, such as airports/ASE and airports/DEN.',
     path: 'Shortest path',
     from: 'From',
@@ -42,9 +42,9 @@ export const words = {
     canvas: 'Der Graph; die Liste daneben enthält dasselbe',
     none: 'Noch keine Kanten',
     noneWhy:
-      'Ein Graph entsteht aus einer Collection von Kanten, die von einem Dokument zum anderen führen. Die Demodaten haben eine: Strecken zwischen Flughäfen.',
+      'Ein Graph entsteht aus einer Tabelle mit zwei Fremdschlüsseln oder aus einer Collection von Kanten. Die Demodaten haben eine: Strecken zwischen Flughäfen.',
     make: 'Collection anlegen',
-    empty: 'Diese Collection enthält noch keine Kanten',
+    empty: 'Noch keine Kanten',
     emptyWhy: 'Jede Kante hat _from und _to, etwa airports/ASE und airports/DEN.',
     path: 'Kürzester Pfad',
     from: 'Von',

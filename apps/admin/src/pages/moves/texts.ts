@@ -2,8 +2,7 @@ export const words = {
   en: {
     title: 'Moves',
     idle: 'Nothing is moving.',
-    idleWhy:
-      'A move transfers documents from one shard to another while reads and writes continue.',
+    idleWhy: 'A move transfers data from one shard to another while reads and writes continue.',
     moving: (from: string, to: string) => `Part of ${from} is moving to ${to}`,
     replicasMoving: 'Replicas are moving between nodes',
     paused: 'The move is paused',
@@ -23,7 +22,7 @@ export const words = {
     rate: 'Rate',
     limit: (rate: string) => `limit ${rate}/s`,
     heldBack: 'throttled because requests are slow',
-    documents: 'Documents moved',
+    documents: 'Records moved',
     size: 'Size',
     soFar: 'so far',
     doneAt: 'Estimated finish',

@@ -35,7 +35,7 @@ export function Demo({
   const demo = collections.filter(({ namespace }) => namespace === demoNamespace);
   const isLoaded = list.some(({ spec }) => demo.some(({ name }) => name === spec.name));
   const namespace = isLoaded ? demoNamespace : collections[0]?.namespace;
-  const names = collections.filter((one) => one.namespace === namespace).map(({ name }) => name);
+  const examples = examplesFor(collections.filter((one) => one.namespace === namespace));
   const remove = async (): Promise<void> => {
     await removeDemoData(list);
     setAsking(false);
@@ -47,7 +47,7 @@ export function Demo({
         <h2>{text.ask}</h2>
       </div>
       <ul className="plain">
-        {examplesFor(names).map((example) => (
+        {examples.map((example) => (
           <li key={example.title.en}>
             <Link
               href={pathTo(['query'], {

@@ -28,6 +28,7 @@ import {
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
 import { words } from './texts.ts';
 import { useReplication } from '../../server/moves.ts';
+import { isTable } from '../../lib/tables.ts';
 
 const LoadChart = lazy(async () => ({ default: (await import('./load-chart.tsx')).LoadChart }));
 
@@ -95,10 +96,16 @@ function Verdict({
   // A failed refresh leaves the previous topology, which no longer proves anything.
   const verdict = hasResponse ? verdictOf(isError ? undefined : data, findings) : 'broken';
   const facts: string[] = [];
-  if (collections !== undefined) {
-    const documents = collections.reduce((sum, { count }) => sum + count, 0);
-    facts.push(text.holds(format.number(collections.length), format.number(documents)));
-  }
+  const counted = (count: number, [one, many]: readonly string[]): string =>
+    `${format.number(count)} ${count === 1 ? one : many}`;
+  const tables = collections?.filter(isTable) ?? [];
+  const others = collections?.filter((each) => !isTable(each)) ?? [];
+  if (tables.length > 0)
+    facts.push(`${counted(tables.length, text.tables)}, ${counted(totalOf(tables), text.rows)}`);
+  if (others.length > 0)
+    facts.push(
+      `${counted(others.length, text.collections)}, ${counted(totalOf(others), text.documents)}`,
+    );
   if (data !== undefined) {
     const up = data.nodes.filter((node) => node.is_reachable).length;
     facts.unshift(text.nodesUp(up, data.nodes.length));
@@ -123,4 +130,9 @@ function Verdict({
       <p className="dim">{hasResponse ? facts.join(' · ') : text.offlineWhy}</p>
     </section>
   );
+}
+
+/** The rows of a partitioned table are counted in its partitions. */
+function totalOf(collections: readonly CollectionBody[]): number {
+  return collections.reduce((sum, { count, partitioning }) => sum + (partitioning ? 0 : count), 0);
 }

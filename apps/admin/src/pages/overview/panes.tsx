@@ -15,6 +15,7 @@ import { useFormat } from '../../i18n/format.ts';
 import { useLanguage, useWords } from '../../i18n/language.ts';
 import type { Finding } from './findings.ts';
 import { words } from './texts.ts';
+import { useListTitle } from '../../i18n/list-title.ts';
 
 const shownMax = 8;
 
@@ -111,10 +112,11 @@ export function Collections({
   readonly collections: readonly CollectionBody[];
 }): ReactElement {
   const text = useWords(words);
+  const title = useListTitle(collections);
   const largest = collections.toSorted((a, b) => b.count - a.count).slice(0, shownMax);
   return (
     <ListPane
-      title={text.collections}
+      title={title}
       count={collections.length}
       more={{ label: text.schema, page: 'schema' }}
     >

@@ -13,17 +13,15 @@ const published = `'themisdb'`;
 export function snippets(origin: string): Readonly<Record<SnippetLanguage, string>> {
   return {
     TypeScript: `// npm install /path/to/themisdb-0.1.0.tgz, which npm run pack makes
-import { ThemisClient, aql } from ${published};
+import { ThemisClient } from ${published};
 
 const client = new ThemisClient({ url: '${origin}' });
-await client.createCollection({ name: 'users' });
-const users = client.collection('users');
+await client.sql('CREATE TABLE users (name text, born integer)');
+await client.sql('INSERT INTO users VALUES ($1, $2)', ['Ada', 1815]);
 
-await users.put('ada', { name: 'Ada', born: 1815 });
-
-for await (const name of client.query(aql\`
-  FOR u IN \${users} FILTER u.born < \${1900}
-  RETURN u.name\`)) console.log(name);`,
+// Prints the result now, and again after each change.
+for await (const rows of client.live('SELECT * FROM users'))
+  console.log(rows);`,
     SQL: `-- psql postgres://${new URL(origin).host}, or any driver for PostgreSQL
 CREATE TABLE users (id serial PRIMARY KEY, name text, born integer);
 
@@ -34,15 +32,10 @@ SELECT name FROM users WHERE born < 1900;`,
 from themisdb import ThemisClient
 
 client = ThemisClient("${origin}")
-users = client.create_collection("users", if_not_exists=True)
+client.sql("CREATE TABLE users (name text, born integer)")
+client.sql("INSERT INTO users VALUES ($1, $2)", ["Ada", 1815])
 
-users.put("ada", {"name": "Ada", "born": 1815})
-
-for name in client.query(
-    "FOR u IN users FILTER u.born < @year RETURN u.name",
-    year=1900,
-):
-    print(name)`,
+print(client.sql("SELECT name FROM users WHERE born < $1", [1900]).rows)`,
     Java: `// mvn install in clients/java, then org.themisdb:themisdb:0.1.0
 import java.util.Map;
 import org.themisdb.ThemisClient;

@@ -31,7 +31,11 @@ export function Start(): ReactElement {
           <Connect />
         </div>
         <div className="nx">
-          <Link href={pathTo(['query'], { text: 'FOR i IN 1..10\n  RETURN { i, square: i * i }' })}>
+          <Link
+            href={pathTo(['query'], {
+              text: 'SELECT i, i * i AS square\nFROM generate_series(1, 10) i',
+            })}
+          >
             <Next icon="query" title={text.first} why={text.firstWhy} />
           </Link>
           <a href="/openapi.json" target="_blank" rel="noreferrer">

@@ -1,4 +1,8 @@
 import type { Words } from '../../i18n/language.ts';
+import type { CollectionBody } from '@themisdb/protocol';
+import { sqlSelection } from '../../components/filters/sql-selection.ts';
+import { isTable } from '../../lib/tables.ts';
+import { shownName } from '../../server/collections.ts';
 
 export interface ExampleQuery {
   readonly title: Words<string>;
@@ -74,26 +78,37 @@ FOR w IN words
 ];
 
 /** Returns the examples whose collections exist. Without demo data, falls back to a generic query. */
-export function examplesFor(collections: readonly string[]): readonly ExampleQuery[] {
-  const fitting = demo.filter(({ needs }) => needs.every((name) => collections.includes(name)));
+export function examplesFor(collections: readonly CollectionBody[]): readonly ExampleQuery[] {
+  const fitting = demo.filter(({ needs }) =>
+    needs.every((name) => collections.some((each) => each.name === name)),
+  );
   if (fitting.length > 0) return fitting;
-  const [name] = collections;
   return [
-    name === undefined
-      ? {
-          title: { en: 'Squares of 1 to 10', de: 'Die Quadrate von 1 bis 10' },
-          needs: [],
-          text: 'FOR i IN 1..10\n  RETURN { i, square: i * i }',
-        }
-      : {
-          title: { en: `First documents in ${name}`, de: `Der Anfang von ${name}` },
-          needs: [name],
-          text: `FOR d IN \`${name}\`\n  LIMIT 100\n  RETURN d`,
-        },
+    firstRowsOf(collections[0]),
     {
       title: { en: 'Tables and columns, in SQL', de: 'Tabellen und Spalten, in SQL' },
       needs: [],
       text: "SELECT table_name, column_name, data_type\nFROM information_schema.columns\nWHERE table_schema = 'public'\nORDER BY table_name, ordinal_position",
     },
   ];
+}
+
+function firstRowsOf(collection: CollectionBody | undefined): ExampleQuery {
+  if (collection === undefined)
+    return {
+      title: { en: 'Squares of 1 to 10', de: 'Die Quadrate von 1 bis 10' },
+      needs: [],
+      text: 'SELECT i, i * i AS square\nFROM generate_series(1, 10) i',
+    };
+  const name = shownName(collection);
+  return {
+    title: {
+      en: `First ${isTable(collection) ? 'rows' : 'documents'} in ${name}`,
+      de: `Der Anfang von ${name}`,
+    },
+    needs: [],
+    text: isTable(collection)
+      ? `${sqlSelection(collection, [])}\nLIMIT 100`
+      : `FOR d IN \`${collection.name}\`\n  LIMIT 100\n  RETURN d`,
+  };
 }

@@ -25,6 +25,7 @@ import { newId, newTab, tabs, withChange, withTab, type QueryTab } from './tabs.
 import { useKnowledge } from './use-knowledge.ts';
 import { words } from './texts.ts';
 import { looksLikeGraphql } from './graphql.ts';
+import { RoleField } from './role-field.tsx';
 import './query.css';
 
 const AqlEditor = lazy(async () => ({
@@ -96,15 +97,11 @@ export function QueryPage(): ReactElement {
           <div className="bar qbar">
             <QueryTabs />
             <div className="grow" />
-            <input
-              className={`field q-role ${role === undefined ? 'hide-s' : ''}`}
-              aria-label={text.role}
-              placeholder={text.role}
-              title={text.roleHint}
-              spellCheck={false}
-              disabled={isGraphql}
-              value={isGraphql ? '' : (tab.role ?? '')}
-              onChange={(event) => change({ role: event.target.value })}
+            <RoleField
+              namespace={namespace}
+              value={tab.role ?? ''}
+              isDisabled={isGraphql}
+              onChange={(next) => change({ role: next })}
             />
             <SaveButton tab={tab} />
             <button

@@ -7,6 +7,7 @@ import {
 } from '@themisdb/protocol';
 import type { Scope } from '@themisdb/client';
 import { makeStore, type Store } from '../../lib/store.ts';
+import { quotedName } from '../../lib/tables.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Explanation, Profile, SqlPlan } from './plan.ts';
 import { statementsOf, type ScriptPart } from './script.ts';
@@ -17,6 +18,8 @@ import { looksLikeGraphql, rowsOfGraphql, type GraphqlResponse } from './graphql
 export interface Result {
   readonly state: 'idle' | 'running' | 'done' | 'failed' | 'stopped';
   readonly rows: readonly unknown[];
+  /** Only for SQL. */
+  readonly columns?: SqlResponse['columns'];
   /** Whether the result has more rows than are kept here. */
   readonly isCut?: boolean;
   /** Whether the rows follow the commits. */
@@ -31,7 +34,7 @@ export interface Result {
   readonly explanation?: Explanation | undefined;
   readonly sqlPlan?: SqlPlan;
   /** For SQL, the results of the statements that have succeeded. */
-  readonly statements?: readonly Pick<Result, 'rows' | 'commandTag' | 'warnings'>[];
+  readonly statements?: readonly Pick<Result, 'rows' | 'columns' | 'commandTag' | 'warnings'>[];
   readonly error?: unknown;
   /** The offset in the editor's text from which the position of an error counts. */
   readonly offset?: number;
@@ -82,7 +85,8 @@ export class Runner {
           isCut = true;
           break;
         }
-        rows.push(...page);
+        // In a transaction, one page has all rows, which are too many for the arguments of a call.
+        for (const row of page) rows.push(row);
         this.#set({ rows: rows.slice(), stats: cursor.stats });
       }
       const { stats, warnings } = cursor;
@@ -140,7 +144,12 @@ export class Runner {
           code: sqlstate,
           message,
         }));
-        statements.push({ rows: sqlObjects(response), commandTag: response.command_tag, warnings });
+        statements.push({
+          rows: sqlObjects(response),
+          columns: response.columns,
+          commandTag: response.command_tag,
+          warnings,
+        });
         this.#set({ statements: [...statements] });
       }
       return { ...statements.at(-1), namespace: query.namespace };
@@ -231,7 +240,7 @@ export class Runner {
 
 const transactionBoundary = /^(begin|start|commit|end|abort|rollback(?!.*\bto\b))\b/is;
 
-const setRole = (role: string): string => `SET ROLE "${role.replaceAll('"', '""')}"`;
+const setRole = (role: string): string => `SET ROLE ${quotedName(role)}`;
 
 /** Returns the values of `$1`, `$2` and so on. */
 function positional(text: string, params: QueryToRun['params']): unknown[] {

@@ -14,11 +14,15 @@ import { newTab, tabs, titleOf, withTab } from './tabs.ts';
 import { words } from './texts.ts';
 import type { CollectionBody } from '@themisdb/protocol';
 import { rememberNamespace } from '../../server/namespaces.ts';
+import { isTable, shownType, sqlColumnName } from '../../lib/tables.ts';
 
 type View = 'collections' | 'saved' | 'history';
 
 export function Side({ namespace }: { readonly namespace: string }): ReactElement {
-  const text = useWords(words);
+  const general = useWords(words);
+  const { data = [] } = useCollections(namespace);
+  const hasOnlyCollections = data.length > 0 && !data.some(isTable);
+  const text = hasOnlyCollections ? general : { ...general, collections: general.tables };
   const [view, setView] = useState<View>('collections');
   return (
     <aside className="side" aria-label={text[view]}>
@@ -88,10 +92,16 @@ function CollectionItem({ collection, isOpen, onToggle }: CollectionItemProps): 
 /** Lists a collection's fields. Clicking one inserts its name at the cursor. */
 function Fields({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const { data = [] } = useFields(collection.namespace, collection.name);
+  const shown = isTable(collection)
+    ? collection.columns!.map((column) => ({
+        name: sqlColumnName(collection, column.name),
+        type: shownType(column),
+      }))
+    : data;
   const indexed = new Set(collection.indexes.flatMap(({ fields }) => fields));
   return (
     <ul>
-      {data.map(({ name, type }) => (
+      {shown.map(({ name, type }) => (
         <li key={name}>
           <button className="sub" onClick={() => editorHandle.current?.insert(name)}>
             <bdi className="mono cut">{name}</bdi>

@@ -52,6 +52,6 @@ export function withChange({ open, current }: Tabs, id: string, change: Partial<
 /** Returns a tab's title: its name, its leading comment, or its first words. */
 export function titleOf({ name, text }: Pick<QueryTab, 'name' | 'text'>): string {
   if (name !== undefined) return name;
-  const comment = /^\s*\/\/[ \t]*(\S.*)/.exec(text)?.[1];
+  const comment = /^\s*(?:\/\/|--)[ \t]*(\S.*)/.exec(text)?.[1];
   return (comment ?? text.trim().replaceAll(/\s+/g, ' ')).slice(0, 40);
 }

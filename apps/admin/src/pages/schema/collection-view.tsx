@@ -16,6 +16,9 @@ import { IndexesPane } from './indexes-pane.tsx';
 import { SqlTable } from './sql-table.tsx';
 import { Validation } from './validation.tsx';
 import { words } from './texts.ts';
+import { isTable } from '../../lib/tables.ts';
+import { RelationsPane } from './relations-pane.tsx';
+import { useTableParts } from './table-parts.ts';
 
 const tabs = ['overview', 'validation', 'encryption'] as const;
 
@@ -31,8 +34,9 @@ export function CollectionView({
   const setTab = (next: typeof tab): void => go(pathTo(parts, { tab: next }), { replace: true });
   /** An unsaved validation rule inferred from the sampled fields. */
   const [proposal, setProposal] = useState<object>();
-  const { name, model, type, count, indexes, schema, shardKey, partitioning } = collection;
-  const holds = type === 'edge' ? text.edges : model === 'relational' ? text.rows : text.documents;
+  const { namespace, name, type, count, schema, shardKey, partitioning } = collection;
+  const { indexes } = useTableParts(namespace, [collection])(collection);
+  const holds = type === 'edge' ? text.edges : isTable(collection) ? text.rows : text.documents;
   return (
     <>
       <div className="hd">
@@ -67,7 +71,7 @@ export function CollectionView({
             aria-current={tab === entry ? 'true' : undefined}
             onClick={() => setTab(entry)}
           >
-            {text[entry]}
+            {entry === 'overview' && isTable(collection) ? text.definition : text[entry]}
             {entry === 'validation' && schema !== undefined && (
               <span className="tag">{schema.level ?? 'strict'}</span>
             )}
@@ -104,6 +108,7 @@ export function CollectionView({
               }}
             />
           )}
+          <RelationsPane namespace={namespace} around={name} />
           <DangerZone collection={collection} />
         </>
       )}

@@ -4,18 +4,47 @@ import { DangerDialog } from '../../components/danger-dialog.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
-import { collectionsChanged, isWritable } from '../../server/collections.ts';
+import { collectionsChanged, isWritable, shownName } from '../../server/collections.ts';
 import { go, pathTo } from '../../routing/address.ts';
 import { useFormat } from '../../i18n/format.ts';
-import { useWords } from '../../i18n/language.ts';
+import { useLanguage } from '../../i18n/language.ts';
 import { words } from './texts.ts';
+import { isTable } from '../../lib/tables.ts';
+
+const tableWords = {
+  en: {
+    drop: 'Drop the table',
+    dropWhy: (count: string) => `This permanently deletes all rows (about ${count}) and indexes.`,
+    empty: 'Remove all rows',
+    emptyWhy: (count: string) =>
+      `This permanently deletes all rows (about ${count}). The definition is kept.`,
+  },
+  de: {
+    drop: 'Tabelle löschen',
+    dropWhy: (count: string) => `Alle Zeilen (etwa ${count}) und Indexe sind dann endgültig weg.`,
+    empty: 'Alle Zeilen entfernen',
+    emptyWhy: (count: string) =>
+      `Alle Zeilen (etwa ${count}) sind dann endgültig weg. Die Definition bleibt.`,
+  },
+};
+
+const viewWords = {
+  en: { drop: 'Drop the view', dropWhy: () => 'The tables that it reads are kept.' },
+  de: { drop: 'Sicht löschen', dropWhy: () => 'Die Tabellen, die sie liest, bleiben.' },
+};
 
 export function DangerZone({ collection }: { readonly collection: CollectionBody }): ReactElement {
-  const text = useWords(words);
+  const language = useLanguage();
+  const text = {
+    ...words[language],
+    ...(isTable(collection) && tableWords[language]),
+    ...(!isWritable(collection) && viewWords[language]),
+  };
   const format = useFormat();
   const [asked, setAsked] = useState<'drop' | 'empty'>();
-  const { namespace, name } = collection;
-  const client = clientOf(namespace).collection(name);
+  const { namespace } = collection;
+  const name = shownName(collection);
+  const client = clientOf(namespace).collection(collection.name);
   const count = format.number(collection.count);
   const close = (): void => setAsked(undefined);
   const drop = async (): Promise<void> => {

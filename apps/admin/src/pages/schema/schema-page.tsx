@@ -1,12 +1,10 @@
 import { useEffect, useState, type ReactElement } from 'react';
-import { CollectionCount } from '../../components/collection-count.tsx';
-import type { CollectionBody } from '@themisdb/protocol';
 import { Icon } from '../../theme/icon.tsx';
 import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
 import { GuardedButton } from '../../components/guarded-button.tsx';
-import { collectionIcon, shownName, useCollections } from '../../server/collections.ts';
+import { useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys } from '../../shell/keys.ts';
@@ -17,7 +15,15 @@ import { CollectionView } from './collection-view.tsx';
 import { CreateCollection } from './create-collection.tsx';
 import { StoredCodePane } from './stored-code-pane.tsx';
 import { words } from './texts.ts';
+import { RelationsPane } from './relations-pane.tsx';
+import { TablesPane } from './tables-pane.tsx';
 import './schema.css';
+
+const tableTemplate = `CREATE TABLE items (
+  id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+  name text NOT NULL,
+  created_at timestamptz NOT NULL DEFAULT now()
+)`;
 
 /** The page `/schema/<namespace>/<collection>`. */
 export function SchemaPage(): ReactElement {
@@ -35,6 +41,7 @@ export function SchemaPage(): ReactElement {
       if (collection !== undefined) go(pathTo(['browse', namespace, collection.name]));
     },
   });
+  const newTablePath = pathTo(['query'], { namespace, text: tableTemplate });
 
   return (
     <Page
@@ -42,14 +49,20 @@ export function SchemaPage(): ReactElement {
       place={<CollectionBreadcrumb page="schema" namespace={namespace} collection={name} />}
       actions={
         collection === undefined ? (
-          <GuardedButton
-            needs="collection:manage"
-            className="btn"
-            onClick={() => setCreating(true)}
-          >
-            <Icon name="plus" isSmall />
-            <span className="sr-s">{text.create}</span>
-          </GuardedButton>
+          <>
+            <Link className="btn hide-s" href={newTablePath}>
+              <Icon name="plus" isSmall />
+              {text.newTable}
+            </Link>
+            <GuardedButton
+              needs="collection:manage"
+              className="btn"
+              onClick={() => setCreating(true)}
+            >
+              <Icon name="plus" isSmall />
+              <span className="sr-s">{text.create}</span>
+            </GuardedButton>
+          </>
         ) : (
           <Link className="btn hide-s" href={pathTo(['browse', namespace, collection.name])}>
             <Icon name="table" isSmall />
@@ -70,9 +83,12 @@ export function SchemaPage(): ReactElement {
         (error === null ? <Loading /> : <Failure error={error} onRetry={refetch} />)}
       {data?.length === 0 && (
         <Empty title={text.none} why={text.noneWhy}>
+          <Link className="btn main-act" href={newTablePath}>
+            {text.newTable}
+          </Link>
           <GuardedButton
             needs="collection:manage"
-            className="btn main-act"
+            className="btn"
             onClick={() => setCreating(true)}
           >
             {text.create}
@@ -80,7 +96,10 @@ export function SchemaPage(): ReactElement {
         </Empty>
       )}
       {data !== undefined && data.length > 0 && collection === undefined && (
-        <All collections={data} />
+        <>
+          <RelationsPane namespace={namespace} />
+          <TablesPane namespace={namespace} collections={data} />
+        </>
       )}
       {collection === undefined && data?.some(({ sql }) => sql) && (
         <StoredCodePane namespace={namespace} />
@@ -88,42 +107,5 @@ export function SchemaPage(): ReactElement {
       {collection !== undefined && <CollectionView key={collection.name} collection={collection} />}
       {isCreating && <CreateCollection namespace={namespace} onClose={() => setCreating(false)} />}
     </Page>
-  );
-}
-
-function All({ collections }: { readonly collections: readonly CollectionBody[] }): ReactElement {
-  const text = useWords(words);
-  return (
-    <div className="tw" tabIndex={0} role="region" aria-label={text.collections}>
-      <table>
-        <thead>
-          <tr>
-            <th>{text.name}</th>
-            <th className="r">{text.entries}</th>
-            <th>{text.indexes}</th>
-            <th className="hide-s">{text.validation}</th>
-          </tr>
-        </thead>
-        <tbody>
-          {collections.map((collection) => (
-            <tr key={collection.name}>
-              <td className="nw">
-                <Icon name={collectionIcon(collection)} isSmall />{' '}
-                <Link href={pathTo(['schema', collection.namespace, collection.name])}>
-                  <bdi>{shownName(collection)}</bdi>
-                </Link>
-              </td>
-              <td className="r">
-                <CollectionCount collection={collection} />
-              </td>
-              <td className="dim cut">
-                {collection.indexes.map((index) => index.sqlName ?? index.name).join(', ') || '–'}
-              </td>
-              <td className="dim hide-s">{collection.schema?.level ?? '–'}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </div>
   );
 }

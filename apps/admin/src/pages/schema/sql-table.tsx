@@ -9,19 +9,19 @@ import { Table } from '../../components/table.tsx';
 import { useWords } from '../../i18n/language.ts';
 import { clientOf } from '../../server/client.ts';
 import { collectionsChanged } from '../../server/collections.ts';
+import { useKeys } from '../../shell/keys.ts';
 import { words } from './texts.ts';
+import { qualifiedName, sqlColumnName } from '../../lib/tables.ts';
 
 const ownWords = {
   en: {
-    definition: 'Definition',
-    parts: 'Indexes and constraints',
+    parts: 'Indexes, constraints and triggers',
     change: 'Change the table',
     run: 'Run',
     drop: 'Drop',
   },
   de: {
-    definition: 'Definition',
-    parts: 'Indizes und Constraints',
+    parts: 'Indexe, Constraints und Trigger',
     change: 'Tabelle ändern',
     run: 'Ausführen',
     drop: 'Entfernen',
@@ -39,7 +39,7 @@ const partsQuery = `
   UNION ALL
   SELECT tgname::text, pg_get_triggerdef(oid, true), format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass)
   FROM pg_trigger WHERE tgrelid = $1::text::regclass
-  UNION ALL SELECT relname::text, pg_get_viewdef(oid, true), NULL FROM pg_class WHERE oid = $1::text::regclass AND relkind <> 'r'
+  UNION ALL SELECT relname::text, pg_get_viewdef(oid, true), NULL FROM pg_class WHERE oid = $1::text::regclass AND relkind IN ('v', 'm')
   ORDER BY 1`;
 
 function useParts(namespace: string, table: string): UseQueryResult<readonly Part[]> {
@@ -54,7 +54,7 @@ function useParts(namespace: string, table: string): UseQueryResult<readonly Par
 export function SqlTable({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = { ...useWords(words), ...useWords(ownWords) };
   const { namespace, columns = [], sql: own } = collection;
-  const table = [own!.schema, own!.name].map((name) => `"${name.replaceAll('"', '""')}"`).join('.');
+  const table = qualifiedName(collection);
   const parts = useParts(namespace, table);
   const [statement, setStatement] = useState<string>();
   const offer = (label: string, proposed: string): ReactElement => (
@@ -72,6 +72,8 @@ export function SqlTable({ collection }: { readonly collection: CollectionBody }
     setStatement(undefined);
   };
   const isView = own!.kind === 'view';
+  const createIndex = `CREATE INDEX ON ${table} ()`;
+  useKeys({ n: () => setStatement(isView ? undefined : createIndex) });
   return (
     <>
       <Pane
@@ -86,7 +88,10 @@ export function SqlTable({ collection }: { readonly collection: CollectionBody }
           rows={columns}
           keyOf={({ name }) => name}
           columns={[
-            { title: text.name, cell: ({ name }) => <bdi className="mono m">{name}</bdi> },
+            {
+              title: text.name,
+              cell: ({ name }) => <bdi className="mono m">{sqlColumnName(collection, name)}</bdi>,
+            },
             { title: text.type, cell: ({ sql, type }) => sql?.declaredType ?? type },
             {
               title: text.traits,
@@ -107,7 +112,7 @@ export function SqlTable({ collection }: { readonly collection: CollectionBody }
       <Pane
         isFlush
         title={isView ? text.definition : text.parts}
-        actions={!isView && offer(text.newIndex, `CREATE INDEX ON ${table} ()`)}
+        actions={!isView && offer(text.newIndex, createIndex)}
       >
         <Loaded query={parts}>
           {(rows) => (

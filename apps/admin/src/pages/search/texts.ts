@@ -3,7 +3,7 @@ export const words = {
     title: 'Search',
     none: 'No text indexes here yet',
     noneWhy:
-      'A text index finds documents by their words and ranks them by relevance. The demo data has one on the names of airports.',
+      'A text index finds rows and documents by their words and ranks them by relevance. The demo data has one on the names of airports.',
     make: 'Create an index',
     box: (fields: string) => `Search in ${fields}`,
     boxKey: 'search',

@@ -2,7 +2,7 @@ import type { ReactElement } from 'react';
 import { GuardedButton } from '../../components/guarded-button.tsx';
 import { Headline, Loaded } from '../../components/pane.tsx';
 import { leaderlessOf } from '../../server/leaders.ts';
-import { useTopology, type TopologyBody } from '../../server/topology.ts';
+import { isCluster, useTopology, type TopologyBody } from '../../server/topology.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useKeys, useRowKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
@@ -45,10 +45,12 @@ export function ShardsPage(): ReactElement {
         {(topology) => (
           <>
             <Verdict topology={topology} />
-            <div className="panes ring-and-replicas">
-              <RingPane shards={shards} chosen={chosen} rates={rates} />
-              <ReplicaMatrix topology={topology} chosen={id} rates={rates} />
-            </div>
+            {isCluster(topology) && (
+              <div className="panes ring-and-replicas">
+                <RingPane shards={shards} chosen={chosen} rates={rates} />
+                <ReplicaMatrix topology={topology} chosen={id} rates={rates} />
+              </div>
+            )}
             {topology.nodes.some(({ region }) => region !== undefined) && <PolicyTable />}
             <NodeTable topology={topology} />
           </>

@@ -49,7 +49,7 @@ export const words = {
     load: 'Load',
     logRate: 'Log entries',
     ringWhy:
-      'Each document hashes to a position on the ring and belongs to the shard that owns it. Stronger shading means a higher value.',
+      'Each row or document hashes to a position on the ring and belongs to the shard that owns it. Stronger shading means a higher value.',
     moving: (from: string, to: string) => `A range of ${from} is moving to ${to}.`,
     follow: 'Follow the move',
     noRanges: 'owns no tokens',

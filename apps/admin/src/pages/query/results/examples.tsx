@@ -17,7 +17,7 @@ export function Examples(): ReactElement {
       <h2>{text.idleTitle}</h2>
       <p className="dim">{text.idle}</p>
       <ul>
-        {examplesFor(data.map(({ name }) => name)).map(({ title, text: query, typed = {} }) => (
+        {examplesFor(data).map(({ title, text: query, typed = {} }) => (
           <li key={title.en}>
             <button
               className="link"

@@ -138,7 +138,7 @@ function Body({
     <div className="res-rows">
       {state === 'failed' && <FailureBar error={error} />}
       {isCut && <p className="note-bar">{text.cut(format.number(rowsMax))}</p>}
-      {view === 'table' && <ResultGrid rows={rows} hasBars />}
+      {view === 'table' && <ResultGrid rows={rows} declared={result.columns} hasBars />}
       {view === 'json' && <JsonView rows={rows} />}
       <Suspense fallback={<Loading />}>
         {view === 'chart' && <ChartView rows={rows} />}

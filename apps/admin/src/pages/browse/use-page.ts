@@ -1,0 +1,67 @@
+import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
+import type { Entity } from '@themisdb/client';
+import { sqlObjects, type CollectionBody, type SqlResponse } from '@themisdb/protocol';
+import { selectionQuery, type Filter } from '../../components/filters/filters.ts';
+import { sqlSelection } from '../../components/filters/sql-selection.ts';
+import { isTable, sqlColumnName } from '../../lib/tables.ts';
+import { clientOf } from '../../server/client.ts';
+
+export const pageRows = 500;
+
+interface Page {
+  /** One row more than `pageRows` means that there is a next page. */
+  readonly rows: readonly unknown[];
+  /** The `_key` of each row, or null in a view. */
+  readonly keys: readonly (string | null)[];
+  readonly columns?: SqlResponse['columns'];
+}
+
+/** Fetches a page of rows with SQL, or of documents with AQL. */
+export function usePage(
+  collection: CollectionBody,
+  filters: readonly Filter[],
+  page: number,
+): UseQueryResult<Page> {
+  const read = isTable(collection) ? readRows : readDocuments;
+  return useQuery({
+    queryKey: ['documents', collection.namespace, collection.name, filters, page],
+    placeholderData: keepPreviousData,
+    queryFn: ({ signal }) => read(collection, filters, page * pageRows, signal),
+  });
+}
+
+async function readRows(
+  table: CollectionBody,
+  filters: readonly Filter[],
+  offset: number,
+  signal: AbortSignal,
+): Promise<Page> {
+  const key = table.sql?.kind === 'view' ? 'NULL' : sqlColumnName(table, '_key');
+  const response = await clientOf(table.namespace).sql<readonly unknown[]>(
+    `${sqlSelection(table, filters, `${key}, *`)}\nLIMIT $1 OFFSET $2`,
+    [pageRows + 1, offset],
+    { rowMode: 'array', notation: 'sql', signal },
+  );
+  const columns = response.columns.slice(1);
+  return {
+    columns,
+    keys: response.rows.map((row) => row[0] as string | null),
+    rows: sqlObjects({ ...response, columns, rows: response.rows.map((row) => row.slice(1)) }),
+  };
+}
+
+async function readDocuments(
+  { namespace, name }: CollectionBody,
+  filters: readonly Filter[],
+  offset: number,
+  signal: AbortSignal,
+): Promise<Page> {
+  const { text, params } = selectionQuery({
+    collection: name,
+    filters,
+    offset,
+    count: pageRows + 1,
+  });
+  const rows = await clientOf(namespace).query<Entity>(text, params, { signal }).all();
+  return { rows, keys: rows.map(({ _key }) => _key) };
+}

@@ -43,7 +43,7 @@ export function httpPage(routes: readonly Route[]): string {
   const operationOf = ({ method, path }: Route): Operation =>
     document.paths[path]![method.toLowerCase()]!;
   const common = commonParameters(routes.map(operationOf));
-  const out = [intro, '## Common parameters\n', parameterTable(common)];
+  const out = [intro, '## Common parameters\n', parameterList(common)];
   for (const tag of new Set(routes.map((route) => route.tag))) {
     out.push(`## ${titleOf(tag)}\n`);
     const firstWithText = new Map<string, Route>();
@@ -63,14 +63,20 @@ export function httpPage(routes: readonly Route[]): string {
     '## Shapes\n',
     '`?` marks an optional field; `…` means that additional fields are possible.\n',
   );
-  // A long comment on a field stands only in the first shape that has it.
+  // A long type or comment of a field stands only in the first shape that has it.
   const firstShapes = new Map<string, string>();
   for (const [name, schema] of Object.entries(document.components.schemas)) {
     out.push(`**${name}**${schema.description ? `: ${schema.description}` : ''}\n`);
-    const shape = shapeOf(schema, '', false).replaceAll(/(?<=; \/\/ ).{50,}/g, (comment) => {
-      if (!firstShapes.has(comment)) firstShapes.set(comment, name);
-      return firstShapes.get(comment) === name ? comment : `As in ${firstShapes.get(comment)}.`;
-    });
+    const shape = shapeOf(schema, '', false)
+      .replaceAll(/(?<=^ {2}(\w+)\??: )[^;\n]{100,}/gm, (type, field: string) => {
+        const first = firstShapes.get(type);
+        if (first === undefined) firstShapes.set(type, `${name}["${field}"]`);
+        return first ?? type;
+      })
+      .replaceAll(/(?<=; \/\/ ).{50,}/g, (comment) => {
+        if (!firstShapes.has(comment)) firstShapes.set(comment, name);
+        return firstShapes.get(comment) === name ? comment : `As in ${firstShapes.get(comment)}.`;
+      });
     out.push('```ts\n' + shape + '\n```\n');
   }
   out.push('## Permissions\n', table(['Permission', 'Allows'], Object.entries(permissions)));
@@ -86,7 +92,7 @@ integers that would be rounded are rejected. Errors are problem documents (RFC 9
 \`error.code\`; [errors.md](errors.md) lists the codes.
 
 All routes accept the headers \`X-Themis-Namespace\` (default \`default\`), \`X-Request-Id\` (echoed in the response and
-logged) and \`X-Request-Timeout\` (in milliseconds).
+logged) and \`X-Request-Timeout\` (in milliseconds). On a secured server, those marked *Signed* need an operator's signature.
 
 In a cluster, every response to an authenticated client has the leader's address in \`X-Themis-Leader\`, and a commit token that
 covers the request's reads and writes in \`X-Themis-Commit-Token\`. See [three nodes](../how-to/three-nodes.md).
@@ -111,16 +117,13 @@ function isSame(a: Parameter, b: Parameter): boolean {
   return a.name === b.name && a.in === b.in && a.description === b.description;
 }
 
-function parameterTable(parameters: readonly Parameter[]): string {
-  return table(
-    ['Parameter', 'In', 'Type', 'Meaning'],
-    parameters.map(({ name, in: place, schema, description }) => [
-      `\`${name}\``,
-      place,
-      `\`${shapeOf(schema, '')}\``,
-      description ?? '',
-    ]),
-  );
+function parameterList(parameters: readonly Parameter[]): string {
+  return parameters
+    .map(({ name, in: place, schema, description }) => {
+      const meaning = description === undefined ? '' : `: ${description}`;
+      return `- \`${name}\` (${place}, \`${shapeOf(schema, '')}\`)${meaning}\n`;
+    })
+    .join('');
 }
 
 function titleOf(tag: string): string {
@@ -133,7 +136,7 @@ function routeText(route: Route, operation: Operation, common: readonly Paramete
   const parameters = operation.parameters.filter(({ name }) => !universalHeaders.has(name));
   const shared = parameters.filter((each) => common.some((other) => isSame(each, other)));
   const own = parameters.filter((each) => !shared.includes(each));
-  if (own.length > 0) out.push(parameterTable(own));
+  if (own.length > 0) out.push(parameterList(own));
   if (shared.length > 0) {
     const names = shared.map(({ name }) => `\`${name}\``);
     out.push(`[Parameters](#common-parameters): ${names.join(', ')}.\n`);
@@ -143,8 +146,10 @@ function routeText(route: Route, operation: Operation, common: readonly Paramete
     const types = Object.keys(requestBody.content);
     const [content] = Object.values(requestBody.content);
     const optional = requestBody.required ? '' : ' (optional)';
-    out.push(`Body${optional}: \`${shapeOf(content!.schema, '')}\` as ${types.join(' or ')}.\n`);
+    const formats = types.join() === 'application/json' ? '' : ` as ${types.join(' or ')}`;
+    out.push(`Body${optional}: \`${shapeOf(content!.schema, '')}\`${formats}.\n`);
   }
+  if (own.length > 0 && shared.length === 0 && requestBody === undefined) out.push('Responses:\n');
   for (const status of Object.keys(route.responses)) {
     const { description, content } = operation.responses[status]!;
     const shape = content?.['application/json']?.schema;
@@ -156,9 +161,7 @@ function routeText(route: Route, operation: Operation, common: readonly Paramete
   }
   const codes = errorsOf(route).filter((code) => route.errors.includes(code));
   if (codes.length > 0) out.push(`\nErrors: ${codes.join(', ')}.`);
-  const signed = requiresSignature(route)
-    ? ' On a secured server it is a [signed request](signed-requests.md).'
-    : '';
+  const signed = requiresSignature(route) ? ' [Signed](signed-requests.md).' : '';
   out.push(`\nPermission: \`${route.permission}\`.${signed}\n`);
   return out.join('\n');
 }

@@ -91,7 +91,7 @@ describe('the console in a browser', needsChromium, () => {
     await city.fill('Mine');
     await api('PATCH', '/entity/airports/ATL', { state: 'Theirs' });
     await page.keyboard.press('Control+S');
-    await page.getByText('Someone else changed this document').waitFor();
+    await page.getByText('Someone else changed this row').waitFor();
     await inspect(page, 'conflict');
     await page.getByRole('button', { name: 'Take theirs' }).click();
     await expect.poll(() => city.inputValue()).toBe('Hotlanta');

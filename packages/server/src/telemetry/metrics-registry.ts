@@ -155,6 +155,8 @@ export class Histogram {
 
   samples(name: string): Sample[] {
     return [...this.#series.values()].flatMap(({ labels, counts, sum }) => {
+      // Most routes are never called, and their empty buckets would be most of a scrape's cost.
+      if (this.#labels.length > 0 && counts.every((count) => count === 0)) return [];
       let total = 0;
       const buckets = Array.from(counts, (count, i) => {
         total += count;

@@ -171,10 +171,11 @@ test('metrics count responses', async () => {
   }
 });
 
-test('histograms are cumulative, labels escaped', async () => {
+test('histograms are cumulative, labels escaped, and unused series left out', async () => {
   const registry = new MetricsRegistry();
   const histogram = registry.histogram('h', 'A histogram.', [1, 2], ['l']);
   const series = histogram.series('a"b\\');
+  histogram.series('unused');
   for (const value of [0.5, 1, 1.5, 9]) histogram.observe(series, value);
   expect(await registry.text()).toBe(`# HELP h A histogram.
 # TYPE h histogram

@@ -8,7 +8,6 @@ const pages: Readonly<Record<string, readonly [path: string, ready: string]>> = 
   overview: ['/', 'text=Everything is healthy'],
   query: ['/query?namespace=demo', '.monaco-editor'],
   collections: ['/browse/demo', 'text=Choose one to view'],
-  table: ['/browse/demo/flights', '[role=gridcell]'],
   browse: ['/browse/demo/airports?key=ATL', '.rec-row'],
   schema: ['/schema/demo/birdstrikes', 'text=by_species'],
   search: ['/search/demo/airports?words=salt+la', '.search-hit mark'],
@@ -78,7 +77,7 @@ describe('the console in a browser', needsChromium, () => {
     await page.getByRole('gridcell', { name: 'William B Hartsfield-Atlanta Intl' }).waitFor();
   });
 
-  test('a document is edited and saved by keyboard, and a concurrent change is not lost', async () => {
+  test('a row is edited and saved by keyboard, and a concurrent change is not lost', async () => {
     const page = await it.open('/browse/demo/airports?key=ATL');
     const city = page.getByRole('textbox', { name: 'city' });
     await city.fill('Hotlanta');

@@ -80,10 +80,10 @@ describe.each(hands)('by $name', needsChromium, ({ name, press, fill, choose }) 
     await see(page, /by_city \(city ==/);
   });
 
-  test('5. find a document and change it', async () => {
+  test('5. find a row and change it', async () => {
     const page = await it.open('/browse/demo/airports');
     await press(button(page, 'Filter'));
-    await fill(field(page, 'Field'), 'city');
+    await fill(field(page, 'Column'), 'city');
     await fill(field(page, 'Value'), 'Aspen');
     await press(button(page, 'Add'));
     const found = page.getByRole('gridcell', { name: 'Aspen', exact: true });

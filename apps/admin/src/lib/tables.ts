@@ -35,9 +35,24 @@ export function sqlColumnName({ sql, columns = [] }: CollectionBody, attribute: 
   return attribute === system ? `${system}_` : system;
 }
 
-/** The type of a column, as its author would write it. */
+/** The types of the HTTP API that have another name in SQL. */
+const sqlTypes: Readonly<Record<string, string>> = {
+  string: 'text',
+  int: 'bigint',
+  float: 'double precision',
+  decimal: 'numeric',
+  bool: 'boolean',
+  timestamp: 'timestamptz',
+  bytes: 'bytea',
+  json: 'jsonb',
+  array: 'jsonb',
+  object: 'jsonb',
+};
+
+/** The type of a column in SQL. */
 export function shownType(column: ColumnBody): string {
-  return shortType(column.sql?.declaredType ?? columnTypeText(column));
+  const type = sqlTypes[column.type] ?? column.type;
+  return shortType(column.sql?.declaredType ?? columnTypeText({ ...column, type }));
 }
 
 /** Replaces the longest of SQL's type names with their usual aliases. */

@@ -57,7 +57,7 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
   };
   const sqlValueOf = (name: string): unknown => {
     const value = content[name];
-    return declared.get(name)?.sql?.type === 'bytea' && typeof value === 'string'
+    return declared.get(name)?.type === 'bytes' && typeof value === 'string'
       ? `\\x${value}`
       : value;
   };

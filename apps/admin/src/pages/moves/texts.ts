@@ -88,7 +88,7 @@ export const words = {
     title: 'Verschiebungen',
     idle: 'Zurzeit werden keine Daten verschoben.',
     idleWhy:
-      'Eine Verschiebung überträgt Dokumente im laufenden Betrieb von einem Shard auf einen anderen.',
+      'Eine Verschiebung überträgt Daten im laufenden Betrieb von einem Shard auf einen anderen.',
     moving: (from: string, to: string) => `Ein Teil von ${from} wird nach ${to} verschoben`,
     replicasMoving: 'Replikate werden zwischen Knoten verschoben',
     paused: 'Die Verschiebung ist angehalten',
@@ -118,7 +118,7 @@ export const words = {
     rate: 'Rate',
     limit: (rate: string) => `höchstens ${rate}/s`,
     heldBack: 'bremst für langsame Anfragen',
-    documents: 'Dokumente',
+    documents: 'Datensätze',
     size: 'Größe',
     soFar: 'bisher',
     doneAt: 'Fertig um',

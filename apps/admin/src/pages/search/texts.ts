@@ -27,7 +27,7 @@ export const words = {
     title: 'Volltextsuche',
     none: 'Noch keine Textindizes',
     noneWhy:
-      'Ein Textindex findet Dokumente nach ihren Wörtern und ordnet sie nach Relevanz. Die Demodaten haben einen für die Namen der Flughäfen.',
+      'Ein Textindex findet Zeilen und Dokumente nach ihren Wörtern und ordnet sie nach Relevanz. Die Demodaten haben einen für die Namen der Flughäfen.',
     make: 'Index anlegen',
     box: (fields: string) => `In ${fields} suchen`,
     boxKey: 'suchen',

@@ -119,7 +119,7 @@ export const words = {
     load: 'Last',
     logRate: 'Log-Einträge',
     ringWhy:
-      'Jedes Dokument hat einen Platz auf dem Ring und gehört dem Shard dort. Mehr ist kräftiger gezeichnet.',
+      'Jeder Datensatz hat einen Platz auf dem Ring und gehört dem Shard dort. Mehr ist kräftiger gezeichnet.',
     moving: (from: string, to: string) => `Ein Bereich von ${from} wird nach ${to} verschoben.`,
     follow: 'Verschiebung verfolgen',
     noRanges: 'hat keine Token',

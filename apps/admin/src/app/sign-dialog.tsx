@@ -80,7 +80,7 @@ export function SignDialog({ request }: { readonly request: UnsignedRequest }): 
       {request.command !== undefined && (
         <>
           <h3>{text.terminal}</h3>
-          <Copyable text={`npx themis-admin ${request.command} --url ${location.origin}`} />
+          <Copyable text={`npx themisdb ${request.command} --url ${location.origin}`} />
         </>
       )}
     </FormDialog>

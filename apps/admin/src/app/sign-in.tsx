@@ -93,7 +93,7 @@ export function SignIn(): ReactElement {
             <h2>{text.certificate}</h2>
             <p className="cap">{text.certificateHow}</p>
           </div>
-          <Copyable text="npx themis-admin console" />
+          <Copyable text="npx themisdb console" />
         </form>
         <Emblem />
       </div>

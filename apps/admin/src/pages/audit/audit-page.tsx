@@ -212,7 +212,7 @@ function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElemen
             />
           )}
           <p className="dim">{text.verify}</p>
-          <Copyable text="npx themis-admin audit verify" />
+          <Copyable text="npx themisdb audit verify" />
         </div>
       </Pane>
     </div>

@@ -77,8 +77,10 @@ export class Site {
         memoryBytes: '640MiB',
         'backup.target': join(this.backupDisk.folder, 'backups'),
         'cluster.shards': shards,
-        'cluster.leaderWaitMs': 5000 * timeFactor,
-        ...(nodes > 1 && { 'cluster.electionMs': 1000 * timeFactor }),
+        ...(nodes > 1 && {
+          'cluster.electionMs': 1000 * timeFactor,
+          'cluster.leaderWaitMs': 5000 * timeFactor,
+        }),
       },
       variablesOf: () => ({
         NODE_COMPILE_CACHE: join(folder, 'compiled'),

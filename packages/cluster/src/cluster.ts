@@ -37,7 +37,7 @@ export interface ClusterOptions {
   readonly disk: { readonly stall: string | undefined; readonly syncMs: number | undefined };
 }
 
-/** A stopping node waits this long for the loads and index builds that its shards are staging. */
+/** A stopping node waits this long for the index builds that its shards are staging. */
 const stagedWorkMsMax = 15_000;
 const stagedWorkPollMs = 50;
 

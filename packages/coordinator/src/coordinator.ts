@@ -164,6 +164,7 @@ export class Coordinator implements Store, ChangeFeed {
       shards,
       snapshots,
       catalog: () => this.catalog(),
+      encoderOf: (index) => first.context.encoderOf(index),
       syncCatalog: (namespace) => syncAtHome(this, namespace),
       observe: (timestamp) => this.#observe(timestamp),
     };

@@ -153,3 +153,4 @@ export {
 export { regions } from './format/regions.ts';
 
 export { isUniqueLookup } from './transaction/reader.ts';
+export { isPinLost, pinLost } from './participant/lost-pin.ts';

@@ -27,7 +27,7 @@ export { decodeValue } from './format/codec/decode.ts';
 export { getU64 } from './format/codec/integers.ts';
 export { CommandWriter, timestampOfCommand, operationsOf } from './format/command.ts';
 export { encodeCount, decodeCount } from './format/counters.ts';
-export { envelopeBytes } from './format/envelope.ts';
+export { envelopeBytes, timestampOf } from './format/envelope.ts';
 export {
   space,
   metaName,
@@ -155,3 +155,9 @@ export {
 export { bufferedEvents } from './commit/write-buffer.ts';
 export { recordTableEvent } from './transaction/write/record-event.ts';
 export { modeOfRecord } from './commit/row-lock-modes.ts';
+export { mergeScan } from './commit/merge-scan.ts';
+export { indexEntriesOf } from './index/record-entries.ts';
+export { SortedTexts } from './mvcc/sorted-texts.ts';
+export type { Patch } from './participant/recent-states.ts';
+export { recordVersions, type RecordVersions } from './transaction/as-of.ts';
+export { inheritedWritesMs } from './participant/handover.ts';

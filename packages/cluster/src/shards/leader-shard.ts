@@ -22,9 +22,9 @@ import {
   type WaitReport,
   type IdCounter,
   keyText,
+  pinLost,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
-import { pinLost } from './remote-state.ts';
 
 const notYet: LockResult = {
   status: 'waiting',
@@ -230,6 +230,10 @@ export class LeaderShard implements Shard {
 
   unlock(holder: string): Promise<void> {
     return this.#participant.unlock(holder);
+  }
+
+  keepWrites(since: number): Promise<void> {
+    return this.#participant.keepWrites(since);
   }
 
   reportWait(report: WaitReport): Promise<boolean> {

@@ -1,8 +1,9 @@
 import { equalBytes, hasCode, type Awaitable, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import type { Uuid } from '@themisdb/protocol';
 import {
   asksCollectionVersion,
+  pinLost,
   type EdgeLists,
   type EdgeRequest,
   type FragmentOutput,
@@ -171,6 +172,10 @@ export class RemoteState implements ShardSnapshot {
     }
   }
 
+  async ping(): Promise<void> {
+    await this.#call('get', { state: this.#on.state, schema: new Map(), keys: [] });
+  }
+
   confirm(): Promise<void> {
     return this.#call('confirm', this.#on.state);
   }
@@ -208,19 +213,10 @@ export class RemoteState implements ShardSnapshot {
     try {
       return await this.#pin.calls.call(this.#pin, method, argument);
     } catch (error) {
-      if (!hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT', 'SHUTTING_DOWN')) throw error;
+      // A node that is starting again responds with NOT_LEADER.
+      if (!hasCode(error, 'CONNECTION_FAILED', 'REQUEST_TIMEOUT', 'SHUTTING_DOWN', 'NOT_LEADER'))
+        throw error;
       throw pinLost(`node ${this.#pin.node} cannot be reached (${error.message})`, error);
     }
   }
-}
-
-/**
- * The error for a shard snapshot that no longer exists. The transaction that was reading it must be
- * restarted.
- */
-export function pinLost(why: string, cause?: Error): Error {
-  return themisError('WRITE_CONFLICT', {
-    message: `the state that the transaction was reading is lost, because ${why}; run it again`,
-    ...(cause && { cause }),
-  });
 }

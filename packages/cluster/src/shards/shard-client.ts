@@ -253,6 +253,10 @@ export class ShardClient implements Shard {
     return this.#call('unlock', holder, (shard) => shard.unlock(holder), same);
   }
 
+  keepWrites(since: number): Promise<void> {
+    return this.#call('keepWrites', since, (shard) => shard.keepWrites(since), same);
+  }
+
   reportWait(report: WaitReport): Promise<boolean> {
     return this.#call('reportWait', report, (shard) => shard.reportWait(report), same);
   }

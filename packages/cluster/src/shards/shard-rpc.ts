@@ -121,6 +121,7 @@ export interface ShardMethods {
   stage: [StagingRequest, Uint8Array];
   lock: [LockRequest, LockResult];
   unlock: [string, void];
+  keepWrites: [number, void];
   reportWait: [WaitReport, boolean];
   takeIds: [{ readonly of: IdCounter; readonly count: number }, number];
   sample: [SampleRequest, ShardSample];
@@ -342,6 +343,7 @@ export const methods: {
     }),
     c.struct({ watcher: c.optional(c.text), invalid: c.list(c.count) }),
   ],
+  keepWrites: [c.count, c.nothing],
 };
 
 const methodNames = Object.keys(methods) as Method[];

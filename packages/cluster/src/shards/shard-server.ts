@@ -9,10 +9,16 @@ import {
 import type { CallContext } from '@themisdb/channel';
 import type { KvEntry, KvRange } from '@themisdb/kv';
 import { errorToBody, themisError } from '@themisdb/protocol';
-import type { FragmentOutput, SchemaVersions, Shard, ShardSnapshot } from '@themisdb/storage';
+import {
+  pinLost,
+  type FragmentOutput,
+  type SchemaVersions,
+  type Shard,
+  type ShardSnapshot,
+} from '@themisdb/storage';
 import type { ShardService } from '../nodes/shard-calls.ts';
 import type { NodeCalls } from './node-calls.ts';
-import { pinLost, RemoteState, type SnapshotLender } from './remote-state.ts';
+import { RemoteState, type SnapshotLender } from './remote-state.ts';
 import {
   batchRequest,
   batchResults,
@@ -221,6 +227,7 @@ export class ShardServer implements ShardService, SnapshotLender {
       encodeResult(call, await this.#shard(shard).stage(call, argument)),
     lock: (request, { shard }) => this.#shard(shard).lock(request),
     unlock: (holder, { shard }) => this.#shard(shard).unlock(holder),
+    keepWrites: (since, { shard }) => this.#shard(shard).keepWrites(since),
     reportWait: (report, { shard }) => this.#shard(shard).reportWait(report),
     takeIds: ({ of, count }, { shard }) => this.#shard(shard).takeIds(of, count),
     sample: (request, { shard }) => this.#shard(shard).sample(request),

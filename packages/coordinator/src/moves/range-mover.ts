@@ -19,21 +19,19 @@ import {
 import {
   CatalogView,
   decodeAnalyzers,
-  decodeBody,
   decodeCount,
   decodeEntry,
   decodeGraphs,
   encodeStep,
   encodeTransfer,
-  envelopeBytes,
   expiryEntryOf,
   idAtEnd,
+  indexEntriesOf,
   keyRangesOf,
   KeySpace,
   metaName,
   onShard,
   ownerOf,
-  ownerOfEntry,
   rangeOf,
   readsOfTransfer,
   space,
@@ -235,22 +233,14 @@ export class RangeMover {
     record: Entry,
     { from, to, catalog }: StepScope,
   ): Promise<void> {
-    const { key, value } = record;
-    const id = ownerOf(key);
+    const id = ownerOf(record.key);
     content.counts.set(id, (content.counts.get(id) ?? 0) + 1);
     content.entities++;
-    const indexes = catalog.byId(id)?.indexes ?? [];
-    if (indexes.length === 0) return;
-    const stored = decodeBody(catalog.byId(id)!, value, envelopeBytes);
-    const { context } = this.#deps;
-    for (const index of indexes) {
-      const document = index.rowFormat ? decodeBody(index.rowFormat, value, envelopeBytes) : stored;
-      const encoder = context.encoderOf(index);
-      for (const _ of encoder.precompute?.(document) ?? []) await context.env.timers.yield();
-      for (const entry of encoder.entriesOf(document, ownerOfEntry(key))) {
-        content.deletes.push({ type: 'delete', key: onShard(entry.key, from) });
-        content.puts.push({ type: 'put', key: onShard(entry.key, to), value: entry.value });
-      }
+    const collection = catalog.byId(id);
+    if (collection === undefined) return;
+    for (const { entry } of await indexEntriesOf(this.#deps.context, collection, record)) {
+      content.deletes.push({ type: 'delete', key: onShard(entry.key, from) });
+      content.puts.push({ type: 'put', key: onShard(entry.key, to), value: entry.value });
     }
   }
 }

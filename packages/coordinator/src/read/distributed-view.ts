@@ -7,7 +7,7 @@ import {
   rejecting,
   settle,
   type Awaitable,
-  type Env,
+  type TimerHandle,
 } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError, retryReasonOf, systemNamespace } from '@themisdb/protocol';
@@ -44,7 +44,7 @@ import {
 } from '@themisdb/storage/internal';
 import { CatalogReads } from '@themisdb/catalog';
 import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
-import { highest, type ClusterSnapshot, type SnapshotProvider } from './snapshot-provider.ts';
+import { highest, type ClusterSnapshot } from './snapshot-provider.ts';
 import {
   collectionOfKey,
   leadsToSameShard,
@@ -52,8 +52,10 @@ import {
   mustReachBack,
   pinIsOutdated,
   recordRange,
+  remindLeaders,
   type JoinedShard,
 } from './shard-reads.ts';
+import { ResumableState, Resumption, type ResumptionDeps } from './resumable-state.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
@@ -61,10 +63,8 @@ const keysMax = 10_000;
 /** The maximum number of times that a read is rerouted because its data has moved to another shard. */
 const reroutesMax = 10;
 
-export interface DistributedViewDeps {
-  readonly env: Pick<Env, 'clock'>;
+export interface DistributedViewDeps extends ResumptionDeps {
   readonly shards: ReadonlyMap<number, Shard>;
-  readonly snapshots: SnapshotProvider;
   /** Returns this node's newest catalog. */
   catalog(): CatalogView;
   /** See `syncAtHome`. */
@@ -101,7 +101,7 @@ const none = new Map<number, never>();
  *
  * This node's shard map and catalog are only hints. Each shard checks that it owns the keys, and that its
  * definitions have the versions with which the transaction was planned. Nothing is persisted: if a pinned
- * state is lost in a leader change, the transaction fails with a conflict.
+ * state is lost with its node, the transaction continues from the history (`ResumableState`) or fails with a conflict.
  *
  * Invariants:
  *
@@ -144,6 +144,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   #snapshot: ClusterSnapshot | undefined;
   /** The states that `readOwnReplicas` has pinned. */
   #copies: Map<number, ShardSnapshot> = none;
+  #resumption: Resumption | undefined;
+  #reminder: Pick<TimerHandle, 'cancel'> | undefined;
   #upgrading: Promise<ShardStates> | undefined;
   #isReleased = false;
   /** The view that has pinned the states, if this one comes from `share`. */
@@ -161,6 +163,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#options = options;
     this.committedCatalog = catalog;
     if (options.isWatched === true) this.overlay = recordingOverlay(catalog);
+    if (options.isLongLived === true && options.readOnly !== true)
+      this.#reminder = remindLeaders(deps, this);
   }
 
   get catalog(): CatalogView {
@@ -187,9 +191,27 @@ export class DistributedView implements TransactionView, KvSnapshot {
   adopt(snapshot: ClusterSnapshot): ShardStates {
     this.#snapshot = snapshot;
     this.#raise(snapshot.timestamp);
-    return (this.#states = new BoundStates(snapshot, (shard, state) =>
-      mustReachBack(state, shard, this.#options.asOf).withSchema(this.schema),
+    return (this.#states = this.#bound(snapshot));
+  }
+
+  #bound(states: ShardStates): ShardStates {
+    return new BoundStates(states, (shard, state) =>
+      this.#bind(shard, mustReachBack(state, shard, this.#options.asOf), this.#snapshot),
+    );
+  }
+
+  /** Makes a state check the definitions of this transaction, and survive the node that holds it. */
+  #bind(shard: number, state: ShardSnapshot, snapshot?: ClusterSnapshot): ShardSnapshot {
+    // Otherwise the history cannot tell which transactions in doubt belong to the state.
+    const isExact = snapshot?.isExact ?? state.isLogPrefix;
+    if (state.node === undefined || !isExact) return state.withSchema(this.schema);
+    const resumption = (this.#resumption ??= new Resumption(
+      this.#deps,
+      () => this.committedCatalog,
+      this.#options.isLongLived === true ? -Infinity : snapshot?.startedMs,
     ));
+    const readTimestamp = (snapshot ?? state).timestamp;
+    return new ResumableState(state, this.schema, { resumption, shard, readTimestamp });
   }
 
   /**
@@ -216,7 +238,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       }),
     );
     const all = new ShardStates(fixed.map, new Map([...fixed.states, ...copies]));
-    this.#states = new BoundStates(all, (_, state) => state.withSchema(this.schema));
+    this.#states = this.#bound(all);
   }
 
   /** Returns another view of the same states, which must be fixed and validated. Either can be released first. */
@@ -229,7 +251,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       view.#origin = this.#origin ?? this;
       view.#origin.#readers++;
       view.#raise(this.#timestamp);
-      view.borrow(new BoundStates(fixed, (_, state) => state.withSchema(view.schema)));
+      view.borrow(view.#bound(fixed));
     }
     return view;
   }
@@ -474,6 +496,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#snapshot?.release();
+    this.#resumption?.release();
+    this.#reminder?.cancel();
     (this.#origin ?? this).#releaseStates();
   }
 
@@ -633,7 +657,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
       ({ state: pinned, values, isValidated }) => {
         if (isValidated !== true) this.#lastRead = undefined;
         if (this.#isReleased) pinned.release();
-        const state = (joined.state = pinned.withSchema(this.schema));
+        const state = (joined.state = this.#bind(shard, pinned));
         this.#raise(state.timestamp);
         const isWhole = isWholeRing(state.owned) && this.#joined.size === 1;
         if (isWhole && this.#upgrading === undefined) this.#states = ShardStates.of(shard, state);
@@ -703,8 +727,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
   async #checkLateDefinitions(): Promise<void> {
     this.#hasLateDefinitions = false;
     await this.#pinsSettled();
-    const states = this.#snapshot
-      ? [...this.fixed!.states.keys()].slice(0, 1).map((shard) => this.fixed!.at(shard))
+    const states = this.fixed
+      ? [...this.fixed.states.keys()].slice(0, 1).map((shard) => this.fixed!.at(shard))
       : [...this.#joined.values()].map(({ state }) => state!);
     try {
       await allOrFirstError(states.map((state) => rejecting(() => state.get([]))));

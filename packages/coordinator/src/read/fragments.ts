@@ -26,6 +26,7 @@ import {
 import { schemaChanged, type CatalogView, type FragmentHost } from '@themisdb/storage/internal';
 import { viewOf } from './distributed-view.ts';
 import { coverCollection, recovering } from './engine.ts';
+import { ResumableState } from './resumable-state.ts';
 import { ShardStates } from './shard-states.ts';
 import { mapOfStates } from './snapshot-provider.ts';
 
@@ -107,20 +108,25 @@ function isPlannedWith({ collections, schema }: FragmentRequest, catalog: Catalo
 }
 
 /**
- * Runs a fragment on every node that leads a shard with data.
+ * Runs a fragment on every node that leads a shard with data. Returns undefined if one of them has lost its snapshot.
  * @param collections The ids of the scanned collection and then of the joined ones.
  */
 export async function runOnShards(
   snapshot: KvSnapshot,
   collections: readonly number[],
   fragment: Value,
-): Promise<readonly NodeRows[]> {
+): Promise<readonly NodeRows[] | undefined> {
   const view = viewOf(snapshot);
   const states = await coverCollection(view, collections[0]!);
   for (const joined of collections.slice(1)) {
     await coverCollection(view, joined);
     for (const shard of view.holdersOf(states.map, joined)) states.at(shard);
   }
+  const holders = new Set(collections.flatMap((id) => view.holdersOf(states.map, id)));
+  const remote = [...holders]
+    .map((shard) => states.at(shard))
+    .filter((state) => state instanceof ResumableState);
+  if ((await Promise.all(remote.map((state) => state.isLost()))).includes(true)) return undefined;
   const byNode = new Map<number | undefined, { shard: number; position: number }[]>();
   view.holdersOf(states.map, collections[0]).forEach((shard, position) => {
     const { node } = states.at(shard);
@@ -135,7 +141,7 @@ export async function runOnShards(
       collections,
       schema: view.schema,
       scanned,
-      states: new Map(needed.map((shard) => [shard, states.at(shard)])),
+      states: new Map(needed.map((shard) => [shard, ResumableState.unwrap(states.at(shard))])),
     };
     return {
       shards: scanned.map(({ shard, position }) => ({ name: shardName(shard), position })),

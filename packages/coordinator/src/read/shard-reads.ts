@@ -1,14 +1,16 @@
-import type { Awaitable } from '@themisdb/base';
+import type { Awaitable, Env, TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ShardMap, TokenRange } from '@themisdb/sharding';
 import {
   formatTimestamp,
   type ReadResult,
+  type Shard,
   type ShardSnapshot,
   type Timestamp,
 } from '@themisdb/storage';
 import {
   indexOfEntry,
+  inheritedWritesMs,
   keyBytes,
   KeySpace,
   keyText,
@@ -21,6 +23,7 @@ import {
   space,
   spaceOf,
   textOnShard,
+  virtualShard,
   type CatalogView,
   type KeyRange,
   type KeyText,
@@ -138,4 +141,23 @@ export async function pinIsOutdated(snapshots: SnapshotProvider): Promise<Error>
   return snapshots.map === before
     ? themisError('WRITE_CONFLICT', { message: moved().message })
     : moved();
+}
+
+/** Keeps the writes against which a transaction will be validated, also on leaders that take over while it is open. */
+export function remindLeaders(
+  {
+    env,
+    shards,
+  }: { readonly env: Pick<Env, 'timers'>; readonly shards: ReadonlyMap<number, Shard> },
+  view: { hasRead(shard: number): boolean; since(shard: number): number },
+): Pick<TimerHandle, 'cancel'> | undefined {
+  if (shards.get(virtualShard)!.isAlone === true) return undefined;
+  const remind = (): void => {
+    timer = env.timers.after(inheritedWritesMs / 3, remind);
+    // After a failure, the commit reports a conflict.
+    for (const [id, shard] of shards)
+      if (view.hasRead(id)) shard.keepWrites(view.since(id)).catch(() => undefined);
+  };
+  let timer = env.timers.after(inheritedWritesMs / 3, remind);
+  return { cancel: () => timer.cancel() };
 }

@@ -38,6 +38,11 @@ export class ClusterSnapshot extends ShardStates {
   /** @throws NO_LEADER if reading the collection could show part of a transaction. */
   mustBeComplete?(collectionId: number): void;
 
+  /** Whether every shard has exactly the versions up to `timestamp`. */
+  get isExact(): boolean {
+    return this.outages.size === 0 && this.mustBeComplete === undefined;
+  }
+
   hold(): this {
     this.#holders++;
     return this;

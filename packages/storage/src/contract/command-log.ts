@@ -83,7 +83,7 @@ export interface StateMachine {
    * applied again at the next start; STORE_FAILED.
    */
   apply(entries: readonly LogEntry[]): Awaitable<void>;
-  /** False while a change of leader would fail a transaction even after `handOver`, because it has staged data or too many locks. */
+  /** False while a change of leader would fail a transaction even after `handOver`, because it is building an index or has too many locks. */
   readonly canHandOver: boolean;
   /**
    * Prepares a planned change of leader: rejects all calls with NOT_LEADER until `follow` or `resume`, and logs the locks

@@ -1,5 +1,5 @@
 // A planned change of leader takes along what transactions rely on in the leader's memory: their locks, the recent writes
-// against which they are validated, the registrations of two-phase commits, and the ids that were handed out.
+// against which they are validated, their staging areas, the registrations of two-phase commits, and the ids that were handed out.
 //
 // 1. Pause. The leader rejects every call with NOT_LEADER, which its callers repeat, and waits for its commits in flight.
 // 2. Log. It commits one command that holds that state and its term, and leaves nothing in the engine.
@@ -26,8 +26,8 @@ import type { PendingTransactions } from './pending-transactions.ts';
 
 /** The most locks, and the most recently written keys, that one command carries. Together they fit the limits of a value. */
 const keysMax = 60_000;
-/** The successor cannot tell when the transactions with older snapshots have ended, so it keeps their writes for this long. */
-const inheritedWritesMs = 60_000;
+/** The successor holds no snapshot of the older transactions, so it keeps their writes for this long after `keepWrites`. */
+export const inheritedWritesMs = 60_000;
 
 type State = {
   readonly term: number;
@@ -37,6 +37,7 @@ type State = {
   readonly unknownLocksMs: number;
   readonly recent: RecentCommits;
   readonly pending: readonly string[];
+  readonly areas: readonly string[];
 };
 
 interface Attempt {
@@ -51,6 +52,8 @@ export class Handover {
   readonly #context: ParticipantContext;
   readonly #pending: PendingTransactions;
   #term = 0;
+  /** The log index at which the state was adopted. */
+  #adoptedIndex = 0;
   /** Identifies the running handover. */
   #attempt: Attempt | undefined;
   #knowsLocksFromMs = Infinity;
@@ -68,7 +71,7 @@ export class Handover {
   /** See `StateMachine.canHandOver`. */
   get isLossless(): boolean {
     const { staging, locks } = this.#context;
-    return !staging.isInUse && locks.lockedKeys <= keysMax;
+    return !staging.isBuildingIndex && locks.lockedKeys <= keysMax;
   }
 
   /** Steps 1 and 2. */
@@ -108,7 +111,7 @@ export class Handover {
 
   /** Step 4. It is called whenever this replica becomes the leader. */
   adopt(term: number): void {
-    const { env, pipeline, locks, recent } = this.#context;
+    const { env, pipeline, locks, recent, staging } = this.#context;
     const { received } = pipeline;
     const state = received && (openValue(received, 'a handover') as State);
     pipeline.received = undefined;
@@ -121,7 +124,16 @@ export class Handover {
     locks.adopt(state.holders);
     this.#pending.adopt(state.pending);
     recent.adopt(state.recent);
+    staging.adopt(state.areas.map(BigInt));
+    this.#adoptedIndex = pipeline.applied.index;
     recent.keepUntil(env.clock.monotonicMs() + inheritedWritesMs);
+  }
+
+  /** See `Shard.keepWrites`. */
+  keepWrites(since: number): void {
+    const { env, recent } = this.#context;
+    if (since < this.#adoptedIndex && !recent.isForgotten(since))
+      recent.keepUntil(env.clock.monotonicMs() + inheritedWritesMs);
   }
 
   stepDown(): void {
@@ -130,7 +142,7 @@ export class Handover {
   }
 
   #state(timestamp: Timestamp): State {
-    const { env, locks, recent } = this.#context;
+    const { env, locks, recent, staging } = this.#context;
     const { holders, isComplete } = locks.list(keysMax);
     const unknownMs = Math.max(0, Math.ceil(this.#knowsLocksFromMs - env.clock.monotonicMs()));
     return {
@@ -140,6 +152,7 @@ export class Handover {
       unknownLocksMs: isComplete ? unknownMs : advisoryGraceMs,
       recent: recent.list(keysMax),
       pending: this.#pending.list(),
+      areas: staging.list().map(String),
     };
   }
 

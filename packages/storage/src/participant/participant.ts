@@ -239,6 +239,11 @@ export class Participant implements Shard {
     });
   }
 
+  async keepWrites(since: number): Promise<void> {
+    this.#mustLead();
+    return await Promise.resolve(this.handover.keepWrites(since));
+  }
+
   async latest(): Promise<Timestamp> {
     const { prepared, views, recentStates, collectionVersions } = this.#context;
     this.#mustLead();

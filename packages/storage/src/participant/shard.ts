@@ -66,6 +66,8 @@ export interface Shard extends Stager {
    * @throws WRITE_CONFLICT
    */
   validate(reads: ShardWriteSet): Awaitable<void>;
+  /** Tells a leader that a transaction which has read its predecessor at this log index is still open. */
+  keepWrites(since: number): Promise<void>;
   /** The first round of a snapshot: confirms leadership and returns the applied timestamp. */
   latest(): Promise<Timestamp>;
   /**
@@ -322,6 +324,8 @@ export interface ShardSnapshot extends SnapshotHead {
    * @throws WRITE_CONFLICT if it has lost the leadership since.
    */
   confirm(): Awaitable<void>;
+  /** Fails with `pinLost` if the state is gone. Available only if the state is on another node. */
+  ping?(): Promise<void>;
   /** Unpins the state, including all wrappers returned by `withSchema`. Idempotent. */
   release(): void;
 }

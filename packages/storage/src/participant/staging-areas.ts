@@ -61,7 +61,8 @@ const watchedKeysMax = 1_000_000;
 
 /**
  * The staging areas of a shard: hidden regions that receive sorted runs through the log, until one command links them
- * into a table or an index. The runs are replicated state. The list of areas is in the leader's memory, as locks are.
+ * into a table or an index. The runs are replicated state. The list of areas is in the leader's memory, as locks are, and
+ * goes along with a planned change of leader.
  *
  * Invariants:
  * 1. Only an area that has been open without interruption is linked, so it has all its files.
@@ -85,6 +86,23 @@ export class StagingAreas implements Stager {
     return this.#areas.size > 0;
   }
 
+  get isBuildingIndex(): boolean {
+    return this.list().length < this.#areas.size;
+  }
+
+  /** Returns the areas that another leader can continue. That of an index depends on its watch. */
+  list(): bigint[] {
+    return [...this.#areas].flatMap(([id, { watch }]) => (watch === undefined ? id : []));
+  }
+
+  /** Opens the areas that the previous leader has listed in its last command. */
+  adopt(ids: readonly bigint[]): void {
+    for (const id of ids) {
+      this.#areas.set(id, { lease: undefined, hasRuns: true });
+      this.#renew(id);
+    }
+  }
+
   async stage<Name extends keyof StagingCalls>(
     call: Name,
     argument: StagingCalls[Name][0],
@@ -98,10 +116,12 @@ export class StagingAreas implements Stager {
     return result;
   }
 
-  /** @throws WRITE_CONFLICT unless the area is open. */
+  /** @throws WRITE_CONFLICT or NOT_LEADER unless the area is open. */
   mustHave(id: bigint): Area {
     const area = this.#areas.get(id);
     if (area !== undefined) return area;
+    // The next leader may have adopted it.
+    this.#context.pipeline.mustLead();
     throw retryError(
       'locks lost',
       `the data that was staged on shard ${this.#context.keys.shard} is gone, usually because its leader has changed; run the request again`,

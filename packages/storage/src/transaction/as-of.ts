@@ -8,6 +8,7 @@ import { rangeOf, recordKeyBytes, space } from '../format/keys.ts';
 import { CommittedRecord } from '../format/record.ts';
 import { keysInRingRange } from '../format/ring-keys.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
+import type { KeyRange } from '../index/range.ts';
 import type { TransactionState } from './state.ts';
 
 const prefixBytes = 5;
@@ -52,7 +53,6 @@ function mustHaveHistory(state: TransactionState, collection: CollectionInfo): T
   });
 }
 
-/** Merges the record and history spaces, which have the same key order. */
 export async function* scanRecords(
   state: TransactionState,
   collection: CollectionInfo,
@@ -66,29 +66,58 @@ export async function* scanRecords(
   const { engine, keys } = state.context;
   const readTimestamp = mustHaveHistory(state, collection);
   const options = { snapshot: state.reads.snapshot, batchEntries: request.batchRows };
+  const scan = (range: KeyRange): AsyncIterable<KvEntry[]> => engine.scan(range, options);
+  const prefix = keys.owned(space.record, collection.id);
   let left = request.limit ?? Infinity;
-  let rows: StoredRecord[] = [];
-  const batchRows = request.batchRows ?? 512;
   for (const ringRange of request.ringRanges ?? [undefined]) {
-    const [current, history] = [space.record, space.history].map((of) => {
-      const prefix = keys.owned(of, collection.id);
-      const range = ringRange === undefined ? rangeOf(prefix) : keysInRingRange(prefix, ringRange);
-      return new Cursor(engine.scan(range, options));
-    }) as [Cursor, Cursor];
-    while (left > 0) {
+    const range = ringRange === undefined ? rangeOf(prefix) : keysInRingRange(prefix, ringRange);
+    for await (const versions of recordVersions(scan, range, readTimestamp, request.batchRows)) {
+      const rows = versions
+        .flatMap(({ key, past }) => (past ? new CommittedRecord(collection, key, past) : []))
+        .slice(0, left);
+      left -= rows.length;
+      if (rows.length > 0) yield rows;
+      if (left <= 0) return;
+    }
+  }
+}
+
+/** The envelopes of one record. They are the same object if it has not changed, and undefined where it is absent. */
+export interface RecordVersions {
+  readonly key: Uint8Array;
+  readonly newest: Uint8Array | undefined;
+  readonly past: Uint8Array | undefined;
+}
+
+/** Merges a range of records with their history, which has the same key order. No batch is empty. */
+export async function* recordVersions(
+  scan: (range: KeyRange) => AsyncIterable<KvEntry[]>,
+  records: KeyRange,
+  readTimestamp: Timestamp,
+  batchRows = 512,
+): AsyncGenerator<RecordVersions[], void> {
+  const current = new Cursor(scan(records));
+  const history = new Cursor(scan({ gte: inHistory(records.gte), lt: inHistory(records.lt) }));
+  let batch: RecordVersions[] = [];
+  try {
+    for (;;) {
       const found = await nextVersion(current, history, readTimestamp);
       if (found === undefined) break;
-      if (found.value === undefined) continue;
-      rows.push(new CommittedRecord(collection, found.key, found.value));
-      left--;
-      if (rows.length < batchRows) continue;
-      yield rows;
-      rows = [];
+      if (batch.push(found) < batchRows) continue;
+      yield batch;
+      batch = [];
     }
+    if (batch.length > 0) yield batch;
+  } finally {
     await current.close();
     await history.close();
   }
-  if (rows.length > 0) yield rows;
+}
+
+function inHistory(bound: Uint8Array): Uint8Array {
+  const key = Uint8Array.from(bound);
+  key[prefixBytes - 1] = space.history;
+  return key;
 }
 
 export async function countRecords(
@@ -105,7 +134,7 @@ async function nextVersion(
   current: Cursor,
   history: Cursor,
   readTimestamp: Timestamp,
-): Promise<{ readonly key: Uint8Array; readonly value: Uint8Array | undefined } | undefined> {
+): Promise<RecordVersions | undefined> {
   const now = await current.peek();
   const old = await history.peek();
   if (now === undefined && old === undefined) return undefined;
@@ -128,7 +157,7 @@ async function nextVersion(
     isDecided = true;
     if (!isTombstone(each.value)) value = each.value;
   }
-  return { key, value };
+  return { key, newest: isOldFirst ? undefined : now!.value, past: value };
 }
 
 function recordKeyOf(historyKey: Uint8Array): Uint8Array {

@@ -1,3 +1,4 @@
+import type { PendingCalls } from './pending-calls.ts';
 import type { ClusterVersion } from './cluster-version.ts';
 import type { Tracer } from './tracer.ts';
 
@@ -129,6 +130,8 @@ export interface Random {
  * as fatal and never retry.
  */
 export interface Disk {
+  /** The reads that are waiting for a real disk. Native code that reads beneath `nativePath` adds its own. */
+  readonly pendingReads?: PendingCalls | undefined;
   open(path: string, options: OpenOptions): Promise<DiskFile>;
   /** Names (not paths) in a folder, sorted; empty when the folder does not exist. */
   list(path: string): Promise<string[]>;

@@ -34,6 +34,7 @@ export * from './quota.ts';
 export * from './suggest.ts';
 export * from './value.ts';
 export * from './digits.ts';
+export * from './pending-calls.ts';
 export * from './serial.ts';
 export * from './short-lived-map.ts';
 export * from './whole-files.ts';

@@ -1,3 +1,4 @@
+import type { PendingCalls } from '@themisdb/base';
 import { readAll, type NativeSession, type ReadResult } from './binding.ts';
 import { fromNative } from './errors.ts';
 import { atEndOfTurn } from './turn.ts';
@@ -32,12 +33,14 @@ const splitMax = 4;
  */
 export class Reader {
   readonly #live: NativeSession;
+  readonly #pending: PendingCalls;
   readonly #onFailure: (failure: Error) => void;
   readonly #turns = new Map<NativeSession, Turn>();
 
-  constructor(live: NativeSession, onFailure: (failure: Error) => void) {
+  constructor(live: NativeSession, pending: PendingCalls, onFailure: (failure: Error) => void) {
     this.#onFailure = onFailure;
     this.#live = live;
+    this.#pending = pending;
   }
 
   /**
@@ -71,7 +74,7 @@ export class Reader {
 
   async #result(session: NativeSession, { keys, requests }: Turn): Promise<void> {
     try {
-      const results = await this.#readSplit(session, keys);
+      const results = await this.#pending.watch(this.#readSplit(session, keys));
       const anyFailed = results.some((result) => result instanceof Error);
       for (const { at, count, resolve, reject } of requests) {
         const own = count === results.length ? results : results.slice(at, at + count);

@@ -1,5 +1,11 @@
 import { mkdir, realpath, statfs } from 'node:fs/promises';
-import { emptyBytes, type Awaitable, type ThemisError, hasCode } from '@themisdb/base';
+import {
+  emptyBytes,
+  type Awaitable,
+  type ThemisError,
+  hasCode,
+  PendingCalls,
+} from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import {
   operationCount,
@@ -49,6 +55,8 @@ export interface RocksDBOptions {
   readonly blockBytes?: number;
   /** Threads for flush and compaction. Default 2. */
   readonly backgroundJobs?: number;
+  /** Receives every native read. */
+  readonly pendingReads?: PendingCalls | undefined;
   /** Called when an operation of the open engine finds a damaged file, before it fails with DATA_CORRUPT. */
   readonly onDamage?: ((error: ThemisError) => void) | undefined;
 }
@@ -133,6 +141,7 @@ class Engine implements KvEngine {
   readonly #path: string;
   readonly #folder: PinnedFolder;
   readonly #onDamage: RocksDBOptions['onDamage'];
+  readonly #pendingReads: PendingCalls;
   readonly #reader: Reader;
   readonly #writer: Writer;
   readonly #compactor: Compactor | undefined;
@@ -152,14 +161,22 @@ class Engine implements KvEngine {
 
   constructor(
     session: NativeSession,
-    { path, regionBytes, compactorRoundMs = 1000, findsDeletedRanges, onDamage }: RocksDBOptions,
+    {
+      path,
+      regionBytes,
+      compactorRoundMs = 1000,
+      findsDeletedRanges,
+      onDamage,
+      pendingReads = new PendingCalls(),
+    }: RocksDBOptions,
     folder: PinnedFolder,
   ) {
     this.#folder = folder;
     this.#path = path;
     this.#session = session;
     this.#onDamage = onDamage;
-    this.#reader = new Reader(session, (failure) => this.#noteDamage(failure));
+    this.#pendingReads = pendingReads;
+    this.#reader = new Reader(session, pendingReads, (failure) => this.#noteDamage(failure));
     this.#writer = new Writer(session, {
       onWritten: (batch) => {
         this.#newest = undefined;
@@ -214,7 +231,9 @@ class Engine implements KvEngine {
       let ahead: Promise<KvEntry[]> | undefined;
       for (let batches = 0; left > 0; batches++) {
         const count = Math.min(left, batchEntries);
-        const entries = await native('scanning', () => ahead ?? cursor.read(count));
+        const entries = await native('scanning', () =>
+          this.#pendingReads.watch(ahead ?? cursor.read(count)),
+        );
         left -= entries.length;
         if (entries.length < count) left = 0;
         // From the second batch on, read ahead while the consumer works.

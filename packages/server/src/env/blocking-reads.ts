@@ -5,6 +5,9 @@ const averagedReads = 256;
 const pauseFactor = 200;
 const pauseMsMax = 10_000;
 
+/** Holds 1 while the main thread is in a read. Only the watchdog's thread can notice if that never returns. */
+export const blockingReadFlag: Int32Array = new Int32Array(new SharedArrayBuffer(4));
+
 /**
  * Permits reads on the main thread while they are fast. A block in the operating system's cache takes a few
  * microseconds there, and about ten times as long through the thread pool.
@@ -23,10 +26,12 @@ export class BlockingReads {
     const startMs = this.#nowMs();
     if (startMs < this.#pausedUntilMs) return undefined;
     try {
+      blockingReadFlag[0] = 1;
       return read();
     } catch {
       return undefined;
     } finally {
+      blockingReadFlag[0] = 0;
       const tookMs = this.#nowMs() - startMs;
       this.#averageMs += (tookMs - this.#averageMs) / averagedReads;
       if (this.#averageMs > averageMsMax) {

@@ -14,6 +14,7 @@ import { dirname, resolve } from 'node:path';
 import {
   assert,
   assertDiskPath,
+  PendingCalls,
   type Awaitable,
   type Disk,
   type DiskFile,
@@ -25,11 +26,20 @@ import { BlockingReads } from './blocking-reads.ts';
 import { GradualRemoval } from './gradual-removal.ts';
 import { scavengeBuffers } from './tune-gc.ts';
 
+/** The reads of all files of a disk: those on the main thread, and those in the thread pool. */
+interface Reads {
+  readonly blocking: BlockingReads;
+  readonly pending: PendingCalls;
+}
+
 /** A disk with its files under `root`, which is created if missing. Throws CONFIG_INVALID if that fails. */
 export function makeNodeDisk(root: string): Disk {
   const base = resolve(root);
   makeRoot(base);
-  const blockingReads = new BlockingReads(() => performance.now());
+  const reads = {
+    blocking: new BlockingReads(() => performance.now()),
+    pending: new PendingCalls(),
+  };
   const removal = new GradualRemoval(() => availableBytes(base));
   const native = (path: string): string => {
     assertDiskPath(path);
@@ -37,7 +47,8 @@ export function makeNodeDisk(root: string): Disk {
   };
   return {
     nativePath: native,
-    open: async (path, options) => openFile(path, native(path), options, blockingReads),
+    pendingReads: reads.pending,
+    open: async (path, options) => openFile(path, native(path), options, reads),
     async list(path) {
       const names = await attempt('list', path, readdir(native(path))).catch(
         absentIs<string[]>([]),
@@ -107,18 +118,13 @@ async function openFile(
   path: string,
   native: string,
   options: OpenOptions,
-  blockingReads: BlockingReads,
+  reads: Reads,
 ): Promise<DiskFile> {
   const { create = false, readOnly = false } = options;
   assert(!(create && readOnly), () => `${path}: a file cannot be created read-only`);
   const flags = readOnly ? constants.O_RDONLY : constants.O_RDWR | (create ? constants.O_CREAT : 0);
   const mode = 0o600;
-  return new NodeFile(
-    path,
-    native,
-    await attempt('open', path, open(native, flags, mode)),
-    blockingReads,
-  );
+  return new NodeFile(path, native, await attempt('open', path, open(native, flags, mode)), reads);
 }
 
 async function availableBytes(native: string): Promise<number> {
@@ -129,14 +135,14 @@ async function availableBytes(native: string): Promise<number> {
 class NodeFile implements DiskFile {
   readonly path: string;
   readonly #native: string;
-  readonly #blockingReads: BlockingReads;
+  readonly #reads: Reads;
   #handle: FileHandle | undefined;
   /** A second handle with O_DSYNC, which the first durable write opens. */
   #synchronous: Awaitable<FileHandle> | undefined;
   readonly #durableWrites = new Set<Promise<void>>();
 
-  constructor(path: string, native: string, handle: FileHandle, blockingReads: BlockingReads) {
-    this.#blockingReads = blockingReads;
+  constructor(path: string, native: string, handle: FileHandle, reads: Reads) {
+    this.#reads = reads;
     this.path = path;
     this.#native = native;
     this.#handle = handle;
@@ -150,7 +156,7 @@ class NodeFile implements DiskFile {
     while (filled < length) {
       const { bytesRead } = await this.#attempt(
         'read',
-        handle.read(out, filled, length - filled, position + filled),
+        this.#reads.pending.watch(handle.read(out, filled, length - filled, position + filled)),
       );
       if (bytesRead === 0) break;
       filled += bytesRead;
@@ -161,7 +167,7 @@ class NodeFile implements DiskFile {
   tryRead(position: number, target: Uint8Array): boolean {
     const { fd } = this.#open();
     const { length } = target;
-    return this.#blockingReads.attempt(() => readSync(fd, target, 0, length, position)) === length;
+    return this.#reads.blocking.attempt(() => readSync(fd, target, 0, length, position)) === length;
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {

@@ -26,6 +26,8 @@ const probesKept = 5;
 const stalledAfter = {
   'a write to the log': 8,
   'a test write': 10,
+  // A read may queue behind others, or step over many deleted keys.
+  'a read': 20,
   // The engine also holds writes back while it catches up with its own work.
   'a write to the storage engine': 30,
 } as const;
@@ -64,8 +66,8 @@ export class DiskHealth {
   }
 
   /**
-   * Makes a durable test write every second while `isWanted`. It finds a hanging disk on a node that is idle, or whose
-   * threads all wait for reads, and it lets nodes compare their disks.
+   * Makes a durable test write every second while `isWanted`. It finds a hanging disk on a node that is idle, and
+   * it lets nodes compare their disks.
    */
   probeWhile(isWanted: () => boolean): void {
     this.#isProbeWanted = isWanted;
@@ -92,8 +94,9 @@ export class DiskHealth {
 
   #check(): void {
     if (this.#isClosed) return;
-    const { host, isFull, stallMsMax } = this.#deps;
+    const { env, host, isFull, stallMsMax } = this.#deps;
     this.#note('a write to the log', host.isLogStalled || undefined);
+    this.#note('a read', env.disk.pendingReads?.oldest);
     this.#note('a test write', this.#probe);
     this.#note('a write to the storage engine', isFull() ? undefined : host.waitingApply);
     const stalled = [...this.#waits].find(([name, { seconds }]) => seconds >= stalledAfter[name]);

@@ -468,6 +468,7 @@ async function openRocks(
     cacheBytes: Math.floor(
       memory.readCacheBytes * (1 - deltaCacheShare - slotShare - places.share),
     ),
+    pendingReads: env.disk.pendingReads,
     writeBufferBytes: Math.min(memory.memtableBytes, reserve?.bufferBytes ?? Infinity),
     findsDeletedRanges: reserve?.isNear === true,
     regionPrefixBytes: ownedPrefixBytes,

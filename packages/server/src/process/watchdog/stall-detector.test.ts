@@ -65,3 +65,14 @@ test.each<[string, number, Step[]]>([
 ])('it is not lost when %s', (_, stallMs, steps) => {
   expect(findings(stallMs, steps).filter(([, { state }]) => state === 'lost')).toEqual([]);
 });
+
+test('a read that blocks the event loop for diskStallMs ends the process, although it takes no CPU time', () => {
+  const statesOf = (isReading: boolean): unknown[] => {
+    const detector = new StallDetector(2000, { beats: 0, atMs: 0, cpuMs: 0 }, 3000);
+    return [1000, 2000, 3000].map(
+      (atMs) => detector.take({ beats: 0, atMs, cpuMs: 0, isReading })?.state,
+    );
+  };
+  expect(statesOf(true)).toEqual([undefined, 'held', 'disk']);
+  expect(statesOf(false)).toEqual([undefined, 'held', undefined]);
+});

@@ -6,14 +6,16 @@ export interface Sample {
   readonly atMs: number;
   /** The total CPU time of the process. */
   readonly cpuMs: number;
+  /** Whether the main thread is reading from the disk. */
+  readonly isReading?: boolean;
 }
 
 export interface Finding {
   /**
    * `held`: the event loop is blocked. `released`: it runs again. `lost`: it is hung, and the process
-   * should exit.
+   * should exit. `disk`: the same, because a read does not return.
    */
-  readonly state: 'held' | 'released' | 'lost';
+  readonly state: 'held' | 'released' | 'lost' | 'disk';
   readonly heldMs: number;
   readonly cpuMs: number;
 }
@@ -31,16 +33,20 @@ const sampleMsMax = 1000;
 /**
  * Detects a blocked or hung event loop. It counts as hung once it has been blocked for `stallMs` and the
  * process has used as much CPU time. Waiting for a debugger, a signal, a disk or the OS scheduler
- * therefore does not count. A `stallMs` of 0 disables hang detection.
+ * therefore does not count. A `stallMs` of 0 disables hang detection. A read from the data folder has its own limit,
+ * `diskStallMs`.
  */
 export class StallDetector {
   readonly #stallMs: number;
+  readonly #diskStallMs: number;
   #last: Sample;
   #heldMs = 0;
   #cpuMs = 0;
+  #readingMs = 0;
   #warnings = 0;
 
-  constructor(stallMs: number, first: Sample) {
+  constructor(stallMs: number, first: Sample, diskStallMs = 0) {
+    this.#diskStallMs = diskStallMs;
     this.#stallMs = stallMs;
     this.#last = first;
   }
@@ -50,10 +56,13 @@ export class StallDetector {
     this.#last = sample;
     if (sample.beats !== last.beats) {
       const released = this.#warnings > 0 ? this.#finding('released') : undefined;
-      this.#heldMs = this.#cpuMs = this.#warnings = 0;
+      this.#heldMs = this.#cpuMs = this.#readingMs = this.#warnings = 0;
       return released;
     }
-    this.#heldMs += Math.min(sample.atMs - last.atMs, sampleMsMax);
+    const passedMs = Math.min(sample.atMs - last.atMs, sampleMsMax);
+    this.#heldMs += passedMs;
+    this.#readingMs = sample.isReading === true ? this.#readingMs + passedMs : 0;
+    if (this.#diskStallMs > 0 && this.#readingMs >= this.#diskStallMs) return this.#finding('disk');
     this.#cpuMs += sample.cpuMs - last.cpuMs;
     if (this.#stallMs > 0 && Math.min(this.#heldMs, this.#cpuMs) >= this.#stallMs) {
       return this.#finding('lost');

@@ -2,6 +2,7 @@ import { Worker } from 'node:worker_threads';
 import type { Log } from '@themisdb/base';
 import type { QueryEngineOptions } from '@themisdb/query';
 import type { ServerConfig } from '../../config/server-config.ts';
+import { blockingReadFlag } from '../../env/blocking-reads.ts';
 import { Pulse } from './pulse.ts';
 import type { WatchdogData } from './worker.ts';
 
@@ -27,6 +28,8 @@ export class Watchdog {
     const workerData: WatchdogData = {
       memory: this.#pulse.memory,
       stallMs: limits.stallMs,
+      diskStallMs: limits.diskStallMs,
+      blockingReadFlag,
       logLevel,
     };
     const isSource = import.meta.url.endsWith('.ts');

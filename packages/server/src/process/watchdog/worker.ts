@@ -13,6 +13,8 @@ import { StallDetector, type Finding, type Sample } from './stall-detector.ts';
 export interface WatchdogData {
   readonly memory: SharedArrayBuffer;
   readonly stallMs: number;
+  readonly diskStallMs: number;
+  readonly blockingReadFlag: Int32Array;
   readonly logLevel: ServerConfig['logLevel'];
 }
 
@@ -21,10 +23,10 @@ const lostExitCode = 75;
 const wakeMs = 500;
 const exitMsMax = 5000;
 
-const { memory, stallMs, logLevel } = workerData as WatchdogData;
+const { memory, stallMs, diskStallMs, blockingReadFlag, logLevel } = workerData as WatchdogData;
 const pulse = new Pulse(memory);
 const log = makeJsonLog({ level: logLevel, write });
-const detector = new StallDetector(stallMs, sample());
+const detector = new StallDetector(stallMs, sample(), diskStallMs);
 let query: QueryIdentity | undefined;
 
 const timer = setInterval(() => {
@@ -34,7 +36,7 @@ const timer = setInterval(() => {
   try {
     report(finding);
   } finally {
-    if (finding.state === 'lost') endProcess();
+    if (finding.state === 'lost' || finding.state === 'disk') endProcess();
   }
 }, wakeMs);
 
@@ -49,7 +51,8 @@ function write(line: string): void {
 
 function sample(): Sample {
   const { user, system } = process.cpuUsage();
-  return { beats: pulse.beats, atMs: performance.now(), cpuMs: (user + system) / 1000 };
+  const isReading = Atomics.load(blockingReadFlag, 0) === 1;
+  return { beats: pulse.beats, isReading, atMs: performance.now(), cpuMs: (user + system) / 1000 };
 }
 
 function report({ state, heldMs, cpuMs }: Finding): void {
@@ -59,6 +62,8 @@ function report({ state, heldMs, cpuMs }: Finding): void {
   const blocked = `event loop blocked for ${heldMs} ms ${cause}`;
   if (state === 'released') log.write('warn', 'event loop resumed', fields);
   else if (state === 'held') log.write('warn', blocked, fields);
+  else if (state === 'disk')
+    log.write('error', 'the disk has stalled in a read: exiting (limits.diskStallMs)', fields);
   else {
     log.write('error', `${blocked}: exiting with code ${lostExitCode} (limits.stallMs)`, fields);
   }

@@ -15,6 +15,7 @@ export {
   mustBeFresh,
   contentDigestOf,
   type VerifiedRequest,
+  audienceOf,
   type Trust,
   type SignedRequest,
 } from './signed-requests/verify-signed-request.ts';

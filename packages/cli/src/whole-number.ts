@@ -8,3 +8,8 @@ export function whole(min: number, max: number): (text: string) => number {
     throw new InvalidArgumentError(`allowed: ${min} to ${max}`);
   };
 }
+
+/** Parses one value of an option that lists nodes. */
+export function addNodeNumber(text: string, ids: readonly number[] = []): number[] {
+  return [...ids, whole(1, 1e9)(text)];
+}

@@ -43,6 +43,14 @@ export interface Trust {
     identify(certificate: X509Certificate): Identity | undefined;
   };
   readonly isRevoked: (serial: string) => boolean;
+  /** The random identity of the cluster. Undefined until the cluster is formed. */
+  readonly clusterUuid: string | undefined;
+}
+
+/** The value of `Themis-Cluster`. A cluster that was rebuilt with the same name and certificates has another. */
+export function audienceOf({ current, clusterUuid }: Trust): string {
+  const { cluster } = current.identity;
+  return clusterUuid === undefined ? cluster : `${cluster}/${clusterUuid}`;
 }
 
 /**
@@ -72,7 +80,10 @@ export function verifySignedRequest(
   const serial = certificate.serialNumber;
   if (trust.isRevoked(serial)) throw invalidSignature(`the certificate ${serial} was revoked`);
   const contentDigest = contentDigestOf(request.body);
-  const base = requestSignatureBase({ ...request, contentDigest, cluster }, request.input);
+  const base = requestSignatureBase(
+    { ...request, contentDigest, cluster: audienceOf(trust) },
+    request.input,
+  );
   if (!isSignedBy(certificate.publicKey, base, request.signature)) {
     throw invalidSignature('it was made for another request or cluster, or with another key');
   }

@@ -242,6 +242,12 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
         'Show the nodes of the cluster, the leaders, and the expiry dates of the node certificates.',
       load: async () => (await import('./topology.ts')).setupTopology,
     },
+    'init-cluster': {
+      signs: true,
+      usage: 'init-cluster',
+      description: 'Form a new cluster although some of its initial nodes are not running.',
+      load: async () => (await import('./init-cluster.ts')).setupInitCluster,
+    },
     'init-shard': {
       signs: true,
       usage: 'init-shard',

@@ -6,7 +6,7 @@ import { ask } from '../ask.ts';
 import { topologyOf } from '../balance/add-node.ts';
 import { withClient, type ConnectionFlags } from '../connection.ts';
 import { alignColumns } from '../render/columns.ts';
-import { whole } from '../whole-number.ts';
+import { addNodeNumber } from '../whole-number.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
 
@@ -16,15 +16,11 @@ const attemptsMax = 20;
 const retryMs = 500;
 
 export const setupRecover: Setup = (command, terminal) => {
-  const addNode = (text: string, ids: readonly number[] = []): number[] => [
-    ...ids,
-    whole(1, 1e9)(text),
-  ];
   withUrl(command)
     .requiredOption(
       '--lost <nodes...>',
       'the numbers of all nodes that are permanently lost',
-      addNode,
+      addNodeNumber,
     )
     .option('--dry-run', 'only show what would be done', false)
     .addHelpText(

@@ -1,4 +1,5 @@
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
+import { memberRefused } from '../state/errors.ts';
 import type { ClusterIdentity, IdentityRecord } from './cluster-identity.ts';
 
 export interface BootstrapDeps {
@@ -27,6 +28,9 @@ const startupMs = 5000;
  *    has crashed in between.
  * 2. If one of them belongs to a cluster that was formed without this folder, this node has lost its data, and stays out.
  * 3. If all have responded, the identity is computed from their folders.
+ *
+ * An operator can excuse a minority from step 3. Should two commands then produce two identities, each node still takes only
+ * one, so at most one of them has a majority.
  */
 export class Bootstrap {
   /** Why the node belongs to no cluster yet. */
@@ -41,6 +45,22 @@ export class Bootstrap {
     this.#deps = deps;
     this.#startedMs = deps.env.clock.monotonicMs();
     this.#schedule(0);
+  }
+
+  /** Runs one round that does not wait for some nodes. @throws MEMBER_CHANGE_REFUSED */
+  async formWithout(absent: readonly number[]): Promise<void> {
+    const { peers } = this.#deps;
+    const unknown = absent.find((node) => !peers.includes(node));
+    if (unknown !== undefined)
+      throw memberRefused(
+        `node ${unknown} is not one of the other initial nodes, which are ${peers.join(', ')}`,
+      );
+    if (2 * new Set(absent).size > peers.length)
+      throw memberRefused(
+        `a new cluster needs a majority of its ${peers.length + 1} initial nodes: start more of them, or shorten cluster.peers`,
+      );
+    const problem = await this.#round(absent);
+    if (problem !== undefined) throw memberRefused(problem);
   }
 
   close(): void {
@@ -71,10 +91,10 @@ export class Bootstrap {
   }
 
   /** Resolves with the reason why the node has not got an identity, if so. */
-  async #round(): Promise<string | undefined> {
+  async #round(absent: readonly number[] = []): Promise<string | undefined> {
     const { identity, nodeId, peers } = this.#deps;
     const records = await Promise.all(peers.map((node) => this.#ask(node)));
-    if (this.#isClosed) return undefined;
+    if (this.#isClosed || identity.uuid !== undefined) return undefined;
     const { folder } = identity.record!;
     const formed = records.find((record) => record?.founders?.includes(folder));
     if (formed?.uuid !== undefined)
@@ -82,10 +102,10 @@ export class Bootstrap {
     const member = peers.find((_, n) => records[n]?.uuid !== undefined);
     if (member !== undefined)
       return `the data folder of node ${nodeId} is new, but node ${member} already belongs to a cluster: start node ${nodeId} with its data, or else remove it from that cluster, start it with cluster.join and add it again`;
-    const missing = peers.filter((_, n) => records[n] === undefined);
+    const missing = peers.filter((node, n) => records[n] === undefined && !absent.includes(node));
     if (missing.length > 0)
-      return `the data folder of node ${nodeId} is new, and a new cluster is formed only by all of its initial nodes: waiting for node ${missing.join(', node ')}`;
-    return void (await identity.found(records.map((record) => record!.folder)));
+      return `the data folder of node ${nodeId} is new, and a new cluster is formed only by all of its initial nodes, or by themisdb init-cluster: waiting for node ${missing.join(', node ')}`;
+    return void (await identity.found(records.flatMap((record) => record?.folder ?? [])));
   }
 
   async #ask(node: number): Promise<IdentityRecord | undefined> {

@@ -257,6 +257,15 @@ export class ClusterNodes {
     });
   }
 
+  /** See `Bootstrap.formWithout`. */
+  async formWithout(absent: readonly number[]): Promise<void> {
+    if (!this.lacksIdentity)
+      throw memberRefused(`node ${this.nodeId} already belongs to the cluster ${this.clusterUuid}`);
+    if (this.#bootstrap === undefined)
+      throw memberRefused(`node ${this.nodeId} has cluster.join: add it with themisdb node add`);
+    await this.#bootstrap.formWithout(absent);
+  }
+
   /** Makes a router refuse the nodes of all other clusters from now on. */
   async stayWith(uuid: string): Promise<void> {
     if (!(await this.#options.identity.adopt(uuid))) return;

@@ -11,7 +11,7 @@ import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/ro
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster } from '../testing/test-cluster.ts';
 import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
-import { signedRequest } from '../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { testClient, type TestResponse, type TestClient } from '../testing/test-server.ts';
 
 /**
@@ -33,7 +33,7 @@ const bearer = (token: string): Record<string, string> => ({ authorization: `Bea
 async function post(namespace: string, path: string, json: object): Promise<TestResponse['json']> {
   const headers = { 'x-themis-namespace': namespace, 'idempotency-key': `key-${turn}` };
   for (; ; await sleep(100)) {
-    const signed = signedRequest(admin, path, json).headers;
+    const signed = signedRequest(admin, path, json, await audienceAt(cluster.nodes[0]!)).headers;
     const response = await asAdmin().send('POST', path, {
       json,
       headers: { ...headers, ...signed },

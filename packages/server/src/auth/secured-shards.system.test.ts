@@ -16,7 +16,7 @@ import {
 } from '../http/forwarding/forward-codec.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
-import { signedRequest } from '../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { testClient, type TestResponse } from '../testing/test-server.ts';
 
 const rebalance = '/api/admin/rebalance';
@@ -44,7 +44,11 @@ async function start(
   const admin = certificates.client('operator', 'admin');
   const first = cluster.nodes[0]!;
   const order = async (path: string, json: object): Promise<TestResponse> => {
-    const response = await first.send('POST', path, signedRequest(admin, path, json));
+    const response = await first.send(
+      'POST',
+      path,
+      signedRequest(admin, path, json, await audienceAt(first)),
+    );
     return response.code === 'REQUEST_REPLAYED' ? order(path, json) : response;
   };
   const connect = async (nodeId: number, role: 'node' | 'router', to: TestNode = first) => {

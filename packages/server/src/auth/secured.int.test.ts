@@ -8,7 +8,7 @@ import { makeAuthorities } from '@themisdb/pki';
 import { makeConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { signedRequest } from '../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { testClient } from '../testing/test-server.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'themis-secured-'));
@@ -96,7 +96,7 @@ test('a revoked certificate is rejected, even on open connections', async () => 
   const { serialNumber } = new X509Certificate(lost.cert);
   const json = { serial_number: serialNumber.toLowerCase(), reason: 'lost in a train' };
   const admin = testClient(server.url, operator);
-  const order = signedRequest(operator, '/api/admin/revocations', json);
+  const order = signedRequest(operator, '/api/admin/revocations', json, await audienceAt(admin));
   expect((await admin.send('POST', '/api/admin/revocations', order)).status).toBe(200);
   await cut;
   await expect(thief.send('GET', '/collections')).rejects.toThrow(/socket hang up|ECONNRESET/);

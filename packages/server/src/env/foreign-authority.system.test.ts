@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
 import { sleep } from '../testing/test-cluster.ts';
-import { signedRequest } from '../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { startTestServer, testClient, type TestServer } from '../testing/test-server.ts';
 import { Certificates } from './certificates.ts';
 
@@ -73,7 +73,13 @@ describe('certificates made by another program', needs('OpenSSL 3', hasOpenssl),
     const client = testClient(server.url, olga);
     const path = '/api/admin/revocations';
     expect(
-      (await client.send('POST', path, signedRequest(olga, path, { serial_number: 'AA' }))).status,
+      (
+        await client.send(
+          'POST',
+          path,
+          signedRequest(olga, path, { serial_number: 'AA' }, await audienceAt(client)),
+        )
+      ).status,
     ).toBe(200);
     expect((await client.send('GET', '/collections')).code).toBe('PERMISSION_DENIED');
     for (const action of ['-revoke olga.crt', '-gencrl -crldays 1 -out crl.pem']) {

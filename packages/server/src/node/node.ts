@@ -76,7 +76,7 @@ import { MajorityRecovery } from '../recovery/majority-recovery.ts';
 import { localBackend } from '../sharing/backend.ts';
 import { defaultRetention } from '@themisdb/storage';
 import { FolderOwner } from '../sharing/owner.ts';
-import { SignedRequests } from '../signed-requests/signed-requests.ts';
+import { SignedRequests, trustOf } from '../signed-requests/signed-requests.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
 import { RecentLog } from '../telemetry/recent-log.ts';
 import { StatementStatistics } from '../telemetry/statement-statistics.ts';
@@ -751,7 +751,8 @@ function makeServices(
   });
   const { isAllowed = access.isAllowed } = given;
   const signedRequests =
-    given.certificates && new SignedRequests(database, given.certificates, env.clock);
+    given.certificates &&
+    new SignedRequests(database, trustOf(given.certificates, cluster.nodes), env.clock);
   const growth = new Growth(
     { ...given, config, data, cluster, signedRequests, audit },
     embedded !== undefined,

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
 import type { TestRequest, TestResponse } from '../testing/test-server.ts';
-import { signedRequest } from '../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 
 const recover = '/api/admin/recover';
 const flags = {
@@ -119,8 +119,11 @@ test('a secured survivor needs a signature, and recovers although it has restart
   const cluster = await TestCluster.start(3, { ...flags, 'cluster-shards': 2 }, { certificates });
   onTestFinished(() => cluster.stop());
   const survivor = cluster.nodes[0]!;
+  const audience = await audienceAt(survivor);
   const signed = (path: string, json: object): Promise<TestResponse> =>
-    post(survivor, path, () => signedRequest(certificates.client('operator', 'admin'), path, json));
+    post(survivor, path, () =>
+      signedRequest(certificates.client('operator', 'admin'), path, json, audience),
+    );
   await post(survivor, '/collections', () => ({ json: { name: 'items' } }));
   // With a majority of two, the survivor has every acknowledged write.
   await cluster.stopNode(cluster.nodes[2]!);

@@ -27,6 +27,7 @@ const world = {
 const trust = {
   current: Certificates.read(certificates.node(1)),
   isRevoked: () => world.isRevoked,
+  clusterUuid: undefined,
 };
 const status = (): unknown =>
   nodeStatus({ replicas: data.shards, readiness: 'ok', store: data.store, version: '' });

@@ -9,7 +9,7 @@ import { Certificates } from '../env/certificates.ts';
 import { embedded, openData } from '../node/storage/open.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { sleep, TestCluster } from '../testing/test-cluster.ts';
-import { signedRequest, storedRequest } from '../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest, storedRequest } from '../testing/test-signed-requests.ts';
 import type { TestResponse } from '../testing/test-server.ts';
 import { SignedRequests, signatureOf } from './signed-requests.ts';
 
@@ -31,7 +31,11 @@ test('the next manager continues a key rotation, and continues a move until its 
   onTestFinished(() => cluster.stop());
   let node = cluster.nodes[0]!;
   const request = async (signer: typeof admin, to: string, json = {}): Promise<void> => {
-    const { status, code, text } = await node.send('POST', to, signedRequest(signer, to, json));
+    const { status, code, text } = await node.send(
+      'POST',
+      to,
+      signedRequest(signer, to, json, await audienceAt(node)),
+    );
     if (code === 'REQUEST_REPLAYED') return request(signer, to, json);
     expect(status, text).toBe(200);
   };
@@ -81,7 +85,11 @@ test('the next manager continues a key rotation, and continues a move until its 
 test('a job that was forged or changed in the metadata store is rejected', async () => {
   const database = embedded(await openData('unused', { engine: 'memory', log: silentLog }));
   onTestFinished(() => database.close());
-  const trust = { current: Certificates.read(certificates.node(1)), isRevoked: () => false };
+  const trust = {
+    current: Certificates.read(certificates.node(1)),
+    isRevoked: () => false,
+    clusterUuid: undefined,
+  };
   const requests = new SignedRequests(database, trust, database.env.clock);
   const signed = storedRequest(admin, path, {});
   const request = signatureOf(await requests.accept(signed, ['rebalance']));

@@ -1,4 +1,5 @@
 import {
+  audienceOf,
   homeKey,
   invalidSignature,
   mustBeFresh,
@@ -68,7 +69,7 @@ export class SignedRequests implements JobAuthorizer {
   }
 
   get cluster(): string {
-    return this.#trust.current.identity.cluster;
+    return audienceOf(this.#trust);
   }
 
   async prepare(): Promise<void> {
@@ -158,6 +159,22 @@ export class SignedRequests implements JobAuthorizer {
       throw error;
     }
   }
+}
+
+/** Both the certificates and the identity can change while the node runs. */
+export function trustOf(
+  certificates: Omit<Trust, 'clusterUuid'>,
+  nodes: Pick<Trust, 'clusterUuid'>,
+): Trust {
+  return {
+    isRevoked: (serial) => certificates.isRevoked(serial),
+    get current() {
+      return certificates.current;
+    },
+    get clusterUuid() {
+      return nodes.clusterUuid;
+    },
+  };
 }
 
 /** Returns the signature details that a job's status shows. */

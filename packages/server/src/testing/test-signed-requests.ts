@@ -1,6 +1,12 @@
 import { createHash, randomUUID, sign, X509Certificate } from 'node:crypto';
 import type { SignedRequest } from '@themisdb/auth';
-import type { TestRequest } from './test-server.ts';
+import type { TestClient, TestRequest } from './test-server.ts';
+
+/** Returns the name and identity for which a node wants requests to be signed. */
+export async function audienceAt(node: Pick<TestClient, 'send'>): Promise<{ cluster: string }> {
+  const { json } = await node.send('POST', '/api/admin/init', { json: { without: [] } });
+  return { cluster: json.error.details.cluster };
+}
 
 /**
  * Signs a request as docs/reference/signed-requests.md specifies, independently of the server's and

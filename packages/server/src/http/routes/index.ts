@@ -4,6 +4,7 @@ import { sessionRoutes } from './admin/sessions.ts';
 import { userRoutes } from './auth/users.ts';
 import { clockRoutes } from './admin/clock.ts';
 import { clusterRoutes } from './admin/cluster.ts';
+import { initRoute } from './admin/init.ts';
 import { recoverRoutes } from './admin/recover.ts';
 import { policyRoutes } from './admin/policies.ts';
 import { rebalanceRoutes } from './admin/rebalance.ts';
@@ -85,6 +86,7 @@ export const routes: readonly Route[] = [
   ...roleRoutes,
   ...revocationRoutes,
   ...clusterRoutes,
+  initRoute,
   ...recoverRoutes,
   ...shardRoutes,
   ...sizeRoutes,

@@ -75,3 +75,24 @@ test('a majority of empty nodes forms no cluster, neither without the node that 
   expect(await uuidOf(third)).toBe(await uuidOf(first));
   expect((await third.send('GET', '/collections/orders')).status).toBe(200);
 });
+
+test('a command forms a cluster from a majority of empty nodes, unless another node shows its data', async () => {
+  const cluster = await SimulatedCluster.start(3);
+  const [first, second, third] = cluster.nodes as [SimulatedNode, SimulatedNode, SimulatedNode];
+  const init = async (...without: number[]): Promise<string> =>
+    (await first.send('POST', '/api/admin/init', { json: { without } })).text;
+  for (const { server } of [first, second]) server.wipe();
+  await startAll(cluster, [first, second]);
+  await cluster.sleep(1000);
+  expect(await init(3)).toContain('node 3 already belongs to a cluster');
+
+  third.server.wipe();
+  expect(await init(2)).toContain('waiting for node 3');
+  expect(await init(2, 3)).toContain('needs a majority');
+  expect(await init(4)).toContain('not one of the other initial nodes');
+  const { cluster_uuid } = JSON.parse(await init(3));
+  await cluster.untilReady(second);
+  expect(await uuidOf(second)).toBe(cluster_uuid);
+  expect(await create(second, 'orders')).toBe(201);
+  expect(await init(3)).toContain('node 1 already belongs');
+});

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCertificates } from '../../testing/test-certificates.ts';
 import { TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 import type { TestResponse } from '../../testing/test-server.ts';
-import { signedRequest } from '../../testing/test-signed-requests.ts';
+import { audienceAt, signedRequest } from '../../testing/test-signed-requests.ts';
 
 async function start(isSecured: boolean) {
   const root = mkdtempSync(join(tmpdir(), 'themis-growth-'));
@@ -18,9 +18,13 @@ async function start(isSecured: boolean) {
   await first.send('POST', '/collections', { json: { name: 'c' } });
   await first.send('PUT', '/entity/c/before', { json: {} });
   const admin = certificates?.client('operator', 'admin');
-  const post = (name: string, json: object): Promise<TestResponse> => {
+  const post = async (name: string, json: object): Promise<TestResponse> => {
     const path = `/api/admin/${name}`;
-    return first.send('POST', path, admin ? signedRequest(admin, path, json) : { json });
+    return first.send(
+      'POST',
+      path,
+      admin ? signedRequest(admin, path, json, await audienceAt(first)) : { json },
+    );
   };
   const must = async (name: string, json: object): Promise<void> => {
     const { status, text } = await post(name, json);

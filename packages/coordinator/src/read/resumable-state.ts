@@ -1,11 +1,4 @@
-import {
-  concatBytes,
-  orElse,
-  prefixEnd,
-  type Awaitable,
-  type Env,
-  type Value,
-} from '@themisdb/base';
+import { concatBytes, orElse, type Awaitable, type Env, type Value } from '@themisdb/base';
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import {
@@ -21,7 +14,7 @@ import {
   type ShardSnapshot,
   type Timestamp,
 } from '@themisdb/storage';
-import { space, spaceOf, type CatalogView, type KeyRange } from '@themisdb/storage/internal';
+import type { CatalogView, KeyRange } from '@themisdb/storage/internal';
 import { PastStates, type LostState, type PastStatesDeps } from './past-states.ts';
 import type { SnapshotProvider } from './snapshot-provider.ts';
 
@@ -238,8 +231,5 @@ export class ResumableState implements ShardSnapshot, LostState {
 
 /** Returns the part of a range that a scan has yet to read after a key. */
 function restOf({ gte, lt }: KeyRange, key: Uint8Array, reverse: boolean): KeyRange {
-  if (reverse) return { gte, lt: key };
-  // The keys of a record's old versions extend its own, and must be skipped with it.
-  const isRecord = spaceOf(key) === space.record;
-  return { gte: isRecord ? prefixEnd(key)! : concatBytes(key, Uint8Array.of(0)), lt };
+  return reverse ? { gte, lt: key } : { gte: concatBytes(key, Uint8Array.of(0)), lt };
 }

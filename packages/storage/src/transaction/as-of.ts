@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes, equalBytes } from '@themisdb/base';
+import { compareBytes, concatBytes, equalBytes, prefixEnd } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { KvEntry } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -115,7 +115,11 @@ export async function* recordVersions(
 }
 
 function inHistory(bound: Uint8Array): Uint8Array {
-  const key = Uint8Array.from(bound);
+  // A bound just after a record must also lie after its old versions, whose keys extend that of the record.
+  const isAfterRecord = bound.length > recordKeyBytes;
+  const key = Uint8Array.from(
+    isAfterRecord ? prefixEnd(bound.subarray(0, recordKeyBytes))! : bound,
+  );
   key[prefixBytes - 1] = space.history;
   return key;
 }

@@ -215,7 +215,8 @@ export interface KvPiece {
 
 /**
  * A write of many entries into a region: all keys with one prefix, such as those of a collection. The memory engine
- * and `withLayers` support it.
+ * and `withLayers` support it. If it directly follows the deletion of a range that contains all its keys, its files can join an
+ * existing layer, which saves later merges.
  */
 export type KvBulkWrite =
   /** Puts the entries of a file, and deletes the keys of its tombstones. */
@@ -233,7 +234,12 @@ export type KvBulkWrite =
       readonly region: Uint8Array;
       readonly from: Uint8Array;
       readonly header?: Uint8Array | undefined;
-    };
+    }
+  /**
+   * Like `ingest`, for a piece of another region that has an `extent`. Both regions then use the same file. The snapshot of the
+   * piece must stay open until the write has ended.
+   */
+  | { readonly type: 'share'; readonly region: Uint8Array; readonly piece: KvPiece };
 
 export type KvWrite = KvOperation | KvPuts | KvBulkWrite;
 

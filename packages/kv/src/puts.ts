@@ -37,7 +37,7 @@ export function operationCount(batch: KvBatch): number {
 }
 
 export function isBulkWrite(write: KvWrite): write is KvBulkWrite {
-  return write.type === 'ingest' || write.type === 'link';
+  return write.type === 'ingest' || write.type === 'link' || write.type === 'share';
 }
 
 /** Writes the files of a batch in advance. Returns undefined if it has none. See `KvEngine.prepareIngest`. */

@@ -83,6 +83,7 @@ export { Prepared, type Decision } from './participant/prepared-transactions.ts'
 export { wasRefused } from './participant/rules.ts';
 export { type FragmentHost } from './participant/state-reader.ts';
 export {
+  type MovedWrite,
   encodeTransfer,
   claimOf,
   writeSetOfTransfer,

@@ -80,18 +80,24 @@ export class TwoPhaseCommit {
    * Commits the write sets atomically, and returns their version.
    *
    * @param primaryShard One of the shards that write, used if the placement permits. Default: one whose leader is on this node.
+   * @param whilePrepared Runs between steps 2 and 3, so there must be several write sets. Its failure aborts the transaction.
    * @throws WRITE_CONFLICT, NOT_LEADER or NO_LEADER if the transaction has not committed and never will.
    * @throws UNKNOWN_OUTCOME if the decision was sent and its response was lost.
    */
-  commit(writeSets: ReadonlyMap<number, ShardWriteSet>, primaryShard?: number): Promise<Timestamp> {
+  commit(
+    writeSets: ReadonlyMap<number, ShardWriteSet>,
+    primaryShard?: number,
+    whilePrepared?: () => Promise<void>,
+  ): Promise<Timestamp> {
     if (writeSets.size === 1)
       for (const [shard, writeSet] of writeSets) return this.#shard(shard).commit(writeSet);
-    return this.#inTwoPhases(writeSets, primaryShard);
+    return this.#inTwoPhases(writeSets, primaryShard, whilePrepared);
   }
 
   async #inTwoPhases(
     writeSets: ReadonlyMap<number, ShardWriteSet>,
     primaryShard: number | undefined,
+    whilePrepared: (() => Promise<void>) | undefined,
   ): Promise<Timestamp> {
     const writers = [...writeSets.keys()].filter((shard) => writesAnything(writeSets.get(shard)!));
     assert(writers.includes(primaryShard ?? writers[0]!), 'the requested primary shard writes');
@@ -108,6 +114,7 @@ export class TwoPhaseCommit {
     let own: DecideRequest['own'];
     try {
       own = await this.#prepare(id, { primary, others, primaryPrepares }, writeSets);
+      if (whilePrepared !== undefined) await whilePrepared();
     } catch (error) {
       this.#abort(id, all);
       throw notCommitted(error);

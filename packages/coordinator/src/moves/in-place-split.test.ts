@@ -292,3 +292,44 @@ test('points go along with their series', () =>
     },
     options,
   ));
+
+test(
+  'a move writes each record once, and a split shares those files, beside other writes',
+  longTest,
+  () =>
+    withShards(
+      1,
+      3,
+      async ({ store, stores }) => {
+        const c = await fill(store, 'c', 0);
+        const pad = 'x'.repeat(4000);
+        const put = (t: Transaction, id: number, n: number): Awaitable<unknown> =>
+          t.writer(c).put(doc({ _key: `${id}`, id, n, pad }));
+        await write(store, async (t) => {
+          for (let id = 0; id < 300; id++) await put(t, id, 0);
+        });
+        const { engine } = contextOf(stores, 1);
+        let removed = 0;
+        /** Returns the bytes of the new files, relative to the size of the collection. */
+        const writtenBy = async (steps: AsyncIterable<MoveStep>): Promise<number> => {
+          const before = engine.stats().runs!.bytesWritten;
+          for await (const _ of steps)
+            if (removed < 30)
+              await write(store, async (t) => {
+                await t.writer(c).remove(idOf(c, `${removed}`));
+                await put(t, 299 - removed, 1);
+              }).then(() => removed++);
+          expect(await countsOf(store, c)).toEqual(Array(3).fill(300 - removed));
+          await mustBeIntact(stores);
+          return (engine.stats().runs!.bytesWritten - before) / (300 * pad.length);
+        };
+        const whole = { from: 1, to: 3, range: { start: 0n, end: tokensEnd } };
+        const moved = await writtenBy(store.moves.moveRange(whole, { stepBytes: () => 100_000 }));
+        expect(moved).toBeGreaterThan(0.8);
+        expect(moved).toBeLessThan(1.2);
+        expect(await writtenBy(split(store, { ...upperHalf, from: 3 }))).toBeLessThan(0.1);
+        expect(stores.get(2)!.approximateCount(c)).toBeGreaterThan(100);
+      },
+      { ...options, hasSortedRuns: true, limits: { bulkBytesMin: 4096 } },
+    ),
+);

@@ -21,6 +21,7 @@ import {
 import {
   currentState,
   definitionsOf,
+  ownedBy,
   readCatalog,
   type MoveStep,
   type RangeMove,
@@ -126,9 +127,7 @@ export class InPlaceSplit {
 
   async #isStillOwned(): Promise<boolean> {
     const { from, range } = this.#move;
-    const state = await currentState(this.#deps.shards.get(from)!);
-    state.release();
-    return coversRanges(state.owned, [range]);
+    return coversRanges(await ownedBy(this.#deps.shards.get(from)!), [range]);
   }
 
   /** Runs steps 2 to 5. */

@@ -1,22 +1,8 @@
-import {
-  concatBytes,
-  equalBytes,
-  hasCode,
-  retry,
-  type Env,
-  type RetryPolicy,
-} from '@themisdb/base';
-import type { KvOperation } from '@themisdb/kv';
+import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
 import type { TokenRange } from '@themisdb/sharding';
+import { withoutRange, type OwnedRanges, type Shard, type ShardSnapshot } from '@themisdb/storage';
 import {
-  withoutRange,
-  type OwnedRanges,
-  type Shard,
-  type ShardSnapshot,
-  type ShardWriteSet,
-  type Timestamp,
-} from '@themisdb/storage';
-import {
+  AreaClient,
   CatalogView,
   decodeAnalyzers,
   decodeCount,
@@ -24,25 +10,22 @@ import {
   decodeGraphs,
   encodeStep,
   encodeTransfer,
-  expiryEntryOf,
   idAtEnd,
-  indexEntriesOf,
   keyRangesOf,
   KeySpace,
   metaName,
-  onShard,
   ownerOf,
   rangeOf,
   readsOfTransfer,
   space,
   spaceOf,
-  tokenBytes,
   withRange,
   writeSetOfTransfer,
   type CatalogEntry,
   type SchemaStep,
-  type TransactionContext,
 } from '@themisdb/storage/internal';
+import type { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
+import { StepContent, type MoverContext } from './step-content.ts';
 
 /** A range of ring tokens to move from one shard to another. */
 export interface RangeMove {
@@ -61,15 +44,12 @@ export interface MoveStep {
 export interface RangeMoverDeps {
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly shards: ReadonlyMap<number, Shard>;
-  readonly context: Pick<TransactionContext, 'encoderOf' | 'env'>;
-  readonly commit: (
-    parts: ReadonlyMap<number, ShardWriteSet>,
-    primaryShard: number,
-  ) => Promise<Timestamp>;
+  readonly context: MoverContext;
+  readonly twoPhaseCommit: Pick<TwoPhaseCommit, 'commit'>;
 }
 
 /** The default target size of a step. Reads that span all shards wait while a step commits. */
-export const stepBytesMax: number = 512 * 1024;
+export const stepBytesMax: number = 4 * 1024 * 1024;
 const scansAtOnce = 16;
 const stepsFirst = 256n;
 const attemptsMax = 200;
@@ -132,7 +112,8 @@ export class RangeMover {
     source: ShardSnapshot,
     { from, to, range }: RangeMove,
   ): Promise<MoveStep | 'too much' | undefined> {
-    const { shards, commit } = this.#deps;
+    const { shards, context, twoPhaseCommit } = this.#deps;
+    let area: AreaClient | undefined;
     try {
       const before = source.owned;
       const left = firstWithin(before, range);
@@ -141,18 +122,18 @@ export class RangeMover {
       const end = left.start + this.#width;
       const part = { start: left.start, end: end < left.end ? end : left.end };
       const catalog = await readCatalog(source, new KeySpace(from));
-      const content = await this.#read(source, { from, to, range: part, catalog });
-      if (content === 'too much') return 'too much';
-      const target = await currentState(shards.get(to)!);
-      const targetOwned = target.owned;
-      target.release();
+      const content = await this.#read(source, { from, to, range: part }, catalog);
+      if (content.isTooMuch) return 'too much';
+      if (content.files.length > 0)
+        area = await AreaClient.open({ env: context.env, limits: context.limits, shards }, to);
+      const targetOwned = area?.owned ?? (await ownedBy(shards.get(to)!));
       const definitions = definitionsOf(catalog, targetOwned.length === 0 && to !== 1);
       const counts = [...content.counts];
       const given = encodeTransfer({
         range: part,
         before,
         after: withoutRange(before, part),
-        operations: content.deletes,
+        operations: content.sourceWrites,
         counts: counts.map(([id, count]) => [id, -count]),
         addsOwner: targetOwned.length === 0,
       });
@@ -161,108 +142,51 @@ export class RangeMover {
         before: targetOwned,
         after: withRange(targetOwned, part),
         source: from,
-        operations: content.puts,
+        operations: content.targetWrites.concat(area ? content.linksFrom(area) : []),
         counts,
       });
       const ranges = readsOfTransfer(new KeySpace(from), catalog, part);
       const parts = new Map([
         [from, writeSetOfTransfer(given, { since: source.index, reads: { keys: [], ranges } })],
-        [to, writeSetOfTransfer(taken, { definitions })],
+        [to, writeSetOfTransfer(taken, { definitions, staged: area && [area.share(0)] })],
       ]);
-      await commit(parts, to);
-      this.#learnWidth(content.bytes);
+      // The files are sent only once the source has locked the range, because any write to it would make them useless.
+      await twoPhaseCommit.commit(parts, to, async () => area && content.stageIn(area));
+      this.#learnWidth(content);
       return { range: part, entities: content.entities, bytes: content.bytes };
     } finally {
       source.release();
+      area?.close();
     }
   }
 
-  #learnWidth(bytes: number): void {
-    const factor = Math.min(4, Math.max(0.5, this.#stepBytes / Math.max(1, bytes)));
+  #learnWidth({ load }: StepContent): void {
+    const factor = Math.min(4, Math.max(0.5, 1 / load));
     this.#width = (this.#width! * BigInt(Math.round(factor * 16))) / 16n || 1n;
   }
 
   /** Reads all data that one step moves. */
-  async #read(source: ShardSnapshot, scope: StepScope): Promise<Content | 'too much'> {
-    const { from, to, range, catalog } = scope;
-    let firstToken: Uint8Array | undefined;
-    // All data with the same ring token must stay on one shard, so it moves in one step regardless of its
-    // size.
-    let isOneToken = true;
+  async #read(
+    source: ShardSnapshot,
+    { from, to, range }: RangeMove,
+    catalog: CatalogView,
+  ): Promise<StepContent> {
     const keys = new KeySpace(from);
-    const content: Content = { puts: [], deletes: [], counts: new Map(), entities: 0, bytes: 0 };
-    const isTooMuch = (): boolean => content.bytes > this.#stepBytes * 4 && !isOneToken;
-    const read = async (gte: Uint8Array, lt: Uint8Array): Promise<void> => {
-      let hasPoints = false;
-      for await (const batch of source.scan({ gte, lt }, { batchEntries: 256 })) {
-        for (const { key, value } of batch) {
-          const token = key.subarray(gte.length - tokenBytes, gte.length);
-          isOneToken &&= equalBytes(token, (firstToken ??= token));
-          content.bytes += key.length + value.length;
-          content.puts.push({ type: 'put', key: onShard(key, to), value });
-          if (spaceOf(key) === space.series) {
-            hasPoints = true;
-            continue;
-          }
-          content.deletes.push({ type: 'delete', key });
-          if (spaceOf(key) === space.record) await this.#addEntries(content, { key, value }, scope);
-          if (spaceOf(key) === space.dedup) addExpiry(content, { key, value }, scope);
-        }
-        if (isTooMuch()) return;
-      }
-      // Time series points are repacked into blocks in the background, so their keys may differ from those
-      // just read. Delete the whole key range instead of single keys.
-      if (hasPoints) content.deletes.push({ type: 'deleteRange', gte, lt });
-    };
+    const scope = { from, to, catalog, stepBytes: this.#stepBytes };
+    const content = new StepContent(this.#deps.context, scope);
     // Each collection has three key ranges. Most are empty, but scanning one still costs a round trip.
     const empty = await emptyCollections(source, keys, catalog);
     const waiting = keyRangesOf(keys, catalog, range).filter(
       ({ gte }) => !(spaceOf(gte) === space.record && empty.has(ownerOf(gte))),
     );
-    while (waiting.length > 0 && !isTooMuch()) {
-      const reads = waiting.splice(0, scansAtOnce).map(({ gte, lt }) => read(gte, lt));
+    while (waiting.length > 0 && !content.isTooMuch) {
+      const reads = waiting.splice(0, scansAtOnce).map((each) => content.read(source, each));
       // The snapshot is released after a failure, so all scans must have ended by then.
       await Promise.allSettled(reads);
       await Promise.all(reads);
     }
-    return isTooMuch() ? 'too much' : content;
+    return content;
   }
-
-  async #addEntries(
-    content: Content,
-    record: Entry,
-    { from, to, catalog }: StepScope,
-  ): Promise<void> {
-    const id = ownerOf(record.key);
-    content.counts.set(id, (content.counts.get(id) ?? 0) + 1);
-    content.entities++;
-    const collection = catalog.byId(id);
-    if (collection === undefined) return;
-    for (const { entry } of await indexEntriesOf(this.#deps.context, collection, record)) {
-      content.deletes.push({ type: 'delete', key: onShard(entry.key, from) });
-      content.puts.push({ type: 'put', key: onShard(entry.key, to), value: entry.value });
-    }
-  }
-}
-
-interface Entry {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
-
-interface StepScope {
-  readonly from: number;
-  readonly to: number;
-  readonly range: TokenRange;
-  readonly catalog: CatalogView;
-}
-
-interface Content {
-  readonly puts: KvOperation[];
-  readonly deletes: KvOperation[];
-  readonly counts: Map<number, number>;
-  entities: number;
-  bytes: number;
 }
 
 /**
@@ -280,19 +204,6 @@ async function emptyCollections(
   return new Set(ids.filter((_, i) => decodeCount(counts[i]) === 0));
 }
 
-/**
- * Moves an idempotency record's entry in the expiry index together with the record. Without that entry, the
- * target shard would never delete the record.
- */
-function addExpiry(content: Content, { key, value }: Entry, { from, to }: StepScope): void {
-  const expiry = expiryEntryOf(new KeySpace(from), key, value);
-  if (expiry === undefined) return;
-  content.deletes.push({ type: 'delete', key: expiry });
-  content.puts.push({ type: 'put', key: onShard(expiry, to), value: noBytes });
-}
-
-const noBytes: Uint8Array = concatBytes();
-
 /** Returns the first part of `range` that intersects an owned range. */
 function firstWithin(owned: OwnedRanges, range: TokenRange): TokenRange | undefined {
   for (const { start, end } of owned) {
@@ -303,6 +214,12 @@ function firstWithin(owned: OwnedRanges, range: TokenRange): TokenRange | undefi
     if (piece.start < piece.end) return piece;
   }
   return undefined;
+}
+
+export async function ownedBy(shard: Shard): Promise<OwnedRanges> {
+  const state = await currentState(shard);
+  state.release();
+  return state.owned;
 }
 
 export async function currentState(shard: Shard): Promise<ShardSnapshot> {

@@ -38,12 +38,7 @@ export class RangeMoves {
     { stepBytes }: { readonly stepBytes?: () => number } = {},
   ): AsyncGenerator<MoveStep, void> {
     const { env, shards, context, twoPhaseCommit, snapshots } = this.#deps;
-    const mover = new RangeMover({
-      env,
-      shards,
-      context,
-      commit: (writeSets, primaryShard) => twoPhaseCommit.commit(writeSets, primaryShard),
-    });
+    const mover = new RangeMover({ env, shards, context, twoPhaseCommit });
     for (;;) {
       const step = await mover.step(move, stepBytes?.());
       if (step === undefined) return await snapshots.refreshMap();

@@ -1,8 +1,7 @@
 import { openWal } from '@themisdb/wal';
-import { makeMemoryEngine } from '@themisdb/kv';
 import type { ShardMap } from '@themisdb/sharding';
 import type { OpenMachineOptions } from '@themisdb/storage';
-import { longTime } from '@themisdb/storage/testing';
+import { longTime, openTestEngine } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openLocalShards, type LocalShards } from './local-shards.ts';
 
@@ -11,12 +10,19 @@ export async function withShards(
   seed: number,
   count: number,
   body: (test: LocalShards & { readonly env: SimEnv }) => Promise<void>,
-  { map, ...options }: Partial<OpenMachineOptions> & { readonly map?: ShardMap } = {},
+  {
+    map,
+    hasSortedRuns = false,
+    ...options
+  }: Partial<OpenMachineOptions> & {
+    readonly map?: ShardMap;
+    readonly hasSortedRuns?: boolean;
+  } = {},
 ): Promise<void> {
   const env = makeSimEnv(seed);
   await env.run(async () => {
     const wal = await openWal(env, { directory: 'wal' });
-    const engine = makeMemoryEngine();
+    const engine = await openTestEngine(env, hasSortedRuns);
     const shards = await openLocalShards({ env, engine, wal, ...options }, count, map);
     await body({ ...shards, env });
     await shards.close();

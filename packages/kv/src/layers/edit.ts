@@ -4,6 +4,7 @@ import type { KvEngine, KvOperation, KvPuts } from '../engine.ts';
 import { filterHash, filterMayHave } from '../key-filter.ts';
 import { eachOperation } from '../puts.ts';
 import { keyAfter, removalMarker } from '../runs/block.ts';
+import type { Placement } from '../runs/run-format.ts';
 import { deltaKey, deltaSpan, deltaValue, spanOf, type Span } from './inner-keys.ts';
 import { extentWrite, isEmpty, regionWrite } from './manifest-codec.ts';
 import {
@@ -121,14 +122,33 @@ export class Edit {
       'only ingested entries are linked',
     );
     const placement = { prefix: Uint8Array.from(to), header: Uint8Array.from(header) };
+    return runsOf(source).map(({ extents }) => this.placedAt(placement, extents));
+  }
+
+  /** Returns a run that shows the extents of one region in another. */
+  placedAt(placement: Placement, extents: readonly Extent[]): SortedRun {
+    const { prefix } = placement;
     const moved = ({ placed, gte, lt, share }: Extent): Extent => ({
       id: this.#nextId(),
       placed: { file: placed.file, ...placement, blocks: new Map() },
-      gte: concatBytes(to, gte.subarray(from.length)),
-      lt: concatBytes(to, lt.subarray(from.length)),
+      gte: concatBytes(prefix, gte.subarray(placed.prefix.length)),
+      lt: concatBytes(prefix, lt.subarray(placed.prefix.length)),
       share,
     });
-    return runsOf(source).map(({ extents }) => new SortedRun(this.#nextId(), extents.map(moved)));
+    return new SortedRun(this.#nextId(), extents.map(moved));
+  }
+
+  /** Adds a run in whose span no layer has an entry. It may lie at any depth, so the delta stays open. */
+  fillGap(
+    { gte: prefix, layers }: Region,
+    run: SortedRun,
+    mayGrow: (run: SortedRun) => boolean,
+  ): void {
+    const depth = layers.findLastIndex((layer) => layer instanceof SortedRun && mayGrow(layer));
+    if (depth < 0) return this.setLayers(prefix, layers.toSpliced(1, 0, run));
+    const { id, extents } = layers[depth] as SortedRun;
+    const sorted = [...extents, ...run.extents].sort((a, b) => compareBytes(a.gte, b.gte));
+    this.setLayers(prefix, layers.with(depth, new SortedRun(id, sorted)));
   }
 
   /**

@@ -68,6 +68,11 @@ function randomBatch(prng: Prng): KvBatch {
     prng.chance(0.1)
       ? removalMarker
       : new Uint8Array(prng.pick([2, 3, 9, 140])).fill(prng.pick([255, prng.below(256)]));
+  if (prng.chance(0.08)) {
+    const n = prng.below(60);
+    const gap = { gte: keyOf(1, n), lt: keyOf(1, n + prng.between(3, 8)) };
+    return [{ type: 'deleteRange', ...gap }, ingest(first, [n, n + 1, n + 3], value)];
+  }
   return Array.from({ length: prng.between(1, 6) }, (): KvWrite => {
     const [id, n, dice] = [prng.between(1, 2), prng.below(60), prng.below(100)];
     const [region, key] = [Uint8Array.of(id), keyOf(id, n)];
@@ -515,3 +520,31 @@ test.each([
     await engine.close();
   });
 });
+
+test.each([false, true])(
+  'shared pieces outlive their source and a restart (their files were merged before: %s)',
+  async (isMerged) => {
+    const env = makeSimEnv(1);
+    await env.run(async () => {
+      const inner = makeMemoryEngine({ crashable: true });
+      const engine = await withLayers(inner, env, tiny);
+      await engine.write([
+        ingest(first, [1, 2, 3, 9]),
+        ingest(staging, [3, 4]),
+        { type: 'link', region: first, from: staging, header: Uint8Array.of(7) },
+        { type: 'deleteRange', ...spanOf(staging) },
+      ]);
+      const snapshot = engine.snapshot();
+      if (isMerged) await engine.rewriteRuns!();
+      for (const piece of piecesOf(engine, { gte: keyOf(1, 2), lt: keyOf(1, 9) }, { snapshot }))
+        if (piece.extent !== undefined)
+          await engine.write([{ type: 'share', region: Uint8Array.of(3), piece }]);
+      snapshot.release();
+      await engine.write([{ type: 'deleteRange', ...spanOf(first) }]);
+      await engine.flush();
+      const restarted = await withLayers(inner.crash(env.prng), env, tiny);
+      expect(await contents(restarted)).toBe('030002=0102 030003=0702 030004=0702');
+      await restarted.close();
+    });
+  },
+);

@@ -1,5 +1,6 @@
 import {
   andThen,
+  compareBytes,
   emptyBytes,
   merge,
   rejecting,
@@ -28,6 +29,7 @@ import type {
   CursorOptions,
   KvCursor,
   KvSpan,
+  KvWrite,
 } from '../engine.ts';
 import { eachOperation } from '../puts.ts';
 import {
@@ -58,9 +60,17 @@ import {
   shareOf,
   type Region,
   type Extent,
+  type SortedRun,
 } from './manifest.ts';
 import { isFragmented, runsMax } from './merge-policy.ts';
-import { Lookup, piecesOfLayer, sourcesOf, cursorsOf, innerCursor } from './read.ts';
+import {
+  Lookup,
+  piecesOfLayer,
+  sourcesOf,
+  cursorsOf,
+  innerCursor,
+  type FilePiece,
+} from './read.ts';
 import { RunFiles, type RunFile } from './run-files.ts';
 import { damagedSpansOf, isDamaged, replaceDamaged } from './damage.ts';
 import { failedChecksum } from '../runs/run-format.ts';
@@ -312,20 +322,28 @@ class LayeredEngine implements KvEngine {
     const damaged: RunFile[] = [];
     try {
       await store.edit(async (edit) => {
-        for (const write of batch) {
+        for (let n = 0; n < batch.length; n++) {
+          const write = batch[n]!;
           if (write.type === 'ingest') {
             created.push(
               this.#prepared.get(write.file)?.() ?? (await store.files.create(write.file)),
             );
             if (write.isDamaged === true) damaged.push(created.at(-1)!);
-            await this.#addRuns(edit, write.region, [
-              edit.runOf(write.region, created.at(-1)!, write.header),
-            ]);
+            const run = edit.runOf(write.region, created.at(-1)!, write.header);
+            await this.#addRuns(edit, write.region, [run], batch[n - 1]);
+          } else if (write.type === 'share') {
+            const extent = await this.#reusable(write.piece as FilePiece, created);
+            const placement = {
+              prefix: Uint8Array.from(write.region),
+              header: extent.placed.header,
+            };
+            await this.#addRuns(edit, write.region, [edit.placedAt(placement, [extent])]);
           } else if (write.type === 'link')
             await this.#addRuns(
               edit,
               write.region,
               edit.linked(write.from, write.region, write.header),
+              batch[n - 1],
             );
           else if (write.type === 'puts') this.#applyPuts(edit, write);
           else this.#apply(edit, write);
@@ -472,18 +490,37 @@ class LayeredEngine implements KvEngine {
     edit.writes.push({ type: 'puts', ...packed });
   }
 
+  /** Returns the extent of a piece. If a merge has dropped its file since, a new one is added to `created`. */
+  async #reusable({ stored }: FilePiece, created: RunFile[]): Promise<Extent> {
+    const { files, env } = this.#store;
+    const old = stored.placed.file;
+    if (old.droppedIn === Infinity) return stored;
+    const bytes = await files.whole(old, () => env.timers.yield());
+    const file = await files.create(bytes, files.pathOf(old.id));
+    created.push(file);
+    return { ...stored, placed: { ...stored.placed, file } };
+  }
+
+  /** @param previous The write before this one in its batch. */
   async #addRuns(
     edit: Edit,
     prefix: Uint8Array,
-    runs: Parameters<Edit['addRuns']>[1],
+    runs: readonly SortedRun[],
+    previous?: KvWrite,
   ): Promise<void> {
     assert(prefix.length === this.#settings.regionBytes(prefix), 'a bulk write names a region');
     if (runs.length === 0) return;
-    await edit.addRuns(
-      prefix,
-      runs,
-      (run) => !this.#maintenance.isTaken(run) && !isFragmented(run, this.#settings.fileBytes),
-    );
+    const mayGrow = (run: SortedRun): boolean =>
+      !this.#maintenance.isTaken(run) && !isFragmented(run, this.#settings.fileBytes);
+    const region = this.#regionOf(edit, prefix);
+    const { extents } = runs[0]!;
+    const isInGap =
+      runs.length === 1 &&
+      previous?.type === 'deleteRange' &&
+      compareBytes(previous.gte, extents[0]!.gte) <= 0 &&
+      compareBytes(extents.at(-1)!.lt, previous.lt) <= 0;
+    if (region !== undefined && isInGap) edit.fillGap(region, runs[0]!, mayGrow);
+    else await edit.addRuns(prefix, runs, mayGrow);
   }
 
   #scanPlain(view: View, range: KvRange, options: ScanOptions): AsyncIterableIterator<KvEntry[]> {

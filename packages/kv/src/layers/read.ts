@@ -310,13 +310,18 @@ export function piecesOfLayer(store: LayerStore, view: View, layer: Layer, span:
   ];
 }
 
-function pieceOfExtent(files: RunFiles, extent: Extent, span: Span): KvPiece {
+export interface FilePiece extends KvPiece {
+  readonly stored: Extent;
+}
+
+function pieceOfExtent(files: RunFiles, extent: Extent, span: Span): FilePiece {
   const { file, prefix, header } = extent.placed;
   const { first, last, summaryAt, tombstones, markers } = file.summary;
   const isWhole =
     compareBytes(span.gte, concatBytes(prefix, first)) <= 0 &&
     compareBytes(concatBytes(prefix, last), span.lt) < 0;
   return {
+    stored: { ...extent, gte: span.gte, lt: span.lt, share: shareOf(extent, span) },
     extent: { gte: span.gte, lt: span.lt, hasRemovals: tombstones + markers > 0 },
     async *blocks(gte) {
       const rest = clipped(span, { gte });

@@ -188,6 +188,8 @@ function apply(map: SortedMap<Uint8Array>, operation: KvWrite): void {
     case 'ingest':
       for (const each of unpackRun(operation)) apply(map, each);
       return;
+    case 'share':
+      return assert(false, 'this engine has no piece with an extent');
     case 'link': {
       const { from, region, header = emptyBytes } = operation;
       for (const { key, value } of map.read(from, prefixEnd(from), Infinity, false)) {

@@ -45,7 +45,7 @@ function arenaFor(bytes: number): ByteWriter {
   return arena;
 }
 
-export type LoggedWrite = KvOperation | KvBulkWrite;
+export type LoggedWrite = KvOperation | Exclude<KvBulkWrite, { type: 'share' }>;
 
 export interface Command {
   readonly payload: Uint8Array;

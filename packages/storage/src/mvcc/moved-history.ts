@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, concatBytes, emptyBytes } from '@themisdb/base';
-import type { KvEngine, KvOperation } from '@themisdb/kv';
+import type { KvBatch, KvEngine } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import type { CommandWriter } from '../format/command.ts';
@@ -15,10 +15,7 @@ import type { ShardState } from './shard-state.ts';
 export function listMovedHistory(
   command: CommandWriter,
   keys: KeySpace,
-  {
-    operations,
-    version,
-  }: { readonly operations: readonly KvOperation[]; readonly version: Timestamp },
+  { operations, version }: { readonly operations: KvBatch; readonly version: Timestamp },
 ): void {
   const out = new ByteWriter(1024);
   for (const operation of operations)

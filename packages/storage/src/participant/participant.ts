@@ -383,7 +383,7 @@ export class Participant implements Shard {
         prepareProposal(this.#context, { id, primaryShard }, checked),
       );
     if (writeSet.transfer !== undefined && this.#context.staging.isInUse)
-      await this.#context.staging.awaitEnd();
+      await this.#context.staging.awaitEnd(writeSet.staged);
     if (rangeGivenBy(writeSet) === undefined || this.#context.locks.isEmpty)
       return await this.#prepare(writeSet, submit);
     // Locks do not move with their rows, so let their holders finish first.

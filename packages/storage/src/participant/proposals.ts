@@ -78,7 +78,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
     const transfer = decodeTransfer(writeSet.transfer);
     mustOwnStill(transfer, owned);
     mustHaveArrivedIntact(transfer);
-    if (!ownsStill(transfer.before, transfer.after)) context.staging.mustBeUnused();
+    if (!ownsStill(transfer.before, transfer.after)) context.staging.mustBeUnused(writeSet.staged);
   }
   for (const { id } of writeSet.staged ?? []) context.staging.mustHave(id);
   const leaving = prepared.near([]).flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);

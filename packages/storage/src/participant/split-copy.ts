@@ -1,15 +1,17 @@
 import { crc32c, emptyBytes, equalBytes, Pacer } from '@themisdb/base';
 import {
-  describeRun,
+  checksumOf as nativeChecksum,
   eachOperation,
   filterBlock,
   isBulkWrite,
   packRuns,
+  piecesOf,
   scanBlocks,
   type KvBatch,
   type KvBlock,
   type KvEntry,
   type KvOperation,
+  type KvPiece,
   type KvRange,
   type KvSnapshot,
 } from '@themisdb/kv';
@@ -43,6 +45,17 @@ const batchEntries = 256;
 /** Copying this many bytes takes about as long as reading one more key. */
 const bytesPerKeyCost = 64;
 const shardBytes = 4;
+/** From this size on, a native checksum is worth its call. */
+const nativeChecksumBytesMin = 512;
+/**
+ * The first round rests after this much work. Elapsed time would be no measure, because most of it passes while a read waits
+ * for its turn on a busy event loop.
+ */
+const slice = { bytes: 2 * 1024 * 1024, keys: 8192 };
+/** A key that is written on its own costs as much as this many in a block. */
+const singleKeyCost = 8;
+/** Sharing a file takes about as long as copying this many bytes. */
+const shareWork = 256 * 1024;
 
 /** One key whose value changes in the copy. An undefined value means that the key is absent. */
 interface Difference {
@@ -58,6 +71,8 @@ export interface CopiedBatch {
   readonly bytes: number;
   /** The change in the number of copied entities. */
   readonly entities: number;
+  /** The bytes that count towards the size of a step, if `bytes` are reported by a later batch. */
+  readonly work?: number;
 }
 
 /**
@@ -65,6 +80,9 @@ export interface CopiedBatch {
  *
  * The copy proceeds in rounds, and each round reads one view of the replica. The first round copies the whole
  * range. Each later round copies the keys that were written during the round before, so the rounds get shorter.
+ *
+ * Records and claims that lie in run files are not written again: both shards use the same files, until merges replace them.
+ * They are read once, for the counts and the checksum. Index entries are ordered by value, so they are filtered into new files.
  *
  * Invariant: after a round, the copy equals the ring range in the view of that round.
  */
@@ -79,6 +97,8 @@ export class SplitCopy {
   readonly #owned: readonly TokenRange[];
   readonly #target: Pick<ShardContext, 'keys' | 'statistics'>;
   readonly #pacer: Pacer;
+  #unreported = { bytes: 0, entities: 0 };
+  #sinceRest = { bytes: 0, keys: 0 };
   #writtenKeys = new Set<KeyText>();
   #writtenRanges: TextRange[];
   /**
@@ -232,23 +252,49 @@ export class SplitCopy {
     snapshot: KvSnapshot,
     bytesMax: number,
   ): AsyncGenerator<CopiedBatch, void> {
-    const { limits } = this.#source;
-    for await (const { region, file } of packRuns(
-      this.#blocksOf(range, snapshot),
-      regions,
-      Math.min(bytesMax, sentFileBytes(limits)),
-    )) {
-      const entities = spaceOf(region) === space.record ? describeRun(file).entries : 0;
-      if (entities > 0)
-        this.counts.set(ownerOf(region), (this.counts.get(ownerOf(region)) ?? 0) + entities);
-      yield {
-        operations: writesOfRun({ region: onShard(region, this.#target.keys.shard), file }, limits),
-        bytes: file.length,
-        entities,
-      };
-    }
+    const keys = { gte: keyBytes(range.gte), lt: keyBytes(range.lt) };
+    const maySharePieces = this.#previous === undefined && spaceOf(keys.gte) !== space.index;
+    const pieces = maySharePieces ? piecesOf(this.#source.engine, keys, { snapshot }) : [];
+    const blocks = this.#blocksOf(range, snapshot);
+    if (pieces.some(({ extent }) => extent !== undefined)) {
+      for (const piece of pieces) yield* this.#share(piece, bytesMax);
+      for await (const _ of blocks) yield this.#withProgress([]);
+    } else
+      for await (const operations of this.#packed(blocks, bytesMax))
+        yield this.#withProgress(operations);
   }
 
+  async *#share(piece: KvPiece, bytesMax: number): AsyncGenerator<CopiedBatch, void> {
+    if (piece.extent !== undefined) {
+      const region = onShard(piece.extent.gte.slice(0, ownedPrefixBytes), this.#target.keys.shard);
+      yield {
+        operations: [{ type: 'share', region, piece }],
+        bytes: 0,
+        entities: 0,
+        work: shareWork,
+      };
+    } else
+      for await (const operations of this.#packed(piece.blocks(), bytesMax))
+        yield { operations, bytes: 0, entities: 0, work: sentFileBytes(this.#source.limits) };
+  }
+
+  async *#packed(
+    blocks: AsyncIterable<KvBlock> | Iterable<KvBlock>,
+    bytesMax: number,
+  ): AsyncGenerator<KvBatch, void> {
+    const { limits } = this.#source;
+    const fileBytes = Math.min(bytesMax, sentFileBytes(limits));
+    for await (const { region, file } of packRuns(blocks, regions, fileBytes))
+      yield writesOfRun({ region: onShard(region, this.#target.keys.shard), file }, limits);
+  }
+
+  #withProgress(operations: KvBatch): CopiedBatch {
+    const batch = { operations, ...this.#unreported };
+    this.#unreported = { bytes: 0, entities: 0 };
+    return batch;
+  }
+
+  /** Yields the entries of the ring range, and adds them to the counts and the checksum. */
   async *#blocksOf({ gte, lt }: TextRange, snapshot: KvSnapshot): AsyncGenerator<KvBlock, void> {
     const ring = new RingFinder([this.range]);
     const isIndex = spaceOf(keyBytes(gte)) === space.index;
@@ -257,24 +303,25 @@ export class SplitCopy {
       { gte: keyBytes(gte), lt: keyBytes(lt) },
       { snapshot },
     )) {
-      await this.#giveWay();
       const { bytes } = block;
+      await this.#giveWay(block.places.length / 4, sizeOfBlock(block));
       yield filterBlock(block, (places, at) => {
         const start = places[at]!;
         const end = places[at + 1]!;
         this.#cost.spent++;
         if (ring.find(bytes, isIndex ? end - ownerBytes : start + ownedPrefixBytes) < 0)
           return false;
-        this.#cost.spent += (end - start + places[at + 3]! - places[at + 2]!) / bytesPerKeyCost;
+        const size = end - start + places[at + 3]! - places[at + 2]!;
+        this.#cost.spent += size / bytesPerKeyCost;
+        this.#unreported.bytes += size;
+        const ofKey = crc32c(bytes, start + shardBytes, end);
         this.checksum =
-          (this.checksum +
-            crc32c(
-              bytes,
-              places[at + 2],
-              places[at + 3],
-              crc32c(bytes, start + shardBytes, end),
-            )) >>>
-          0;
+          (this.checksum + withValue(ofKey, bytes, places[at + 2]!, places[at + 3]!)) >>> 0;
+        if (bytes[start + shardBytes] === space.record) {
+          const id = getU32(bytes, start + ownedPrefixBytes - 4);
+          this.counts.set(id, (this.counts.get(id) ?? 0) + 1);
+          this.#unreported.entities++;
+        }
         if (isIndex)
           this.#target.statistics.notePut(
             getU32(bytes, start + ownedPrefixBytes - 4),
@@ -295,7 +342,7 @@ export class SplitCopy {
   ): AsyncGenerator<readonly Difference[], void> {
     const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
     for await (const batch of this.#source.engine.scan(range, { snapshot, batchEntries })) {
-      await this.#giveWay();
+      await this.#giveWay(singleKeyCost * batch.length, sizeOfEntries(batch));
       this.#cost.spent += costOf(batch);
       yield batch
         .filter(({ key }) => this.#includes(key))
@@ -308,8 +355,14 @@ export class SplitCopy {
   }
 
   /** Later rounds must outrun the writes, and the last one holds them up. */
-  async #giveWay(): Promise<void> {
-    if (this.#previous === undefined) await this.#pacer.next();
+  async #giveWay(keys: number, bytes: number): Promise<void> {
+    if (this.#previous !== undefined) return;
+    const done = this.#sinceRest;
+    done.keys += keys;
+    done.bytes += bytes;
+    if (done.keys < slice.keys && done.bytes < slice.bytes) return;
+    this.#sinceRest = { bytes: 0, keys: 0 };
+    await this.#pacer.next();
   }
 
   #includes(key: Uint8Array): boolean {
@@ -366,11 +419,25 @@ export const copiedSpaces: ReadonlySet<number> = new Set([
 ]);
 
 function checksumOf(key: Uint8Array, value: Uint8Array): number {
-  return crc32c(value, 0, value.length, crc32c(key, shardBytes));
+  return withValue(crc32c(key, shardBytes), value, 0, value.length);
+}
+
+/** Continues the checksum of a key over its value. */
+function withValue(ofKey: number, bytes: Uint8Array, start: number, end: number): number {
+  return (end - start < nativeChecksumBytesMin ? crc32c : nativeChecksum)(bytes, start, end, ofKey);
+}
+
+function sizeOfBlock({ places }: KvBlock): number {
+  let bytes = 0;
+  for (let at = 0; at < places.length; at += 2) bytes += places[at + 1]! - places[at]!;
+  return bytes;
+}
+
+function sizeOfEntries(entries: readonly KvEntry[]): number {
+  return entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
 }
 
 /** The time that copying the entries takes, in units of one key. */
 function costOf(entries: readonly KvEntry[], copiedShare = 1): number {
-  const bytes = entries.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
-  return entries.length + (copiedShare * bytes) / bytesPerKeyCost;
+  return entries.length + (copiedShare * sizeOfEntries(entries)) / bytesPerKeyCost;
 }

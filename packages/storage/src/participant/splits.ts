@@ -304,7 +304,7 @@ export class ShardSplits {
       if (batch === undefined) break;
       await prepareFiles(engine, batch.operations);
       await write(staging, engine, batch.operations);
-      work += batch.bytes;
+      work += batch.work ?? batch.bytes;
       bytes += batch.bytes;
       entities += batch.entities;
     }

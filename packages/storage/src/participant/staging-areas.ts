@@ -16,6 +16,7 @@ import {
   watchedPageKeys,
   type IndexedPiece,
   type StagedPart,
+  type StagedShare,
   type Stager,
   type StagingCalls,
 } from '../contract/staging.ts';
@@ -66,7 +67,7 @@ const watchedKeysMax = 1_000_000;
  *
  * Invariants:
  * 1. Only an area that has been open without interruption is linked, so it has all its files.
- * 2. The shard's ring ranges do not change while an area is open.
+ * 2. The shard's ring ranges do not change while an area is open, except by the range move that has opened it.
  * 3. The runs of an area are deleted once it is neither open nor part of a prepared transaction. A new leader does that
  *    for its predecessors.
  * 4. A watch has every write to its region that a snapshot taken after `watchIndex` lacks. Otherwise its area is closed.
@@ -129,15 +130,19 @@ export class StagingAreas implements Stager {
   }
 
   /** Upholds invariant 2. */
-  mustBeUnused(): void {
-    if (this.isInUse)
+  mustBeUnused(own: readonly StagedShare[] = []): void {
+    if (this.#hasOthersThan(own))
       throw themisError('WRITE_CONFLICT', { message: 'the shard is staging a load or an index' });
   }
 
-  /** Waits briefly until no area is open. */
-  async awaitEnd(): Promise<void> {
-    for (let ms = 0; this.isInUse && ms < waitMs; ms += pollMs)
+  /** Waits briefly until no other area is open. */
+  async awaitEnd(own: readonly StagedShare[] = []): Promise<void> {
+    for (let ms = 0; this.#hasOthersThan(own) && ms < waitMs; ms += pollMs)
       await this.#context.env.timers.sleep(pollMs);
+  }
+
+  #hasOthersThan(own: readonly StagedShare[]): boolean {
+    return [...this.#areas.keys()].some((id) => !own.some((share) => share.id === id));
   }
 
   /** Forgets all areas, because the replica no longer leads. */

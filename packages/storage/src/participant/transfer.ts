@@ -1,5 +1,5 @@
 import { ByteReader, ByteWriter, emptyBytes } from '@themisdb/base';
-import type { KvOperation } from '@themisdb/kv';
+import { firstKeyOf, type KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { isWithinTenant, sizeOf, type TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
@@ -12,6 +12,7 @@ import {
   idempotencyTag,
   keyText,
   metaName,
+  ownedPrefixBytes,
   ownerOf,
   rangeOf,
   space,
@@ -36,6 +37,10 @@ import { slotTags } from '../format/timed-keys.ts';
 import { hasPlacedEntries } from '../catalog/persistent-index.ts';
 import { timestampBytes } from '../format/timestamp.ts';
 
+/** A link adds the records of one collection, from a staging area that the write set names. */
+export type MovedWrite =
+  KvOperation | { readonly type: 'link'; readonly region: Uint8Array; readonly from: Uint8Array };
+
 /**
  * One shard's side of a step in a range move. Both sides commit in one transaction, so each ring token
  * always has exactly one owner, which holds its data.
@@ -47,8 +52,8 @@ export interface Transfer {
   readonly after: OwnedRanges;
   /** Set on the target shard. */
   readonly source?: number | undefined;
-  /** Puts on the target shard, or deletes on the source shard. */
-  readonly operations: readonly KvOperation[];
+  /** Puts and links on the target shard, or deletes on the source shard. */
+  readonly operations: readonly MovedWrite[];
   /** Change of the number of entities, by collection. */
   readonly counts: readonly (readonly [collectionId: number, change: number])[];
   /**
@@ -64,7 +69,7 @@ export interface Transfer {
   readonly split?: { readonly checksum: number } | undefined;
 }
 
-const type = { put: 1, delete: 2, deleteRange: 3 } as const;
+const type = { put: 1, delete: 2, deleteRange: 3, link: 4 } as const;
 
 export function encodeTransfer(transfer: Transfer): Uint8Array {
   const out = new ByteWriter(transfer.operations.reduce((sum, each) => sum + bytesOf(each), 1024));
@@ -82,14 +87,16 @@ export function encodeTransfer(transfer: Transfer): Uint8Array {
   }
   for (const operation of transfer.operations) {
     out.u8(type[operation.type]);
-    out.sized(operation.type === 'deleteRange' ? operation.gte : operation.key);
+    out.sized(firstKeyOf(operation));
+    if (operation.type === 'link') out.sized(operation.from);
     if (operation.type === 'put') out.sized(operation.value);
     if (operation.type === 'deleteRange') out.sized(operation.lt);
   }
   return out.subarray();
 }
 
-function bytesOf(operation: KvOperation): number {
+function bytesOf(operation: MovedWrite): number {
+  if (operation.type === 'link') return 8 + operation.region.length + operation.from.length;
   if (operation.type === 'deleteRange') return 8 + operation.gte.length + operation.lt.length;
   return 8 + operation.key.length + (operation.type === 'put' ? operation.value.length : 0);
 }
@@ -117,12 +124,13 @@ export function decodeTransfer(bytes: Uint8Array): Transfer {
     const sign = from.u8() === 1 ? -1 : 1;
     return [id, sign * from.varint()] as const;
   });
-  const operations: KvOperation[] = [];
+  const operations: MovedWrite[] = [];
   while (!from.isAtEnd) {
     const tag = from.u8();
     const key = from.sized();
     if (tag === type.put) operations.push({ type: 'put', key, value: from.sized() });
     else if (tag === type.delete) operations.push({ type: 'delete', key });
+    else if (tag === type.link) operations.push({ type: 'link', region: key, from: from.sized() });
     else operations.push({ type: 'deleteRange', gte: key, lt: from.sized() });
   }
   return { range, before, after, source, operations, counts, ...kind };
@@ -156,7 +164,7 @@ export function claimOf(owned: OwnedRanges): ShardWriteSet {
 
 export function writeSetOfTransfer(
   transfer: Uint8Array,
-  rest: Partial<Pick<ShardWriteSet, 'since' | 'reads' | 'definitions'>>,
+  rest: Partial<Pick<ShardWriteSet, 'since' | 'reads' | 'definitions' | 'staged'>>,
 ): ShardWriteSet {
   return { ...emptyWriteSet, ...rest, transfer };
 }
@@ -258,18 +266,12 @@ export function buildTransfer(
   const { keys, columns, keyFilters, counters, statistics } = context;
   if (split !== undefined) buildSplit(context, command, transfer, { version, catalog });
   for (const operation of operations) {
-    if (operation.type === 'deleteRange') {
-      command.deleteRange(operation.gte, operation.lt);
-      continue;
-    }
-    const { key } = operation;
-    const where = spaceOf(key);
-    if (where === space.record) columns.invalidate(ownerOf(key), key);
-    if (operation.type === 'delete') command.delete(key);
-    else {
-      command.put(key, operation.value);
-      keyFilters.add(key);
-    }
+    command.write(operation);
+    const key = firstKeyOf(operation);
+    if (operation.type === 'put') keyFilters.add(key);
+    if (spaceOf(key) !== space.record) continue;
+    if ('key' in operation) columns.invalidate(ownerOf(key), key);
+    else columns.drop(ownerOf(key));
   }
   listMovedHistory(command, keys, { operations, version });
   const previous = new Map<number, number>();
@@ -294,7 +296,7 @@ export function buildTransfer(
     undo: () => previous.forEach((count, id) => counters.set(id, count)),
     applied: () => {
       for (const operation of operations)
-        if (operation.type !== 'deleteRange' && spaceOf(operation.key) === space.index)
+        if ('key' in operation && spaceOf(operation.key) === space.index)
           statistics.note(
             ownerOf(operation.key),
             operation.key,
@@ -320,12 +322,16 @@ export function mustOwnStill({ before }: Transfer, now: OwnedRanges): void {
 export function mustHaveArrivedIntact({ operations, counts, split }: Transfer): void {
   // Reject metadata keys, or a compromised node could use a range move to forge the cluster state in
   // shard 1.
-  if (operations.some((operation) => operation.type === 'put' && isMetadataKey(operation.key)))
+  if (operations.some(writesMetadata))
     throw themisError('MOVE_REFUSED', {
       message: "a range move cannot write the cluster's metadata",
     });
   if (split !== undefined && operations.length === 0) return;
-  let missing = counts.reduce((sum, [, change]) => sum + Math.max(0, change), 0);
+  // A staging area that is still open has all its files.
+  const linked = operations.flatMap((each) => (each.type === 'link' ? ownerOf(each.region) : []));
+  let missing = counts
+    .filter(([id]) => !linked.includes(id))
+    .reduce((sum, [, change]) => sum + Math.max(0, change), 0);
   for (const operation of operations)
     if (operation.type === 'put' && spaceOf(operation.key) === space.record) missing--;
   if (missing === 0) return;
@@ -334,7 +340,11 @@ export function mustHaveArrivedIntact({ operations, counts, split }: Transfer): 
   });
 }
 
-function isMetadataKey(key: Uint8Array): boolean {
+function writesMetadata(write: MovedWrite): boolean {
+  const key = firstKeyOf(write);
+  if (write.type === 'link')
+    return spaceOf(key) !== space.record || key.length !== ownedPrefixBytes;
+  if (write.type !== 'put') return false;
   return spaceOf(key) === space.meta && String.fromCharCode(key[5]!) === metaName.metadata;
 }
 

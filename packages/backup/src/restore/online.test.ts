@@ -151,6 +151,23 @@ test.each([
     }),
 );
 
+test('a restored copy does not take the names of the vector indexes of its original', () =>
+  withDatabase({}, async (live) => {
+    const sql = new TestSql(live.open);
+    await sql.rows(
+      'CREATE TABLE t (e vector(2))',
+      'CREATE INDEX near ON t USING hnsw (e vector_l2_ops)',
+      'CREATE INDEX ON t USING hnsw (e vector_cosine_ops)',
+    );
+    const request = { namespace: 'default', collection: 't', as: 'c' };
+    await restoreIntoRunning(live, await takeBackup(live), request);
+    await sql.rows('DROP INDEX near');
+    const listed = await sql.rows(
+      "SELECT tablename || '.' || indexname FROM pg_indexes WHERE schemaname = 'public' ORDER BY 1",
+    );
+    expect(listed).toEqual(['c.c_e_idx', 'c.near1', 't.t_e_idx']);
+  }));
+
 test.each([
   ['s-t', 's.t'],
   ['s-copy', 's.copy'],

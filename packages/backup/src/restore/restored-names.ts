@@ -8,9 +8,11 @@ import {
   type IndexSpec,
   type SqlDefinition,
 } from '@themisdb/catalog';
-import { indexOfSql } from '@themisdb/storage';
+import { columnIndexes, indexOfSql } from '@themisdb/storage';
 
-export type Neighbour = Pick<CollectionInfo, 'name' | 'sql'>;
+export type Neighbour = Pick<CollectionInfo, 'name' | 'sql'> & {
+  readonly indexes?: readonly Pick<IndexSpec, 'name'>[];
+};
 
 /**
  * The names of a table that is restored beside other tables. In SQL, the sequences and indexes of all tables share
@@ -25,7 +27,14 @@ export class RestoredNames {
   readonly #parts = new Map<string, string>();
 
   /** @param others The collections beside which the table is restored. */
-  constructor(table: CollectionSpec, name: string, others: readonly Neighbour[]) {
+  constructor(
+    {
+      spec: table,
+      indexes,
+    }: { readonly spec: CollectionSpec; readonly indexes: readonly IndexSpec[] },
+    name: string,
+    others: readonly Neighbour[],
+  ) {
     this.#table = table;
     this.#name = name;
     // A renamed copy stays in the schema of the original only if its name has that prefix.
@@ -41,7 +50,11 @@ export class RestoredNames {
       ...neighbours.flatMap((each) => [sqlNameOf(each), ...indexNamesOf(each)]),
     ]);
     const sequences = (table.columns ?? []).flatMap(({ sql }) => sql?.sequence ?? []);
-    for (const part of [...sequences, ...indexNamesOf(table)]) {
+    // Vector, spatial and TTL indexes have names in SQL too, although the table's definition does not list them.
+    const implied = columnIndexes(table).map((index) => index.name);
+    const isSqlTable = table.sql !== undefined && table.columns !== undefined;
+    const unlisted = isSqlTable ? indexes.filter((index) => !implied.includes(index.name)) : [];
+    for (const part of new Set([...sequences, ...indexNamesOf({ ...table, indexes: unlisted })])) {
       const stem = part.startsWith(`${from}_`) ? to + part.slice(from.length) : part;
       let free = stem;
       for (let n = 1; taken.has(free); n++) free = `${stem}${n}`;
@@ -76,14 +89,21 @@ export class RestoredNames {
         constraintComments: sql.constraintComments?.map(rename),
         primaryKey: sql.primaryKey && rename(sql.primaryKey),
         indexes: sql.indexes?.map(rename),
+        tuning: sql.tuning && {
+          ...sql.tuning,
+          ofIndexes: sql.tuning.ofIndexes?.map((each) => this.#unlisted(each, each.name)),
+        },
       },
     };
   }
 
-  /** Renames an index of the collection if it implements one that SQL has declared. */
+  /** Renames an index of the collection if SQL knows it by name. */
   index<Index extends IndexSpec>(index: Index): Index {
     const declared = this.#table.sql?.indexes?.find((each) => indexOfSql(each).name === index.name);
-    if (declared === undefined) return index;
+    if (declared === undefined)
+      return index.name !== undefined && this.#parts.has(index.name)
+        ? this.#unlisted(index, index.name)
+        : index;
     return { ...index, name: indexOfSql({ ...declared, name: this.#part(declared.name) }).name };
   }
 
@@ -93,6 +113,10 @@ export class RestoredNames {
     return sql?.partitionOf === this.#table.name
       ? { ...spec, sql: { ...sql, partitionOf: this.#name } }
       : spec;
+  }
+
+  #unlisted<Part>(part: Part, name: string): Part {
+    return { ...part, name: collectionNameOf(this.#part(name)) };
   }
 
   #column(column: ColumnSpec): ColumnSpec {
@@ -112,6 +136,6 @@ export class RestoredNames {
   }
 }
 
-function indexNamesOf({ sql }: Neighbour): string[] {
-  return (sql?.indexes ?? []).map(({ name }) => name);
+function indexNamesOf({ sql, indexes = [] }: Neighbour): string[] {
+  return [...(sql?.indexes ?? []), ...indexes].flatMap(({ name }) => name ?? []);
 }

@@ -141,7 +141,7 @@ function tableWithParts(
 ): Selected[] {
   const table = all.find(({ spec }) => spec.name === from);
   if (table === undefined) return [];
-  const names = new RestoredNames(table.spec, to, others);
+  const names = new RestoredNames(table, to, others);
   const sequences = all.filter(({ spec }) => sequenceNamesOf(table.spec).includes(spec.name));
   const foreignKeys = table.spec.foreignKeys
     ?.filter(({ references }) => references.collection === from)

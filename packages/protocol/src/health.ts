@@ -144,7 +144,7 @@ function leaderless({ shards }: CheckedTopology): HealthFinding[] {
   ];
 }
 
-function nodeDown({ id }: CheckedNode, topology: CheckedTopology): HealthFinding {
+function nodeDown({ id, reason }: CheckedNode, topology: CheckedTopology): HealthFinding {
   const spare = spareNodes(id, topology);
   const advice =
     spare < 0
@@ -158,7 +158,10 @@ function nodeDown({ id }: CheckedNode, topology: CheckedTopology): HealthFinding
     severity,
     subject: String(id),
     value: spare,
-    title: `Node ${id} is not responding`,
+    title:
+      reason === undefined
+        ? `Node ${id} is not responding`
+        : `The connection is refused, because ${reason}`,
     advice,
   };
 }

@@ -224,6 +224,12 @@ export class ClusterNodes {
     return this.#options.identity.uuid;
   }
 
+  /** Why another node is refused although it responds. */
+  refusalOf(node: number): string | undefined {
+    if (!this.#foreign.has(node)) return undefined;
+    return `node ${node} has the data folder of another cluster than node ${this.nodeId}`;
+  }
+
   /** Why this node, which is one of the initial members, has not formed a cluster with the others. */
   get bootstrapProblem(): string | undefined {
     return this.#bootstrap?.problem;

@@ -249,7 +249,9 @@ export async function allNodes(nodes: ClusterNodes, own: NodeStatus): Promise<re
     const address = { ...nodes.addressOf(id), id, ...(url === undefined ? {} : { url }) };
     const response = responses[i];
     if (response === undefined)
-      return memberIds.includes(id) ? { ...address, is_reachable: false } : [];
+      return memberIds.includes(id)
+        ? { ...address, is_reachable: false, reason: nodes.refusalOf(id) }
+        : [];
     const lag_entries = Math.max(0, commit - response.applied_index);
     const lag_ms = lag_entries === 0 ? 0 : newestMs - millisOf(response.token);
     // Nodes running an older version do not report their shards.

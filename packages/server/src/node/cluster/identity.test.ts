@@ -34,7 +34,7 @@ test('a node that returns with the folder of an earlier cluster does not disturb
   expect(nodes).toMatchObject([
     { state: { uuid: cluster_uuid } },
     { is_reachable: true },
-    { is_reachable: false },
+    { is_reachable: false, reason: expect.stringContaining('of another cluster') },
   ]);
 });
 

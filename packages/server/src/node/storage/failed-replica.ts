@@ -46,7 +46,11 @@ export function endWhenReplicaFails(
 }
 
 export function exitForFailedReplica({ failure }: ReplicaStatus): never {
-  // An exit waits for the threads that do I/O, and these are blocked. The first process of a container ignores the signal.
-  if (failure?.includes(diskStalled) === true) process.kill(process.pid, 'SIGKILL');
+  // An exit waits for the threads that do I/O, and these are blocked.
+  if (failure?.includes(diskStalled) === true) {
+    process.kill(process.pid, 'SIGKILL');
+    // The first process of a container ignores its own signals, but does not survive this.
+    process.abort();
+  }
   process.exit(failedReplicaExitCode);
 }

@@ -1,5 +1,6 @@
 // Each kind of open work, on a node that stays, under each planned change of the other nodes.
 import { withThresholds } from '@themisdb/testing';
+import { byEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import type { SqlConnection } from './sql/connection.ts';
 import { increment, withSqlCluster, type SqlCluster } from './testing/sql-cluster.ts';
@@ -83,49 +84,53 @@ async function resultOf(sql: SqlConnection, text: string): Promise<string> {
   return await sql.query(text).then(({ rows }) => rows.join(' '), String);
 }
 
-test.each([
+const cases = [
   { name: 'a rolling restart', change: restartInTurn, nodes: 4, shards: 4 },
   { name: 'a rolling restart', change: restartInTurn, nodes: 3, shards: 1 },
   { name: 'a move of replicas', change: moveReplicas, nodes: 4, shards: 4 },
-])('$name on $nodes nodes fails no open transaction', ({ change, nodes, shards }) =>
-  withSqlCluster({ nodes, shards, settings }, async (given) => {
-    const own = given.followers.at(-1)!;
-    const open = async (text: string): Promise<SqlConnection> => {
-      const sql = await given.connect(own);
-      await sql.query(text);
-      return sql;
-    };
-    const other = await open(tables);
-    await withThresholds(small, async () => {
-      const checks: { sql: SqlConnection; text: string; expected: string }[] = [];
-      for (const text of reads)
-        checks.push({ sql: await open(snapshot), text, expected: await resultOf(other, text) });
-      const cursor = 'DECLARE c CURSOR FOR SELECT id, kind, length(pad) FROM items; MOVE 1 IN c';
-      const text = 'FETCH ALL FROM c';
-      const expected = await resultOf(other, `BEGIN; ${cursor}; ${text}; COMMIT`);
-      for (const begin of [snapshot, 'BEGIN'])
-        checks.push({ sql: await open(`${begin}; ${cursor}`), text, expected });
-      for (const [before, after, value] of writers)
-        checks.push({ sql: await open(before), text: after, expected: value });
-      for (const write of laterWrites) await other.query(write);
+];
 
-      await change(
-        given,
-        given.cluster.servers.filter((server) => server !== own),
-      );
-      // A leader forgets old writes only when it applies new ones.
-      for (const ms of [65_000, 2000, 2000]) {
-        await given.cluster.sleep(ms);
-        await other.query('UPDATE items SET kind = kind + 1 WHERE id BETWEEN 40 AND 60');
-      }
-      await other.query('DELETE FROM items WHERE id BETWEEN 11 AND 30');
+test.each(cases.slice(0, byEffort(1, 1, cases.length)))(
+  '$name on $nodes nodes fails no open transaction',
+  ({ change, nodes, shards }) =>
+    withSqlCluster({ nodes, shards, settings }, async (given) => {
+      const own = given.followers.at(-1)!;
+      const open = async (text: string): Promise<SqlConnection> => {
+        const sql = await given.connect(own);
+        await sql.query(text);
+        return sql;
+      };
+      const other = await open(tables);
+      await withThresholds(small, async () => {
+        const checks: { sql: SqlConnection; text: string; expected: string }[] = [];
+        for (const text of reads)
+          checks.push({ sql: await open(snapshot), text, expected: await resultOf(other, text) });
+        const cursor = 'DECLARE c CURSOR FOR SELECT id, kind, length(pad) FROM items; MOVE 1 IN c';
+        const text = 'FETCH ALL FROM c';
+        const expected = await resultOf(other, `BEGIN; ${cursor}; ${text}; COMMIT`);
+        for (const begin of [snapshot, 'BEGIN'])
+          checks.push({ sql: await open(`${begin}; ${cursor}`), text, expected });
+        for (const [before, after, value] of writers)
+          checks.push({ sql: await open(before), text: after, expected: value });
+        for (const write of laterWrites) await other.query(write);
 
-      const failures: string[] = [];
-      for (const check of checks) {
-        const result = await resultOf(check.sql, check.text);
-        if (result !== check.expected) failures.push(`${check.text}: ${result.slice(0, 200)}`);
-      }
-      expect(failures).toEqual([]);
-    });
-  }),
+        await change(
+          given,
+          given.cluster.servers.filter((server) => server !== own),
+        );
+        // A leader forgets old writes only when it applies new ones.
+        for (const ms of [65_000, 2000, 2000]) {
+          await given.cluster.sleep(ms);
+          await other.query('UPDATE items SET kind = kind + 1 WHERE id BETWEEN 40 AND 60');
+        }
+        await other.query('DELETE FROM items WHERE id BETWEEN 11 AND 30');
+
+        const failures: string[] = [];
+        for (const check of checks) {
+          const result = await resultOf(check.sql, check.text);
+          if (result !== check.expected) failures.push(`${check.text}: ${result.slice(0, 200)}`);
+        }
+        expect(failures).toEqual([]);
+      });
+    }),
 );

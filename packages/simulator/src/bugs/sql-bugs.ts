@@ -88,6 +88,14 @@ export const sqlBugs: readonly PlantedBug[] = [
     test: plannedRestarts,
   },
   {
+    ...bug('SQL: a successor adopts no staging areas', [
+      handover,
+      'staging.adopt(state.areas.map(BigInt));',
+      '',
+    ]),
+    test: 'simulator/src/planned-changes.search.test.ts',
+  },
+  {
     ...bug('SQL: a successor adopts locks from before a failed transfer', [
       handover,
       'if (attempt?.isProposed === true) await this.#log(() => {});',

@@ -7,19 +7,21 @@ import { text } from 'node:stream/consumers';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import { expect, onTestFinished, test } from 'vitest';
 
-const rowCount = 4000;
+const rowCount = 8000;
 
 // The servers have no certificates, which play no part in a handover.
 test('a rolling restart fails neither pgbench, pg_dump nor a migration on another node', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-rolling-'));
   const nodes = await makeServerCluster({
     folder,
-    nodes: 3,
+    // Each of the first three nodes lacks a replica of one shard.
+    nodes: 4,
     config: {
-      'cluster.shards': 3,
+      'cluster.shards': 4,
       'cluster.electionMs': 3000,
       'cluster.leaderWaitMs': 20_000,
-      // The migration is idle in its transaction throughout.
+      // The migration is idle in its transaction throughout, and the dump is not read.
+      'limits.receiveTimeoutMs': 600_000,
       'limits.transactionIdleMs': 600_000,
       'limits.transactionLifeMs': 600_000,
     },
@@ -58,7 +60,7 @@ test('a rolling restart fails neither pgbench, pg_dump nor a migration on anothe
   // Nobody reads the dump for now, so it stops in the middle of its first large table.
   const dump = start('pg_dump');
   await once(dump.child.stdout, 'readable');
-  const bench = start('pgbench', '-n', '-c4', '-R40', '-T600', '-f-');
+  const bench = start('pgbench', '-n', '-c4', '-R10', '-T600', '-f-');
   bench.child.stdin.end(`\\set id random(1, 10)
     BEGIN;
     UPDATE accounts SET balance = balance - 1 WHERE id = :id;

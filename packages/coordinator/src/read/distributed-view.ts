@@ -208,7 +208,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     const resumption = (this.#resumption ??= new Resumption(
       this.#deps,
       () => this.committedCatalog,
-      this.#options.isLongLived === true ? -Infinity : snapshot?.startedMs,
+      this.isLongLived ? -Infinity : snapshot?.startedMs,
     ));
     const readTimestamp = (snapshot ?? state).timestamp;
     return new ResumableState(state, this.schema, { resumption, shard, readTimestamp });
@@ -293,6 +293,10 @@ export class DistributedView implements TransactionView, KvSnapshot {
   /** The reads recorded so far, by shard. While `fixed` is undefined, they include every read. */
   get reads(): ReadonlyMap<number, ReadSet> {
     return this.#reads;
+  }
+
+  get isLongLived(): boolean {
+    return this.#options.isLongLived === true;
   }
 
   get isDistributed(): boolean {

@@ -223,7 +223,9 @@ export async function scanColumns(
   const view = viewOf(given.snapshot());
   const states = await coverCollection(view, ownerOf(gte));
   const owners = new Set(view.holdersOf(states.map, ownerOf(gte)));
-  if ([...owners].some((shard) => states.at(shard).scanColumns === undefined)) return 'remote';
+  // A scan of records can continue when the other node stops, but the stream of a fragment cannot.
+  if ([...owners].some((shard) => states.at(shard).scanColumns === undefined))
+    return view.isLongLived ? undefined : 'remote';
   const scans: AsyncIterable<ColumnRows>[] = [];
   try {
     for (const { shard, ...range } of partsOfRange(states.map, gte, lt)) {

@@ -141,3 +141,8 @@ test.each<[string, (given: Given) => Promise<unknown>]>([
     await expect(scanning).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
   }),
 );
+
+test('a long-lived reader leaves no plain scan to the column cache of another node', () =>
+  withReader(1, async ({ reader, items }) => {
+    expect(await reader.reader(items).scanColumns([['code']], false)).toBeUndefined();
+  }));

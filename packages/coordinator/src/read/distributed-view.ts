@@ -163,7 +163,8 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#options = options;
     this.committedCatalog = catalog;
     if (options.isWatched === true) this.overlay = recordingOverlay(catalog);
-    if (options.isLongLived === true && options.readOnly !== true)
+    // At READ COMMITTED, each statement has a new view.
+    if (this.isLongLived && options.readOnly !== true && options.isolation !== 'read committed')
       this.#reminder = remindLeaders(deps, this);
   }
 

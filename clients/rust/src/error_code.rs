@@ -65,6 +65,8 @@ pub enum ErrorCode {
     /// A role cannot be removed while it is granted to a user or an API key, nor a user who has
     /// objects or privileges in SQL.
     RoleInUse,
+    /// A revocation is committed, but a node that is cut off may still apply the old rights.
+    RevocationIncomplete,
     /// The change would leave no user who can manage users. Create another administrator first.
     LastAdmin,
     /// The value is not a URN of the form urn:themis:{model}:{namespace}:{collection}:{uuid}.
@@ -387,6 +389,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::UserExists, "USER_EXISTS", ErrorKind::Conflict, false),
     (ErrorCode::RoleNotFound, "ROLE_NOT_FOUND", ErrorKind::NotFound, false),
     (ErrorCode::RoleInUse, "ROLE_IN_USE", ErrorKind::Conflict, false),
+    (ErrorCode::RevocationIncomplete, "REVOCATION_INCOMPLETE", ErrorKind::Conflict, false),
     (ErrorCode::LastAdmin, "LAST_ADMIN", ErrorKind::Conflict, false),
     (ErrorCode::InvalidUrn, "INVALID_URN", ErrorKind::Invalid, false),
     (ErrorCode::InvalidName, "INVALID_NAME", ErrorKind::Invalid, false),

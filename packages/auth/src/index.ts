@@ -21,7 +21,7 @@ export {
 } from './signed-requests/verify-signed-request.ts';
 export type { RevocationRecord, TokenRecord, UserRecord } from './state/auth-records.ts';
 export { AuthState } from './state/auth-state.ts';
-export type { AuthRecord } from './state/auth-records.ts';
+export { mayRevoke, type AuthRecord } from './state/auth-records.ts';
 export { AuthStore } from './state/auth-store.ts';
 export { homeKey } from './state/home-key.ts';
 export { UserTraffic } from './user-traffic.ts';

@@ -10,6 +10,7 @@ import {
   type Permission,
   personOf,
   type Principal,
+  type RoleChange,
   type RoleEdit,
   type SqlRole,
   systemNamespace,
@@ -189,11 +190,11 @@ export class Users {
   }
 
   /**
-   * Removes a user with all of the user's API keys and logins, as part of a transaction. Call the result after its commit.
+   * Removes a user with all of the user's API keys and logins, as part of a transaction.
    *
    * @throws USER_NOT_FOUND, LAST_ADMIN
    */
-  remove(name: string, caller: Requester, transaction: Transaction): Promise<() => Promise<void>> {
+  remove(name: string, caller: Requester, transaction: Transaction): Promise<RoleChange> {
     return this.#changeWithin(transaction, caller, async (change) => {
       await change.remove(mustUser(change, name));
       await removeTokens(change, (token) => token.user === name);
@@ -211,7 +212,7 @@ export class Users {
     { principal, namespace }: Owner,
     edit: RoleEdit,
     transaction: Transaction,
-  ): Promise<() => Promise<void>> {
+  ): Promise<RoleChange> {
     const caller = { principal, namespace, permission: 'access:manage' } as const;
     return this.#changeWithin(transaction, caller, async (change) => {
       const { sqlRoles: before, isOpen, nextUserOid } = change.snapshot();
@@ -237,25 +238,19 @@ export class Users {
     transaction: Transaction,
     caller: Requester,
     work: (change: AuthChange) => Promise<void>,
-  ): Promise<() => Promise<void>> {
+  ): Promise<RoleChange> {
     this.#state.store.mustOwnUsers();
-    const before = await this.#state.store.changeWithin(transaction, async (change) => {
+    const isRevocation = await this.#state.store.changeWithin(transaction, async (change) => {
       mustStillBeAllowed(change, caller);
       await work(change);
-      return change.snapshot();
+      return change.isRevocation();
     });
-    return async () => {
-      const isCurrent = await this.#state.catchUp().then(
-        () => true,
-        (error: unknown) => {
-          // The commit stands, and a later poll finds it.
-          if (!isThemisError(error)) throw error;
-          return false;
-        },
-      );
-      if (!isCurrent || this.#state.snapshot.mayWithdrawFrom(before))
-        await this.#state.enforceRevocation();
-    };
+    const apply = (): Promise<void> =>
+      this.#state.catchUp().catch((error: unknown) => {
+        // The commit stands, and a later poll finds it.
+        if (!isThemisError(error)) throw error;
+      });
+    return { isRevocation, apply };
   }
 
   async #recordOf(
@@ -553,11 +548,11 @@ export class Users {
     caller: Requester,
     work: (change: AuthChange) => Promise<Result>,
   ): Promise<Result> {
-    const { before, result } = await this.#change(async (change) => {
+    const { result, isRevocation } = await this.#change(async (change) => {
       mustStillBeAllowed(change, caller);
-      return { before: change.snapshot(), result: await work(change) };
+      return { result: await work(change), isRevocation: change.isRevocation() };
     });
-    if (this.#state.snapshot.mayWithdrawFrom(before)) await this.#state.enforceRevocation();
+    if (isRevocation) await this.#state.fence.enforce();
     return result;
   }
 

@@ -163,6 +163,12 @@ export const errorCatalog = {
     meaning:
       'A role cannot be removed while it is granted to a user or an API key, nor a user who has objects or privileges in SQL.',
   },
+  REVOCATION_INCOMPLETE: {
+    kind: 'conflict',
+    status: 409,
+    meaning:
+      'A revocation is committed, but a node that is cut off may still apply the old rights.',
+  },
   LAST_ADMIN: {
     kind: 'conflict',
     status: 409,

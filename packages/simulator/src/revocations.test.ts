@@ -1,67 +1,259 @@
-import { expect, test } from 'vitest';
-import { longTest } from '@themisdb/testing/effort';
+// A value that is written after a revocation is never read under the old rights. auth/src/state/fence.ts describes the protocol.
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
+import type { ServerCluster } from './servers/server-cluster.ts';
+import { Copies } from './testing/copies.ts';
 import { hashPasswordsAtOnce } from './testing/passwords.ts';
+import { RegionCluster } from './testing/region-cluster.ts';
 import { withSqlCluster } from './testing/sql-cluster.ts';
 import { urlOf, type SimServer } from './world/sim-server.ts';
 
 const password = 'correct horse';
+const settings = { 'limits.passwordCost': 10 };
+const headers = {
+  authorization: `Basic ${btoa(`ann:${password}`)}`,
+  'content-type': 'application/json',
+};
 const ids = [1, 2, 3];
 const schema = `CREATE ROLE staff; CREATE USER ann PASSWORD '${password}' IN ROLE staff;
-  GRANT SELECT ON t TO staff; ALTER TABLE t ENABLE ROW LEVEL SECURITY;
-  CREATE FUNCTION may() RETURNS bool STABLE LANGUAGE sql AS 'SELECT true';
-  CREATE POLICY allowed ON t USING (may()); GRANT USAGE ON SCHEMA public TO PUBLIC`;
+  ALTER TABLE t ADD v text; GRANT SELECT ON t TO staff; CREATE TABLE other (); GRANT SELECT ON other TO ann`;
+const may = (result: boolean): string =>
+  `CREATE OR REPLACE FUNCTION may() RETURNS bool STABLE LANGUAGE sql AS 'SELECT ${result}'`;
+const write = (value: string): string => `UPDATE t SET v = '${value}'`;
 
-test.each([
-  'REVOKE staff FROM ann',
-  'DROP USER ann',
-  `CREATE OR REPLACE FUNCTION may() RETURNS bool STABLE LANGUAGE sql AS 'SELECT false'`,
-  'REVOKE USAGE ON SCHEMA public FROM PUBLIC',
-])('after %s, a node that lags reads no later value under the old rights', longTest, (revocation) =>
-  withSqlCluster({ shards: 2, settings: { 'limits.passwordCost': 10 } }, async ({ cluster }) => {
-    hashPasswordsAtOnce();
-    const open = cluster.client();
-    const { ranges } = await open.request<{ ranges: { leader_url: string }[] }>(
-      'GET',
-      '/v1/shard-map',
+const revocations: [statement: string, setUp: string][] = [
+  ['REVOKE staff FROM ann', ''],
+  ['REVOKE USAGE ON SCHEMA public FROM PUBLIC', ''],
+  ['ALTER USER ann NOLOGIN', ''],
+  ['DROP ROLE team', 'CREATE ROLE team IN ROLE staff ROLE ann; REVOKE staff FROM ann'],
+  ['REVOKE SELECT ON t FROM staff', ''],
+  [
+    may(false),
+    `${may(true)}; ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (may())`,
+  ],
+  ['ALTER TABLE t ENABLE ROW LEVEL SECURITY', ''],
+  [
+    'ALTER USER ann NOBYPASSRLS',
+    'ALTER USER ann BYPASSRLS; ALTER TABLE t ENABLE ROW LEVEL SECURITY',
+  ],
+  ['ALTER USER ann NOSUPERUSER', 'ALTER USER ann SUPERUSER; REVOKE staff FROM ann'],
+  // PUBLIC includes only the roles that have some privilege in the database.
+  ['REVOKE ALL ON other FROM ann', 'REVOKE staff FROM ann; GRANT SELECT ON t TO PUBLIC'],
+];
+
+/** Reads the table `t` as `ann`, on one server and in many ways, and keeps all that arrives. */
+class Reader {
+  readonly #server: SimServer;
+  readonly #received = new Map<string, string>();
+
+  constructor(server: SimServer) {
+    this.#server = server;
+  }
+
+  /** Opens the streams, which go on reading. */
+  subscribe(): void {
+    for (const query of ['TABLE t', ...ids.map((id) => `SELECT v FROM t WHERE id = ${id}`)])
+      void this.send('/live', { subscribe: [{ id: 'a', query }] });
+    void this.send('/changefeed/stream');
+  }
+
+  async read(): Promise<void> {
+    const sql = (query: string): Promise<void> => this.send('/query/sql', { query });
+    await Promise.all([
+      sql('TABLE t'),
+      ...['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE READ ONLY'].map((level) =>
+        sql(`BEGIN ISOLATION LEVEL ${level}; TABLE t; COMMIT`),
+      ),
+      ...ids.flatMap((id) => [
+        sql(`SELECT v FROM t WHERE id = ${id}`),
+        this.send('/query/aql', { query: `RETURN DOCUMENT("t/${id}")` }),
+        this.send(`/entity/t/${id}`),
+      ]),
+      this.send('/query/aql', { query: 'FOR r IN t RETURN r', options: { cache: true } }),
+      this.send('/collections/t/entities'),
+      this.send('/changefeed'),
+    ]);
+  }
+
+  async send(path: string, json?: object): Promise<void> {
+    const body = json && JSON.stringify(json);
+    const request = `${path} ${body ?? ''}`;
+    try {
+      const method = json === undefined ? 'GET' : 'POST';
+      const response = await this.#server.serve({ method, path, headers, body });
+      for await (const chunk of response.chunks())
+        this.#received.set(
+          request,
+          (this.#received.get(request) ?? '') + String(Buffer.from(chunk)),
+        );
+    } catch (error) {
+      // A revocation can cut a stream off.
+      expect(error).toMatchObject({ code: 'CONNECTION_FAILED' });
+    }
+  }
+
+  requestsThatSaw(value: string): string[] {
+    return [...this.#received].filter(([, text]) => text.includes(value)).map(([name]) => name);
+  }
+}
+
+/** Returns a reader that has seen a value in every way. Only the change feed refuses a table with policies. */
+async function startReader(cluster: ServerCluster, server: SimServer): Promise<Reader> {
+  const reader = new Reader(server);
+  await cluster.sleep(2000);
+  reader.subscribe();
+  await reader.read();
+  await cluster.sleep(500);
+  const isQuery = (request: string): boolean => !request.startsWith('/changefeed');
+  expect(reader.requestsThatSaw('VISIBLE').filter(isQuery)).toHaveLength(19);
+  return reader;
+}
+
+async function serverThatLeadsNothing(cluster: ServerCluster): Promise<SimServer> {
+  const { ranges } = await cluster
+    .client()
+    .request<{ ranges: { leader_url: string }[] }>('GET', '/v1/shard-map');
+  return cluster.servers.find(({ id }) => ranges.every((each) => each.leader_url !== urlOf(id)))!;
+}
+
+/** The server misses `work`. It then reaches the leaders again, but its replicas stay behind for a while. */
+async function lagBehind(
+  cluster: ServerCluster,
+  server: SimServer,
+  reader: Reader,
+  work: () => Promise<void>,
+): Promise<void> {
+  server.env.scheduler.pause();
+  await work();
+  server.engine.stall();
+  server.env.scheduler.resume();
+  const reading = reader.read();
+  await cluster.sleep(500);
+  server.engine.resume();
+  await reading;
+  await reader.read();
+  await cluster.sleep(2000);
+}
+
+beforeEach(() => void hashPasswordsAtOnce());
+afterEach(() => void vi.unstubAllGlobals());
+
+describe.each(sampleByEffort(revocations, 2, 2))(
+  'after %s, no later value is read',
+  longTest,
+  (revocation, setUp) => {
+    const prepare = `${schema}; ${setUp}; ${write('VISIBLE')}`;
+
+    test('on a node that lags', () =>
+      withSqlCluster({ shards: 2, settings }, async ({ cluster, leader, connect }) => {
+        const root = await connect(leader);
+        await root.query(prepare);
+        const lagging = await serverThatLeadsNothing(cluster);
+        const reader = await startReader(cluster, lagging);
+        await lagBehind(cluster, lagging, reader, async () => {
+          await root.query(revocation);
+          await root.query(write('HIDDEN'));
+        });
+        expect(reader.requestsThatSaw('HIDDEN')).toEqual([]);
+      }));
+
+    test.each([1, 3])('if the same transaction writes it, on %i nodes', (nodes) =>
+      withSqlCluster({ nodes, shards: 2, settings }, async ({ cluster, connect }) => {
+        const root = await connect(cluster.servers[0]!);
+        await root.query(prepare);
+        const reader = await startReader(cluster, cluster.servers.at(-1)!);
+        await root.query(`${revocation}; ${write('HIDDEN')}`);
+        await reader.read();
+        await cluster.sleep(2000);
+        expect(reader.requestsThatSaw('HIDDEN')).toEqual([]);
+      }),
     );
-    const leads = ({ id }: SimServer): boolean =>
-      ranges.some((each) => each.leader_url === urlOf(id));
-    const lagging = cluster.servers.find((each) => !leads(each))!;
-    const grants = [{ role: 'admin', namespaces: ['*'] }];
-    await open.request('POST', '/api/admin/users', { json: { name: 'root', password, grants } });
-    const root = cluster.client({
-      urls: [ranges[0]!.leader_url],
-      auth: { user: 'root', password },
-    });
-    await root.sql(schema);
-    await cluster.sleep(1000);
 
-    const read = async (path: string, query: string): Promise<string> => {
-      const headers = {
-        authorization: `Basic ${btoa(`ann:${password}`)}`,
-        'content-type': 'application/json',
-      };
-      const body = JSON.stringify({ query });
-      return await (await lagging.serve({ method: 'POST', path, headers, body })).text();
-    };
-    const readAll = (): Promise<string[]> =>
-      Promise.all([
-        read('/query/sql', 'SELECT n FROM t'),
-        ...ids.map((id) => read('/query/sql', `SELECT n FROM t WHERE id = ${id}`)),
-        ...ids.map((id) => read('/query/aql', `FOR r IN t FILTER r.id == ${id} RETURN [r.n]`)),
-      ]);
-    for (const text of await readAll()) expect(text).toContain('[0]');
+    test('by a query that began before', () =>
+      withSqlCluster({ shards: 2, settings }, async ({ cluster, leader, followers, connect }) => {
+        const root = await connect(leader);
+        await root.query(prepare);
+        const reader = await startReader(cluster, followers[0]!);
+        const running = ids.flatMap((id) => [
+          reader.send('/query/sql', {
+            query: `SELECT v FROM t WHERE id = (SELECT ${id} FROM pg_sleep(2))`,
+          }),
+          reader.send('/query/aql', {
+            query: `LET id = SLEEP(2) || ${id} FOR r IN t FILTER r.id == id RETURN r`,
+          }),
+        ]);
+        await cluster.sleep(100);
+        await root.query(revocation);
+        await root.query(write('HIDDEN'));
+        await Promise.all(running);
+        expect(reader.requestsThatSaw('HIDDEN')).toEqual([]);
+      }));
 
-    lagging.env.scheduler.pause();
-    await root.sql(revocation);
-    await root.sql('UPDATE t SET n = 4711');
-    // The node wakes up and reaches the leaders, but its replica of the catalog and of the users stays behind.
-    lagging.engine.stall();
-    lagging.env.scheduler.resume();
-    const reading = readAll();
+    test('on a standby', () =>
+      withSqlCluster({ nodes: 1, settings }, async ({ cluster, connect }) => {
+        const root = await connect(cluster.servers[0]!);
+        await root.query(prepare);
+        const copies = new Copies(cluster);
+        vi.stubGlobal('fetch', copies.fetch);
+        await copies.untilReady();
+        await copies.follow();
+        await copies.untilEqual(copies.standby, 'TABLE t');
+        const reader = await startReader(cluster, copies.standby);
+        await root.query(revocation);
+        await root.query(write('HIDDEN'));
+        await cluster.sleep(2000);
+        await copies.untilEqual(copies.standby, 'TABLE t');
+        await reader.read();
+        expect(reader.requestsThatSaw('HIDDEN')).toEqual([]);
+      }));
+  },
+);
+
+test('a user who is locked out gets no notification of that transaction', longTest, () =>
+  withSqlCluster({ shards: 2, settings }, async ({ cluster, leader, connect }) => {
+    const root = await connect(leader);
+    await root.query(`${schema}; ${write('VISIBLE')}; NOTIFY news`);
+    const reader = await startReader(cluster, await serverThatLeadsNothing(cluster));
+    void reader.send('/notifications?channels=news');
     await cluster.sleep(500);
-    lagging.engine.resume();
-    for (const text of [...(await reading), ...(await readAll())])
-      expect(text).not.toContain('4711]');
+    await root.query(`NOTIFY news, 'FIRST'`);
+    await cluster.sleep(500);
+    expect(reader.requestsThatSaw('FIRST')).toHaveLength(1);
+    await root.query(`ALTER USER ann NOLOGIN; NOTIFY news, 'HIDDEN'`);
+    await cluster.sleep(1000);
+    expect(reader.requestsThatSaw('HIDDEN')).toEqual([]);
   }),
+);
+
+test(
+  'a revocation is not acknowledged while a node and a shard are both unreachable',
+  longTest,
+  () => {
+    const cluster = new RegionCluster();
+    return cluster.run(async () => {
+      await cluster.start();
+      await cluster.place({ default: true, home: 'us' });
+      await cluster.place({ shard_key: 7, home: 'ap' });
+      const near = cluster.in('us')[0]!;
+      const root = await cluster.sqlAt(near);
+      await root.query('CREATE ROLE staff; CREATE USER ann IN ROLE staff');
+      for (const server of cluster.in('ap')) server.env.scheduler.pause();
+      await cluster.sleep(10_000);
+
+      const revoke = 'REVOKE staff FROM ann';
+      const client = cluster.clientAt(near);
+      const send = () => client.sql(revoke, [], { idempotencyKey: 'k' });
+      await expect(send()).rejects.toMatchObject({ code: 'REVOCATION_INCOMPLETE' });
+      // Neither kind of repetition may pass for a success.
+      await expect(send()).rejects.toThrow();
+      await expect(root.query(revoke)).rejects.toMatchObject({ sqlstate: '40003' });
+      const other = await cluster.sqlAt(cluster.in('eu')[0]!, 'postgres', 'ann');
+      await expect(other.query('SET ROLE staff')).rejects.toMatchObject({ sqlstate: '42501' });
+      await root.query('CREATE USER bob IN ROLE staff');
+
+      for (const server of cluster.in('ap')) server.env.scheduler.resume();
+      await cluster.sleep(10_000);
+      await root.query(revoke);
+    });
+  },
 );

@@ -133,7 +133,7 @@ export {
 } from './watch/shard-watches.ts';
 export * from './contract/stored-code.ts';
 export type { Placement } from './contract/placement.ts';
-export { syncAtHome } from './transaction/sync-at-home.ts';
+export { areDefinitionsCurrent, syncAtHome } from './transaction/sync-at-home.ts';
 export type { Redaction } from './changes/redact-responses.ts';
 
 export * from './contract/rules.ts';

@@ -186,6 +186,12 @@ class RoleInUse(ConflictError):
     code = "ROLE_IN_USE"
 
 
+class RevocationIncomplete(ConflictError):
+    """A revocation is committed, but a node that is cut off may still apply the old rights."""
+
+    code = "REVOCATION_INCOMPLETE"
+
+
 class LastAdmin(ConflictError):
     """The change would leave no user who can manage users. Create another administrator first."""
 
@@ -1010,6 +1016,7 @@ _classes: tuple[type[ThemisError], ...] = (
     UserExists,
     RoleNotFound,
     RoleInUse,
+    RevocationIncomplete,
     LastAdmin,
     InvalidUrn,
     InvalidName,
@@ -1264,6 +1271,7 @@ __all__ = [
     "RequestReplayed",
     "RequestTimeout",
     "RestoreIncomplete",
+    "RevocationIncomplete",
     "RoleInUse",
     "RoleNotFound",
     "RouteNotFound",

@@ -187,17 +187,6 @@ export class AuthSnapshot {
     return token !== undefined && (token.rights === undefined || token.rights.allow(accessRequest));
   }
 
-  /** Whether a user, a role or an API key of an earlier snapshot has been changed or removed. */
-  mayWithdrawFrom(before: AuthSnapshot): boolean {
-    const differs = (old: unknown, current: unknown): boolean =>
-      JSON.stringify(old) !== JSON.stringify(current);
-    return (
-      before.users().some((user) => differs(user, this.user(user.name))) ||
-      [...before.roles].some(([name, role]) => differs(role, this.roles.get(name))) ||
-      before.tokens('key').some(({ id }) => !this.#tokens.has(id))
-    );
-  }
-
   /** Returns a test for whether the rights of a principal may have changed. A login changes nobody's. */
   changesSince(before: AuthSnapshot): (principal: Principal) => boolean {
     const differs = (part: (snapshot: AuthSnapshot) => unknown): boolean =>

@@ -1,16 +1,11 @@
-import { hasCode, isThemisError, type Env } from '@themisdb/base';
-import type {
-  AccessRequest,
-  Authorizer,
-  OpenDatabase,
-  Permission,
-  Principal,
-} from '@themisdb/database';
+import { hasCode, isThemisError } from '@themisdb/base';
+import type { AccessRequest, Authorizer, Permission, Principal } from '@themisdb/database';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { retryError, themisError } from '@themisdb/protocol';
+import { themisError } from '@themisdb/protocol';
 import type { RevocationRecord } from './auth-records.ts';
 import { AuthSnapshot } from './auth-snapshot.ts';
 import { AuthStore } from './auth-store.ts';
+import { Fence, type FenceOptions } from './fence.ts';
 import { LoginActivity } from './login-activity.ts';
 
 type ChangeListener = (
@@ -18,9 +13,7 @@ type ChangeListener = (
   hasChanged: (principal: Principal) => boolean,
 ) => void;
 
-export interface AuthStateOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'reportBug'>;
-  readonly database: OpenDatabase;
+export interface AuthStateOptions extends FenceOptions {
   /** The idle time after which a login expires (setting `limits.loginIdleMs`). */
   readonly loginIdleMs: number;
   /** Whether the server has certificates. If so, it requires authentication even before it has users. */
@@ -29,8 +22,6 @@ export interface AuthStateOptions {
   readonly isCutOff: () => boolean;
   /** How long a node without a leader keeps serving users (setting `limits.stalePermissionsMs`). */
   readonly staleMs: number;
-  /** Makes all other nodes catch up, and returns whether each has confirmed that. Default: there are none. */
-  readonly updateOtherNodes?: (() => Promise<boolean>) | undefined;
   /** Called for each certificate that is revoked while this node runs. */
   readonly onRevoked: (revocation: RevocationRecord) => void;
 }
@@ -44,7 +35,6 @@ const pollMs = 250;
 const catchUpMs = 4;
 /** How long a server without users serves a request with a credential before it looks for a first user again. */
 const openForMs = 100;
-const fenceRetryMs = 1000;
 /**
  * For a permission, the data permissions that a request using it has implicitly relied on. For example,
  * a running query has already read rows, and an open transaction has buffered writes. Those accesses are
@@ -58,17 +48,11 @@ const reliedOn: Partial<Record<Permission, readonly Permission[]>> = {
 /**
  * This node's cached copy of the users, roles, tokens and revocations. It polls the store and replaces its
  * snapshot whenever the stored version changes.
- *
- * A value that is written after a revocation must not be read under the old rights, however far a node lags:
- *
- * 1. Before a revocation is acknowledged, all other nodes are asked to catch up (`enforceRevocation`).
- * 2. If one does not answer, the definition of the users' collection gets a new version on all shards: the fence.
- * 3. Every authorized transaction uses that definition (`fence`), so each shard refuses a node that has the old one.
- * 4. A node that has the new definition authorizes nothing until its snapshot is at least as new.
  */
 export class AuthState {
   readonly store: AuthStore;
   readonly loginActivity: LoginActivity;
+  readonly fence: Fence;
   readonly #options: AuthStateOptions;
   readonly #startedMs: number;
   readonly #listeners: ChangeListener[] = [];
@@ -80,7 +64,6 @@ export class AuthState {
     readonly definition?: CollectionInfo | undefined;
     readonly version?: string | undefined;
   } = {};
-  #isRefreshingForFence = false;
   #reading: Promise<void> = Promise.resolve();
   /**
    * The next refresh that `catchUp` has scheduled. Until that refresh starts, further callers can share
@@ -100,6 +83,7 @@ export class AuthState {
     this.#snapshot = new AuthSnapshot(options.isSecured);
     this.#confirmedMs = options.env.clock.monotonicMs();
     this.loginActivity = new LoginActivity(options.loginIdleMs, (id) => this.#snapshot.token(id));
+    this.fence = new Fence(this, options);
     this.#poll();
   }
 
@@ -110,38 +94,6 @@ export class AuthState {
   /** Whether the collection of users was created, replaced or fenced since the snapshot was read. */
   get isCollectionStale(): boolean {
     return !isSameDefinition(this.store.definition, this.#seen.definition);
-  }
-
-  /** Steps 3 and 4. See `RoleDirectory.fence`. */
-  fence(): CollectionInfo | undefined {
-    if (!this.isCollectionStale) return this.#seen.definition;
-    if (!this.#isRefreshingForFence) {
-      this.#isRefreshingForFence = true;
-      // The next poll reports a failure.
-      void this.refresh()
-        .catch(() => undefined)
-        .then(() => (this.#isRefreshingForFence = false));
-    }
-    throw retryError('stale catalog', 'permissions have just changed; run the request again');
-  }
-
-  /**
-   * Steps 1 and 2. The fence needs all shards. Without them, it is set as soon as possible, and this method does not fail,
-   * because a user can be locked out of the other nodes all the same.
-   */
-  async enforceRevocation(): Promise<void> {
-    const { updateOtherNodes, env } = this.#options;
-    if (updateOtherNodes === undefined || this.store.definition === undefined || this.#isClosed)
-      return;
-    if (await updateOtherNodes()) return;
-    try {
-      await this.store.fence();
-      await this.catchUp();
-    } catch (error) {
-      if (!isThemisError(error)) throw error;
-      env.log.write('warn', 'a revocation has not reached all nodes yet', { error: error.message });
-      env.timers.after(fenceRetryMs, () => void this.enforceRevocation().catch(env.reportBug));
-    }
   }
 
   get hasJustCaughtUp(): boolean {

@@ -13,10 +13,12 @@ import {
   runTransaction,
   type Timestamp,
   type Transaction,
+  type TransactionSchema,
 } from '@themisdb/storage';
 import {
   type AuthRecord,
   isFullAdmin,
+  mayRevoke,
   type RevocationRecord,
   type RoleRecord,
   type TokenRecord,
@@ -39,6 +41,8 @@ export interface AuthChange {
   snapshot(): AuthSnapshot;
   put(record: AuthRecord): Promise<void>;
   remove(record: AuthRecord): Promise<void>;
+  /** Whether the writes so far can take rights away. A change without writes counts too, because it may repeat a failed revocation. */
+  isRevocation(): boolean;
 }
 
 /**
@@ -70,12 +74,14 @@ export class AuthStore {
     return this.definition?.id;
   }
 
-  /** Gives the definition a new version on all shards. See `AuthState`. */
-  async fence(): Promise<void> {
-    const wait = { namespace: systemNamespace, signal: this.#open.closing };
-    await runSchemaChange(this.#open, wait, (schema) =>
-      schema.alterCollection(schema.catalog().find(systemNamespace, collectionName)!, {}),
-    );
+  /** Gives the definition a new version on all shards, in a transaction of its own by default. See fence.ts. */
+  async fence(schema?: TransactionSchema): Promise<void> {
+    if (schema === undefined) {
+      const wait = { namespace: systemNamespace, signal: this.#open.closing };
+      return await runSchemaChange(this.#open, wait, (own) => this.fence(own));
+    }
+    const definition = schema.catalog().find(systemNamespace, collectionName);
+    if (definition !== undefined) await schema.alterCollection(definition, {});
   }
 
   /**
@@ -155,6 +161,7 @@ export class AuthStore {
       transaction
         .writer(collection)
         .put(parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject);
+    const revocations: boolean[] = [];
     const result = await work({
       user: (name) => records.filter(isUser).find((user) => user.name === name),
       users: () => records.filter(isUser),
@@ -163,11 +170,14 @@ export class AuthStore {
       isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
       snapshot: () => this.#snapshotOf(records),
       hasSecret: after.has('secret'),
+      isRevocation: () => revocations.length === 0 || revocations.includes(true),
       async put(record) {
+        revocations.push(mayRevoke(after.get(keyOf(record)), record));
         after.set(keyOf(record), record);
         await put(record);
       },
       async remove(record) {
+        revocations.push(mayRevoke(record, undefined));
         if (after.delete(keyOf(record)))
           await transaction.writer(collection).remove(homeKey(keyOf(record)));
       },

@@ -163,6 +163,8 @@ export class BackupSnapshot {
     // collection grants.
     const transaction = await store.beginSnapshot({ readOnly: true });
     try {
+      // This ends the request of a caller whose revocation precedes the snapshot.
+      await database.privileges.directory.fence?.confirm();
       const catalog = catalogOf(transaction);
       const collections = [...catalog.content.entries].map(({ info }) => info).filter(needs);
       const scope = new BackupScope(store, transaction, collections);

@@ -10,6 +10,9 @@
 // Every transaction also writes the position, and its commit is the commit point. Graphs, analyzers and search indexes
 // cannot be part of a transaction, so they follow afterwards.
 //
+// A revocation needs that one transaction too, because it sets the fence (`RevocationFence`). A round that meets one
+// without it ends with `RevocationAhead`, and is repeated.
+//
 // A partial part (`backup-scope.ts`) opens a gap, in which the standby follows only the available shards. The next complete
 // part closes it, with a new copy of the collections that may lack changes.
 //
@@ -17,6 +20,7 @@
 // Y1. Readers see the primary's rows and tables as of one of its versions. In a gap, they get a warning instead.
 // Y2. A transaction commits only if the position is the one from which it started, so nothing is applied twice.
 import { createHash } from 'node:crypto';
+import { mayRevoke, type AuthRecord } from '@themisdb/auth';
 import { assert, type ValueObject } from '@themisdb/base';
 import { indexSpecOf, type OpenDatabase, specOf } from '@themisdb/database';
 import { systemNamespace, type Uuid } from '@themisdb/protocol';
@@ -24,10 +28,11 @@ import {
   inSchemaTransaction,
   msOfTimestamp,
   tryTimestamp,
+  type TableReader,
   type Transaction,
   type TransactionSchema,
 } from '@themisdb/storage';
-import { partialMarker, type IndexSpec } from '@themisdb/catalog';
+import { isDeepEqual, partialMarker, type IndexSpec } from '@themisdb/catalog';
 import {
   damaged,
   type BackedUpChange,
@@ -37,7 +42,7 @@ import {
 import { PartReader, type Part, type RowSink } from '../restore/part-reader.ts';
 import { indexesOf, needsCompletion } from '../restore/restore.ts';
 import type { Selected } from '../restore/selection.ts';
-import { applyWrites, CollectionSink } from '../restore/sinks.ts';
+import { applyWrites, CollectionSink, type Write } from '../restore/sinks.ts';
 import { CollectionHistory, Timeline } from '../restore/timeline.ts';
 import { isFollowed } from '../snapshot/backup.ts';
 import { writeState, type Position, type StandbyState, advancePosition } from './state.ts';
@@ -46,10 +51,14 @@ export interface RoundDeps {
   readonly database: OpenDatabase;
   readonly position: Position | undefined;
   readonly copies: StandbyState['copies'];
+  /** Whether the last round has ended with `RevocationAhead`. */
+  readonly hasRevocation: boolean;
   readonly signal: AbortSignal;
   /** Called with the number of documents, changes and points that were read. */
   readonly onRead: (count: number) => void;
 }
+
+export class RevocationAhead extends Error {}
 
 /** A collection that the standby already has. */
 interface Follower {
@@ -84,6 +93,7 @@ export class Round {
     (<Result>(work: (schema: TransactionSchema) => Promise<Result>) => Promise<Result>) | undefined;
   #version = '';
   #uncommitted = 0;
+  #needsFence = false;
 
   constructor(deps: RoundDeps, head: BackupHead) {
     this.#deps = deps;
@@ -109,6 +119,7 @@ export class Round {
     await this.#placeNamespaces();
     if (
       changed.length > 0 ||
+      this.#deps.hasRevocation ||
       leavesGap(this.#head) !== (this.#position?.gap !== undefined) ||
       this.#head.kind === 'full' ||
       this.#wanted.length !== Object.keys(copies).length
@@ -238,6 +249,14 @@ export class Round {
         );
       if (isNew && needsCompletion(each)) await redefine(each);
     }
+    // A change of grants may withdraw a privilege on a schema, or the last one of a role.
+    const { fence } = database.privileges.directory;
+    const grantsChanged = changed.some(
+      ({ namespace, spec }) =>
+        !isDeepEqual(catalog.find(namespace, spec.name)?.access, spec.access),
+    );
+    if (fence !== undefined && (this.#needsFence || grantsChanged))
+      await statement((schema) => fence.set(schema));
     const copies = Object.fromEntries(
       this.#wanted.map(({ id, history }) => [id, [ids.get(id)!, digestOf(history.last)] as const]),
     );
@@ -286,6 +305,9 @@ export class Round {
             transaction.catalog.byId(follower.id)!,
             new Map(follower.postponed),
           ];
+          if (target.namespace === systemNamespace)
+            this.#needsFence ||= await hasRevocation(transaction.reader(target), writes);
+          if (this.#needsFence && this.#statement === undefined) throw new RevocationAhead();
           await applyWrites(transaction, target, writes, postponed);
           await transaction.writer(target).makeRoom();
           return postponed;
@@ -373,6 +395,14 @@ export class Round {
           await schema.createIndex(catalog.find(each.namespace, each.spec.name)!, index);
     });
   }
+}
+
+async function hasRevocation(users: TableReader, writes: readonly Write[]): Promise<boolean> {
+  const rows = writes.filter((write) => 'uuid' in write);
+  const stored = await users.getMany(rows.map(({ uuid }) => uuid));
+  return rows.some(({ document }, i) =>
+    mayRevoke(stored[i]?.document() as AuthRecord | undefined, document as AuthRecord | undefined),
+  );
 }
 
 /** A full part is never sent if the standby would lack any of its rows. */

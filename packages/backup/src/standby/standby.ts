@@ -26,7 +26,7 @@ import {
   type Lines,
 } from '../snapshot/backup.ts';
 import { FencingJob } from './fencing.ts';
-import { Round } from './round.ts';
+import { RevocationAhead, Round } from './round.ts';
 import {
   readState,
   writeState,
@@ -372,18 +372,21 @@ export class StandbyService implements JobType<number> {
     const { timers } = this.#deps.database.env;
     const isWanted = (): boolean => this.pending().includes(attempt.job.request);
     let [hasWorked, startsOver] = [false, false];
+    let hasRevocation = false;
     for (; isWanted(); await timers.sleep(gatherMs, attempt.signal)) {
       if (this.#promotions > 0) continue;
       const round = (this.#round = new Cancellation().follow(attempt.signal));
       try {
         // The first round of an attempt completes whatever an earlier one has left undone after its commit.
         if (!hasWorked || startsOver || !(await this.#advanceIfIdle(round.signal)))
-          await this.#runRound(attempt, startsOver, round.signal);
+          await this.#runRound(attempt, { startsOver, hasRevocation }, round.signal);
         if (!hasWorked) await attempt.save(null);
         [hasWorked, startsOver] = [true, false];
+        hasRevocation = false;
       } catch (error) {
         // If the primary no longer has the changes, a new copy replaces the old one, which is served until then.
         if (hasCode(error, 'CHANGES_TRIMMED')) startsOver = true;
+        else if (error instanceof RevocationAhead) hasRevocation = true;
         else if (isWanted() && this.#promotions === 0) throw error;
       } finally {
         round.end();
@@ -407,7 +410,11 @@ export class StandbyService implements JobType<number> {
     return true;
   }
 
-  async #runRound({ report }: JobAttempt, startsOver: boolean, signal: AbortSignal): Promise<void> {
+  async #runRound(
+    { report }: JobAttempt,
+    { startsOver, hasRevocation }: { startsOver: boolean; hasRevocation: boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
     const { database, connect } = this.#deps;
     const { primary, position, copies: stored = {} } = await this.state();
     const known = startsOver ? [] : Object.keys(stored).map(Number);
@@ -438,8 +445,8 @@ export class StandbyService implements JobType<number> {
           done: (done += count),
           total,
         });
-      await new Round({ database, position, copies, signal, onRead }, head).apply(() =>
-        part(false),
+      await new Round({ database, position, copies, hasRevocation, signal, onRead }, head).apply(
+        () => part(false),
       );
     } finally {
       await chunks.return?.();

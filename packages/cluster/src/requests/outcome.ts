@@ -20,7 +20,11 @@ export const inconclusiveCodes = [
  */
 export function listsCommits(error: unknown): boolean {
   if (!isThemisError(error)) return false;
-  return error.code === 'QUERY_INCOMPLETE' || error.details['committed'] !== undefined;
+  return (
+    error.code === 'QUERY_INCOMPLETE' ||
+    error.code === 'REVOCATION_INCOMPLETE' ||
+    error.details['committed'] !== undefined
+  );
 }
 
 /** Whether a forwarded request that got no response may have been executed by the other node. */

@@ -144,7 +144,7 @@ export class AuthorizedTransaction
     // The server reads its system namespace as the unrestricted principal, even when it has users.
     if (this.principal.type === 'unrestricted' || wanted === '') return undefined;
     const { privileges } = this.#authority;
-    const fence = privileges.directory.fence?.();
+    const fence = privileges.directory.fence?.definition();
     if (fence !== undefined) this.inner.useDefinitions([fence], false);
     const principal =
       use?.role === undefined ? this.principal : actingAs(this.principal, use.role, namespace);

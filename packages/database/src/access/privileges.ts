@@ -14,6 +14,7 @@ import {
   columnIdsOf,
   databaseEntryName,
   dependentPartsOf,
+  isDeepEqual,
   isTemporary,
   parentOf,
   sqlKindOf,
@@ -182,6 +183,36 @@ const byHolder = new CatalogIndex((object) => {
     ...Array.from(privileges, (each) => `${role}\0${each}`),
   ]);
 });
+
+/**
+ * Whether a change of an object's owner or grants can take away rights on other objects. Their readers do not use its definition,
+ * so no shard would notice. A change without effect counts too, because it may repeat a failed revocation.
+ *
+ * @param catalog The catalog after the change.
+ */
+export function needsFence(before: Securable, after: Securable, catalog: Catalog): boolean {
+  if (isTemporary(before.name)) return false;
+  const holdings = holdingsOf(after);
+  const lost = [...holdingsOf(before)].filter(([each]) => !holdings.has(each));
+  if (before.sql?.kind === 'schema')
+    return lost.length > 0 || isDeepEqual(before.access ?? {}, after.access ?? {});
+  // A role without any privilege no longer belongs to PUBLIC.
+  return lost.some(
+    ([, role]) => role !== everyRole && !catalog.has(before.namespace, byHolder, role),
+  );
+}
+
+/** Maps each pair of a role and one of its privileges on an object to that role. */
+function holdingsOf(object: Securable): Map<string, string> {
+  const owner = object.access?.owner;
+  const owned = owner === undefined ? [] : [{ role: owner, privileges: privilegesOfOwner(object) }];
+  return new Map(
+    [...owned, ...grantsOf(object)].flatMap(({ role, privileges }) =>
+      Array.from(privileges, (each) => [each + role, role] as const),
+    ),
+  );
+}
+
 const withRowSecurity = CatalogIndex.where(({ access }) => access?.hasRowSecurity === true);
 const isRestrictedRoutine = (each: CollectionInfo): boolean =>
   each.sql?.kind === 'function' && grantsOf(each).every(({ role }) => role !== everyRole);

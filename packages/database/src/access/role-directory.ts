@@ -1,6 +1,7 @@
 import { unsupported } from '@themisdb/sql';
 import { oidRanges, type CollectionInfo, type RoleSettings } from '@themisdb/catalog';
-import type { Transaction } from '@themisdb/storage';
+import type { TokenRange } from '@themisdb/sharding';
+import type { Transaction, TransactionSchema } from '@themisdb/storage';
 import type { Authorizer, Permission } from './permission.ts';
 import type { Owner } from './principal.ts';
 
@@ -61,18 +62,34 @@ export interface RoleDirectory {
   readonly isWithinLimits: Authorizer;
   /** Resolves when `roles` has the changes that other nodes have made. */
   catchUp(): Promise<void>;
+  readonly fence?: RevocationFence | undefined;
+  /** Changes roles as part of a transaction. The caller needs `access:manage`. */
+  change(caller: Owner, edit: RoleEdit, transaction: Transaction): Promise<RoleChange>;
+}
+
+export interface RoleChange {
+  /** Whether the change needs `RevocationFence.enforce`. */
+  readonly isRevocation: boolean;
+  /** Call this after the commit. It resolves when `RoleDirectory.roles` has the change. */
+  apply(): Promise<void>;
+}
+
+/** Binds a node that lags to the revocations that change no definition which a reader uses, such as that of a role. */
+export interface RevocationFence {
   /**
-   * In a cluster, returns the definition that a transaction must use, so that shards can refuse a node with outdated rights.
+   * Returns the definition that a transaction must use, so that shards can refuse a node with outdated rights.
    * @throws WRITE_CONFLICT if this node knows that its rights are outdated.
    */
-  fence?(): CollectionInfo | undefined;
-  /** Call this after withdrawing a privilege that is not part of the definitions which a reader uses. */
-  enforceRevocation?(): Promise<void>;
+  definition(): CollectionInfo | undefined;
   /**
-   * Changes roles as part of a transaction. The caller needs `access:manage`.
-   * @returns The function to call after the commit. It resolves when `roles` has the change.
+   * Resolves when this node knows all revocations that precede the values which it has read.
+   * @param range The part of the ring that was read, if the catalog shard should not be asked.
    */
-  change(caller: Owner, edit: RoleEdit, transaction: Transaction): Promise<() => Promise<void>>;
+  confirm(range?: TokenRange): Promise<void>;
+  /** Makes a revocation bind all nodes from the commit of its transaction on. */
+  set(schema: TransactionSchema): Promise<void>;
+  /** Resolves when a committed revocation binds all nodes. @throws REVOCATION_INCOMPLETE */
+  enforce(): Promise<void>;
 }
 
 const none: SqlRoles = new Map();

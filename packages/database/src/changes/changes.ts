@@ -50,7 +50,11 @@ export async function readChanges(
     .filter(({ collection }) => !isTemporary(collection))
     .map(externalChange);
   // A REVOKE may precede these changes, and yet be unknown to this node.
-  if (followsSome && changes.length > 0) await store.syncCatalog();
+  if (isRestricted && changes.length > 0) {
+    await session.privileges.directory.fence?.confirm();
+    if (!followsSome && !followsNamespace(session))
+      return await readChanges(session, filter, after);
+  }
   return {
     ...page,
     changes: (isRestricted ? visibleChanges(session, changes, followsSome) : changes).map(

@@ -414,7 +414,9 @@ export class OpenTransactions {
  */
 function stateAfter(error: unknown): EndedState {
   if (hasCode(error, 'NOT_LEADER')) return 'lost';
-  const isKnown = isThemisError(error) && !hasCode(error, 'UNKNOWN_OUTCOME', 'STORE_FAILED');
+  const isKnown =
+    isThemisError(error) &&
+    !hasCode(error, 'UNKNOWN_OUTCOME', 'STORE_FAILED', 'REVOCATION_INCOMPLETE');
   return isKnown ? 'rolled-back' : 'unknown';
 }
 

@@ -34,6 +34,9 @@ export function withRoles(data: NodeData): Pick<EmbeddedParts, 'database' | 'acc
       isWithinLimits: (principal, request) =>
         access.snapshot.isWithinLimits(trusted(principal), request),
       catchUp: () => access.refresh(),
+      get fence() {
+        return access.fence;
+      },
       change: (caller, ...change) =>
         users.changeRoles({ ...caller, principal: trusted(caller.principal) }, ...change),
     },

@@ -713,8 +713,9 @@ function makeServices(
         oidMin: () => access.snapshot.nextUserOid,
         isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
         catchUp: () => access.catchUp(),
-        fence: () => (config.cluster.node === 0 ? undefined : access.fence()),
-        enforceRevocation: () => access.enforceRevocation(),
+        get fence() {
+          return access.fence;
+        },
         change: (...change) => users.changeRoles(...change),
       },
     });

@@ -275,8 +275,8 @@ export async function fromAllNodes<Name extends keyof Reports>(
 /** A node that takes longer is fenced off instead. */
 const catchUpMsMax = 1000;
 
-/** See `AuthStateOptions.updateOtherNodes`. */
-export async function updateUsersOnOtherNodes({ nodes }: Services['cluster']): Promise<boolean> {
+/** See `FenceOptions.updateOtherNodes`. */
+export async function updateUsersOnOtherNodes({ nodes }: Services['cluster']): Promise<number[]> {
   const confirms = async (id: number): Promise<boolean> => {
     try {
       if (nodes.peerOf(id)?.state !== 'up') return false;
@@ -287,7 +287,8 @@ export async function updateUsersOnOtherNodes({ nodes }: Services['cluster']): P
     }
   };
   const others = nodes.memberIds.filter((id) => id !== nodes.nodeId);
-  return (await Promise.all(others.map(confirms))).every(Boolean);
+  const confirmed = await Promise.all(others.map(confirms));
+  return others.filter((_, i) => !confirmed[i]);
 }
 
 export const unreachableSchema: z.ZodType = z

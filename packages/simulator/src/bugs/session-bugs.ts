@@ -20,9 +20,14 @@ export const sessionBugs: readonly PlantedBug[] = [
     'Infinity <=',
   ]),
   sqlBug(revocations, 'a node that has missed a revocation is not fenced off', [
-    'auth/src/state/auth-state.ts',
-    'await this.store.fence();',
+    'auth/src/state/fence.ts',
+    'if (unreachable.length > 0) await users.store.fence();',
     '',
+  ]),
+  sqlBug(revocations, 'a standby applies a revocation without a fence', [
+    'backup/src/standby/round.ts',
+    'this.#needsFence || grantsChanged',
+    'grantsChanged',
   ]),
   sqlBug(revocations, 'no shard checks the functions that a policy calls', [
     'coordinator/src/read/distributed-view.ts',

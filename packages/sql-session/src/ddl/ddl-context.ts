@@ -6,6 +6,7 @@ import {
   publicSchemaName,
   mustBeAllowed,
   type Session,
+  needsFence,
   rolesNamedBy,
 } from '@themisdb/database';
 import {
@@ -214,7 +215,12 @@ export class Ddl {
     const { schema } = this.session;
     const old = schema.catalog().find(namespace, name)!;
     const access = { ...old.access, ...change };
-    if (JSON.stringify(access) === JSON.stringify(old.access ?? {})) return;
+    if (JSON.stringify(access) !== JSON.stringify(old.access ?? {}))
+      await this.#storeAccess(old, access);
+    this.scope.roles.needsFence ||= needsFence(old, { ...old, access }, schema.catalog());
+  }
+
+  async #storeAccess(old: CollectionInfo, access: ObjectAccess): Promise<void> {
     if (JSON.stringify(access).length > accessLengthMax)
       throw sqlError('54000', `"${sqlNameOf(old)}" has too many grants or policies`, {
         hint: 'Grant the privileges to a role, and make the users its members.',
@@ -223,7 +229,7 @@ export class Ddl {
     await this.scope.roles.dependOn(
       rolesNamedBy({ ...old, access }).filter((each) => !named.includes(each)),
     );
-    await schema.alterCollection(old, { access });
+    await this.session.schema.alterCollection(old, { access });
     this.auditAccess();
   }
 

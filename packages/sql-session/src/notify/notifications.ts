@@ -242,6 +242,8 @@ class Follower {
         near,
       });
       const sent = await this.#sentBy(page.changes);
+      if (sent.length > 0)
+        await this.#database.privileges.directory.fence?.confirm({ start: token, end: token + 1n });
       this.#position = page.next;
       for (const each of sent) {
         if (each.timestamp !== this.#held[0]?.timestamp) this.#handOut();

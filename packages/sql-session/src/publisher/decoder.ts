@@ -123,6 +123,8 @@ export class Decoder {
         limit: pageChanges,
         readsEvents: true,
       });
+      if (events!.size > 0) await database.privileges.directory.fence?.confirm();
+      mustReplicate(this.#session);
       for (const name of this.#names) {
         const { id, createdAfter } = mustPublication(store.catalog(), namespace, name);
         if (this.version <= versionOf(createdAfter)) this.#future.add(id);

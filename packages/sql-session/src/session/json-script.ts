@@ -118,7 +118,7 @@ export async function runScript(
     isFinishing = true;
     await session.finish();
   } catch (error) {
-    if (!isThemisError(error)) throw error;
+    if (!isThemisError(error) || error.code === 'REVOCATION_INCOMPLETE') throw error;
     if (committed > 0)
       throw incomplete(
         error,

@@ -76,9 +76,9 @@ export class RequestCommits implements CommitObserver {
     return this.#useKey('locking');
   }
 
-  beforeCommit(portal: Portal | undefined): IdempotentResponse | undefined {
+  beforeCommit(portal: Portal | undefined, mayFailLater = false): IdempotentResponse | undefined {
     if (this.#claim === undefined || this.hasEffects) return undefined;
-    const response = this.isStreamed ? undefined : this.finalResponse(portal);
+    const response = this.isStreamed || mayFailLater ? undefined : this.finalResponse(portal);
     this.#hasStoredResponse = response !== undefined;
     if (response === undefined) return { key: this.#claim.key, text: undefined };
     return this.#stored(response, portal !== undefined);

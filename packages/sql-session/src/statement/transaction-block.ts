@@ -92,8 +92,9 @@ export interface CommitObserver {
   /**
    * Called before each commit that has effects. It returns what the commit stores, and prevents the commit if it throws.
    * @param portal Set for an optimistic statement, which has all its rows but has not sent them.
+   * @param mayFailLater Whether the request can fail after this commit, even if it is the last.
    */
-  beforeCommit(portal: Portal | undefined): IdempotentResponse | undefined;
+  beforeCommit(portal: Portal | undefined, mayFailLater?: boolean): IdempotentResponse | undefined;
   committed(timestamp: Timestamp, hasEffects: boolean): void;
 }
 
@@ -544,12 +545,12 @@ export class TransactionBlock implements ConstraintModes {
     this.#end();
   }
 
-  #send(transaction: Transaction): Promise<unknown> {
+  #send(transaction: Transaction, mayFailLater = false): Promise<unknown> {
     if (this.#lender?.type === 'client') return this.#lender.commit();
     const { access, commits, roles } = this.#owner;
     const hasEffects =
       transaction.writes > 0 || transaction.schema?.hasChanges === true || roles.hasEdits;
-    const response = hasEffects ? commits?.beforeCommit(undefined) : undefined;
+    const response = hasEffects ? commits?.beforeCommit(undefined, mayFailLater) : undefined;
     return access
       .commit(transaction, response)
       .then(commits && ((timestamp) => commits.committed(timestamp, hasEffects)), asLostIfDeposed);
@@ -579,20 +580,19 @@ export class TransactionBlock implements ConstraintModes {
       operation: 'access' as const,
       statement,
     }));
-    // A reader uses the definitions of its tables and functions, but not those of their schemas or their database.
-    const changesContainer =
-      granted.length > 0 &&
-      transaction.catalog
-        .changesSince(owner.access.database.store.catalog())
-        .some(({ after }) => after?.sql?.kind === 'schema');
-    await owner.audited([...erased, ...granted], async () => {
-      const applyRoles = roles.hasEdits
-        ? await this.run(() => roles.publish(transaction))
-        : undefined;
-      await this.#send(transaction);
-      await applyRoles?.();
-      if (changesContainer) await roles.privileges.directory.enforceRevocation?.();
-    });
+    await owner.audited([...erased, ...granted], () => this.#sendWithRoles(transaction));
+  }
+
+  async #sendWithRoles(transaction: Transaction): Promise<void> {
+    const { roles } = this.#owner;
+    const hasRows = transaction.writes > 0;
+    const change = roles.hasEdits ? await this.run(() => roles.publish(transaction)) : undefined;
+    const isRevocation = roles.needsFence || change?.isRevocation === true;
+    const fence = isRevocation ? roles.privileges.directory.fence : undefined;
+    if (fence !== undefined && hasRows) await this.run(() => fence.set(transaction.schema!));
+    await this.#send(transaction, isRevocation);
+    await change?.apply();
+    await fence?.enforce();
   }
 
   rollback(): void {

@@ -13,6 +13,7 @@ import {
   type Owner,
   type Principal,
   type Privileges,
+  type RoleChange,
   type RoleEdit,
   type Securable,
   type Session,
@@ -85,6 +86,8 @@ export class SessionRoles implements SettingsGuard {
   #pending: Pending | undefined;
   /** The statements of the transaction that change access, for the audit log. */
   statements: readonly string[] = none;
+  /** Whether the transaction has made a change of grants for which `needsFence` holds. */
+  needsFence = false;
   #own: Privileges | undefined;
 
   /** A server without authentication trusts a client that connects under the name of a role. @throws 28000 */
@@ -396,7 +399,7 @@ export class SessionRoles implements SettingsGuard {
   }
 
   /** See `RoleDirectory.change`. The edits are applied again, because other sessions may have changed the roles. */
-  publish(transaction: Transaction): Promise<() => Promise<void>> {
+  publish(transaction: Transaction): Promise<RoleChange> {
     const { edits, roles: edited, base } = this.#pending!;
     const login = this.#login;
     const used = [...edited.values()]
@@ -424,5 +427,6 @@ export class SessionRoles implements SettingsGuard {
   endTransaction(): void {
     this.#pending = undefined;
     this.statements = none;
+    this.needsFence = false;
   }
 }

@@ -14,12 +14,17 @@ export function syncAtHome(
 ): Promise<void> | undefined {
   const range = namespace === undefined ? undefined : store.placement?.homeRange(namespace);
   if (range === undefined) return syncCatalog();
-  return isCurrentAt(store, namespace!, range).then((isCurrent) =>
+  return areDefinitionsCurrent(store, namespace!, range).then((isCurrent) =>
     isCurrent ? undefined : syncCatalog(),
   );
 }
 
-async function isCurrentAt(store: Store, namespace: string, range: TokenRange): Promise<boolean> {
+/** Whether the shard of a range has the same definitions of a namespace as this node. */
+export async function areDefinitionsCurrent(
+  store: Store,
+  namespace: string,
+  range: TokenRange,
+): Promise<boolean> {
   const transaction = store.begin({ readOnly: true });
   try {
     transaction.useDefinitions(transaction.catalog.collections(namespace), false);

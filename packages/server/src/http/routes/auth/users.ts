@@ -131,20 +131,16 @@ export const userRoutes: readonly Route[] = [
     async handle(ctx, { params }) {
       const name = params['name']!;
       const { database, users } = ctx.services;
-      const publish = await runSchemaChange(
-        database,
-        { signal: ctx.signal },
-        async (schema, transaction) => {
-          await schema.lockRole(name, 'update', (each) => rolesNamedBy(each).includes(name));
-          const object = objectNamingRole(schema.catalog(), name);
-          if (object !== undefined)
-            throw themisError('ROLE_IN_USE', {
-              message: `${name} has objects or privileges in the database ${databaseNameOf(object.namespace)}: run REASSIGN OWNED and DROP OWNED there first. ALTER ROLE … NOLOGIN locks the user out at once`,
-            });
-          return await users.remove(name, ctx, transaction);
-        },
-      );
-      await publish();
+      await runSchemaChange(database, { signal: ctx.signal }, async (schema, transaction) => {
+        await schema.lockRole(name, 'update', (each) => rolesNamedBy(each).includes(name));
+        const object = objectNamingRole(schema.catalog(), name);
+        if (object !== undefined)
+          throw themisError('ROLE_IN_USE', {
+            message: `${name} has objects or privileges in the database ${databaseNameOf(object.namespace)}: run REASSIGN OWNED and DROP OWNED there first. ALTER ROLE … NOLOGIN locks the user out at once`,
+          });
+        return await users.remove(name, ctx, transaction);
+      });
+      await ctx.services.access.fence.enforce();
       return { ...empty(204), isLeadershipConfirmed: isProven };
     },
   }),

@@ -104,6 +104,9 @@ public enum ErrorCode {
    */
   ROLE_IN_USE(ErrorKind.CONFLICT, false),
 
+  /** A revocation is committed, but a node that is cut off may still apply the old rights. */
+  REVOCATION_INCOMPLETE(ErrorKind.CONFLICT, false),
+
   /** The change would leave no user who can manage users. Create another administrator first. */
   LAST_ADMIN(ErrorKind.CONFLICT, false),
 

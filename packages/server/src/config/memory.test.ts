@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { startServer } from '../server.ts';
 import { makeConfig } from './config.ts';
-import { memoryBytesMin, planMemory, processMemoryBytes } from './memory.ts';
+import { memoryBytesMin, oldSpaceBytes, planMemory, processMemoryBytes } from './memory.ts';
 
 const GiB = 2 ** 30;
 
@@ -35,4 +35,12 @@ test.each([0.625, 1, 4, 64, 1024])('the parts of %d GiB leave room for the runti
 test.each([0.25, 0.5, 4])('on a large machine, the budgets fit into a heap of %d GiB', (size) => {
   const { workingBytes, readCacheBytes, recentWritesBytes } = planMemory(256 * GiB, size * GiB);
   expect(workingBytes + readCacheBytes + recentWritesBytes).toBeLessThan((size - 0.08) * GiB);
+});
+
+test.each([
+  ['v20.19.0', [], 304],
+  ['v20.19.0', ['--max-semi-space-size=64'], 448],
+  ['v24.0.0', [], 448],
+])('a heap of 256 MiB is recognized on Node.js %s with %j', (version, execArgv, limitMiB) => {
+  expect(oldSpaceBytes(limitMiB * 2 ** 20, { version, execArgv, env: {} })).toBe(256 * 2 ** 20);
 });

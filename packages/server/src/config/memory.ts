@@ -89,8 +89,13 @@ function availableMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || Infinity);
 }
 
-/** The heap limit also includes up to 192 MiB for the young generation. */
-export function oldSpaceBytes(): number {
-  const limit = getHeapStatistics().heap_size_limit;
-  return Math.max(limit / 3, limit - 192 * MiB);
+/** The heap limit also includes the young generation, which takes up to three semi-spaces. */
+export function oldSpaceBytes(
+  limit: number = getHeapStatistics().heap_size_limit,
+  { version, execArgv, env }: Pick<NodeJS.Process, 'version' | 'execArgv' | 'env'> = process,
+): number {
+  const flags = [...execArgv, env['NODE_OPTIONS']].join(' ');
+  const givenMiB = /--max[-_]semi[-_]space[-_]size=(\d+)/.exec(flags)?.[1];
+  const defaultMiB = Number.parseInt(version.slice(1)) <= 22 ? 16 : 64;
+  return Math.max(limit / 3, limit - 3 * Number(givenMiB ?? defaultMiB) * MiB);
 }

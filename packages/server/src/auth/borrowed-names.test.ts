@@ -24,9 +24,14 @@ test('a policy keeps the table of edges that traverse() has named', async () => 
 });
 
 test('a definition is refused if a name in it cannot be tied to its object', async () => {
-  await root.sql(`CREATE TABLE links (_from text, _to text);
+  await root.sql(`CREATE TABLE links (_from text, _to text, km int);
     CREATE FUNCTION count_links() RETURNS bigint STABLE LANGUAGE sql AS $$ SELECT count(*) FROM aql('FOR l IN links RETURN l') $$`);
-  for (const from of [`aql('FOR l IN links RETURN l')`, `pagerank('li' || 'nks')`])
+  for (const from of [
+    `aql('FOR l IN links RETURN l')`,
+    `pagerank('li' || 'nks')`,
+    `pagerank('links'::varchar(5))`,
+    `shortest_path('links', 'a/1', 'a/2', 'any', 'km')`,
+  ])
     await expect(root.sql(`CREATE VIEW v AS SELECT 1 FROM ${from}`)).rejects.toMatchObject({
       code: '0A000',
     });

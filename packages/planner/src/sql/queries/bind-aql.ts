@@ -153,6 +153,12 @@ export function bindAqlFunction(call: pg.FuncCall, site: Site): Column[] | undef
     );
   const steps = { depth: types.int4, vertex: types.jsonb, edge: types.jsonb };
   if (name === 'shortest_path') {
+    if (values.length > 4 && table?.columns !== undefined && isBeingStored(call, site))
+      throw unsupported(
+        'shortest_path() with a weight in a view, a policy or another definition',
+        'The name of the weight could come to mean another column. Call it from a function whose body is a string.',
+        location,
+      );
     if (values.length > 4) mustHaveWeight(table, constantAt(4) as string, location);
     const options = values.length > 4 ? 'OPTIONS { weightAttribute: @weight }' : '';
     const path = `FOR v, e IN ${directionAt(3)} SHORTEST_PATH @start TO @target ${source} ${options} RETURN [v, e]`;
@@ -184,8 +190,10 @@ function noteEdgeTable(
   table: CollectionInfo | 'graph' | undefined,
   { context }: Site,
 ): void {
-  const name = nodeAs(nodeAs(args![0], 'TypeCast')?.arg ?? args![0], 'A_Const');
-  if (table === 'graph' || name === undefined)
+  const cast = nodeAs(args![0], 'TypeCast');
+  const name = nodeAs(cast?.arg ?? args![0], 'A_Const');
+  // A type with a length would cut off the name that is stored.
+  if (table === 'graph' || name === undefined || cast?.typeName?.typmods !== undefined)
     throw unsupported(
       `${namesOf(funcname)[0]}() in a definition with this first argument`,
       'Give the name of a table of edges as a literal, and not that of a graph.',

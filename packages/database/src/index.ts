@@ -178,3 +178,4 @@ export {
 } from './idempotency/idempotency.ts';
 
 export { withResolved } from './access/principal.ts';
+export { KeyedLock } from './session/keyed-lock.ts';

@@ -14,9 +14,8 @@ export interface TokenLimits {
 }
 
 /** Those who may stop the queries of others are administrators, and are exempt. */
-export function hasTokenLimits({ principal, namespace }: Owner, isAllowed: Authorizer): boolean {
-  return (
-    personOf(principal) !== undefined &&
-    !isAllowed(loginOf(principal), { permission: 'query:manage', namespace })
-  );
+export function hasTokenLimits(owner: Owner, isAllowed: Authorizer): boolean {
+  if (personOf(owner.principal) === undefined) return false;
+  const { principal, namespace } = owner;
+  return !isAllowed(loginOf(principal), { permission: 'query:manage', namespace });
 }

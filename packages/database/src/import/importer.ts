@@ -34,6 +34,7 @@ import {
 import { uuidOfKey } from '@themisdb/sharding';
 import { mustBeExternal, withJsonNulls } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
+import { personOf } from '../access/principal.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustTable } from '../lookup/must-collection.ts';
 import { idempotencyRecordKey } from '../idempotency/idempotency.ts';
@@ -68,6 +69,8 @@ export interface ImporterOptions {
   readonly collection: CollectionInfo;
   /** Wraps a transaction with the caller's permission checks. */
   readonly authorize: Session['authorize'];
+  /** The longest wait for the locks of others. Default: no limit. */
+  readonly lockTimeoutMs?: number | undefined;
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
   readonly keyFrom?: string | undefined;
@@ -113,7 +116,9 @@ export async function beginImport(
   if (principal.type !== 'unrestricted')
     mustBeAllowed(session.caller, 'entity:write', isAllowed, collection.name);
   // Every input that affects the import's result, other than the lines themselves.
-  const fingerprint = JSON.stringify([collection.id, options.onDuplicate, options.keyFrom ?? null]);
+  const fingerprint =
+    JSON.stringify([collection.id, options.onDuplicate, options.keyFrom ?? null]) +
+    (personOf(principal)?.claimsDigest ?? '');
   const ledger =
     idempotency === undefined
       ? undefined
@@ -130,6 +135,7 @@ export async function beginImport(
     collection,
     ledger,
     authorize: session.authorize,
+    lockTimeoutMs: session.database.tokenLimitsOf(session.caller)?.tokenLockWaitMs,
   });
   await importer.skipCommitted();
   return importer;
@@ -471,7 +477,7 @@ export class Importer implements NdjsonSink {
       counts: { lines: created + failed, created, updated: 0, ignored: 0, failed },
       errors: parts.flatMap(({ refused }) => refused.errors).slice(0, errorsMax),
     };
-    const transaction = store.begin({ isolation: 'snapshot' });
+    const transaction = store.begin(this.#transactionOptions);
     try {
       transaction.constraints.modes = immediateConstraints;
       const collection = this.#collectionIn(transaction.catalog);
@@ -525,8 +531,12 @@ export class Importer implements NdjsonSink {
     this.#options.memory?.add(-batch.bytes);
   }
 
+  get #transactionOptions(): { isolation: 'snapshot'; lockTimeoutMs: number | undefined } {
+    return { isolation: 'snapshot', lockTimeoutMs: this.#options.lockTimeoutMs };
+  }
+
   async #prepare(part: ImportPart, lastLine: number): Promise<Prepared> {
-    const transaction = this.#options.store.begin({ isolation: 'snapshot' });
+    const transaction = this.#options.store.begin(this.#transactionOptions);
     try {
       return { transaction, done: await this.#write(transaction, part, lastLine) };
     } catch (error) {
@@ -549,7 +559,7 @@ export class Importer implements NdjsonSink {
     // lines again, unless another request with the same key has written them meanwhile.
     const { store, ledger } = this.#options;
     const { record } = part;
-    const { result } = await runTransaction(store, { isolation: 'snapshot' }, async (tx) => {
+    const { result } = await runTransaction(store, this.#transactionOptions, async (tx) => {
       const known = 'part' in record ? await ledger?.findPart(tx, record) : undefined;
       return known ?? (await this.#write(tx, part, lastLine));
     });

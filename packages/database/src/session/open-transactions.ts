@@ -89,6 +89,8 @@ interface Entry extends OpenTransaction {
   /** Whether a failed SQL statement has ended the transaction. */
   isAborted: boolean;
   timer: TimerHandle | undefined;
+  /** Ends the transaction of a token's holder at its deadline, even during a request. */
+  readonly tokenTimer: TimerHandle | undefined;
   /** The number of requests running or waiting; `tail` settles when the last of them ends. */
   users: number;
   queueTail: Promise<unknown>;
@@ -192,6 +194,9 @@ export class OpenTransactions {
     const memory = this.#options.memory.lease(holderOf(principal));
     transaction.chargeTo?.(memory);
     const now = env.clock.monotonicMs();
+    const expire = (): void => {
+      if (!entry.isCommitting) this.#end(entry, 'expired');
+    };
     const entry: Entry = {
       id: makeId(),
       owner: { namespace, principal, callId },
@@ -216,6 +221,7 @@ export class OpenTransactions {
       expiresMs: 0,
       deadlineMs: now + lifeMs,
       timer: undefined,
+      tokenTimer: tokenLimits && new BugBoundary(env, expire).after(lifeMs, expire),
       users: 0,
       queueTail: Promise.resolve(),
       isCommitting: false,
@@ -386,6 +392,7 @@ export class OpenTransactions {
     if (entry.live === undefined) return;
     entry.state = state;
     entry.timer?.cancel();
+    entry.tokenTimer?.cancel();
     const live = entry.live;
     if (state !== 'committed') live.rollback();
     entry.sql?.close();

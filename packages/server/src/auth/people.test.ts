@@ -23,6 +23,12 @@ const post = (headers: HeaderMap, path: string, json: object = {}): Promise<Test
 const sql = (headers: HeaderMap, query: string): Promise<TestResponse> =>
   post(headers, '/query/sql', { query });
 
+const importRow = (headers: HeaderMap): Promise<TestResponse> =>
+  server.send('POST', '/collections/t/import', {
+    body: '{"id": 9}',
+    headers: { ...headers, 'content-type': 'application/x-ndjson' },
+  });
+
 async function start(flags: Record<string, number>): Promise<void> {
   server = await startTestServer({
     'limits-password-cost': 10,
@@ -119,6 +125,13 @@ describe('a person', () => {
     },
   );
 
+  test('does not get the stored outcome of an import under other claims', async () => {
+    const send = async (aal: number): Promise<TestResponse> =>
+      importRow({ ...(await bearer({ sub: 'ann', aal })), 'idempotency-key': 'import' });
+    expect((await send(2)).json.created).toBe(1);
+    expect((await send(1)).code).toBe('IDEMPOTENCY_MISMATCH');
+  });
+
   test('is any single token without a subject', async () => {
     const client = await connect({ sub: undefined, iat: 1 });
     const { rows } = await client.query('SELECT pg_backend_pid() AS pid');
@@ -151,6 +164,14 @@ describe('a person', () => {
   });
 });
 
+test('a person has one share of the connections of all protocols', async () => {
+  await start({ 'limits-connections-max': 20 });
+  for (let i = 0; i < 10; i++) await connect({ sub: 'ann' });
+  await expect(connect({ sub: 'ann' })).rejects.toThrow('limits.connectionsMax');
+  expect((await sql(await bearer({ sub: 'ann' }), 'SELECT')).status).toBe(429);
+  expect((await sql(await bearer({ sub: 'bob' }), 'SELECT')).status).toBe(200);
+});
+
 describe('the holder of a token', () => {
   // Each test lowers only the limit that it is about, so that a busy machine cannot reach another one.
   const limits = {
@@ -159,8 +180,8 @@ describe('the holder of a token', () => {
     tokenTransactionMs: 60_000,
     tokenIdleMs: 60_000,
   };
-  const lower = (name: keyof typeof limits): void => {
-    Object.assign(server.config.limits, limits, { [name]: 50 });
+  const lower = (name: keyof typeof limits, ms = 50): void => {
+    Object.assign(server.config.limits, limits, { [name]: ms });
     onTestFinished(() => void Object.assign(server.config.limits, limits));
   };
   const ann = { sub: 'ann' };
@@ -192,6 +213,7 @@ describe('the holder of a token', () => {
       sql(headers, 'SET lock_timeout = 60000; SELECT FROM t FOR UPDATE'),
       post(headers, '/query/aql', { query: 'FOR r IN t UPDATE r WITH { n: 1 } IN t' }),
       post(headers, '/entity/t', { id: 3 }),
+      importRow(headers),
     ]))
       expect(response.json.error.details.sqlstate).toBe('55P03');
   });
@@ -209,6 +231,7 @@ describe('the holder of a token', () => {
       const headers = await bearer(ann);
       const { id } = (await post(headers, '/transaction/begin')).json;
       await sleep(100);
+      Object.assign(server.config.limits, limits);
       const late = await sql({ ...headers, 'x-themis-transaction': id }, 'SELECT 1');
       expect(late.code).toBe('TRANSACTION_ENDED');
     },
@@ -224,6 +247,36 @@ describe('the holder of a token', () => {
       await admin.query('UPDATE t SET n = 0');
       await outcomeOf(client.query('ROLLBACK'));
     }
+  });
+
+  const endless = `SELECT repeat('x', 10000) FROM generate_series(1, 1e9::int)`;
+  test.each([endless, `COPY (${endless}) TO STDOUT`])(
+    'cannot keep a lock by not reading the result of %s',
+    async (text) => {
+      const client = await connect(ann);
+      await client.query('BEGIN; LOCK TABLE t');
+      lower('tokenStatementMs', 300);
+      client.connection.stream.pause();
+      void outcomeOf(client.query(text));
+      await admin.query(`SET LOCAL lock_timeout = '50s'; UPDATE t SET n = 0`);
+      client.connection.stream.destroy();
+    },
+  );
+
+  test('cannot outlast the limits in a policy, or with many statements in one request', async () => {
+    await admin.query(`CREATE TABLE slow (id int PRIMARY KEY, s float); GRANT ALL ON slow TO web;
+      INSERT INTO slow VALUES (1, 50), (2, 0.02); ALTER TABLE slow ENABLE ROW LEVEL SECURITY;
+      CREATE POLICY p ON slow USING (pg_sleep(s)::text = '')`);
+    const headers = await bearer(ann);
+    lower('tokenStatementMs');
+    expect((await server.send('GET', '/entity/slow/1', { headers })).text).toContain(
+      'statement timeout',
+    );
+    lower('tokenTransactionMs');
+    const fields = Array.from({ length: 20 }, (_, i) => `a${i}: slow_by_pk(id: 2) { id }`);
+    expect((await post(headers, '/graphql', { query: `{ ${fields.join()} }` })).text).toContain(
+      'limits.tokenTransactionMs',
+    );
   });
 
   test('cannot take a lock for the whole session', async () => {

@@ -2,6 +2,7 @@ import type { Socket } from 'node:net';
 import type { Principal } from '@themisdb/database';
 import type { CancelKey } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
+import type { OnLogin } from './on-login.ts';
 
 /** The open PostgreSQL connections of a process, by process ID, as a CancelRequest addresses them. */
 export type SqlConnections = Map<
@@ -37,7 +38,7 @@ export function temporarySchemasInUse(connections: SqlConnections): string[] {
 
 export interface PostgresSocket {
   /** Called when the client has logged in. */
-  readonly onLogin?: (() => void) | undefined;
+  readonly onLogin?: OnLogin | undefined;
   /** It is paused, and may hold data already. */
   readonly socket: Socket;
   /** The holder of the client certificate. */

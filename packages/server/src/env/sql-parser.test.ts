@@ -11,3 +11,16 @@ test('a text is refused before its parsing would exceed the memory', longTest, a
   });
   expect((await parser.parse(`SELECT '${terms}'`))[0]!.treeBytes).toBeGreaterThan(terms.length);
 });
+
+test('the senders of long texts take turns', longTest, async () => {
+  const parser = new ThreadedSqlParser();
+  onTestFinished(() => parser.close());
+  const served: string[] = [];
+  await Promise.all(
+    ['ann', 'ann', 'ann', 'bob'].map(async (name) => {
+      await parser.parse('SELECT'.padEnd(20_000), { type: 'user', name });
+      served.push(name);
+    }),
+  );
+  expect(served).toEqual(['ann', 'bob', 'ann', 'ann']);
+});

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { Serial, type Awaitable } from '@themisdb/base';
+import { callerNameOf, KeyedLock, loginOf, unrestricted, type Principal } from '@themisdb/database';
 import { sqlError, type ParsedStatement, type SqlErrorFacts, type SqlParser } from '@themisdb/sql';
 import { loadPrecompiledParser, precompileParser } from './sql-parser-code.ts';
 
@@ -22,6 +23,8 @@ export class ThreadedSqlParser {
   #worker: Worker | undefined;
   #waiting = 0;
   readonly #queue = new Serial();
+  /** Each sender has one text in the queue, so that senders take turns. */
+  readonly #senders = new KeyedLock();
   readonly #bytesMax: number;
 
   /** @param bytesMax The memory that parsing one text may take. */
@@ -29,22 +32,24 @@ export class ThreadedSqlParser {
     this.#bytesMax = bytesMax;
   }
 
-  parse(text: string): Awaitable<readonly ParsedStatement[]> {
+  parse(text: string, sender: Principal = unrestricted): Awaitable<readonly ParsedStatement[]> {
     // The worker thread shares the compiled code.
     precompileParser();
-    if (text.length > inlineLengthMax) return this.#parseLong(text);
+    if (text.length > inlineLengthMax) return this.#parseLong(text, callerNameOf(loginOf(sender)));
     if (this.#parser === undefined)
       return loadPrecompiledParser().then((parser) => (this.#parser = parser).parse(text));
     return this.#parser.parse(text);
   }
 
-  async #parseLong(text: string): Promise<readonly ParsedStatement[]> {
+  async #parseLong(text: string, sender: string): Promise<readonly ParsedStatement[]> {
     this.#waiting++;
+    const release = await this.#senders.acquire(sender, { wait: (turn) => turn });
     try {
       const reply = await this.#queue.run(() => this.#ask(text));
       if ('statements' in reply) return await decoded(reply.statements);
       throw sqlError(reply.sqlstate, reply.message, reply);
     } finally {
+      release();
       if (--this.#waiting === 0 && text.length > reusedLengthMax) this.close();
     }
   }

@@ -23,11 +23,12 @@ import { smallBodyBytesMax } from '../http/transport/body.ts';
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import { trailersOf } from './status.ts';
 import type { LoginBudget } from '../http/transport/login-budget.ts';
+import type { OnLogin } from '../contract/on-login.ts';
 
 /** A client's connection, and the server that it has reached. */
 export interface Peer {
   readonly logins: LoginBudget;
-  readonly onLogin: (() => void) | undefined;
+  readonly onLogin: OnLogin | undefined;
   readonly principal: Principal | undefined;
   readonly address: string;
   readonly addressOf: AddressOf;
@@ -54,7 +55,7 @@ export class Call {
   /** Set while the client has to read before more is written. */
   draining: Promise<void> | undefined;
   /** Each call carries its own credential, so it counts as anonymous until that has been checked. */
-  readonly onLogin: () => void;
+  readonly onLogin: OnLogin;
   #unread: Buffer = noBytes;
   #memory: Lease | undefined;
   #wake: (() => void) | undefined;
@@ -68,9 +69,9 @@ export class Call {
       stream.destroy();
     });
     stream.once('close', free);
-    this.onLogin = () => {
+    this.onLogin = (principal) => {
+      peer.onLogin?.(principal);
       free();
-      peer.onLogin?.();
     };
     const wake = (): void => this.#wake?.();
     stream

@@ -11,6 +11,7 @@ import { callRoute } from './route-request.ts';
 import { methodsByPath } from './services.ts';
 import { statusOf, type Status } from './status.ts';
 import { guardConnection } from '../env/guard-events.ts';
+import type { OnLogin } from '../contract/on-login.ts';
 
 export interface GrpcServerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>;
@@ -41,7 +42,7 @@ export class GrpcServer implements Http2Service {
     this.#largeMessages = new Quota(8 * options.limits.bodyBytesMax);
   }
 
-  accept(socket: Socket, principal: Principal | undefined, onLogin?: () => void): void {
+  accept(socket: Socket, principal: Principal | undefined, onLogin?: OnLogin): void {
     if (socket.destroyed) return;
     const peer = {
       ...this.#options,

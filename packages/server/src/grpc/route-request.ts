@@ -8,6 +8,7 @@ import { eventStreamType, jsonType, ndjsonType } from '../http/transport/media-t
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import type { Call } from './call.ts';
 import { connectionBoundary } from '../env/guard-events.ts';
+import type { OnLogin } from '../contract/on-login.ts';
 
 export interface RouteOptions {
   readonly body?: Uint8Array | AsyncIterable<Uint8Array> | undefined;
@@ -94,7 +95,7 @@ class RouteRequest implements RequestTransport {
   readonly holdsResponse = true;
   readonly principal: Principal | undefined;
   readonly address: string;
-  readonly onLogin: () => void;
+  readonly onLogin: OnLogin;
   headersSent = false;
   isSent = false;
   error: unknown;

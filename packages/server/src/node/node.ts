@@ -825,7 +825,7 @@ function makeServices(
       node: cluster.nodes.nodeId,
       connectToPublisher: given.connectToPublisher ?? connectToPostgres,
       onLockWait: statements.recordLockWait,
-      parse: (text) => sqlParser.parse(text),
+      parse: (text, sender) => sqlParser.parse(text, sender),
       hasOtherNodes: () => cluster.nodes.hasOthers,
       hasCatalogLeader: () => cluster.leadership.leader !== undefined,
     });

@@ -429,7 +429,9 @@ export class Connection implements Batch<SqlServices> {
       if (wire.out.length < flushBytes) continue;
       if (this.#hasExpired) throw credentialExpired();
       const pause = wire.flush() ?? this.#slice.next();
-      if (pause !== undefined) return pause.then(this.#sendFrom.bind(this, i + 1, rows, portal));
+      // A client that does not read must not keep a cancelled statement, and its locks, alive.
+      if (pause !== undefined)
+        return this.wait(pause).then(this.#sendFrom.bind(this, i + 1, rows, portal));
     }
     return undefined;
   }
@@ -442,7 +444,7 @@ export class Connection implements Batch<SqlServices> {
     const wire = this.#wire;
     wire.probe = 'copy';
     wire.out.copyResponse('in', columns, asBinary);
-    await wire.flush();
+    wire.send();
     for (
       let frame;
       (frame = wire.reader.next() ?? (await this.#awaitCopyData(signal)))?.type !== 'c';
@@ -486,7 +488,9 @@ export class Connection implements Batch<SqlServices> {
       if (this.#hasExpired) throw credentialExpired();
       for (const line of lines) {
         wire.out.copyData(line);
-        if (wire.out.length >= flushBytes) await (wire.flush() ?? this.#slice.next());
+        const pause =
+          wire.out.length < flushBytes ? undefined : (wire.flush() ?? this.#slice.next());
+        if (pause !== undefined) await this.wait(pause);
         if (wire.isClosed) throw sqlError('57014', 'the client has closed the connection');
       }
     }

@@ -99,7 +99,7 @@ export class PostgresListener {
       if (packet?.type === 'cancel') await this.#cancel(packet).finally(() => wire.close());
       if (packet?.type !== 'startup') return;
       login = await this.#logIn(wire, client, packet);
-      tls.onLogin?.();
+      tls.onLogin?.(login.principal);
     } finally {
       timer.cancel();
       this.#loggingIn.delete(wire);

@@ -426,7 +426,9 @@ export class Interpreter implements Place {
     const args: Datum[] = [];
     for (const each of using) args.push(yield* this.#evaluate(each));
     let last: Rows | undefined;
-    for (const parsed of yield* awaited(execution.session.engine.cache.parse(source))) {
+    for (const parsed of yield* awaited(
+      execution.session.engine.cache.parse(source, execution.session.roles.current),
+    )) {
       yield* awaited(execution.step());
       last = yield* execution.query(
         withParameters(parsed, args.length),

@@ -1,3 +1,4 @@
+import type { TimerHandle } from '@themisdb/base';
 import {
   withoutAuthorization,
   type OpenDatabase,
@@ -11,6 +12,7 @@ import { StatementCache, type ParseSql } from '../statement/statement-cache.ts';
 import type { SharedState } from '../system-catalog/scope.ts';
 import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
+import { statementTimedOut } from './statement-timeout.ts';
 import { TransactionIds } from '../system-catalog/transaction-ids.ts';
 import type { Monitor } from '../system-catalog/monitor.ts';
 import { compileBody } from '../plpgsql/compile-body.ts';
@@ -65,9 +67,22 @@ export class SqlEngine implements SharedState {
     const user = 'name' in principal ? principal.name : 'postgres';
     const own = new SqlSession(this, { principal, namespace, user, settings: [], onNotice() {} });
     own.block.borrow(withoutAuthorization(query.transaction), { type: 'operation' });
+    // The batches of a cursor can be far apart, so each has the time of one statement.
+    const limitMs = own.block.tokenLimits?.tokenStatementMs;
+    const startTimer = (): TimerHandle | undefined =>
+      limitMs === undefined
+        ? undefined
+        : own.boundary.after(limitMs, () => own.cancel(statementTimedOut(true)));
+    let timer = startTimer();
+    own.activity.isBusy = true;
     try {
-      yield* own.access.runPolicy(query);
+      for await (const batch of own.access.runPolicy(query)) {
+        timer?.cancel();
+        yield batch;
+        timer = startTimer();
+      }
     } finally {
+      timer?.cancel();
       own.close();
     }
   }

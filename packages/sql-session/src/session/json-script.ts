@@ -1,5 +1,6 @@
 /** Runs the statements of a request one after the other in a session, as the simple query protocol does. */
 import { isThemisError, perform, type Awaitable, type ThemisError } from '@themisdb/base';
+import type { Principal } from '@themisdb/database';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
 import { notReadOnly } from '@themisdb/query';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
@@ -28,10 +29,11 @@ export function boundaryOf({ tree }: ParsedStatement): 'begin' | 'end' | undefin
 /** A text with parameters has no template, and is not searched for literals. */
 export function parseRequest(
   { cache }: SqlEngine,
+  sender: Principal,
   text: string,
   params: readonly unknown[] = [],
 ): Awaitable<readonly AdHocStatement[]> {
-  return params.length > 0 ? cache.parse(text) : cache.parseAdHoc(text);
+  return params.length > 0 ? cache.parse(text, sender) : cache.parseAdHoc(text, sender);
 }
 
 /** @throws 42601 if there is no statement, or if a script has parameters. */
@@ -41,7 +43,7 @@ export async function statementsOf(
 ): Promise<readonly AdHocStatement[]> {
   const all = await session.preparer.parse(
     text,
-    parsing ?? parseRequest(session.engine, text, params),
+    parsing ?? parseRequest(session.engine, session.roles.current, text, params),
   );
   if (all.length === 0) throw sqlError('42601', 'the text contains no statement');
   if (all.length > 1 && (params.length > 0 || (stream ?? liveRowsMax) !== undefined))

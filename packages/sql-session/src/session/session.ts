@@ -499,7 +499,9 @@ async function runInternal({ preparer, runner }: SqlSession, text: string): Prom
 
 /** Runs the statements of a simple query, and finishes the batch. */
 function* runQuery(session: SqlSession, text: string, sink: ResultSink): Task<void> {
-  const all = yield* awaited(session.preparer.parse(text, session.engine.cache.parseAdHoc(text)));
+  const all = yield* awaited(
+    session.preparer.parse(text, session.engine.cache.parseAdHoc(text, session.roles.current)),
+  );
   const slice = all.length > 1 ? session.access.timeSlice() : undefined;
   // An empty text counts as one statement.
   const last = Math.max(0, all.length - 1);

@@ -46,7 +46,9 @@ export class StatementPreparer implements Preparer {
   }
 
   *#prepareOnce(text: string): Task<SessionStatement> {
-    const all = yield* awaited(this.parse(text, this.#session.engine.cache.parseAdHoc(text)));
+    const all = yield* awaited(
+      this.parse(text, this.#session.engine.cache.parseAdHoc(text, this.#session.roles.current)),
+    );
     if (all.length > 1) throw severalCommands();
     return yield* this.prepareAdHoc(text, all, 0);
   }
@@ -99,7 +101,10 @@ export class StatementPreparer implements Preparer {
   /** The trees of a long text are charged until the present work ends. */
   parse(
     text: string,
-    parsing: Awaitable<readonly AdHocStatement[]> = this.#session.engine.cache.parse(text),
+    parsing: Awaitable<readonly AdHocStatement[]> = this.#session.engine.cache.parse(
+      text,
+      this.#session.roles.current,
+    ),
   ): Awaitable<readonly AdHocStatement[]> {
     if (!(parsing instanceof Promise)) return parsing;
     return this.#session.access.caller.wait(parsing).then((all) => {

@@ -12,6 +12,11 @@ interface TimedSession {
 const tokenHint =
   'The limits for the holder of a token are the server settings limits.tokenStatementMs and limits.tokenTransactionMs.';
 
+export function statementTimedOut(isTokenLimit: boolean): Error {
+  const facts = isTokenLimit ? { hint: tokenHint } : undefined;
+  return sqlError('57014', 'canceling statement due to statement timeout', facts);
+}
+
 /** Cancels the running statement of a session after its `statement_timeout`, or at the limits of a token's holder. */
 export class StatementTimeout {
   readonly #timers: Pick<Timers, 'after'>;
@@ -32,13 +37,10 @@ export class StatementTimeout {
     const { parameters, block } = this.#session;
     const ownMs = parameters.common.statementTimeoutMs ?? Infinity;
     const timeoutMs = Math.min(ownMs, block.statementMsMax);
-    const facts = timeoutMs < ownMs ? { hint: tokenHint } : undefined;
     this.#timer?.cancel();
     if (timeoutMs < Infinity)
       this.#timer = this.#timers.after(timeoutMs, () =>
-        this.#session.cancel(
-          sqlError('57014', 'canceling statement due to statement timeout', facts),
-        ),
+        this.#session.cancel(statementTimedOut(timeoutMs < ownMs)),
       );
   }
 

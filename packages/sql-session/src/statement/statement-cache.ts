@@ -1,3 +1,4 @@
+import type { Principal } from '@themisdb/database';
 import { LRUCache } from 'lru-cache';
 import {
   awaited,
@@ -62,7 +63,7 @@ interface Entry {
 const cachedLengthMax = 256 * 1024;
 const descriptionsMax = 64;
 
-export type ParseSql = (text: string) => Awaitable<readonly ParsedStatement[]>;
+export type ParseSql = (text: string, sender?: Principal) => Awaitable<readonly ParsedStatement[]>;
 
 /** The syntax trees and descriptions of recent statements, by their text. All sessions of a node share it. */
 export class StatementCache {
@@ -91,15 +92,16 @@ export class StatementCache {
     return this.#parser!;
   }
 
-  parse(text: string): Awaitable<readonly ParsedStatement[]> {
+  /** @param sender Long texts wait for the turn of their sender. */
+  parse(text: string, sender?: Principal): Awaitable<readonly ParsedStatement[]> {
     if (this.#parser === undefined)
       return this.#load().then((parser) => {
         this.#parser = parser;
-        return this.parse(text);
+        return this.parse(text, sender);
       });
     return (
       this.#entries.get(text)?.statements ??
-      andThen(this.#parse(text), (statements) => {
+      andThen(this.#parse(text, sender), (statements) => {
         this.parses++;
         // A schema change is seldom repeated, and costs far more than its parse.
         if (statements.every(({ tree }) => schemaChangeOf(tree) === undefined))
@@ -110,9 +112,9 @@ export class StatementCache {
   }
 
   /** Like `parse`, but uses the trees of templates where it can. See shapes/shape.ts. */
-  parseAdHoc(text: string): Awaitable<readonly AdHocStatement[]> {
+  parseAdHoc(text: string, sender?: Principal): Awaitable<readonly AdHocStatement[]> {
     if (text.length > thresholds.cachedTextLengthMax || text.includes('\0'))
-      return this.parse(text);
+      return this.parse(text, sender);
     const parts = /;\s*\S/.test(text) ? splitScript(text) : undefined;
     if (parts !== undefined && parts.length > 1) return this.#parseScript(text, parts);
     return perform(this.#parseOne(text));

@@ -134,7 +134,7 @@ export class Listener {
       const principal = transport.principal ?? this.#authenticate(transport, target.route);
       ctx.principal = principal instanceof Promise ? await principal : principal;
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
-      if (ctx.principal.type !== 'anonymous') transport.onLogin?.();
+      if (ctx.principal.type !== 'anonymous') transport.onLogin?.(ctx.principal);
       admit(ctx);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) ctx.deadline.remainingMs();

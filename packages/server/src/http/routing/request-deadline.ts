@@ -1,4 +1,5 @@
 import type { BugBoundary } from '@themisdb/base';
+import type { Owner, Permission } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { Services } from '../../requests/services.ts';
 import type { HttpResponse } from '../transport/response.ts';
@@ -6,10 +7,11 @@ import { commitTimedOut, CommitTimeout, type Describe } from './late-commit.ts';
 import { requestTimeout, serverDeadlineHeader } from './request-timeouts.ts';
 
 /** The part of a `RequestContext` that determines its deadline. */
-interface TimedRequest {
+interface TimedRequest extends Owner {
   readonly services: Services;
   readonly boundary: BugBoundary;
   readonly arrivedMs: number;
+  readonly permission: Permission | undefined;
   readonly takesStream: boolean;
   readonly isLongRunning: boolean;
   header(name: string): string | undefined;
@@ -99,9 +101,13 @@ export class RequestDeadline {
 
   /** Not cached, because a route may find only from the body that its request is long-running. */
   get #timeoutMsMax(): number {
-    return this.#request.takesStream || this.#request.isLongRunning
-      ? Infinity
-      : this.#request.services.config.limits.requestTimeoutMs;
+    const request = this.#request;
+    if (request.takesStream || request.isLongRunning) return Infinity;
+    const { config, database } = request.services;
+    // One request can run many statements in one transaction. A long poll of the change feed has none.
+    const tokenLimits =
+      request.permission === 'changes:read' ? undefined : database.tokenLimitsOf(request);
+    return Math.min(config.limits.requestTimeoutMs, tokenLimits?.tokenTransactionMs ?? Infinity);
   }
 
   #readTimeout(): number {

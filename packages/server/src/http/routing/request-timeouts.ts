@@ -10,7 +10,7 @@ export const timerSlackMs = 50;
 export function requestTimeout(): Error {
   return themisError('REQUEST_TIMEOUT', {
     message:
-      'the request did not finish within its deadline (X-Request-Timeout, or the setting limits.requestTimeoutMs)',
+      'the request did not finish within its deadline (X-Request-Timeout, the setting limits.requestTimeoutMs, or limits.tokenTransactionMs for the holder of a token)',
   });
 }
 
@@ -18,7 +18,7 @@ export function requestTimeout(): Error {
 export function queryOverLimit(details: ThemisError['details']): Error {
   return themisError('QUERY_TIMEOUT', {
     message:
-      'The query ran longer than the setting limits.requestTimeoutMs allows. Make the query faster, or raise that setting and query.runtimeMsMax.',
+      'The query ran longer than the setting limits.requestTimeoutMs allows. Make the query faster, or raise that setting and query.runtimeMsMax. The holder of a token is also bound by limits.tokenTransactionMs.',
     details: { ...details, setting: 'limits.requestTimeoutMs' },
   });
 }

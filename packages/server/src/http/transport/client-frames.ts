@@ -19,7 +19,7 @@ import { WebSockets } from './web-sockets.ts';
 import { connectionBoundary } from '../../env/guard-events.ts';
 
 export interface ClientFramesOptions {
-  readonly onLogin: (socket: Socket) => void;
+  readonly onLogin: (socket: Socket, principal: Principal | undefined) => void;
   readonly addressOf: AddressOf;
   readonly env: Pick<Env, 'clock' | 'timers' | 'log' | 'reportBug'>;
   readonly handle: (transport: RequestTransport) => Promise<void>;
@@ -58,7 +58,8 @@ export class ClientFrames {
     server.on('upgrade', (request: IncomingMessage, socket: Socket, rest: Buffer) => {
       const address = this.#options.addressOf(socket.remoteAddress, request.headers);
       const sender = { principal: principalOf(socket), address };
-      if (this.#webSockets.take(request, rest, sender, () => this.#options.onLogin(socket))) return;
+      if (this.#webSockets.take(request, rest, sender, (who) => this.#options.onLogin(socket, who)))
+        return;
       const { upgrade } = request.headers;
       if (upgrade?.toLowerCase() !== framesProtocol || request.url !== framesPath) {
         socket.unshift(withoutUpgrade(request, rest));
@@ -92,6 +93,7 @@ export class ClientFrames {
     socket.setNoDelay(true);
     const connection = new SocketConnection(socket);
     const opening = new FrameTransport(whoAmIRequest, handshakeContext, client, this.#buffered);
+    opening.onLogin = (principal) => this.#options.onLogin(socket, principal);
     const boundary = connectionBoundary(env, socket);
     boundary.adopt(handle(opening).then(() => opening.release()));
     const { status, body } = decodeResponse(await opening.response);
@@ -99,7 +101,6 @@ export class ClientFrames {
     if (isAnonymous || status !== 200) {
       return refuseConnection(socket, `${isAnonymous ? 401 : status} Refused`, env.timers);
     }
-    this.#options.onLogin(socket);
     socket.write(switching);
     if (rest.length > 0) socket.unshift(rest);
     const fail = (error: unknown): void => boundary.fail(error);

@@ -37,6 +37,7 @@ export class FrameTransport implements RequestTransport {
   readonly hasOwnLength = true;
   readonly principal: Principal | undefined;
   readonly address: string;
+  onLogin: RequestTransport['onLogin'];
   /** The encoded response to send back over the channel. */
   readonly response: Promise<Uint8Array>;
   readonly #body: Uint8Array;

@@ -3,7 +3,7 @@ import { createServer as createTlsServer } from 'node:https';
 import { Server as NetServer, type AddressInfo, type Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { Quota, type Env, type BoundaryEnv } from '@themisdb/base';
-import { nameOf, type Principal } from '@themisdb/database';
+import { nameOf, personOf, takeSlot, type Principal } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { clientAddresses } from './client-address.ts';
@@ -21,6 +21,7 @@ import { Pipelines } from './pipelines.ts';
 import { peerOf, postgresAlpn, SharedPort } from './shared-port.ts';
 import type { LoginBudget } from './login-budget.ts';
 import { connectionBoundary, guardConnection } from '../../env/guard-events.ts';
+import type { OnLogin } from '../../contract/on-login.ts';
 
 const headersTimeoutMs = 20_000;
 const keepAliveTimeoutMs = 65_000;
@@ -33,7 +34,7 @@ const shortTurnMs = 1;
 
 /** Serves the connections that speak HTTP/2. */
 export interface Http2Service {
-  accept(socket: Socket, principal: Principal | undefined, onLogin?: () => void): void;
+  accept(socket: Socket, principal: Principal | undefined, onLogin?: OnLogin): void;
   /** Closes each connection once it has no calls. */
   drain(): void;
   cut(): void;
@@ -107,7 +108,7 @@ export class HttpFront {
       connectionsCheckingInterval: 5000,
     });
     guardConnections(server, env);
-    const loginOf = chargeUntilLogin(server, logins);
+    const loginOf = chargeUntilLogin(server, logins, new Quota(config.limits.connectionsMax));
     const files = new StaticFiles();
     const policy = new BrowserPolicy(config);
     const addressOf = clientAddresses(config.trustedProxies);
@@ -164,7 +165,7 @@ export class HttpFront {
       env,
       handle,
       addressOf,
-      onLogin: (socket) => loginOf(socket)?.(),
+      onLogin: (socket, principal) => loginOf(socket)?.(principal),
     });
     frames.attach(server, (socket) => principals.get(socket));
     return new HttpFront(server, { frames, shared, connections, http2 }, config, env);
@@ -324,13 +325,14 @@ function shareConnections(server: Server, connectionsMax: number): void {
 
 /**
  * Charges each connection to the budget. The result returns the function that ends the charge, or undefined after the login.
- * A pipelined request takes another slot until then.
+ * A pipelined request takes another slot until then. If a person logs in, the connection passes to that person's share.
  */
 function chargeUntilLogin(
   server: Server,
   logins: LoginBudget,
-): (socket: Socket, isPipelined?: boolean) => (() => void) | undefined {
-  const pending = new Map<string, { take(): void; free(): void }>();
+  people: Quota,
+): (socket: Socket, isPipelined?: boolean) => OnLogin | undefined {
+  const pending = new Map<string, { take(): void; logIn: OnLogin }>();
   const counted = new WeakSet<Socket>();
   server.on('connection', (socket: Socket) => {
     if (counted.has(socket)) return;
@@ -339,6 +341,14 @@ function chargeUntilLogin(
     const slots: (() => void)[] = [];
     const charge = {
       take: () => void slots.push(logins.take(socket.remoteAddress ?? '', () => socket.destroy())),
+      logIn(principal?: Principal) {
+        const isFirst = pending.get(peer) === charge;
+        if (isFirst && principal !== undefined && personOf(principal) !== undefined) {
+          const slot = takeSlot(people, principal, 'connections', 'close some');
+          socket.once('close', () => slot.close());
+        }
+        charge.free();
+      },
       free() {
         if (pending.get(peer) === charge) pending.delete(peer);
         for (const free of slots.splice(0)) free();
@@ -351,7 +361,7 @@ function chargeUntilLogin(
   return (socket, isPipelined) => {
     const charge = pending.size === 0 ? undefined : pending.get(peerOf(socket));
     if (isPipelined === true) charge?.take();
-    return charge?.free;
+    return charge?.logIn;
   };
 }
 

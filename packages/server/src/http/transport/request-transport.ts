@@ -5,6 +5,7 @@ import type { Principal } from '@themisdb/database';
 import type { LocalPort } from './local-port.ts';
 import { expectsContinue, readBody, streamBody, type BodyOptions } from './body.ts';
 import { clientAddresses, type AddressOf } from './client-address.ts';
+import type { OnLogin } from '../../contract/on-login.ts';
 
 /**
  * An incoming request and the means to respond to it. Implemented for HTTP, client frames and forwarded
@@ -33,7 +34,7 @@ export interface RequestTransport {
   /** The capabilities in the certificate of the router that proxied the request, if any. */
   readonly via?: readonly string[] | undefined;
   /** Called once the sender is known to have logged in. See `LoginBudget`. */
-  onLogin?: (() => void) | undefined;
+  onLogin?: OnLogin | undefined;
   /** Set if the request has arrived on a port of `listen()`. */
   localPort?: LocalPort | undefined;
   /** Network address of the client. */

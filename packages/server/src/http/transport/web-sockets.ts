@@ -6,6 +6,7 @@ import type { Principal } from '@themisdb/database';
 import { decodeRequest, encodeResponse, socketPath } from '@themisdb/protocol';
 import { admitChunk, type BodyLimits } from './body.ts';
 import type { RequestTransport, WriteTimeout } from './request-transport.ts';
+import type { OnLogin } from '../../contract/on-login.ts';
 
 /** A request arrives before its sender is authenticated. */
 const requestBytesMax = 64 * 1024;
@@ -29,7 +30,7 @@ export class WebSockets {
   }
 
   /** Returns false for an upgrade to anything else. */
-  take(handshake: IncomingMessage, rest: Buffer, sender: Sender, onLogin: () => void): boolean {
+  take(handshake: IncomingMessage, rest: Buffer, sender: Sender, onLogin: OnLogin): boolean {
     const { socket, url, headers } = handshake;
     if (url !== socketPath || headers.upgrade?.toLowerCase() !== 'websocket') return false;
     const timer = this.#timers.after(requestMsMax, () => socket.destroy());

@@ -55,7 +55,7 @@ function parse(
   if (!parsed.has(ctx))
     parsed.set(
       ctx,
-      Promise.resolve().then(() => parseRequest(ctx.services.sql, query, params)),
+      Promise.resolve().then(() => parseRequest(ctx.services.sql, ctx.principal, query, params)),
     );
   return parsed.get(ctx)!;
 }

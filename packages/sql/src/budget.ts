@@ -16,6 +16,8 @@ import { sqlError } from './errors.ts';
 import { innerArray } from './dimensions.ts';
 
 export const callUnitsMax: number = 2 ** 25;
+/** The holder of a token may be anybody. With this budget, even the routines with the slowest units end within a second. */
+export const tokenUnitsMax: number = callUnitsMax / 8;
 /** The units for one element of an array, a record or a JSON document. A character takes one unit. */
 export const elementUnits = 12;
 /** The units for one digit of a `numeric` that a double cannot hold. */
@@ -36,11 +38,11 @@ export const utcContext: SqlContext = {
 export const clocklessContext: SqlContext = { ...utcContext, lacksClock: true };
 
 /** @throws 54000 */
-export function mustFitBudget(units: number): void {
-  if (units <= callUnitsMax) return;
+export function mustFitBudget(units: number, context?: SqlContext): void {
+  if (units <= (context?.catalog.hasTokenLimits === true ? tokenUnitsMax : callUnitsMax)) return;
   throw sqlError('54000', 'these values need too much work in one function call or conversion', {
     detail:
-      'One call can process about 30 million characters or 2 million elements, and fewer if it does much for each.',
+      'One call can process about 30 million characters or 2 million elements, and fewer if it does much for each. The holder of a token gets an eighth of that.',
     hint: 'Split the values over several rows.',
   });
 }
@@ -57,7 +59,8 @@ export class Budget implements SqlContext {
 
   /** @throws 54000 */
   spend(units: number): void {
-    mustFitBudget((this.#units += units));
+    this.#units += units;
+    if (this.#units > tokenUnitsMax) mustFitBudget(this.#units, this.#outer);
     this.#outer.work?.(units);
   }
 
@@ -179,7 +182,9 @@ export function documentUnits(value: Value, room: number, depth: number = 0): nu
   const names = Object.keys(value);
   // The names are sorted for the text and for the sort key, and a verbatim number (see types/json.ts) is parsed.
   const each =
-    elementUnits + depth + (names.length > 64 || names[0] === '\0' ? 10 * elementUnits : 0);
+    elementUnits +
+    depth +
+    elementUnits * (names.length > 4096 ? 24 : names.length > 64 || names[0] === '\0' ? 10 : 1);
   for (const name of names) {
     if (units > room) break;
     units += each + name.length + documentUnits(value[name]!, room - units, depth + 1);

@@ -59,6 +59,8 @@ export type ObjectKind =
   | 'regdictionary';
 
 export interface SqlCatalog {
+  /** Whether the session belongs to the holder of a token, whose calls have a smaller budget. */
+  readonly hasTokenLimits?: boolean;
   /** Looks up a name as written in SQL, which may be quoted or qualified. */
   oidOf(kind: ObjectKind, name: string): number | undefined;
   /** The name as written in SQL: quoted and qualified where necessary. */

@@ -279,6 +279,12 @@ describe('the holder of a token', () => {
     );
   });
 
+  test('has a smaller budget for one call of a function', async () => {
+    const text = `SELECT strpos(repeat('a', 5000000 + n * 0), 'b') FROM t WHERE id = 1`;
+    await admin.query(text);
+    expect(await outcomeOf((await connect(ann)).query(text))).toBe('54000');
+  });
+
   test('cannot take a lock for the whole session', async () => {
     const client = await connect(ann);
     for (const name of ['pg_advisory_lock', 'pg_try_advisory_lock_shared'])

@@ -1,11 +1,11 @@
 // The worker thread of `ThreadedSqlParser`.
 import { parentPort, workerData } from 'node:worker_threads';
 import { isThemisError } from '@themisdb/base';
-import { loadSqlParser, sqlstateOf, sqlTokens } from '@themisdb/sql';
+import { loadSqlParser, sqlstateOf, sqlTokens, type ParsedStatement } from '@themisdb/sql';
 import type { ParserReply } from './sql-parser.ts';
 
 /** The main thread builds and binds a tree in one step, so its size bounds the time for which other clients wait. */
-const treeLengthMax = 16 * 2 ** 20;
+const treeLengthMax = { query: 16 * 2 ** 20, other: 2 ** 20 };
 const parser = await loadSqlParser();
 
 /** The measured peak memory of the parser for a character, and for a token that becomes a node of the tree. */
@@ -19,6 +19,16 @@ function fitsInMemory(text: string): boolean {
   return leftBytes >= 0;
 }
 
+/** Unlike a query, a definition is parsed and bound several times. */
+function lengthMaxOf({ tree, text }: ParsedStatement): number {
+  const isQuery =
+    /^(Select|Insert|Update|Delete|Merge|Explain|Prepare|Execute|Call|DeclareCursor)Stmt$/.test(
+      Object.keys(tree)[0]!,
+    ) ||
+    ('CreateTableAsStmt' in tree && tree.CreateTableAsStmt.objtype === 'OBJECT_TABLE');
+  return treeLengthMax[isQuery ? 'query' : 'other'] + 4 * text.length;
+}
+
 function reply(text: string): ParserReply {
   try {
     if (!fitsInMemory(text))
@@ -29,7 +39,7 @@ function reply(text: string): ParserReply {
       };
     const parsed = parser.parse(text);
     const statements = parsed.map((statement) => JSON.stringify(statement));
-    if (statements.every(({ length }, i) => length <= treeLengthMax + 4 * parsed[i]!.text.length))
+    if (statements.every(({ length }, i) => length <= lengthMaxOf(parsed[i]!)))
       return { statements };
     return {
       sqlstate: '54000',

@@ -24,3 +24,13 @@ test('the senders of long texts take turns', longTest, async () => {
   );
   expect(served).toEqual(['ann', 'bob', 'ann', 'ann']);
 });
+
+test('a definition has a lower limit than a query', longTest, async () => {
+  const parser = new ThreadedSqlParser();
+  onTestFinished(() => parser.close());
+  const query = `SELECT ${'a = b OR '.repeat(6000)} true`;
+  expect(await parser.parse(query)).toHaveLength(1);
+  await expect(parser.parse(`CREATE VIEW v AS ${query}`)).rejects.toMatchObject({
+    details: { sqlstate: '54000' },
+  });
+});

@@ -251,7 +251,8 @@ export class Connection implements Batch<SqlServices> {
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) yield flushing;
       // A long pipeline may never have to wait for I/O.
-      if (++this.#handled % 64 === 0 && wire.reader.buffered > 0)
+      const isLong = frame.body.length >= flushBytes;
+      if ((++this.#handled % 64 === 0 || isLong) && wire.reader.buffered > 0)
         yield* awaited(this.#slice.next());
       if (endsBatch) return;
     }

@@ -23,9 +23,10 @@ export async function startServerProcess(
   folder: string,
   flags: Readonly<Record<string, string>> = {},
   nodeFlags: readonly string[] = [],
+  program: 'serve.ts' | 'serve-metered.ts' = 'serve.ts',
 ): Promise<ServerProcess> {
   const child = spawnSource(
-    new URL('./serve.ts', import.meta.url),
+    new URL(program, import.meta.url),
     [folder, JSON.stringify(flags)],
     nodeFlags,
   );

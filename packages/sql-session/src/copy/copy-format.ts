@@ -140,7 +140,6 @@ export function lineWriter({
     'one of',
     isCsv ? `${delimiter}${quote}\n\r` : `${delimiter}\\${[...letters.keys()].join('')}`,
   );
-  const quoted = characterPattern('one of', quote + escape);
   const write = (text: string, position: number, isAlone: boolean): string => {
     if (!isCsv)
       return text.replace(special, (character) => `\\${letters.get(character) ?? character}`);
@@ -149,7 +148,10 @@ export function lineWriter({
       text.search(special) < 0 &&
       text !== nullText &&
       !(isAlone && text === '\\.');
-    return isPlain ? text : quote + text.replace(quoted, (character) => escape + character) + quote;
+    if (isPlain) return text;
+    // For a text with many quotes, this is far faster than a replacement.
+    const escaped = escape === quote ? text : text.split(escape).join(escape + escape);
+    return quote + escaped.split(quote).join(escape + quote) + quote;
   };
   return (fields) =>
     `${fields.map((text, i) => (text === null ? nullText : write(withoutNul(text), i, fields.length === 1))).join(delimiter)}\n`;

@@ -170,6 +170,8 @@ export async function renameInCopies(
   ddl: Ddl,
 ): Promise<void> {
   const { schema } = ddl.session;
-  for (const user of copiersOf(object, schema.catalog()))
+  for (const user of copiersOf(object, schema.catalog())) {
+    await ddl.pause();
     await schema.alterCollection(user, withNewName(user, object, to));
+  }
 }

@@ -94,6 +94,7 @@ export async function dropObjects(
   );
   await dropAll(inPhase('relations').flatMap(current), cascades, ddl);
   for (const object of [...inPhase('others'), ...inPhase('schemas')].flatMap(current)) {
+    await ddl.pause();
     for (const owner of ownersOf(object, ddl))
       await ddl.redefine(owner, withSequenceRenamed(owner, sqlNameOf(object), undefined));
     await ddl.collections.drop(object.name);
@@ -103,6 +104,7 @@ export async function dropObjects(
 /** Drops objects or parts of tables, and all that depends on them. */
 export async function dropDependents(dependents: readonly Dependent[], ddl: Ddl): Promise<void> {
   for (const group of groupedBy(dependents, ({ entry }) => [entry.id]).values()) {
+    await ddl.pause();
     const entry = ddl.current(group[0]!.entry);
     if (entry === undefined) continue;
     ddl.mustManageDependent(entry);

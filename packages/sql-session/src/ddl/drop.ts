@@ -31,8 +31,10 @@ export async function dropForeignKeys(
 
 /** Drops those sequences that no column owns any more. */
 export async function dropOrphans(sequences: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
-  for (const sequence of sequences)
+  for (const sequence of sequences) {
+    await ddl.pause();
     if (ownersOf(sequence, ddl).length === 0) await ddl.session.schema.dropCollection(sequence);
+  }
 }
 
 function otherReferrers(table: CollectionInfo, ddl: Ddl): CollectionInfo[] {
@@ -40,7 +42,7 @@ function otherReferrers(table: CollectionInfo, ddl: Ddl): CollectionInfo[] {
 }
 
 export function withPartitions(tables: readonly CollectionInfo[], ddl: Ddl): CollectionInfo[] {
-  return tables.flatMap((each) => partitionTree(each, ddl.session.schema.catalog()));
+  return [...new Set(tables)].flatMap((each) => partitionTree(each, ddl.session.schema.catalog()));
 }
 
 /** Drops tables and views, each after those that refer to it. All foreign keys are checked before the first is dropped. */
@@ -67,6 +69,7 @@ export async function dropAll(
   };
   given.forEach(visit);
   for (const collection of order) {
+    await ddl.pause();
     for (const table of otherReferrers(collection, ddl))
       await dropForeignKeys(
         table,
@@ -84,12 +87,9 @@ export async function truncate(
   { relations, restart_seqs, behavior }: pg.TruncateStmt,
   ddl: Ddl,
 ): Promise<void> {
-  const named = nodesAs(relations, 'RangeVar').map((name) =>
-    ddl.target(name, ['table'], false, 'D')!,
-  );
-  if (
-    named.some(({ sql }, i) => sql?.partitioning && nodesAs(relations, 'RangeVar')[i]!.inh !== true)
-  )
+  const names = nodesAs(relations, 'RangeVar');
+  const named = await ddl.map(names, (name) => ddl.target(name, ['table'], false, 'D')!);
+  if (named.some(({ sql }, i) => sql?.partitioning && names[i]!.inh !== true))
     throw sqlError('42809', 'cannot truncate only a partitioned table');
   const tables = withPartitions(named, ddl);
 
@@ -123,6 +123,7 @@ export async function truncate(
 
 async function empty(order: readonly CollectionInfo[], restarts: boolean, ddl: Ddl): Promise<void> {
   for (const table of order) {
+    await ddl.pause();
     await ddl.collections.truncate(table.name);
     for (const sequence of restarts ? ownedSequences(table, ddl) : []) {
       const other = ownersOf(sequence, ddl).find((owner) =>

@@ -98,8 +98,10 @@ function warnOfNamesake(object: CollectionInfo, ddl: Ddl): void {
 
 /** Call this after the definitions of objects have changed. */
 export async function recompileUsers(objects: readonly CollectionInfo[], ddl: Ddl): Promise<void> {
-  for (const oid of tablesContaining(objects, ddl))
+  for (const oid of tablesContaining(objects, ddl)) {
+    await ddl.pause();
     await recompile(ddl.lookup(byOid, oid)[0]!, ddl);
+  }
 }
 
 /**
@@ -113,6 +115,7 @@ export async function recompileBodiesNaming(
   for (const object of objects) warnOfNamesake(object, ddl);
   const bodies = objects.flatMap((each) => bodiesNaming(each, ddl));
   for (const oid of tablesContaining(bodies, ddl)) {
+    await ddl.pause();
     const table = ddl.lookup(byOid, oid)[0]!;
     if (await compiles(table, ddl)) await recompile(table, ddl);
   }

@@ -155,7 +155,10 @@ export async function rename(
   if (!isColumn) return renameConstraint(old, subname!, to, ddl);
   if (parentOf(old, catalog) !== undefined)
     throw sqlError('42P16', `cannot rename inherited column "${subname}"`);
-  for (const table of partitionTree(old, catalog)) await renameColumn(table, subname!, to, ddl);
+  for (const table of partitionTree(old, catalog)) {
+    await ddl.pause();
+    await renameColumn(table, subname!, to, ddl);
+  }
 }
 
 async function renameColumn(

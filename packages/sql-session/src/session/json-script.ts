@@ -1,5 +1,11 @@
 /** Runs the statements of a request one after the other in a session, as the simple query protocol does. */
-import { isThemisError, perform, type Awaitable, type ThemisError } from '@themisdb/base';
+import {
+  isThemisError,
+  perform,
+  type Awaitable,
+  type ThemisError,
+  type Value,
+} from '@themisdb/base';
 import type { Principal } from '@themisdb/database';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
 import { notReadOnly } from '@themisdb/query';
@@ -58,6 +64,12 @@ export async function statementsOf(
   return all;
 }
 
+function mayBeLarge(value: Value): boolean {
+  return typeof value === 'string'
+    ? value.length > 10_000
+    : typeof value === 'object' && value !== null;
+}
+
 function mustBeStreamable({ kind, columns }: PreparedStatement): void {
   if (kind !== 'write' && columns !== undefined) return;
   throw themisError('NOT_ACCEPTABLE', {
@@ -77,7 +89,8 @@ export async function runScript(
   request: SqlRequest,
 ): Promise<SqlResponse> {
   const { text, stream, notation, liveRowsMax } = request;
-  const slice = all.length > 1 ? session.access.timeSlice() : undefined;
+  const mayBeLong = all.length > 1 || request.params?.some(mayBeLarge) === true;
+  const slice = mayBeLong ? session.access.timeSlice() : undefined;
   let last: Omit<SqlResponse, 'notices'> | undefined;
   let hasResult = false;
   let isFinishing = false;
@@ -101,6 +114,7 @@ export async function runScript(
       if (liveRowsMax !== undefined && !isOnlyRead) throw notReadOnly();
       if (stream) mustBeStreamable(prepared);
       const values = paramsOf(prepared, request, session.context);
+      if (slice?.isOver === true) await slice.next();
       const onRows = isOnlyRead ? request.onRows : undefined;
       if (commits !== undefined) commits.isStreamed = (stream ?? onRows) !== undefined;
       const commitsBefore = commits?.count;

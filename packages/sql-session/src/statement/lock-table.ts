@@ -33,7 +33,9 @@ export async function lockTables(
   const { isAllowed, caller, privileges } = session;
   const [mode, locks] = [modes[number!], transaction && withoutAuthorization(transaction).locks];
 
+  const slice = session.timeSlice();
   for (const name of sqlTree.nodesAs(relations, 'RangeVar')) {
+    if (slice.isOver) await slice.next();
     const table = await currentRelation(catalog, name);
     if (mode === undefined) {
       // Readers take no lock, but pg_dump relies on this check.

@@ -230,6 +230,11 @@ export class SessionCatalog implements SqlCatalog {
 
   readonly parse: Parse = (text) => this.#scope.engine.cache.parser.parse(text)[0]!.tree;
 
+  get hasTokenLimits(): boolean {
+    const { database, caller } = this.#scope.access;
+    return database.tokenLimitsOf(caller) !== undefined;
+  }
+
   /** Finds a table, view, sequence or index. */
   findRelation({ schema, name }: WrittenName): Relation | Index | undefined {
     return schemasFor(schema, this.path)

@@ -6,6 +6,7 @@ import {
   elementUnits,
   itemUnits,
   measureOf,
+  mustFitBudget,
   spend,
   utcContext,
   type Budget,
@@ -60,7 +61,9 @@ function parseArray(text: string, element: SqlType, budget: Budget, typmod?: num
       if (isQuoted || !isSpace(text[at])) end = (text[at] === '\\' ? ++at : at) + 1;
     if (isQuoted ? !accept('"') : start === end) throw malformed();
     const raw = text.slice(start, end);
-    return !isQuoted && raw.toUpperCase() === 'NULL' ? null : unescaped(raw, budget);
+    return !isQuoted && raw.length === 4 && raw.toUpperCase() === 'NULL'
+      ? null
+      : unescaped(raw, budget);
   };
   const texts: (string | null)[] = [];
   /** Reads the items after an opening brace, and returns their shape. */
@@ -73,6 +76,8 @@ function parseArray(text: string, element: SqlType, budget: Budget, typmod?: num
       const inner = accept('{') ? list(depth + 1) : [];
       if (inner.length === 0) texts.push(item());
       if (!equalValues((shape ??= inner), inner)) throw malformed();
+      // Each item has yet to be converted.
+      mustFitBudget(2 * elementUnits * texts.length);
       length++;
     } while (accept(delimiter));
     if (!accept('}')) throw malformed();
@@ -99,7 +104,9 @@ function unescaped(text: string, budget: Budget): string {
 }
 
 function itemInput(type: SqlType, text: string, budget: Budget, typmod?: number): Value {
-  budget.spend(itemUnits(type));
+  // Parsing a time or a decimal takes about twice as long as any other conversion.
+  const units = itemUnits(type);
+  budget.spend(units > elementUnits ? 2.5 * units : units);
   return type.input(text, budget, typmod);
 }
 

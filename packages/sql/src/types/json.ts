@@ -199,7 +199,10 @@ export function parseDocument(
   const readNumber = (literal: string): Value => {
     if (!keepsNumbers) return 0;
     budget.spend(2 * elementUnits);
-    return tryNumber(literal) ?? exactNumber(numeric.input(literal, budget) as Decimal);
+    const number = tryNumber(literal);
+    if (number !== undefined) return number;
+    budget.spend(10 * elementUnits);
+    return exactNumber(numeric.input(literal, budget) as Decimal);
   };
   try {
     return parseJson(text, limits, (bytes) => budget.spend(bytes >> 3), readNumber);
@@ -212,7 +215,9 @@ export function parseDocument(
 
 /** The names of an object in the order of jsonb: by their length in bytes, then bytewise. */
 export function jsonbKeys(object: ValueObject): string[] {
-  return Object.keys(object)
+  const keys = Object.keys(object);
+  if (keys.length < 2) return keys;
+  return keys
     .map((key) => [byteLength(key), key] as const)
     .sort((a, b) => a[0] - b[0] || compareStrings(a[1], b[1]))
     .map(([, key]) => key);

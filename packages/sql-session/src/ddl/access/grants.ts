@@ -335,6 +335,7 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
   if (grantor !== undefined && ownerNamed(grantor, ddl) !== creatorOf(ddl.session))
     throw sqlError('0A000', 'grantor must be current user');
   for (const node of objects!) {
+    await ddl.pause();
     if (isBuiltIn(node, ddl)) {
       lettersOf(statement, kind);
       if (statement.is_grant === true) continue;
@@ -355,7 +356,10 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
               (objtype === 'OBJECT_ROUTINE' ||
                 (each.sql?.routine?.kind === 'procedure') === (objtype === 'OBJECT_PROCEDURE')),
           );
-    for (const object of all) await grantOnParts(object, statement, ddl);
+    for (const object of all) {
+      await ddl.pause();
+      await grantOnParts(object, statement, ddl);
+    }
   }
 }
 
@@ -388,6 +392,7 @@ export async function alterDefaultPrivileges(
     throw sqlError('0LP01', 'cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS');
   for (const owner of owners.length > 0 ? owners : [currentRoleOf(ddl.session)])
     for (const schema of schemas.length > 0 ? schemas : [undefined]) {
+      await ddl.pause();
       mustActFor(owner, ddl);
       if (
         action!.is_grant !== true &&

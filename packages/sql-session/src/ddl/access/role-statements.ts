@@ -138,8 +138,9 @@ function listed(options: readonly pg.Node[] | undefined, name: string, ddl: Ddl)
   );
 }
 
-const rolesIn = (nodes: readonly pg.Node[] | undefined, ddl: Ddl): string[] =>
-  nodesAs(nodes, 'RoleSpec').map((spec) => ddl.role(spec));
+const rolesIn = (nodes: readonly pg.Node[] | undefined, ddl: Ddl): string[] => [
+  ...new Set(nodesAs(nodes, 'RoleSpec').map((spec) => ddl.role(spec))),
+];
 
 function setMembers(
   roles: Map<string, SqlRole>,
@@ -277,6 +278,7 @@ export async function dropRoles(
   const { roles: own } = ddl.scope;
   const { caller, privileges, schemaTransaction } = ddl.session;
   for (const { rolename: name = '' } of nodesAs(specs, 'RoleSpec')) {
+    await ddl.pause();
     if (!own.all.has(name)) continue;
     mustBeAllowed(caller, 'access:manage', privileges.isAllowed);
     await schemaTransaction?.schema!.lockRole(name, 'update', (each) =>
@@ -338,7 +340,10 @@ export async function reassignOwned(
     .filter((each) => names.includes(ddl.session.privileges.definerOf(each)))
     .filter((each) => each.sql?.kind !== 'sequence' || ownersOf(each, ddl).length === 0)
     .sort((a, b) => Number(b.sql?.kind === 'schema') - Number(a.sql?.kind === 'schema'));
-  for (const object of owned) await changeOwner(object, owner, ddl);
+  for (const object of owned) {
+    await ddl.pause();
+    await changeOwner(object, owner, ddl);
+  }
 }
 
 export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl): Promise<void> {
@@ -359,6 +364,7 @@ export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl)
   const kept = (grants: readonly ObjectGrant[]): readonly ObjectGrant[] =>
     withoutOrphans(grants.filter(({ role }) => isKept(role)));
   for (const object of ddl.everyCollection.filter((each) => !rolesNamedBy(each).every(isKept))) {
+    await ddl.pause();
     const { grants, defaults, policies } = object.access!;
     // Otherwise a role could remove itself from a restrictive policy.
     ddl.mustManage(object.name);

@@ -73,6 +73,7 @@ export async function dropExtensions(
   ddl: Ddl,
 ): Promise<void> {
   for (const name of sqlTree.namesOf(objects)) {
+    await ddl.pause();
     if (!isInstalled(name, ddl)) {
       if (missing_ok !== true) throw sqlError('42704', `extension "${name}" does not exist`);
       ddl.notice(`extension "${name}" does not exist, skipping`);

@@ -144,6 +144,7 @@ async function createElements(schema: string, ddl: Ddl): Promise<void> {
   scope.changeSetting('search_path', `${quoteIdentifier(schema)}, ${path}`, true);
   try {
     for (const element of elements) {
+      await ddl.pause();
       const { relation, view, sequence } = Object.values(element.tree)[0] as Partial<
         Record<string, pg.RangeVar>
       >;

@@ -50,6 +50,7 @@ async function fencingWriters(change: PublicationChange, ddl: Ddl): Promise<void
   const before = schema.catalog();
   await change.run(ddl);
   for (const table of ddl.everyCollection) {
+    await ddl.pause();
     const old = publicationsOf(before.byId(table.id) ?? table, before);
     if (JSON.stringify(old) !== JSON.stringify(publicationsOf(table, schema.catalog())))
       await schema.alterCollection(table, {});
@@ -121,6 +122,7 @@ async function membersIn(
 ): Promise<CollectionInfo[]> {
   const members: CollectionInfo[] = [];
   for (const { name, pubtable } of sqlTree.nodesAs(objects, 'PublicationObjSpec')) {
+    await ddl.pause();
     if ((pubtable?.whereClause ?? pubtable?.columns) !== undefined)
       throw unsupported(
         'a row filter or a column list in a publication',

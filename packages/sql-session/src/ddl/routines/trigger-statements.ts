@@ -38,6 +38,7 @@ export async function setTriggers(
 ): Promise<void> {
   await storeTriggers(table, all, ddl);
   for (const { table: partition } of partitionsOf(table, ddl.session.catalog)) {
+    await ddl.pause();
     const kept = partition.sql!.triggers?.filter(({ name }) => name !== replaced);
     const copies = all
       .filter(({ level }) => level === 'row')
@@ -63,8 +64,10 @@ async function patchTriggers(
   );
   if (isOnly) return;
   const copied = names.filter((name) => hasRowTrigger(table, name));
-  for (const { table: partition } of partitionsOf(table, ddl.session.schema.catalog()))
+  for (const { table: partition } of partitionsOf(table, ddl.session.schema.catalog())) {
+    await ddl.pause();
     await patchTriggers(partition, copied, patch, false, ddl);
+  }
 }
 
 async function storeTriggers(
@@ -299,6 +302,7 @@ export async function enableTriggers(
   if (table === undefined) return;
   const all = table.sql?.triggers?.map(({ name }) => name) ?? [];
   for (const { subtype, name } of commands.filter((each) => each.subtype!.includes('Trig'))) {
+    await ddl.pause();
     const enabled = (/Disable|Always|Replica/.exec(subtype!)?.[0][0] ??
       'O') as SqlTrigger['enabled'];
     if (name !== undefined) mustHaveTrigger(table, name);

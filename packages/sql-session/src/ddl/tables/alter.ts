@@ -195,6 +195,8 @@ export async function createIndex(create: pg.IndexStmt, ddl: Ddl): Promise<void>
   const { relation, idxname, accessMethod, if_not_exists, concurrent } = create;
   const table = ddl.target(relation!, ['table', 'materialized view'])!;
   mustBeDefaultStorage(create.tableSpace);
+  if (create.indexParams!.length > 32)
+    throw sqlError('54011', 'cannot use more than 32 columns in an index');
   if (!['btree', 'hash', 'brin', 'hnsw', 'ivfflat', 'gin', 'gist', 'ttl'].includes(accessMethod!))
     throw unsupported(
       `the index method "${accessMethod}"`,
@@ -553,6 +555,7 @@ export async function dropIndexes(
   ddl: Ddl,
 ): Promise<void> {
   for (const object of objects!) {
+    await ddl.pause();
     const index = targetIndex(objectNameOf(object), ddl, missing_ok);
     if (index === undefined) continue;
     const { name, table, stored, constraint } = index;

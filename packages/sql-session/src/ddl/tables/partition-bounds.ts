@@ -128,7 +128,10 @@ export async function boundOf(
     return limit;
   };
   const values = new Set<string | null>();
-  for (const node of listdatums) values.add(await valueOf(node, 0));
+  for (const node of listdatums) {
+    await ddl.pause();
+    values.add(await valueOf(node, 0));
+  }
   if (kind === 'hash' && remainder >= modulus)
     throw sqlError('42P16', 'remainder for hash partition must be less than modulus');
   const bound: PartitionBound =

@@ -70,6 +70,7 @@ async function setPartitions(
     sql: { partitioning: { ...old.sql!.partitioning!, partitions: change(existing) } },
   });
   for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
+    await ddl.pause();
     if (bound.kind !== 'default') continue;
     const check = boundCheck(bound, parent, ddl);
     if (keyOfStored(boundCheckOf(table)) === keyOfStored(check)) continue;
@@ -187,8 +188,10 @@ export async function renameInPartitions(
     await setPartitions(parent.name, ddl, (all) =>
       all.map((each) => (each.name === old.name ? { ...each, name } : each)),
     );
-  for (const { table } of partitionsOf(old, catalog))
+  for (const { table } of partitionsOf(old, catalog)) {
+    await ddl.pause();
     await ddl.redefine(table, { sql: { partitionOf: name } });
+  }
 }
 
 /**
@@ -205,6 +208,7 @@ export async function switchInheritedKeys(
   const count = parent.foreignKeys?.length ?? 0;
   if (count === 0) return;
   for (const table of partitionTree(parent, schema.catalog()).slice(1)) {
+    await ddl.pause();
     const hasOthers =
       table.foreignKeys?.length !== count || referrersOf(schema.catalog(), table).length > 0;
     if (hasOthers && skipsForeignKeys === undefined && table.sql!.skipsForeignKeys === true)

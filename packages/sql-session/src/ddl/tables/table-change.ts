@@ -58,6 +58,7 @@ export async function createSequencesOf({
   old,
 }: TableDraft): Promise<void> {
   for (const [name, sequence] of sequences) {
+    await ddl.pause();
     const created = await ddl.create({ schema, name }, { sql: { kind: 'sequence', sequence } });
     if (old !== undefined) await adoptSequence(created, old, ddl);
   }
@@ -706,6 +707,7 @@ async function changePartitions(before: CollectionInfo, change: TableChange): Pr
   const { ddl, sequences } = change.draft;
   const parent = current(before.name, ddl);
   for (const { table, bound } of partitionsOf(parent, ddl.session.catalog)) {
+    await ddl.pause();
     if (sequences.size > 0 && change.commands.some(({ subtype }) => subtype === 'AT_AddColumn'))
       throw unsupported(
         'adding a serial or identity column to a table with partitions',

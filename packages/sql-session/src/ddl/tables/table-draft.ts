@@ -635,8 +635,10 @@ export class TableDraft {
       columns: this.columns,
       indexes: [...(this.old?.indexes ?? []), ...(stored as unknown as CollectionInfo['indexes'])],
     };
-    for (const { constraint, columns } of this.#pendingKeys.splice(0))
+    for (const { constraint, columns } of this.#pendingKeys.splice(0)) {
+      await ddl.pause();
       this.foreignKeys.push(foreignKeyOf(this, constraint, columns, own));
+    }
     return {
       columns: [...this.columns],
       foreignKeys: this.foreignKeys.map((key) => compileForeignKey(this, key)),

@@ -1,0 +1,13 @@
+import { existsSync, readFileSync } from 'node:fs';
+
+const schedulerFile = '/proc/thread-self/schedstat';
+
+/** Only Linux reports the processor time of a thread. */
+export const hasThreadTime: boolean = existsSync(schedulerFile);
+
+/** The processor time of this thread. It does not advance while other threads or processes run. */
+export function threadCpuMs(): number {
+  // This call makes the kernel add the time since its last tick.
+  process.cpuUsage();
+  return Number.parseInt(readFileSync(schedulerFile, 'utf8')) / 1e6;
+}

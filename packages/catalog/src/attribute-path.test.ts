@@ -19,3 +19,7 @@ test.each(['', '.', 'a.', '.a', 'a..b', '[*]', 'a[0]', 'a[*][*]', 'a[*].b[*]', '
     );
   },
 );
+
+test('a path has a limited number of steps', () => {
+  expect(() => parseAttributePath(`${'a.'.repeat(128)}a`)).toThrow('more than 128 steps');
+});

@@ -9,6 +9,8 @@ export function isCompiled(text: string): boolean {
   return text.startsWith(compiledMark);
 }
 
+const stepsMax = 128;
+
 /** Parses a path such as `a.b`, `tags[*]` or `items[*].sku`, or recognizes an expression. @throws INVALID_INDEX */
 export function parseAttributePath(text: string): AttributePath {
   if (/^\w*\(.*\)$/s.test(text)) return { steps: [], expression: text };
@@ -16,7 +18,8 @@ export function parseAttributePath(text: string): AttributePath {
     return text.endsWith('[*]')
       ? { steps: [], expression: text.slice(0, -3), expandAfter: 0 }
       : { steps: [], expression: text };
-  const parts = text.split('.');
+  const parts = text.split('.', stepsMax + 1);
+  if (parts.length > stepsMax) refuse(text, `has more than ${stepsMax} steps`);
   const steps: string[] = [];
   let expandAfter: number | undefined;
   for (const part of parts) {

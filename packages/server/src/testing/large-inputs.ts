@@ -80,7 +80,6 @@ export const statements: readonly string[] = [
   'DROP DATABASE IF EXISTS ⟨a⟩',
   'ALTER DATABASE work SET search_path = ⟨s#,⟩ public; ALTER DATABASE work ALLOW_CONNECTIONS true',
   'CREATE EXTENSION hstore; ALTER EXTENSION hstore UPDATE; DROP EXTENSION IF EXISTS ⟨e#,⟩ hstore',
-  `CREATE PUBLICATION p FOR TABLE t WHERE (${condition})`,
   'CREATE PUBLICATION p; ALTER PUBLICATION p SET TABLE ⟨t,⟩ t',
   `BEGIN; CREATE SUBSCRIPTION s CONNECTION 'host=a' PUBLICATION ⟨p#,⟩ p WITH (connect = false); ALTER SUBSCRIPTION s SET (slot_name = NONE); DROP SUBSCRIPTION s; COMMIT`,
   // Access

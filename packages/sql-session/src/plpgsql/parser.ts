@@ -1,6 +1,6 @@
 // Parses PL/pgSQL by recursive descent. PostgreSQL's own parser reads the SQL inside it.
 import { isOutput, isPolymorphic, sqlTree } from '@themisdb/planner';
-import { sqlError, type SqlParser } from '@themisdb/sql';
+import { sqlError, sqlTokens, type SqlParser } from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/catalog';
 import { sqlstatesNamed } from './conditions.ts';
 import { Namespace, Reader } from './reader.ts';
@@ -29,6 +29,7 @@ type Signature = Pick<
 
 /** Parsing cannot be interrupted. */
 const bodyLengthMax = 256 * 1024;
+const bodyTokensMax = 30_000;
 
 const stackedItems =
   'returned_sqlstate message_text pg_exception_detail pg_exception_hint pg_exception_context column_name constraint_name pg_datatype_name table_name schema_name'.split(
@@ -40,10 +41,15 @@ const raiseOptions = 'errcode message detail hint column constraint datatype tab
 const typeNamed = (sval: string): Variable['type'] => ({ name: { names: [{ String: { sval } }] } });
 
 export function mustHaveParsableLength(body: string): void {
-  if (body.length > bodyLengthMax)
-    throw sqlError('54000', `the body of a function can have at most ${bodyLengthMax} characters`, {
-      hint: 'Split it into several functions.',
-    });
+  if (body.length <= bodyTokensMax) return;
+  if (body.length > bodyLengthMax || [...sqlTokens(body)].length > bodyTokensMax)
+    throw sqlError(
+      '54000',
+      `the body of a function can have at most ${bodyLengthMax} characters and ${bodyTokensMax} tokens`,
+      {
+        hint: 'Split it into several functions.',
+      },
+    );
 }
 
 /** @throws 42601, and the other errors that PostgreSQL finds without running a function. */

@@ -36,6 +36,7 @@ test('recursion and growth end with an error, and leave nothing behind', longTes
       );
       expect(await sql.query('SELECT deep(1)')).toBe('ERROR 54001');
       expect(await sql.query(`DO $$ ${'BEGIN '.repeat(9999)} $$`)).toBe('ERROR 54001');
+      expect(await sql.query(`DO $$ BEGIN ${'NULL;'.repeat(15_000)} END $$`)).toBe('ERROR 54000');
       expect(
         await sql.query("DO $$ DECLARE s text := 'x'; BEGIN LOOP s := s || s; END LOOP; END $$"),
       ).toBe('ERROR 53200');

@@ -36,3 +36,7 @@ test('deep nesting is refused, and the parser keeps working', () => {
   expect(failureOf(`select ${'1+'.repeat(50_000)}1`)?.sqlstate).toBe('54001');
   expect(failureOf(`select ${'1+'.repeat(900)}1`)).toBeUndefined();
 });
+
+test.each(['GROUP BY', 'ORDER BY', 'FROM'])('%s has a limited number of entries', (clause) => {
+  expect(() => parser.parse(`SELECT 1 ${clause} ${'a,'.repeat(1664)}a`)).toThrow('at most 1664');
+});

@@ -6,6 +6,19 @@ import { packLongLists } from './packed-rows.ts';
 
 /** The deepest nesting of objects in a tree. Most nodes take two levels. */
 const depthMax = 2_000;
+/** The binder compares the items of these lists with each other, in one step. The limit is PostgreSQL's for a target list. */
+const itemsMax = 1_664;
+const limitedLists: ReadonlyMap<string, string> = new Map([
+  ['groupClause', 'GROUP BY'],
+  ['sortClause', 'ORDER BY'],
+  ['orderClause', 'ORDER BY'],
+  ['agg_order', 'ORDER BY'],
+  ['distinctClause', 'DISTINCT ON'],
+  ['partitionClause', 'PARTITION BY'],
+  ['windowClause', 'WINDOW'],
+  ['fromClause', 'FROM'],
+  ['ctes', 'WITH'],
+]);
 /** A shorter text cannot contain a list that is worth packing. */
 const packedLengthMin = 4_000;
 
@@ -30,7 +43,7 @@ async function load(): Promise<SqlParser> {
       } catch (error) {
         throw parseError(error as ParserFailure, text);
       }
-      if (text.length > depthMax / 4) checkDepth(result);
+      if (text.length > depthMax / 4) checkSize(result);
       if (/\d_\d|\b0[box]/i.test(text)) normalizeNumbers(result);
       if (text.length > packedLengthMin)
         for (const { stmt } of result.stmts ?? []) packLongLists(stmt!);
@@ -62,11 +75,17 @@ function tooDeep(): ThemisError {
   });
 }
 
-function checkDepth(tree: unknown, depth = 0): void {
+function checkSize(tree: unknown, depth = 0): void {
   if (typeof tree !== 'object' || tree === null) return;
   if (depth > depthMax) throw tooDeep();
-  if (Array.isArray(tree)) for (const item of tree) checkDepth(item, depth + 1);
-  else for (const name in tree) checkDepth(Reflect.get(tree, name), depth + 1);
+  if (Array.isArray(tree)) return tree.forEach((item) => checkSize(item, depth + 1));
+  for (const name in tree) {
+    const child: unknown = Reflect.get(tree, name);
+    if (Array.isArray(child) && child.length > itemsMax && limitedLists.has(name))
+      throw sqlError('54011', `${limitedLists.get(name)} can have at most ${itemsMax} entries`);
+    // A join counts double, because it binds the columns of all joins below it.
+    checkSize(child, depth + (name === 'JoinExpr' ? 3 : 1));
+  }
 }
 
 /** The parser converts a literal such as `0xFF` or `1_000` only if it is an integer of 32 bits. This converts the others. */

@@ -111,9 +111,11 @@ export function sqlRoleOf({ name, oid, grants, passwordEndsMs, sql }: UserRecord
   return { name, oid, isSuperuser: grants.some(isFullAdmin), passwordEndsMs, ...(sql ?? plain) };
 }
 
-/** Whether a write of a record can take rights away. Even a new membership can, through a restrictive policy. */
+/**
+ * Whether a write of a record can take rights away. Even a new membership can, through a restrictive policy.
+ * A revoked certificate does not count: it may be that of the very node which would have to set the fence.
+ */
 export function mayRevoke(before: AuthRecord | undefined, after: AuthRecord | undefined): boolean {
-  if (after?.type === 'revocation') return true;
   if (before?.type === 'token') return before.kind === 'key' && after === undefined;
   return before?.type === 'user' || before?.type === 'role';
 }

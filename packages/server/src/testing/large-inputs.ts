@@ -211,6 +211,6 @@ export const bodies: Readonly<Record<string, readonly string[]>> = {
   ],
   'POST /ts/query': ['{"collection": "series", "tags": {"a": [⟨"#",⟩"a"]}}'],
   'POST /ts/aggregate': [
-    '{"collection": "series", "functions": ["sum"], "every": "1d", "timezone": "Europe/Berlin", "fill": "null", "from": 0, "to": 864000000⟨0⟩}',
+    '{"collection": "series", "functions": [⟨"sum",⟩"max"], "every": "P1D", "timezone": "Europe/Berlin", "fill": "null", "from": 0, "to": 86400000000}',
   ],
 };

@@ -44,6 +44,8 @@ import { flushBytes, type Wire } from './wire.ts';
 import type { Batch, PostgresHost, SqlServices } from './host.ts';
 
 const sliceMs = 5;
+/** Other clients are served between such a Parse or Bind and the next message. */
+const longMessageBytes = 2 ** 20;
 const congestedMs = 20;
 const dismissalMs = 1000;
 const credentialExpired = (): Error =>
@@ -251,10 +253,11 @@ export class Connection implements Batch<SqlServices> {
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) yield flushing;
       // A long pipeline may never have to wait for I/O.
-      const isLong = frame.body.length >= flushBytes;
-      if ((++this.#handled % 64 === 0 || isLong) && wire.reader.buffered > 0)
+      if (++this.#handled % 64 === 0 && wire.reader.buffered > 0)
         yield* awaited(this.#slice.next());
       if (endsBatch) return;
+      // A mere yield from a socket's callback would resume before the next poll for I/O.
+      if (frame.body.length >= longMessageBytes) yield this.services.env.timers.sleep(1);
     }
   }
 

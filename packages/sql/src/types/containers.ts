@@ -65,6 +65,7 @@ function parseArray(text: string, element: SqlType, budget: Budget, typmod?: num
       ? null
       : unescaped(raw, budget);
   };
+  const unitsPerItem = elementUnits + inputUnits(element);
   const texts: (string | null)[] = [];
   /** Reads the items after an opening brace, and returns their shape. */
   const list = (depth: number): number[] => {
@@ -77,7 +78,7 @@ function parseArray(text: string, element: SqlType, budget: Budget, typmod?: num
       if (inner.length === 0) texts.push(item());
       if (!equalValues((shape ??= inner), inner)) throw malformed();
       // Each item has yet to be converted.
-      mustFitBudget(2 * elementUnits * texts.length);
+      mustFitBudget(unitsPerItem * texts.length);
       length++;
     } while (accept(delimiter));
     if (!accept('}')) throw malformed();
@@ -103,10 +104,14 @@ function unescaped(text: string, budget: Budget): string {
   return text.replace(/\\([^])/g, '$1');
 }
 
-function itemInput(type: SqlType, text: string, budget: Budget, typmod?: number): Value {
-  // Parsing a time or a decimal takes about twice as long as any other conversion.
+/** Parsing a time or a decimal takes more than twice as long as its other conversions. */
+function inputUnits(type: SqlType): number {
   const units = itemUnits(type);
-  budget.spend(units > elementUnits ? 2.5 * units : units);
+  return units > elementUnits ? 2.5 * units : units;
+}
+
+function itemInput(type: SqlType, text: string, budget: Budget, typmod?: number): Value {
+  budget.spend(inputUnits(type));
   return type.input(text, budget, typmod);
 }
 

@@ -53,9 +53,12 @@ function digestKey(digest: Uint8Array): string {
 function* shortenedInSteps(key: string, context: EvaluationContext): Steps<string> {
   if (key.length <= hashedLengthMax) return key;
   const hash = sha256.create();
-  const bytes = utf8Encode(key);
-  for (let from = 0; from < bytes.length; from += hashedLengthMax) {
-    hash.update(bytes.subarray(from, from + hashedLengthMax));
+  for (let from = 0; from < key.length;) {
+    let end = from + hashedLengthMax;
+    // A surrogate pair must stay in one piece.
+    if ((key.codePointAt(end - 1) ?? 0) > 0xffff) end++;
+    hash.update(utf8Encode(key.slice(from, end)));
+    from = end;
     if (context.work(hashedLengthMax)) yield;
   }
   return digestKey(hash.digest());

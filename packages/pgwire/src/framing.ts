@@ -21,6 +21,11 @@ export class Frame {
     return this.#bytes.subarray(this.#start, this.#end);
   }
 
+  /** The length of the body. */
+  get length(): number {
+    return this.#end - this.#start;
+  }
+
   uint16(): number {
     const at = this.#take(2);
     return (this.#bytes[at]! << 8) | this.#bytes[at + 1]!;

@@ -135,7 +135,7 @@ async function lagBehind(
   await cluster.sleep(2000);
 }
 
-beforeEach(() => void hashPasswordsAtOnce());
+beforeEach(() => hashPasswordsAtOnce());
 afterEach(() => void vi.unstubAllGlobals());
 
 describe.each(sampleByEffort(revocations, 2, 2))(
@@ -242,10 +242,14 @@ test(
 
       const revoke = 'REVOKE staff FROM ann';
       const client = cluster.clientAt(near);
-      const send = () => client.sql(revoke, [], { idempotencyKey: 'k' });
+      const send = () =>
+        client.request('POST', '/query/sql', {
+          json: { query: revoke },
+          headers: { 'idempotency-key': 'k' },
+        });
       await expect(send()).rejects.toMatchObject({ code: 'REVOCATION_INCOMPLETE' });
       // Neither kind of repetition may pass for a success.
-      await expect(send()).rejects.toThrow();
+      await expect(send()).rejects.toMatchObject({ code: 'UNKNOWN_OUTCOME' });
       await expect(root.query(revoke)).rejects.toMatchObject({ sqlstate: '40003' });
       const other = await cluster.sqlAt(cluster.in('eu')[0]!, 'postgres', 'ann');
       await expect(other.query('SET ROLE staff')).rejects.toMatchObject({ sqlstate: '42501' });

@@ -108,7 +108,7 @@ export class Fence implements RevocationFence {
         .catch((error: unknown) => {
           if (!isThemisError(error)) throw error;
         })
-        .catch(env.reportBug);
+        .catch((bug: unknown) => env.reportBug?.(bug));
     });
   }
 }

@@ -244,8 +244,9 @@ test('old versions and idempotency records go along, and expire on the new shard
         });
       await finish(split(store));
       for (let id = 0; id < 20; id++) {
-        const old = await runTransaction(store, { asOf }, (t) => t.reader(c).get(idOf(c, `${id}`)));
-        expect(plain(old.result)).toMatchObject({ id });
+        const old = store.begin({ asOf });
+        expect(plain(await old.reader(c).get(idOf(c, `${id}`)))).toMatchObject({ id });
+        await old.commit();
         expect(await store.findIdempotencyRecord(`key-${id}`)).toMatchObject({ body: id });
       }
       const { engine, keys } = contextOf(stores, 2);

@@ -36,13 +36,14 @@ export function rolesInMemory(): RoleDirectory {
     catchUp: () => Promise.resolve(),
     change(_, edit) {
       edit(new Map(roles), oidMin);
-      return Promise.resolve(() => {
+      const apply = (): Promise<void> => {
         const next = new Map(roles);
         edit(next, oidMin);
         oidMin = nextRoleOid(next.values(), oidMin);
         roles = next;
         return Promise.resolve();
-      });
+      };
+      return Promise.resolve({ isRevocation: false, apply });
     },
   };
 }

@@ -63,7 +63,7 @@ export async function* runPasses(
     if (run.checkpoint()) await run.pause();
     if (typeof outcome === 'string') {
       onAbandoned(outcome);
-      for (const [id, values] of computed) void run.shared(id, () => Promise.resolve(values));
+      for (const [id, values] of computed) await run.shared(id, () => Promise.resolve(values));
       return yield* current.openRest(row, run);
     }
     rows = outcome;

@@ -1,5 +1,4 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { Users } from '@themisdb/auth';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { TestResponse, TestRequest } from '../testing/test-server.ts';
 import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 
@@ -74,18 +73,10 @@ test('a forwarded change that withdraws its own permission still gets its respon
   await insist(leader, 'POST', '/api/admin/users', { json, headers: admin });
   const headers = { authorization: `Basic ${btoa('otto:let me go')}` };
   expect((await insist(follower, 'GET', '/collections', { headers })).status).toBe(200);
-  // The follower learns of the change before the leader responds.
-  const spy = vi.spyOn(Users.prototype, 'remove');
-  spy.mockImplementationOnce(async function (this: Users, ...given) {
-    const publish = await this.remove(...given);
-    return async () => {
-      await publish();
-      while ((await follower.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
-    };
-  });
+  // The leader responds only once the follower has learned of the revocation.
   const removed = await insist(follower, 'DELETE', '/api/admin/users/otto', { headers });
-  spy.mockRestore();
   expect(removed.status, removed.text).toBe(204);
+  expect((await follower.send('GET', '/collections', { headers })).code).toBe('UNAUTHENTICATED');
 });
 
 test('revoked credentials cannot create a login on a node with a stale snapshot', async () => {

@@ -257,7 +257,7 @@ export class Connection implements Batch<SqlServices> {
         yield* awaited(this.#slice.next());
       if (endsBatch) return;
       // A mere yield from a socket's callback would resume before the next poll for I/O.
-      if (frame.body.length >= longMessageBytes) yield this.services.env.timers.sleep(1);
+      if (frame.length >= longMessageBytes) yield this.services.env.timers.sleep(1);
     }
   }
 

@@ -5,7 +5,16 @@ import { type Pipeline, type PlanNode, eachNode, expressionsOf } from '@themisdb
 import type { CollectionInfo } from '@themisdb/catalog';
 
 export function readsSettings(nodes: Pipeline): boolean {
-  return eachNode(nodes).flatMap(expressionsOf).some(needsSession);
+  return eachNode(nodes).some(
+    (node) => readsUnderPolicies(node) || expressionsOf(node).some(needsSession),
+  );
+}
+
+/** The transaction applies the policies, so the plan does not show which settings they read. */
+function readsUnderPolicies(node: PlanNode): boolean {
+  if (node.type !== 'scan' && node.type !== 'count') return false;
+  const table = node.collection.use?.parent ?? node.collection;
+  return table.access?.hasRowSecurity === true;
 }
 
 /** Whether a node calls volatile stored code or `set_config`. */

@@ -221,6 +221,24 @@ test.each([
   }),
 );
 
+test.each([
+  [
+    'the main statement',
+    `WITH w AS (INSERT INTO seen SELECT id FROM t WHERE id IN (1, 2)) SELECT ${chooseSecond}`,
+  ],
+  [
+    'an earlier call',
+    `INSERT INTO seen VALUES (0 * ${chooseSecond}::int + (SELECT id FROM t WHERE id IN (1, 2)))`,
+  ],
+])('a policy sees the setting that %s has changed', (_name, text) =>
+  withAccounts({}, async ({ a }) => {
+    await a.must(`CREATE TABLE seen (id int); CREATE ROLE tenant; GRANT ALL ON t, seen TO tenant;
+      ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (id = ${chosenId})`);
+    await a.must(`SET ROLE tenant; SET app.id = 1; ${text}`);
+    expect(await a.must('TABLE seen')).toBe('2');
+  }),
+);
+
 test('a row is fetched again after a rollback has released its lock', () =>
   withAccounts({}, async ({ a, b }) => {
     await a.must(`BEGIN; ${bump(2)}; SAVEPOINT s`);

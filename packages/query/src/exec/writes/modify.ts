@@ -465,17 +465,15 @@ export function writeChange(
   const writing =
     operation === 'replace'
       ? run.writer(collection).replace(target.uuid, change, writeOptions)
-      : run
-          .writer(collection)
-          .update(target.uuid, change, {
-            ifVersion,
-            key,
-            root,
-            columns,
-            keepsGenerated,
-            removeNulls: !keepNull,
-            mergeObjects,
-          });
+      : run.writer(collection).update(target.uuid, change, {
+          ifVersion,
+          key,
+          root,
+          columns,
+          keepsGenerated,
+          removeNulls: !keepNull,
+          mergeObjects,
+        });
   if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
   return writing.catch(async (error: unknown) => {
     throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);

@@ -202,4 +202,20 @@ SELECT 'last; ' || max(ref) AS found FROM orders`;
     await inspect(page, 'backups-target');
     expect((await it.client.sql('SELECT count(*) FROM orders')).rows).toEqual([{ count: 12_000 }]);
   });
+
+  test('a row of a partitioned table is edited, and a key of bytea and bigint links to its row', async () => {
+    await it.client.sql(`CREATE TABLE tracks (id bytea, n bigint, name text, PRIMARY KEY (id, n));
+      CREATE TABLE laps (year int, constructor text, track bytea, n bigint, FOREIGN KEY (track, n) REFERENCES tracks)
+        PARTITION BY LIST (year);
+      CREATE TABLE "Other laps" PARTITION OF laps DEFAULT;
+      INSERT INTO tracks VALUES ('\\x00ff', 9007199254740993, 'Monza');
+      INSERT INTO laps VALUES (1963, 'Lotus', '\\x00ff', 9007199254740993)`);
+    const page = await it.open('/browse/demo/laps');
+    await page.getByRole('gridcell', { name: 'Lotus' }).click();
+    await field(page, 'constructor').fill('Cooper');
+    await button(page, /^Save/).click();
+    await page.getByRole('gridcell', { name: 'Cooper' }).waitFor();
+    await link(page.getByRole('grid'), '00ff').click();
+    await see(page, 'Monza');
+  });
 });

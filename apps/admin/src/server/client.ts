@@ -29,6 +29,11 @@ export const queryClient = new QueryClient({
     queries: {
       // The client already retries requests that are safe to retry.
       retry: false,
+      // The default throws on a bigint, which a filter can contain.
+      queryKeyHashFn: (key) =>
+        JSON.stringify(key, (_, value: unknown) =>
+          typeof value === 'bigint' ? { bigint: String(value) } : value,
+        ),
       staleTime: 2_000,
       refetchOnWindowFocus: true,
       refetchIntervalInBackground: false,

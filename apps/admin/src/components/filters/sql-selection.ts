@@ -31,8 +31,11 @@ function sqlCondition(table: CollectionBody, { field, operator, value }: Filter)
     return `${column} IS ${operator === '!=' ? 'NOT ' : ''}NULL`;
   const text = typeof value === 'string' ? value : stringifyJson(value);
   if (operator === 'like') return `${column}::text ILIKE ${literal(text)}`;
-  if (operator !== 'contains') return `${column} ${sqlOperator(operator)} ${literal(text)}`;
   const { type = '', sql } = table.columns?.find(({ name }) => name === field) ?? {};
+  // The console shows bytes as hexadecimal digits, without SQL's prefix.
+  const prefix = type === 'bytes' && /^[\da-f]+$/i.test(text) ? '\\x' : '';
+  if (operator !== 'contains')
+    return `${column} ${sqlOperator(operator)} ${literal(prefix + text)}`;
   if (sql?.type.startsWith('_')) return `${literal(text)} = ANY (${column})`;
   if (/^(jsonb?|array|object)$/.test(sql?.type ?? type))
     return `${column}::jsonb @> ${literal(stringifyJson(valueOf(text)?.value ?? text))}`;

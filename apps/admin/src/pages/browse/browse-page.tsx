@@ -32,8 +32,10 @@ export function BrowsePage(): ReactElement {
   const [file, setFile] = useState<File | 'none'>();
   useEffect(() => rememberNamespace(namespace), [namespace]);
 
+  // The keys of a partitioned table already begin with the name of a partition.
+  const prefix = collection?.partitioning === undefined ? `${name}/` : '';
   const shown =
-    query.get('urn') ?? (query.get('key') === null ? undefined : `${name}/${query.get('key')}`);
+    query.get('urn') ?? (query.get('key') === null ? undefined : `${prefix}${query.get('key')}`);
   const isNew = query.get('new') !== null;
   const show = (change: Readonly<Record<string, string | undefined>>): void => {
     const kept = { filter: query.get('filter') ?? undefined, page: query.get('page') ?? undefined };

@@ -38,8 +38,8 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
       content[name],
     );
   };
-  const [typed, setTyped] = useState<Readonly<Record<string, string>>>({});
-  const changes = Object.entries(typed).filter(([name, value]) => value !== shown(name));
+  const [typed, setTyped] = useState<ReadonlyMap<string, string>>(new Map());
+  const changes = [...typed].filter(([name, value]) => value !== shown(name));
   const parsed = new Map(
     changes.map(([name, value]) => [
       name,
@@ -55,12 +55,6 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
     ]);
     void onSave({ ...content, ...Object.fromEntries(values) });
   };
-  const sqlValueOf = (name: string): unknown => {
-    const value = content[name];
-    return declared.get(name)?.type === 'bytes' && typeof value === 'string'
-      ? `\\x${value}`
-      : value;
-  };
   useKeys({ 'Ctrl+s': save });
   return (
     <section className="sect" aria-label={text.fields}>
@@ -71,18 +65,18 @@ export function FieldsEditor({ document, collections, onSave }: FieldsEditorProp
             name={collection === undefined ? name : sqlColumnName(collection, name)}
             value={value}
             column={declared.get(name)}
-            typed={typed[name] ?? shown(name)}
+            typed={typed.get(name) ?? shown(name)}
             fault={faultOf(parsed.get(name))}
             link={
-              (collection && referencePath(collection, name, sqlValueOf)) ??
+              (collection && referencePath(collection, name, (column) => content[column])) ??
               linkOf(value, collections)
             }
-            onChange={(next) => setTyped({ ...typed, [name]: next })}
+            onChange={(next) => setTyped(new Map(typed).set(name, next))}
           />
         ))}
       </div>
       {changes.length > 0 && (
-        <SaveBar isFaulty={isFaulty} onSave={save} onDiscard={() => setTyped({})}>
+        <SaveBar isFaulty={isFaulty} onSave={save} onDiscard={() => setTyped(new Map())}>
           {text.changed(changes.length)}:{' '}
           {changes.map(([name]) => (
             <del key={name}>{preview(content[name], 30)}</del>

@@ -11,7 +11,7 @@ export const pageRows = 500;
 interface Page {
   /** One row more than `pageRows` means that there is a next page. */
   readonly rows: readonly unknown[];
-  /** The `_key` of each row, or null in a view. */
+  /** The `_key` of each row, or null in a view. A partitioned table has the `_id`, which names the partition. */
   readonly keys: readonly (string | null)[];
   readonly columns?: SqlResponse['columns'];
 }
@@ -36,7 +36,8 @@ async function readRows(
   offset: number,
   signal: AbortSignal,
 ): Promise<Page> {
-  const key = table.sql?.kind === 'view' ? 'NULL' : sqlColumnName(table, '_key');
+  const attribute = table.partitioning === undefined ? '_key' : '_id';
+  const key = table.sql?.kind === 'view' ? 'NULL' : sqlColumnName(table, attribute);
   const response = await clientOf(table.namespace).sql<readonly unknown[]>(
     `${sqlSelection(table, filters, `${key}, *`)}\nLIMIT $1 OFFSET $2`,
     [pageRows + 1, offset],

@@ -49,6 +49,7 @@ test.each(Object.entries(pages))(
 const assumedTables = {
   'migrate-a-schema': 'CREATE TABLE people (mail text, fax text)',
   'expire-data': 'CREATE TABLE sessions (last_seen timestamptz)',
+  'cache-results': 'CREATE TABLE films (year int)',
   'validate-documents': undefined,
   'shard-keys': undefined,
 };
@@ -61,4 +62,15 @@ test.each(Object.entries(assumedTables))('the SQL of the guide %s runs', async (
   const scripts = [...text.matchAll(/^```sql\n([^]*?)^```$/gm)];
   expect(scripts).not.toEqual([]);
   for (const [, script] of scripts) await database.sql(script!);
+});
+
+test('the SQL of the guide time-travel reads a deleted row', async () => {
+  const database = await open('', { engine: 'memory' });
+  onTestFinished(() => database.close());
+  await database.sql('CREATE TABLE films AS SELECT 1979 AS year');
+  const { rows } = await database.sql<{ _rev: string }>('SELECT _rev FROM films');
+  await database.sql('DELETE FROM films');
+  const text = readFileSync(new URL('../../docs/how-to/time-travel.md', import.meta.url), 'utf8');
+  const script = /^```sql\n([^]*?)^```$/m.exec(text)![1]!.replace(/\w{16}/, rows[0]!._rev);
+  expect((await database.sql(script)).rows).toEqual([{ year: 1979 }]);
 });

@@ -6,7 +6,7 @@ export const password = 'only for this fixture';
 
 const objects: Readonly<Record<ObjectKind, string>> = {
   schema: `CREATE SCHEMA shop; COMMENT ON SCHEMA shop IS 'a comment';
-    CREATE EXTENSION hstore; CREATE EXTENSION citext; CREATE EXTENSION pg_trgm`,
+    CREATE EXTENSION hstore; CREATE EXTENSION citext; CREATE EXTENSION pg_trgm; CREATE EXTENSION btree_gist`,
   enum: "CREATE TYPE shop.state AS ENUM ('open', 'paid')",
   composite: 'CREATE TYPE shop.address AS (city text, zip int)',
   domain: 'CREATE DOMAIN shop.price AS numeric(8, 2) CHECK (VALUE >= 0)',
@@ -31,6 +31,8 @@ const objects: Readonly<Record<ObjectKind, string>> = {
     CREATE TABLE visits_old PARTITION OF visits FOR VALUES FROM (MINVALUE) TO ('2020-01-01');
     CREATE TABLE visits_new PARTITION OF visits DEFAULT;
     INSERT INTO visits VALUES ('2019-05-01'), ('2021-05-01');
+    CREATE TABLE bookings (room int, during daterange, EXCLUDE USING gist (room WITH =, during WITH &&));
+    INSERT INTO bookings SELECT n % 3, daterange(date '2020-01-01' + n, date '2020-01-03' + n) FROM generate_series(1, 60) n;
     CREATE TABLE patients (id int PRIMARY KEY, email text UNIQUE) WITH (encryption = '{"fields": {"email": ["equality"]}}');
     INSERT INTO patients VALUES (1, 'ann@example.org')`,
   view: 'CREATE VIEW shop.totals AS SELECT name, shop.total(o.id) FROM shop.customers c JOIN shop.orders o ON customer = c.id GROUP BY name',
@@ -43,7 +45,8 @@ const models: Readonly<Record<Model, string>> = {
     0.5::float4, 'NaN'::float8, 'ä😀'::text, 'a'::varchar(3), 'a'::char(3), '\\x00ff'::bytea, 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid,
     '0044-03-15 BC'::date, '12:00'::time, '12:00+05:30'::timetz, 'infinity'::timestamp, '2020-01-01 00:00:00.000001Z'::timestamptz,
     '1 year -2 days'::interval, '{"a":  1}'::json, '{"a": 19.90}'::jsonb, '$.a'::jsonpath, '101'::varbit, '::1'::inet, '10/8'::cidr,
-    '08002b010203'::macaddr, 'a:1B'::tsvector, 'a & b'::tsquery, 'a=>b'::hstore, 'Ab'::citext, '[1,2]'::vector(2), ARRAY[[1, NULL]];
+    '08002b010203'::macaddr, 'a:1B'::tsvector, 'a & b'::tsquery, 'a=>b'::hstore, 'Ab'::citext, '[1,2]'::vector(2), ARRAY[[1, NULL]],
+    '[0.5,2]'::halfvec(2), '(1,2)'::point, '(1,5]'::int4range, 'empty'::int8range, '(,1.50]'::numrange, '[2020-01-01 00:00Z,)'::tstzrange;
     CREATE TABLE shapes (id int PRIMARY KEY, shape geometry);
     INSERT INTO shapes VALUES (1, 'POINT(1 2)'), (2, 'SRID=4326;POINT(3 4)');
     CREATE TABLE places (id int PRIMARY KEY, body text, location geography(Point, 4326), expires timestamptz);
@@ -69,7 +72,8 @@ export const scripts: readonly string[] = [
   `CREATE ROLE clerks; CREATE USER ann PASSWORD '${password}' IN ROLE clerks;
     GRANT USAGE ON SCHEMA shop TO clerks; GRANT SELECT (id, name) ON shop.customers TO clerks;
     ALTER DEFAULT PRIVILEGES IN SCHEMA shop GRANT SELECT ON TABLES TO clerks;
-    ALTER TABLE shop.customers ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON shop.customers USING (name = current_user)`,
+    ALTER TABLE shop.customers ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON shop.customers USING (name = current_user);
+    ALTER ROLE ann SET lock_timeout = '3s'`,
   'CREATE DATABASE tenant',
   'CREATE PUBLICATION sales FOR TABLE shop.orders',
   "SELECT pg_create_logical_replication_slot('reader', 'pgoutput')",
@@ -109,6 +113,7 @@ export const checks: readonly string[] = [
   'SELECT * FROM shop.totals, shop.revenue ORDER BY name',
   'CALL shop.twice(21)',
   'SELECT tableoid::regclass::text, day FROM visits ORDER BY day',
+  "SELECT room, during::text FROM bookings WHERE room = 1 AND during && '[2020-01-10,2020-01-15)' ORDER BY during",
   "SELECT * FROM patients WHERE email = 'ann@example.org'",
   "SELECT id FROM places WHERE to_tsvector('english', body) @@ to_tsquery('english', 'walks & route7') ORDER BY id",
   'SELECT ST_SRID(shape), ST_AsText(shape) FROM shapes ORDER BY id',
@@ -121,6 +126,7 @@ export const checks: readonly string[] = [
   "SELECT string_agg(indexname, ' ' ORDER BY indexname) FROM pg_indexes",
   "SELECT obj_description('shop'::regnamespace), defaclacl::text FROM pg_default_acl",
   "SELECT datname, pubname, tablename FROM pg_database, pg_publication_tables WHERE datname = 'tenant'",
+  "SELECT rolconfig FROM pg_roles WHERE rolname = 'ann'",
   'SET LOCAL ROLE ann; SELECT name FROM shop.customers',
   'SET LOCAL ROLE ann; SELECT address FROM shop.customers',
   "INSERT INTO shop.orders (customer, price, note) VALUES (1, 2, 'new') RETURNING id > 60 AND ticket >= 400 AS is_new, state, note, doubled",
@@ -128,6 +134,7 @@ export const checks: readonly string[] = [
   'INSERT INTO shop.orders (customer, price) VALUES (1, -1)',
   'INSERT INTO shop.orders (customer, price) VALUES (1, 1000)',
   "INSERT INTO patients VALUES (2, 'ann@example.org')",
+  "INSERT INTO bookings VALUES (1, '[2020-01-03,2020-01-04)')",
   'INSERT INTO people (age) VALUES (1)',
   'DROP TYPE shop.state',
   'DELETE FROM shop.customers WHERE id = 2; SELECT count(*) FROM shop.orders',

@@ -75,7 +75,7 @@ const manifestSchema = z.object({
   count: z.int(),
   files: z.array(fileSchema),
   omittedShards: z.array(z.int()).optional(),
-  source: z.string().default('unknown'),
+  source: z.string(),
   isDownloaded: z.boolean().optional(),
   encryption: z.object({ salt: z.string(), check: z.string() }).optional(),
 });

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, ServerProcess, type AdditionalConfig } from './server-process.ts';
 
 export interface ServerClusterOptions {
@@ -161,6 +162,14 @@ export async function findLeader(nodes: readonly ServerProcess[]): Promise<numbe
     if (found === undefined || view.term > views[found]!.term) found = n;
   });
   return found;
+}
+
+/** Like `findLeader`, but waits until a node leads. */
+export async function awaitLeader(nodes: readonly ServerProcess[]): Promise<number> {
+  for (; ; await sleep(10)) {
+    const index = await findLeader(nodes);
+    if (index !== undefined) return index;
+  }
 }
 
 /** Returns the index of a shard's leader as known to the first running node, if it knows one. */

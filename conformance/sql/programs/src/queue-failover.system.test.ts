@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { effort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
-import { findLeader, makeServerCluster } from '@themisdb/testing/server-cluster';
+import { awaitLeader, makeServerCluster } from '@themisdb/testing/server-cluster';
 import { expect, test } from 'vitest';
 import { installed } from './programs.ts';
 
@@ -23,7 +23,7 @@ test(
     });
     for (const node of nodes) node.start();
     await Promise.all(nodes.map((node) => node.untilReady({ timeoutMs: 120_000 })));
-    const leader = (await findLeader(nodes))!;
+    const leader = await awaitLeader(nodes);
     const DATABASE_URL = `postgres://postgres@${new URL(nodes[(leader + 1) % 3]!.url).host}/postgres`;
     const task = spawn(
       process.execPath,

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { findLeader } from '@themisdb/testing/server-cluster';
+import { awaitLeader } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 
 /** The path of the built command, for tests that spawn processes. */
@@ -82,18 +82,11 @@ export async function untilHealthy(nodes: readonly ServerProcess[]): Promise<voi
   await awaitLeader(nodes);
 }
 
-async function awaitLeader(nodes: readonly ServerProcess[]): Promise<ServerProcess> {
-  for (; ; await sleep(10)) {
-    const index = await findLeader(nodes);
-    if (index !== undefined) return nodes[index]!;
-  }
-}
-
 export type Roles = [leader: ServerProcess, one: ServerProcess, other: ServerProcess];
 
 /** The roles of three nodes, once one of them leads. */
 export async function rolesOf(nodes: readonly ServerProcess[]): Promise<Roles> {
-  const leader = await awaitLeader(nodes);
+  const leader = nodes[await awaitLeader(nodes)]!;
   return [leader, ...nodes.filter((node) => node !== leader)] as Roles;
 }
 

@@ -155,6 +155,16 @@ test('a term that was durable comes back', () => {
   expect(broken()).toBe('terms never go back');
 });
 
+test('a term counts as durable if the log has it, not if a starting replica has heard of it', () => {
+  watch.logOpened(1, new Map(), { replicaId: 1, term: 10, vote: 0 });
+  const replica = { status: () => ({ term: 11, commitIndex: 0, lastIndex: 0 }) };
+  watch.replicaOpened(1, replica as unknown as Replica);
+  say(1, MessageType.Vote, { term: 10, to: 2 });
+  expect(broken()).toBeUndefined();
+  say(1, MessageType.Vote, { term: 11, to: 2 });
+  expect(broken()).toBe('nothing is promised in a term that is not durable');
+});
+
 test('nothing is acknowledged that is not durable', () => {
   appending(2, [{ term: 9, index: 1 }]);
   say(2, MessageType.AppResp, { term: 9, to: 1, index: 1, reject: true });

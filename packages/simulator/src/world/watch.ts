@@ -111,6 +111,8 @@ export class Watch {
       'one vote a term',
       () => `node ${id} voted for ${voted} in term ${state?.term} and has ${state?.vote} stored`,
     );
+    // A write in progress may have become durable.
+    ledger.durableTerm = Math.max(ledger.durableTerm, state?.term ?? 0);
     const lost = ledger.reopened(found);
     if (lost !== undefined) this.#violations.report('durable log', `node ${id}: ${lost}`);
   }
@@ -124,8 +126,6 @@ export class Watch {
       () => `node ${id} comes back in term ${term}, ${seen.ledger.durableTerm} was durable`,
     );
     seen.isLeading = false;
-    // A write in progress may have become durable.
-    seen.ledger.durableTerm = term;
     seen.term = term;
     seen.commit = commitIndex;
     seen.lastIndex = () => replica.status().lastIndex;

@@ -170,10 +170,11 @@ export class World {
         if (node.replica === undefined) break;
         const applied = (): number | undefined => node.replicas.get(shard)?.status().appliedIndex;
         const before = applied();
+        const wasFrozen = node.replicas.get(shard)?.store.context.views.isFrozen === true;
         const { index, hash } = await stateOf(node.replica.store.context.engine, shard);
-        // Skip nodes that are installing a snapshot, because their partly replaced state corresponds to no
-        // log index. An installation can also end while the state is read.
-        const isWhole = index > 0 && before === index && applied() === index;
+        // Skip nodes that are installing a snapshot. Their partly replaced state corresponds to no log index,
+        // although it may name their own. An installation can also end while the state is read.
+        const isWhole = !wasFrozen && index > 0 && before === index && applied() === index;
         if (isWhole) watch.state(node.id, index, hash);
       }
   }

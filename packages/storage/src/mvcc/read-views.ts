@@ -75,7 +75,6 @@ export class ReadViews {
   #older: ReadView[] = [];
   #openCount = 0;
   #isClosed = false;
-  /** Whether the engine is being written to. */
   #isFrozen = false;
 
   constructor(first: ReadView) {
@@ -89,6 +88,16 @@ export class ReadViews {
 
   get openCount(): number {
     return this.#openCount;
+  }
+
+  /** Whether the engine is being written to, and so may match no view. */
+  get isFrozen(): boolean {
+    return this.#isFrozen;
+  }
+
+  /** Lists the views that may have an engine snapshot. */
+  held(): ReadView[] {
+    return [...this.#older.filter((view) => view.isHeld), this.#current];
   }
 
   hold(): ReadView {

@@ -449,6 +449,28 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     ).rejects.toThrow('add "tenant" to its fields');
   }));
 
+test('a purge waits for a transaction that can still read the former copies, but not for later scans', () =>
+  withRegions(async (cluster) => {
+    const { leader } = await cluster
+      .client()
+      .request<{ leader: number }>('GET', '/api/admin/cluster');
+    const reader = await cluster.sqlAt(cluster.servers[leader - 1]!);
+    const scanner = await cluster.sqlAt(cluster.in('us')[0]!);
+    await reader.query('CREATE TABLE other AS SELECT generate_series(1, 9) AS n');
+    await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE other');
+    await cluster.setPolicy({ namespace, home: 'eu', only: ['eu'] });
+    const problemAfter = async (seconds: number): Promise<string | undefined> => {
+      for (let second = 0; second < seconds; second++) {
+        await scanner.query('TABLE other');
+        await cluster.sleep(1000);
+      }
+      return (await cluster.policies())[0]!.problem;
+    };
+    expect(await problemAfter(40)).toContain('have not yet purged');
+    await reader.query('COMMIT');
+    expect(await problemAfter(10)).toBeUndefined();
+  }));
+
 test('bad policies and moves are refused, and a policy that must wait says why', () =>
   withRegions(async (cluster) => {
     const client = cluster.client();

@@ -11,12 +11,14 @@ import type {
 import { isWholeRing } from './format/owned-ranges.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
+import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
 import { waitUntil, type PriorityHolder } from './commit/retry-priority.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
 import { redactResponses, type Redaction } from './changes/redact-responses.ts';
 
 const lockPollMs = 20;
+const viewPollMs = 200;
 
 /** One replica of a shard, as `openMachine` assembles it. A `Coordinator` makes a `Store` of the shards. */
 export class ShardStore {
@@ -117,6 +119,14 @@ export class ShardStore {
     await context.splits.disowned.pending;
     await context.searchIndexes.expunge();
     return undefined;
+  }
+
+  /** Gives later reads a new engine snapshot, and waits until the earlier ones, which keep deleted data, are released. */
+  async renewSnapshots(signal: AbortSignal): Promise<void> {
+    const { env, engine, views } = this.context;
+    const earlier = views.held();
+    views.renew(new ReadView(engine, views.current));
+    while (earlier.some((view) => view.isHeld)) await env.timers.sleep(viewPollMs, signal);
   }
 
   checkpoint(): Promise<void> {

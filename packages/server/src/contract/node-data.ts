@@ -55,7 +55,7 @@ export interface NodeData extends DatabaseDeps {
   readonly isManaged: boolean;
   /** Sets `isManaged` durably. */
   makeManaged(): Promise<void>;
-  /** Rewrites the files of the log and of the engine without the data that has been deleted. */
-  purgeFiles(): Promise<void>;
+  /** Rewrites the files of the log and of the engine without the data that has been deleted. It waits for earlier reads to end. */
+  purgeFiles(signal: AbortSignal): Promise<void>;
   readonly stats: { engine(): KvStats; wal(): WalStats; isCompactionPending(): Promise<boolean> };
 }

@@ -99,8 +99,7 @@ export class RecentStates {
   /** Adds commands that have just become visible. Call it only while `isRecording`. */
   note(commands: readonly AppliedCommand[]): void {
     const nowMs = this.#env.clock.monotonicMs();
-    while (this.#segments.length > 1 && this.#segments[1]!.startedMs < nowMs - keptMs)
-      this.#views.release(this.#segments.shift()!.base);
+    this.#dropOldSegments(nowMs);
     const last = this.#segments.at(-1)!;
     for (const command of commands) {
       last.commands.push(command);
@@ -144,10 +143,18 @@ export class RecentStates {
     this.#segments.push({ base: this.#views.hold(), commands: [], startedMs, operations: 0 });
   }
 
+  #dropOldSegments(nowMs: number): void {
+    while (this.#segments.length > 1 && this.#segments[1]!.startedMs < nowMs - keptMs)
+      this.#views.release(this.#segments.shift()!.base);
+  }
+
   #expire(): void {
-    const leftMs = this.#untilMs - this.#env.clock.monotonicMs();
-    if (leftMs <= 0) this.clear();
-    else this.#timer = this.#env.timers.after(leftMs, () => this.#expire());
+    const nowMs = this.#env.clock.monotonicMs();
+    if (nowMs >= this.#untilMs) return this.clear();
+    // Reads can prolong the recording for ever. Without commands, nothing else would release an old base.
+    if (this.#segments.at(-1)!.base !== this.#views.current) this.#beginSegment(nowMs);
+    this.#dropOldSegments(nowMs);
+    this.#timer = this.#env.timers.after(this.#untilMs - nowMs, () => this.#expire());
   }
 }
 

@@ -4,7 +4,7 @@ import { redactResponse } from '@themisdb/database';
 import type { Redaction } from '@themisdb/storage';
 import type { NodeData } from '../../contract/node-data.ts';
 
-/** The wait before each attempt. Meanwhile, removed replicas are discarded, and short reads release their snapshots. */
+/** The wait before each attempt. Meanwhile, removed replicas are discarded. */
 const delayMs = 3000;
 
 /**
@@ -91,7 +91,7 @@ export class FilePurge {
           continue;
         }
         for (const replica of shards.values()) await replica.releaseLog({ timeoutMs: delayMs });
-        await this.#data.purgeFiles();
+        await this.#data.purgeFiles(signal);
         this.purgedVersion = version;
         env.log.write('info', 'purged deleted data from all files', { version });
       } catch (error) {

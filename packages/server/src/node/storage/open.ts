@@ -293,9 +293,10 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
     cipher,
     loadSqlParser: loadPrecompiledParser,
     checkSpec: (namespace, spec) => checkCollectionSpec(namespace, spec, store.catalog()),
-    async purgeFiles() {
+    async purgeFiles(signal) {
       await wal.purge?.();
       await engine.rewriteRuns?.();
+      await Promise.all([...shards.values()].map((shard) => shard.store.renewSnapshots(signal)));
       // A bounded range is compacted down to the last level.
       await engine.compact({ gte: Uint8Array.of() });
     },

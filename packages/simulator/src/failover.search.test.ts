@@ -14,9 +14,14 @@ const faults: Record<string, (given: SqlCluster) => unknown> = {
     cluster.network.partition(hostsOf(followers), [leader.host], { oneWay: true }),
 };
 
-test.each(Object.keys(faults))(
-  'if the leader %s, the writes that other nodes have forwarded to it succeed within 3 s',
-  async (name) => {
+test.each([
+  ['freezes', 3],
+  ['cannot send', 3],
+  // This leader tells its followers when it steps down, so they need no election timeout of their own.
+  ['cannot receive', 2],
+])(
+  'if the leader %s, the writes that other nodes have forwarded to it succeed within %i s',
+  async (name, seconds) => {
     for (let seed = 1; seed <= seeds; seed++)
       await withSqlCluster({ seed, ...(seed % 2 === 0 && { shards: 6 }) }, async (given) => {
         const { cluster, followers } = given;
@@ -31,7 +36,7 @@ test.each(Object.keys(faults))(
         const startMs = cluster.nowMs;
         faults[name]!(given);
         await write();
-        expect.soft(cluster.nowMs - startMs, `seed ${seed}`).toBeLessThan(3000);
+        expect.soft(cluster.nowMs - startMs, `seed ${seed}`).toBeLessThan(1000 * seconds);
       });
   },
 );

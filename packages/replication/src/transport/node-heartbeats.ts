@@ -188,6 +188,8 @@ export class NodeHeartbeats {
    */
   #disconnectIfDead(node: number, peer: PeerNode): void {
     if (this.#now - peer.answeredTick < failureTimeouts * this.#ticks.election) return;
+    // A node that hears nobody may still be able to send, and needs its connections to say that it has stepped down.
+    if ([...this.#peers.values()].every((each) => this.isSilent(each))) return;
     const { transport, timing } = this.#deps;
     peer.answeredTick = Number.POSITIVE_INFINITY;
     // A node that has left all groups stops its heartbeats.

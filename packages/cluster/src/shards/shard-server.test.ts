@@ -61,3 +61,21 @@ test('the states of a node that went away are released, unless it comes back and
   });
   expect(released).toEqual([1]);
 });
+
+test('a state whose release was lost expires, even if no other is opened', async () => {
+  const env = makeSimEnv(1);
+  const released: number[] = [];
+  const server = new ShardServer(shardsWith(released), env, noCalls);
+  const minutes = (count: number): Promise<void> => env.timers.sleep(count * 60_000);
+  await env.run(async () => {
+    const used = await open(server, 2);
+    await open(server, 2);
+    await minutes(9);
+    await get(server, used);
+    expect(released).toEqual([]);
+    await minutes(3);
+    expect(released).toEqual([2]);
+    await minutes(9);
+    expect(released).toEqual([2, 1]);
+  });
+});

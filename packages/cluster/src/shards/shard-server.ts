@@ -5,6 +5,7 @@ import {
   utf8Encode,
   type Awaitable,
   type Env,
+  type TimerHandle,
 } from '@themisdb/base';
 import type { CallContext } from '@themisdb/channel';
 import type { KvEntry, KvRange } from '@themisdb/kv';
@@ -82,6 +83,7 @@ export class ShardServer implements ShardService, SnapshotLender {
   /** The time at which the connection to each node has last broken. */
   readonly #downMs = new Map<number, number>();
   #lastId: number;
+  #expiry: TimerHandle | undefined;
 
   constructor(
     shards: ReadonlyMap<number, Shard>,
@@ -343,13 +345,20 @@ export class ShardServer implements ShardService, SnapshotLender {
   }
 
   #hold(held: Omit<Held, 'usedMs'>): number {
-    const usedMs = this.#env.clock.monotonicMs();
-    for (const [id, other] of this.#held) {
-      if (other.usedMs > usedMs - idleMsMax) break;
+    this.#held.set(++this.#lastId, merge(held, { usedMs: this.#env.clock.monotonicMs() }));
+    if (this.#expiry === undefined) this.#expire();
+    return this.#lastId;
+  }
+
+  /** Releases what is idle. This needs a timer, because a purge waits for it even if no other call arrives. */
+  #expire(): void {
+    const { clock, timers } = this.#env;
+    this.#expiry = undefined;
+    for (const [id, { usedMs }] of this.#held) {
+      const leftMs = usedMs + idleMsMax - clock.monotonicMs();
+      if (leftMs > 0) return void (this.#expiry = timers.after(leftMs, () => this.#expire()));
       this.#release(id);
     }
-    this.#held.set(++this.#lastId, merge(held, { usedMs }));
-    return this.#lastId;
   }
 
   #renew(states: ReadonlySet<number>): void {

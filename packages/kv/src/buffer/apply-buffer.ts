@@ -300,6 +300,8 @@ class ApplyBuffer implements KvEngine {
   async rewriteRuns(): Promise<void> {
     await this.flush();
     await this.#engine.rewriteRuns?.();
+    // Later snapshots would otherwise share an engine snapshot that keeps the former files.
+    await this.#drained();
   }
 
   async scrub(pause: (bytes: number) => Promise<void>): Promise<void> {

@@ -576,3 +576,22 @@ test.each([false, true])(
     });
   },
 );
+
+test('a snapshot that is taken after the runs were rewritten keeps no former file', () => {
+  const env = makeSimEnv(1);
+  return env.run(async () => {
+    const engine = withApplyBuffer(await withLayers(makeMemoryEngine(), env, tiny), env);
+    await engine.write([ingest(first, [1, 2, 3])]);
+    await engine.write([{ type: 'delete', key: keyOf(1, 2) }]);
+    const rewriting = engine.rewriteRuns!();
+    // The buffer shares the snapshot of a read with later ones.
+    await env.timers.sleep(50);
+    await contents(engine);
+    await rewriting;
+    const snapshot = engine.snapshot();
+    await engine.compact();
+    expect(engine.stats().runs!.files).toBe(1);
+    snapshot.release();
+    await engine.close();
+  });
+});

@@ -1,3 +1,4 @@
+import { MemoryBackups } from '@themisdb/backup/testing';
 import type { PlacementRequest } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import { SqlConnection } from './sql/connection.ts';
@@ -8,8 +9,11 @@ import { urlOf, type SimServer } from './world/sim-server.ts';
 const namespace = 'acme';
 
 /** Runs a test on a cluster whose co-located namespace has the table `t` and the collection `notes`. */
-function withRegions(body: (cluster: RegionCluster) => Promise<void>): Promise<void> {
-  const cluster = new RegionCluster();
+function withRegions(
+  body: (cluster: RegionCluster) => Promise<void>,
+  backups?: MemoryBackups,
+): Promise<void> {
+  const cluster = new RegionCluster(1, backups && { openBackups: () => backups.repository });
   return cluster.run(async () => {
     await cluster.start();
     const client = cluster.client({ namespace });
@@ -449,27 +453,61 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
     ).rejects.toThrow('add "tenant" to its fields');
   }));
 
-test('a purge waits for a transaction that can still read the former copies, but not for later scans', () =>
-  withRegions(async (cluster) => {
+/** Each begins to read the table `other`, and returns the function that ends the read. */
+const longReads: Record<
+  string,
+  (cluster: RegionCluster, backups: MemoryBackups) => Promise<() => unknown>
+> = {
+  async 'a transaction'(cluster) {
     const { leader } = await cluster
       .client()
       .request<{ leader: number }>('GET', '/api/admin/cluster');
-    const reader = await cluster.sqlAt(cluster.servers[leader - 1]!);
-    const scanner = await cluster.sqlAt(cluster.in('us')[0]!);
-    await reader.query('CREATE TABLE other AS SELECT generate_series(1, 9) AS n');
-    await reader.query('BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE other');
-    await cluster.setPolicy({ namespace, home: 'eu', only: ['eu'] });
-    const problemAfter = async (seconds: number): Promise<string | undefined> => {
-      for (let second = 0; second < seconds; second++) {
-        await scanner.query('TABLE other');
-        await cluster.sleep(1000);
-      }
-      return (await cluster.policies())[0]!.problem;
-    };
-    expect(await problemAfter(40)).toContain('have not yet purged');
-    await reader.query('COMMIT');
-    expect(await problemAfter(10)).toBeUndefined();
-  }));
+    const sql = await cluster.sqlAt(cluster.servers[leader - 1]!);
+    await sql.query('BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE other');
+    return () => sql.query('COMMIT');
+  },
+  async 'an SQL cursor in another region'(cluster) {
+    const sql = await cluster.sqlAt(cluster.in('ap')[0]!);
+    await sql.query('BEGIN; DECLARE c CURSOR FOR TABLE other; FETCH 1 FROM c');
+    return () => sql.query('CLOSE c');
+  },
+  async 'an AQL cursor'(cluster) {
+    const pages = cluster.client().query('FOR o IN other RETURN o', {}, { batchSize: 1 }).pages();
+    await pages.next();
+    return () => pages.return!();
+  },
+  async 'a backup'(cluster, backups) {
+    let resume = (): void => {};
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    const write = backups.write.bind(backups);
+    backups.write = (name, chunks) => resumed.then(() => write(name, chunks));
+    await cluster.client().backup({ full: true });
+    return resume;
+  },
+};
+
+test.each(Object.keys(longReads))(
+  'a purge waits for %s that can still read the former copies, but not for later scans',
+  (name) => {
+    const backups = new MemoryBackups();
+    return withRegions(async (cluster) => {
+      const scanner = await cluster.sqlAt(cluster.in('us')[0]!);
+      await scanner.query('CREATE TABLE other AS SELECT generate_series(1, 9) AS n');
+      const end = await longReads[name]!(cluster, backups);
+      await cluster.setPolicy({ namespace, home: 'eu', only: ['eu'] });
+      const problemAfter = async (seconds: number): Promise<string | undefined> => {
+        for (let second = 0; second < seconds; second++) {
+          await scanner.query('TABLE other');
+          await cluster.sleep(1000);
+        }
+        return (await cluster.policies())[0]!.problem;
+      };
+      expect(await problemAfter(40)).toContain('have not yet purged');
+      await end();
+      expect(await problemAfter(10)).toBeUndefined();
+    }, backups);
+  },
+);
 
 test('bad policies and moves are refused, and a policy that must wait says why', () =>
   withRegions(async (cluster) => {

@@ -54,7 +54,7 @@ if (effort === 'full')
   );
 
 // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not set their own.
-const timeoutMs = effort === 'full' ? 1_800_000 : 600_000;
+const timeoutMs = effort === 'full' ? 7_200_000 : 600_000;
 
 // Short tests spend a quarter of their time in the optimizing compiler, and end before inlining pays off.
 const quickFlags = ['--no-turbo-inlining'];

@@ -35,6 +35,7 @@ export class Bank {
     });
   }
 
+  /** This does not use the SDK's client, which spreads its calls over all nodes, most of which do not exist yet. */
   async create(): Promise<void> {
     for (const statement of [
       'CREATE TABLE accounts (id int PRIMARY KEY, balance int)',
@@ -42,7 +43,7 @@ export class Bank {
       `INSERT INTO accounts SELECT i, 0 FROM generate_series(0, ${accounts - 1}) i`,
       'CREATE TABLE archive AS SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, 30000) i',
     ])
-      await this.#client.sql(statement);
+      await this.#connected(async (sql) => void (await sql.query(statement)));
   }
 
   /** Runs until `close`. Rejects at a wrong result or an unexpected error. */

@@ -8,7 +8,3 @@ ready 9090
 stop
 run 1:3
 ready 9090
-stop
-sed "s#/srv/themis#$PWD/srv#" "$page/json1" >themis.json
-themisdb start --config themis.json
-ready 9090

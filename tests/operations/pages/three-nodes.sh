@@ -10,6 +10,7 @@ for n in 1 2 3; do sed "1,6s/1\$/$n/; s/http:/https:/" "$page/yaml1" >node$n.yam
 for n in 1 2 3; do run 2:1 node1 node$n; done
 ready 8001 8002 8003
 run 2:2
+log_in_to_sql
 run 3
 shows 1979
 run 4

@@ -81,5 +81,6 @@ publish_names() {
   done
 }
 publish_names &>/var/log/names.log </dev/null &
-kubectl wait --for=create node/lab serviceaccount/default --timeout=10m
+# Given several missing objects, kubectl fails at once.
+for object in node/lab serviceaccount/default; do kubectl wait --for=create $object --timeout=10m; done
 kubectl wait --for=condition=Ready node/lab --timeout=10m

@@ -41,8 +41,6 @@ const syncMs = 20;
  */
 const cleanUpMs = 300;
 const attemptsMax = 80;
-/** Starting a hundred servers takes minutes on a busy machine. */
-const startMsMax = 1_200_000;
 const counted = /^(themis_shard_\w+_total|themis_raft_last_index)(?:\{shard="(\w+)"\})? (\d+)$/gm;
 
 async function metricsOf({ servers }: ServerCluster): Promise<string[]> {
@@ -178,72 +176,66 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
       return error.message;
     }
 
-    beforeAll(
-      () =>
-        cluster.run(async () => {
-          await cluster.start();
-          client = cluster.client();
-          await client.createCollection({ name: 'notes' });
-          const people = await client.createCollection({ name: 'people' });
-          const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
-          await client.createCollection({ name: 'lines', shardKey: 'tenant' });
+    beforeAll(() =>
+      cluster.run(async () => {
+        await cluster.start();
+        client = cluster.client();
+        await client.createCollection({ name: 'notes' });
+        const people = await client.createCollection({ name: 'people' });
+        const orders = await client.createCollection({ name: 'orders', shardKey: 'tenant' });
+        await client.createCollection({ name: 'lines', shardKey: 'tenant' });
 
-          await client.createCollection({
-            name: 'next',
-            type: 'edge',
-            shardKey: 'tenant',
-            disjoint: true,
-          });
-          await people.createIndex({ fields: ['email'], unique: true });
-          await people.createIndex({ fields: ['code'] });
-          await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
-          await client.createCollection({
-            name: 'payments',
-            model: 'relational',
-            shardKey: 'tenant',
-            columns: [
-              { name: 'tenant', type: 'string', notNull: true },
-              { name: 'number', type: 'int' },
-              { name: 'order', type: 'string' },
-            ],
-            foreignKeys: [
-              {
-                column: 'number',
-                references: { collection: 'orders', column: 'number' },
-                includesShardKey: true,
-              },
-              { column: 'order', references: { collection: 'orders' }, includesShardKey: true },
-            ],
-          });
-          const parcels = await client.createCollection({ name: 'parcels' });
-          await parcels.createIndex({ fields: ['code'], global: true });
-          await aql('FOR n IN 0..159 INSERT { code: n % 80, n } INTO parcels');
-          await aql(
-            'FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people',
-          );
-          const each = `FOR t IN 0..${tenants - 1} FOR n IN 1..5 LET tenant = CONCAT("t", t)`;
-          await aql(
-            `${each} INSERT { _key: CONCAT(tenant, ":", n), tenant, number: n } INTO orders`,
-          );
-          await aql(`${each} INSERT { tenant, order: n } INTO lines`);
-          await aql(`${each} FILTER n < 5 INSERT { tenant, _from: CONCAT("orders/", tenant, ":", n),
+        await client.createCollection({
+          name: 'next',
+          type: 'edge',
+          shardKey: 'tenant',
+          disjoint: true,
+        });
+        await people.createIndex({ fields: ['email'], unique: true });
+        await people.createIndex({ fields: ['code'] });
+        await orders.createIndex({ fields: ['tenant', 'number'], unique: true });
+        await client.createCollection({
+          name: 'payments',
+          model: 'relational',
+          shardKey: 'tenant',
+          columns: [
+            { name: 'tenant', type: 'string', notNull: true },
+            { name: 'number', type: 'int' },
+            { name: 'order', type: 'string' },
+          ],
+          foreignKeys: [
+            {
+              column: 'number',
+              references: { collection: 'orders', column: 'number' },
+              includesShardKey: true,
+            },
+            { column: 'order', references: { collection: 'orders' }, includesShardKey: true },
+          ],
+        });
+        const parcels = await client.createCollection({ name: 'parcels' });
+        await parcels.createIndex({ fields: ['code'], global: true });
+        await aql('FOR n IN 0..159 INSERT { code: n % 80, n } INTO parcels');
+        await aql('FOR n IN 0..19 INSERT { _key: CONCAT("p", n), email: n, code: n } INTO people');
+        const each = `FOR t IN 0..${tenants - 1} FOR n IN 1..5 LET tenant = CONCAT("t", t)`;
+        await aql(`${each} INSERT { _key: CONCAT(tenant, ":", n), tenant, number: n } INTO orders`);
+        await aql(`${each} INSERT { tenant, order: n } INTO lines`);
+        await aql(`${each} FILTER n < 5 INSERT { tenant, _from: CONCAT("orders/", tenant, ":", n),
           _to: CONCAT("orders/", tenant, ":", n + 1) } INTO next`);
-          await untilIdle();
-          // The client learns the shard map, and the shard key of each collection, from its first responses.
-          await client.get('orders/t0:1');
-          await client.get('people/p0');
-          for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
-          if (isWhole) return;
+        await untilIdle();
+        // The client learns the shard map, and the shard key of each collection, from its first responses.
+        await client.get('orders/t0:1');
+        await client.get('people/p0');
+        for (const id of stopped) cluster.servers[id - 1]!.stop('kill');
+        if (isWhole) return;
 
-          await cluster.sleep(10_000);
-          client = cluster.client({
-            urls: cluster.servers.filter(({ isRunning }) => isRunning).map(({ id }) => urlOf(id)),
-            timeoutMs: 500,
-          });
-          for (let n = 0; n < tenants; n++)
-            await client.get(`orders/t${n}:1`).catch(errorOfLostShard);
-        }),
-      startMsMax,
+        await cluster.sleep(10_000);
+        client = cluster.client({
+          urls: cluster.servers.filter(({ isRunning }) => isRunning).map(({ id }) => urlOf(id)),
+          timeoutMs: 500,
+        });
+        for (let n = 0; n < tenants; n++)
+          await client.get(`orders/t${n}:1`).catch(errorOfLostShard);
+      }),
     );
 
     // Release the cluster, because a hundred servers take gigabytes and later test files share this

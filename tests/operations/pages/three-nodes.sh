@@ -1,7 +1,7 @@
 unsecured 'The first command starts a cluster for development.'
 run 1
 eventually prints leader themisdb topology --url http://127.0.0.1:8081
-J=$json run 5 8001 8081
+run 5 8001 8081
 shows '"leader":2'
 stop
 

@@ -473,3 +473,37 @@ test('net removals come before the inserts, and have the committed spelling of t
         .join(''),
     ).toBe('remove a;'.repeat(5) + 'insert b;'.repeat(5));
   }));
+
+test.each([1, 3])('staged rows show the revision of buffered ones, on %i shards', (shards) =>
+  withDatabase({ shards, thresholds: alwaysStaged }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE TABLE t (id int PRIMARY KEY, n int); CREATE INDEX ON t (n);
+      INSERT INTO t SELECT generate_series(1, 20), 0`);
+    await sql.must('BEGIN');
+    const [before, ctid] = [
+      await sql.must('SELECT _rev FROM t WHERE id = 1'),
+      await sql.must('SELECT ctid FROM t WHERE id = 1'),
+    ];
+    await sql.must('UPDATE t SET n = id; INSERT INTO t SELECT generate_series(21, 40), 1');
+    const own = await sql.must('INSERT INTO t VALUES (41, 1) RETURNING _rev');
+    expect(own).not.toBe(before);
+    for (const rows of ['true', 'id = 1', 'id IN (2, 30)', 'n = 1'])
+      expect(await sql.must(`SELECT DISTINCT _rev FROM t WHERE ${rows}`), rows).toBe(own);
+    expect(await sql.must(`SELECT count(*) FROM t WHERE ctid = '${ctid}'`)).toBe('0');
+  }),
+);
+
+test('a staged shape is not taken for one that was rolled back', () =>
+  withDatabase({ thresholds: alwaysStaged }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must('CREATE TABLE t (id int PRIMARY KEY, line jsonb)');
+    await sql.must('INSERT INTO t SELECT generate_series(1, 20)');
+    for (const middle of [1, 2]) {
+      const line = Array.from({ length: 2000 }, (_, x) => [x, x === 1000 ? middle : 0]);
+      await sql.must(`BEGIN; UPDATE t SET line = '${JSON.stringify(line)}'`);
+      expect(await sql.must('SELECT DISTINCT line::text::jsonb->1000->>1 FROM t')).toBe(
+        String(middle),
+      );
+      await sql.must('ROLLBACK');
+    }
+  }));

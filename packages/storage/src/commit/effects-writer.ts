@@ -6,7 +6,13 @@ import { encodeChanges, type ChangeRecord } from '../format/change-codec.ts';
 import type { CommandWriter } from '../format/command.ts';
 import { encodeCount } from '../format/counters.ts';
 import { encodeRemovedKey } from '../format/entity-key.ts';
-import { envelopeBytes, isStaged, makeTombstone, writeEnvelope } from '../format/envelope.ts';
+import {
+  envelopeBytes,
+  isStaged,
+  makeTombstone,
+  timestampOf,
+  writeEnvelope,
+} from '../format/envelope.ts';
 import { keyText, metaName, ownerBytes, space, type KeySpace } from '../format/keys.ts';
 import { timestampOfMs } from '../format/timestamp.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
@@ -204,7 +210,8 @@ export function changeOf(
   version: Timestamp,
   history: Pick<CommandWriter, 'put'>,
 ): ChangeRecord | undefined {
-  const previousVersion = committed?.version === 0n ? undefined : committed?.version;
+  const replaced = committed && timestampOf(committed.envelope);
+  const previousVersion = replaced === 0n ? undefined : replaced;
   if (committed !== undefined) {
     if (!isStaged(committed.envelope))
       history.put(keys.history(key, committed.version), committed.envelope);

@@ -156,7 +156,7 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   override document(): ValueObject {
-    if (this.#end - this.bodyStart < cachedBytesMin) return super.document();
+    if (!this.isCacheable) return super.document();
     const cached = this.#cached();
     if (cached !== undefined) return cached;
     const document = super.document();
@@ -165,8 +165,13 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   override readPaths(reader: AttributeReader, target: Value[], offset = 0): void {
-    if (this.#end - this.bodyStart < cachedBytesMin) super.readPaths(reader, target, offset);
-    else this.#readLarge(reader, target, offset);
+    if (this.isCacheable) this.#readLarge(reader, target, offset);
+    else super.readPaths(reader, target, offset);
+  }
+
+  /** Whether the cache of shapes may hold the document. */
+  protected get isCacheable(): boolean {
+    return this.#end - this.bodyStart >= cachedBytesMin;
   }
 
   #readLarge(reader: AttributeReader, target: Value[], offset: number): void {
@@ -225,7 +230,7 @@ export class CommittedRecord extends EncodedRecord {
     return revisionOf(this.bytes, this.bodyStart - envelopeBytes);
   }
 
-  finalVersion(): undefined {
+  finalVersion(): Timestamp | undefined {
     return undefined;
   }
 }
@@ -236,6 +241,41 @@ export class CommittedRecord extends EncodedRecord {
  */
 export interface VersionCell {
   version: Timestamp;
+}
+
+/**
+ * A staged record, as its own transaction reads it. Its envelope still has the version that it replaces, but it shows
+ * the same version as the transaction's buffered writes.
+ */
+export class StagedRecord extends CommittedRecord {
+  readonly #cell: VersionCell;
+
+  constructor(
+    collection: CollectionInfo,
+    key: Uint8Array,
+    envelope: Uint8Array,
+    cell: VersionCell,
+  ) {
+    super(collection, key, envelope);
+    this.#cell = cell;
+  }
+
+  /** Different contents can have been staged with the same envelope. */
+  protected override get isCacheable(): boolean {
+    return false;
+  }
+
+  override get version(): Timestamp {
+    return this.#cell.version;
+  }
+
+  override revision(): string {
+    return formatTimestamp(this.version);
+  }
+
+  override finalVersion(): Timestamp {
+    return this.#cell.version;
+  }
 }
 
 /** A record written by a transaction, before and after its commit. */

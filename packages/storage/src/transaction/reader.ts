@@ -18,7 +18,7 @@ import { isUniqueFor } from '../catalog/persistent-index.ts';
 import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '../contract/transaction.ts';
 import { decodeCount } from '../format/counters.ts';
 import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
-import { CommittedRecord, type AnyRecord } from '../format/record.ts';
+import type { AnyRecord } from '../format/record.ts';
 import { keysInRingRange } from '../format/ring-keys.ts';
 import { isKeyEnough, StoredEntry } from '../index/entries.ts';
 import { globalRangeOf, keyRangeOf, readsGlobalEntries, type KeyRange } from '../index/range.ts';
@@ -44,9 +44,12 @@ export function readRecord(
   const known = recordAtHand(state, collection, place, visible);
   if (known !== mustFetch) return known;
   const reading = (visible ?? state).engine.get(place.key, { snapshot: state.reads.snapshot });
-  if (!(reading instanceof Promise)) return recordOf(reading, collection, place.key);
+  if (!(reading instanceof Promise))
+    return reading && state.recordOf(collection, place.key, reading);
   // A read that did not have to wait is as cheap as the cache.
-  return reading.then(keepRecord.bind(undefined, cacheToFill(state, visible), collection, place));
+  return reading.then(
+    keepRecord.bind(undefined, state, cacheToFill(state, visible), collection, place),
+  );
 }
 
 /** Records the read of a row, and returns its result unless only the engine knows it. */
@@ -68,7 +71,7 @@ function recordAtHand(
     if (locked !== undefined && equalBytes(locked.recordKey, key)) return locked;
     const row = fetched.cache?.row(collection.id, place.uuid);
     if (row !== undefined && seesAllLayers(state, visible))
-      return recordOf(row.envelope, collection, key);
+      return row.envelope && state.recordOf(collection, key, row.envelope);
   }
   // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
   return !state.readOnly && state.context.keyFilters.isSurelyAbsent(key) ? undefined : mustFetch;
@@ -81,6 +84,7 @@ function cacheToFill(state: TransactionState, visible?: VisibleWrites): ViewCach
 }
 
 function keepRecord(
+  state: TransactionState,
   cache: ViewCache | undefined,
   collection: CollectionInfo,
   place: RecordPlace,
@@ -88,7 +92,7 @@ function keepRecord(
 ): AnyRecord | undefined {
   cache?.makeRoom();
   cache?.addRow(place, envelope);
-  return recordOf(envelope, collection, place.key);
+  return envelope && state.recordOf(collection, place.key, envelope);
 }
 
 /** Reads the stored record of an index entry. The entry ends with the token and the uuid, so nothing is hashed. */
@@ -100,24 +104,16 @@ export function readOwner(
   state.mustBeOpen();
   const key = state.context.keys.recordOfEntry(collection.id, entry.key);
   const known = state.reads.fetched?.cache?.row(collection.id, entry.uuid);
-  if (known !== undefined) return recordOf(known.envelope, collection, key);
+  if (known !== undefined) return known.envelope && state.recordOf(collection, key, known.envelope);
   const reading = state.engine.get(key, { snapshot: state.reads.snapshot });
-  if (!(reading instanceof Promise)) return recordOf(reading, collection, key);
+  if (!(reading instanceof Promise)) return reading && state.recordOf(collection, key, reading);
   const place = new RecordPlace(collection.id, entry.uuid, key);
-  return reading.then(keepRecord.bind(undefined, cacheToFill(state), collection, place));
+  return reading.then(keepRecord.bind(undefined, state, cacheToFill(state), collection, place));
 }
 
 /** Only such reads share the `ViewCache`. */
 function seesAllLayers({ layers }: TransactionState, visible: VisibleWrites | undefined): boolean {
   return visible === undefined || visible.layers.length === layers.length;
-}
-
-function recordOf(
-  envelope: Uint8Array | undefined,
-  collection: CollectionInfo,
-  key: Uint8Array,
-): AnyRecord | undefined {
-  return envelope && new CommittedRecord(collection, key, envelope);
 }
 
 export function readRecords(
@@ -150,7 +146,7 @@ export function readRecords(
     cache?.makeRoom();
     found.forEach((envelope, i) => {
       cache?.addRow(places[i]!, envelope);
-      out[positions[i]!] = recordOf(envelope, collection, missing[i]!);
+      out[positions[i]!] = envelope && state.recordOf(collection, missing[i]!, envelope);
     });
     return out;
   });
@@ -204,7 +200,7 @@ function scanRecordRange(
     own: (visible ?? state.writes.buffer).records.slice(keyText(range.gte), keyText(range.lt)),
     engine: (visible ?? state).engine,
     rowsAtOnce: rowBytes && rowsPerRead(rowBytes),
-    fromEngine: ({ key, value }: KvEntry): AnyRecord => new CommittedRecord(collection, key, value),
+    fromEngine: ({ key, value }: KvEntry): AnyRecord => state.recordOf(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.afterIn(collection),
   });
 }
@@ -317,7 +313,7 @@ export function tryVisitRecords(
     visit(
       value === noValue
         ? pending!.get(keyText(key))!.afterIn(collection)!
-        : new CommittedRecord(collection, key, value),
+        : state.recordOf(collection, key, value),
     ),
   );
 }

@@ -7,7 +7,6 @@ import { keyText, rangeOf, space } from '../format/keys.ts';
 import { mustBeUsable } from './reader.ts';
 import type { TransactionState } from './state.ts';
 import { getNewest, scanStaged } from './bulk/staged-reads.ts';
-import { CommittedRecord } from '../format/record.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 
 /**
@@ -83,7 +82,7 @@ async function ownWrites(
         );
         for (const [i, { key, value }] of batch.entries()) {
           const [committed, after] = [stored[i], value].map(
-            (each) => each && new CommittedRecord(collection, key, each),
+            (each) => each && state.recordOf(collection, key, each),
           );
           const uuid = uuidFromBytes(key, key.length - 16);
           changes.set(uuid, { uuid, committed, after });

@@ -11,7 +11,8 @@ import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Timestamp, TransactionOptions, WriteOrigin } from '../contract/transaction.ts';
 import type { KeyText } from '../format/keys.ts';
-import type { VersionCell } from '../format/record.ts';
+import { isStaged } from '../format/envelope.ts';
+import { CommittedRecord, StagedRecord, type VersionCell } from '../format/record.ts';
 import { provisionalFrom } from '../format/timestamp.ts';
 import type { TransactionView } from '../mvcc/read-views.ts';
 import type { TableLocks, TransactionContext } from './context.ts';
@@ -183,6 +184,13 @@ export class TransactionState {
 
   get cell(): VersionCell {
     return (this.#cell ??= { version: provisionalVersion(this.context) });
+  }
+
+  /** Wraps a value that was read from the snapshot or from a staged layer. */
+  recordOf(collection: CollectionInfo, key: Uint8Array, envelope: Uint8Array): CommittedRecord {
+    return isStaged(envelope)
+      ? new StagedRecord(collection, key, envelope, this.cell)
+      : new CommittedRecord(collection, key, envelope);
   }
 
   /** The time against which the transaction evaluates retention, fixed at first use. */

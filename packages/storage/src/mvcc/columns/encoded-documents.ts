@@ -3,7 +3,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { envelopeBytes } from '../../format/envelope.ts';
 import { recordKeyBytes } from '../../format/keys.ts';
-import { CommittedRecord } from '../../format/record.ts';
+import { CommittedRecord, StagedRecord } from '../../format/record.ts';
 
 const codecs = new WeakMap<CollectionInfo, Codec>();
 
@@ -33,7 +33,9 @@ export function documentVector(records: readonly StoredRecord[]): Vector {
   const [first] = records;
   const collection = first instanceof CommittedRecord ? first.collection : undefined;
   const isCopied = (each: StoredRecord): each is CommittedRecord =>
-    each instanceof CommittedRecord && each.collection === collection;
+    each instanceof CommittedRecord &&
+    !(each instanceof StagedRecord) &&
+    each.collection === collection;
   if (collection === undefined || !records.every(isCopied))
     return new Values(records.map((each) => each.document()));
   const data = new Uint8Array(

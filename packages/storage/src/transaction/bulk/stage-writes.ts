@@ -5,7 +5,7 @@ import { catalogShardId } from '@themisdb/sharding';
 import { referencesTo } from '../../catalog/references.ts';
 import { tombstonesSpace } from '../../contract/staging.ts';
 import type { ChangeRecord } from '../../format/change-codec.ts';
-import { isTombstone, stagedEnvelope } from '../../format/envelope.ts';
+import { isTombstone, stagedEnvelope, timestampOf } from '../../format/envelope.ts';
 import {
   keyBytes,
   ownedPrefixBytes,
@@ -237,7 +237,8 @@ export async function stage(
   for (const record of records) {
     const { key, committed, parts } = record;
     if (committed === undefined && parts.body === undefined) continue;
-    add(key, parts.body && concatPooled(stagedEnvelope(committed?.version ?? 0n), parts.body));
+    const replaced = committed === undefined ? 0n : timestampOf(committed.envelope);
+    add(key, parts.body && concatPooled(stagedEnvelope(replaced), parts.body));
     const area = layer.areaOf(key);
     area.count += Number(parts.body !== undefined) - Number(committed !== undefined);
     const change = changeOf(record, keys, 0n, history);

@@ -507,3 +507,17 @@ test('a staged shape is not taken for one that was rolled back', () =>
       await sql.must('ROLLBACK');
     }
   }));
+
+test('a load checks the foreign key of its own shape, not of one that was refused', () =>
+  withDatabase({ thresholds: { ...alwaysStaged, stagedRowsMin: 1 } }, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE TABLE towns (name text PRIMARY KEY);
+      CREATE TABLE trips (id int PRIMARY KEY, there jsonb, town text REFERENCES towns, back jsonb)`);
+    const line = JSON.stringify(Array.from({ length: 1000 }, (_, x) => [x, 0]));
+    const load = (town: string): Promise<string> =>
+      sql.query('COPY trips FROM STDIN', [`1\t${line}\t${town}\t${line}\n`]);
+    expect(await load('a')).toBe('ERROR 23503');
+    await sql.must(`INSERT INTO towns VALUES ('a')`);
+    expect(await load('b')).toBe('ERROR 23503');
+    expect(await load('a')).toBe('COPY 1');
+  }));

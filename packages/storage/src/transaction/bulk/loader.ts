@@ -28,7 +28,7 @@ import { PathReader } from '../../format/codec/path-reader.ts';
 import { decodeBody } from '../../format/codec/row-codec.ts';
 import { envelopeBytes, stagedEnvelope } from '../../format/envelope.ts';
 import { ownerBytes, space, tokenBytes } from '../../format/keys.ts';
-import { CommittedRecord } from '../../format/record.ts';
+import type { CommittedRecord } from '../../format/record.ts';
 import { keyExists } from '../../commit/document.ts';
 import { storedFormOf, tryAwaitDefaults } from '../write/new-row.ts';
 import type { TransactionState } from '../state.ts';
@@ -458,7 +458,7 @@ export class BulkLoader implements RowLoader {
             isNew = true;
         }
         if (!isNew) continue;
-        const after = new CommittedRecord(
+        const after = state.recordOf(
           collection,
           concatPooled(prefix, bytes.subarray(places[at], places[at + 1])),
           concatPooled(bytes.subarray(places[at + 2], places[at + 3]! - lineBytes)),

@@ -65,6 +65,6 @@ export function stagedEnvelope(replaced: Timestamp): Uint8Array {
   return out;
 }
 
-export function isStaged(envelope: Uint8Array): boolean {
-  return envelope[0] === flagStaged;
+export function isStaged(envelope: Uint8Array, at = 0): boolean {
+  return envelope[at] === flagStaged;
 }

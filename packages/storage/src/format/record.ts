@@ -13,7 +13,7 @@ import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import type { AttributeReader, StoredRecord, Timestamp } from '../contract/transaction.ts';
 import { PathReader, valueOfPath, type DerivedName } from './codec/path-reader.ts';
 import { writeDocumentJson, type DerivedParts } from './codec/to-json.ts';
-import { envelopeBytes, revisionOf, timestampOf } from './envelope.ts';
+import { envelopeBytes, isStaged, revisionOf, timestampOf } from './envelope.ts';
 import { recordKeyBytes, uuidOffsetInRecordKey } from './keys.ts';
 import {
   cacheDocument,
@@ -156,7 +156,7 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   override document(): ValueObject {
-    if (!this.isCacheable) return super.document();
+    if (!this.#isCacheable) return super.document();
     const cached = this.#cached();
     if (cached !== undefined) return cached;
     const document = super.document();
@@ -165,13 +165,14 @@ export class CommittedRecord extends EncodedRecord {
   }
 
   override readPaths(reader: AttributeReader, target: Value[], offset = 0): void {
-    if (this.isCacheable) this.#readLarge(reader, target, offset);
+    if (this.#isCacheable) this.#readLarge(reader, target, offset);
     else super.readPaths(reader, target, offset);
   }
 
-  /** Whether the cache of shapes may hold the document. */
-  protected get isCacheable(): boolean {
-    return this.#end - this.bodyStart >= cachedBytesMin;
+  /** Whether the cache of shapes may hold the document. Different contents can have been staged with the same envelope. */
+  get #isCacheable(): boolean {
+    const { bytes, bodyStart } = this;
+    return this.#end - bodyStart >= cachedBytesMin && !isStaged(bytes, bodyStart - envelopeBytes);
   }
 
   #readLarge(reader: AttributeReader, target: Value[], offset: number): void {
@@ -258,11 +259,6 @@ export class StagedRecord extends CommittedRecord {
   ) {
     super(collection, key, envelope);
     this.#cell = cell;
-  }
-
-  /** Different contents can have been staged with the same envelope. */
-  protected override get isCacheable(): boolean {
-    return false;
   }
 
   override get version(): Timestamp {

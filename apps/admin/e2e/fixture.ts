@@ -82,4 +82,10 @@ function watch(page: Page, origin: string, faults: string[]): void {
     const url = request.url();
     if (!url.startsWith(origin) && !/^(data|blob):/.test(url)) note(`asked ${url}`);
   });
+  // A page without its styles still works, so other checks would fail without naming the cause.
+  page.on('requestfailed', (request) => {
+    const cause = request.failure()?.errorText;
+    if (request.resourceType() === 'stylesheet' && cause !== 'net::ERR_ABORTED')
+      note(`could not load ${request.url()}: ${cause}`);
+  });
 }

@@ -43,3 +43,35 @@ test.each(byEffort([3], [1], [1, 3]))(
       }
     }),
 );
+
+test.each(byEffort([], [3], [1, 3]))(
+  'groups spill if their states are large, on %i shards',
+  (shards) =>
+    withDatabase({ shards, queryLimits: { spillThresholdBytes: 100_000 } }, async ({ open }) => {
+      const connection = new TestConnection(open);
+      await connection.must(`CREATE TABLE t (id int PRIMARY KEY, s text, v vector(500));
+      INSERT INTO t SELECT i, repeat('x', 4000) || i, array_fill(i, ARRAY[500])::vector
+      FROM generate_series(0, 199) i`);
+      for (const [aggregate, expected] of [
+        ['max(s)', `repeat('x', 4000) || (2 * g + 1)`],
+        ['sum(v)', 'array_fill(4 * g + 1, ARRAY[500])::vector'],
+        ['avg(v)', 'array_fill(2 * g + 0.5, ARRAY[500])::vector'],
+      ]) {
+        const query = `SELECT count(*) FROM (SELECT id / 2 AS g, ${aggregate} AS a FROM t GROUP BY 1) groups
+        WHERE a = ${expected}`;
+        expect(await connection.must(query), aggregate).toBe('100');
+        expect(
+          await connection.must(`EXPLAIN (ANALYZE, FORMAT JSON) ${query}`),
+          aggregate,
+        ).toContain('Spilled Bytes');
+      }
+    }),
+);
+
+test('a running maximum charges a large value once', () =>
+  withDatabase({}, async ({ open }) => {
+    const query = `SELECT count(m) FROM (
+      SELECT max(CASE i WHEN 1 THEN repeat('z', 1000000) ELSE 'a' END) OVER (ORDER BY i) AS m
+      FROM generate_series(1, 1000) i) maxima`;
+    expect(await new TestConnection(open).must(query)).toBe('1000');
+  }));

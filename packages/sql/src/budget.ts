@@ -13,7 +13,7 @@
  *
  * `routines/budget.test.ts` checks these rules for all routines, and `routines/stalls.test.ts` checks the time of a unit.
  */
-import { isArray, type Value } from '@themisdb/base';
+import { isArray, isObject, type Value } from '@themisdb/base';
 import type { CallSteps, OutputFormats, SqlCatalog, SqlContext, SqlType } from './contract.ts';
 import { sqlError } from './errors.ts';
 import { innerArray } from './dimensions.ts';
@@ -265,6 +265,15 @@ export function documentUnits(value: Value, room: number, depth: number = 0): nu
     units += each + name.length + documentUnits(value[name]!, room - units, depth + 1);
   }
   return units;
+}
+
+/** Estimates the memory of a value that an aggregate keeps. */
+export function keptBytes(value: Value): number {
+  if (typeof value === 'string') return 24 + 2 * value.length;
+  let bytes = 16;
+  if (isArray(value) || isObject(value))
+    for (const part of isArray(value) ? value : Object.values(value)) bytes += keptBytes(part);
+  return bytes;
 }
 
 /** Runs steps in time slices, if the context can pause. */

@@ -1,8 +1,8 @@
 /** The shapes of state that the aggregates share. */
-import { isArray, isObject, type Value } from '@themisdb/base';
+import type { Value } from '@themisdb/base';
 import { type Accumulator, type CallSteps, type SqlContext } from '../contract.ts';
 import { add, isSpecial, pack, scaleOf, unpack, type Decimal } from '../types/decimal.ts';
-import { Budget, elementUnits, inSteps } from '../budget.ts';
+import { Budget, elementUnits, inSteps, keptBytes } from '../budget.ts';
 import { mustFitText } from './strings.ts';
 
 export class Count implements Accumulator {
@@ -142,14 +142,6 @@ export class DecimalSum implements Accumulator {
   }
 }
 
-function sizeOf(value: Value): number {
-  if (typeof value === 'string') return 24 + 2 * value.length;
-  let bytes = 16;
-  if (isArray(value) || isObject(value))
-    for (const part of isArray(value) ? value : Object.values(value)) bytes += sizeOf(part);
-  return bytes;
-}
-
 /** Converts one item of a `Collect`, within a budget for that item alone. */
 type Convert<Item, Result> = (item: Item, budget: Budget, index: number) => Result;
 
@@ -248,6 +240,6 @@ export class Collect<T extends Value> implements Accumulator {
 
   #push(item: T): void {
     this.#items.push(item);
-    this.bytes += sizeOf(item);
+    this.bytes += keptBytes(item);
   }
 }

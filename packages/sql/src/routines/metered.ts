@@ -5,6 +5,7 @@ import {
   chargedBytesMin,
   decimalUnits,
   inSteps,
+  keptBytes,
   measureOf,
   mustFitBudget,
   spend,
@@ -93,6 +94,8 @@ class MeteredAccumulator implements Accumulator {
   readonly #measures: readonly (Measure | undefined)[];
   /** The size of the largest argument so far. The state can be as large, and each row is combined with it. */
   #units = 0;
+  /** The memory of the largest input. Only an aggregate that collects its rows measures its own state. */
+  #largestBytes = 0;
 
   constructor(inner: Accumulator, measures: readonly (Measure | undefined)[]) {
     this.#inner = inner;
@@ -100,7 +103,7 @@ class MeteredAccumulator implements Accumulator {
   }
 
   get bytes(): number {
-    return this.#inner.bytes;
+    return Math.max(this.#inner.bytes, this.#largestBytes);
   }
   expect(count: number): void {
     this.#inner.expect?.(count);
@@ -108,9 +111,11 @@ class MeteredAccumulator implements Accumulator {
   add(args: readonly Value[], context?: WorkCounter): void {
     // An aggregate that only collects its rows does not read the earlier ones again.
     if (this.#inner.bytes > this.#units) this.#units = 0;
+    const unitsBefore = this.#units;
     for (let i = 0; i < args.length; i++)
       this.#units = Math.max(this.#units, this.#measures[i]?.(args[i]!, callUnitsMax) ?? 0);
     mustFitBudget(this.#units);
+    if (this.#units > unitsBefore) this.#mayKeep(args);
     if (this.#units > uncountedUnitsMax) context?.work?.(this.#units);
     this.#inner.add(args);
   }
@@ -122,6 +127,10 @@ class MeteredAccumulator implements Accumulator {
     return this.#inner.partial();
   }
   merge(partial: Value): void {
+    this.#mayKeep(partial);
     this.#inner.merge(partial);
+  }
+  #mayKeep(input: Value): void {
+    this.#largestBytes = Math.max(this.#largestBytes, keptBytes(input));
   }
 }

@@ -376,5 +376,6 @@ export function callOnce(
   accumulator.expect?.(2);
   accumulator.add(args, context);
   accumulator.add(args, context);
+  context.charge(accumulator.bytes);
   return accumulator.result(context);
 }

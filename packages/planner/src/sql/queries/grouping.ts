@@ -253,7 +253,9 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
       ({ expression }) => expression,
     ),
   );
-  const isPlain = order.length === 0 && operands.length === 1 && /^(sum|avg|count)$/.test(name);
+  const isVector = /^(vector|halfvec)$/.test(routine.resultType.name);
+  const isPlain =
+    order.length === 0 && operands.length === 1 && /^(sum|avg|count)$/.test(name) && !isVector;
   const input = isPlain
     ? operands[0]!.expression
     : order.length === 0

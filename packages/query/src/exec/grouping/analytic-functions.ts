@@ -292,8 +292,10 @@ function aggregated(
           if (pausable.work(4)) await run.pause();
         }
       const computing = run.evaluate(resultOf);
+      const previous = result;
       results[i] = result = computing instanceof Promise ? await computing : computing;
-      if (accumulator.bytes > 1024) pausable.charge(valueBytes(result));
+      // The rows that have the same extreme share its memory.
+      if (accumulator.bytes > 1024 && result !== previous) pausable.charge(valueBytes(result));
       if (pausable.work(accumulator.bytes >> 4)) await run.pause();
     }
     return vectorOf(results);

@@ -120,19 +120,22 @@ export const shardBugs: readonly PlantedBug[] = [
     'if (isVisible) addToState(this.state, result);',
     '',
   ]),
-  shardBug(
-    {
-      ...distributed,
-      clockJump: 60,
-      commitFaultPercent: 60,
-      lists: 0,
-      clients: 2,
-      thinkMs: 100,
-      seconds: 30,
-    },
-    'reads exceed the read timestamp limit',
-    [participant, 'await this.#readLimit.reach(readTimestamp);', ''],
-  ),
+  {
+    ...shardBug(
+      {
+        ...distributed,
+        clockJump: 60,
+        commitFaultPercent: 60,
+        lists: 0,
+        clients: 2,
+        thinkMs: 100,
+        seconds: 30,
+      },
+      'reads exceed the read timestamp limit',
+      [participant, 'await this.#readLimit.reach(readTimestamp);', ''],
+    ),
+    test: 'storage/src/participant/participant.test.ts',
+  },
   shardBug(distributed, 'the clock ignores read timestamps', [
     participant,
     'clock.observe(readTimestamp);',

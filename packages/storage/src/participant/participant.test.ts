@@ -62,6 +62,21 @@ test('where the end of a part is lost with its leader, all who asked for it hear
   });
 });
 
+test('a new leader commits above the timestamps at which the former one was read', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const group = await ShardGroup.open(env, 1, 2);
+    const [former, next] = group.replicas.map(({ store }) => store.participant);
+    await former!.latest();
+    // The reader's clock is ahead.
+    const readTimestamp = timestampOfMs(env.clock.nowMs() + 1000);
+    (await former!.open(readTimestamp, [])).release();
+    await group.elect(1);
+    const version = await next!.decide(await next!.expect(), { others: [2], own: nothing });
+    expect(version).toBeGreaterThan(readTimestamp);
+  });
+});
+
 test('a read may be retried if its leader is deposed while raising the read timestamp limit', async () => {
   const env = makeSimEnv(1);
   await env.run(async () => {

@@ -93,7 +93,7 @@ export const sqlBugs: readonly PlantedBug[] = [
       'staging.adopt(state.areas.map(BigInt));',
       '',
     ]),
-    test: 'simulator/src/planned-changes.search.test.ts',
+    test: 'storage/src/participant/handover.test.ts',
   },
   {
     ...bug('SQL: a successor adopts locks from before a failed transfer', [
@@ -101,7 +101,7 @@ export const sqlBugs: readonly PlantedBug[] = [
       'if (attempt?.isProposed === true) await this.#log(() => {});',
       '',
     ]),
-    test: plannedRestarts,
+    test: 'storage/src/participant/handover.test.ts',
   },
   under(
     { sqlSequences: 4, shards: 1 },

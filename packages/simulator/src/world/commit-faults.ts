@@ -74,17 +74,21 @@ export class CommitFaults {
   }
 
   /**
-   * Transfers the leadership of a shard. It waits on the requesting node's timers, so that it stops if
+   * Transfers the leadership of a shard, with or without a handover. It waits on the requesting node's timers, so that it stops if
    * that node dies.
    */
   async #transfer(shard: number, requester: WatchedServer, to?: number): Promise<void> {
     const world = this.#world;
     const old = world.leader(shard);
     if (old === undefined || old.node.id === to) return;
+    const { handover } = old.replica.store.participant;
+    // The successor then inherits nothing, as after an election, which would take much longer.
+    if (this.#prng.chance(0.5)) handover.begin = () => Promise.resolve();
     old.node.ask(() => old.replica.transferLeadership(to)).catch(() => undefined);
     const endMs = world.nowMs + transferMsMax;
     while (world.nowMs < endMs && (world.leader(shard) ?? old).node === old.node)
       await requester.env.timers.sleep(2);
+    Reflect.deleteProperty(handover, 'begin');
   }
 
   #askDeposed(shard: number, ask: (old: Shard) => Promise<unknown>): void {

@@ -6,7 +6,7 @@ const admission = 'server/src/postgres/admission.int.test.ts';
 const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';
 const scripts = 'sql-session/src/scripts.test.ts';
 const revocations = 'simulator/src/revocations.test.ts';
-const model = 'database/src/model.test.ts';
+const values = 'sql-session/src/values.test.ts';
 
 const sqlBug = (test: string, name: string, edit: Parameters<typeof bug>[1]): PlantedBug => ({
   ...bug(`SQL: ${name}`, edit),
@@ -77,7 +77,7 @@ export const sessionBugs: readonly PlantedBug[] = [
     'a restore gives old rows the defaults of their columns',
     ['models/src/rules/collection-rules.ts', "if (collection.state === 'hidden') return [];", ''],
   ),
-  sqlBug(model, "a change of type ignores the session's time zone", [
+  sqlBug(values, "a change of type ignores the session's time zone", [
     'query/src/storage-extensions.ts',
     'this.#origin.clock?.timeZone',
     'undefined',

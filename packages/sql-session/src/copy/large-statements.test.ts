@@ -161,8 +161,10 @@ test.each([2, 60])(
   'an update of %i rows loses no concurrent one when its trigger stages the table',
   longTest,
   async (rows) => {
+    // A row is locked when the statement chooses it, so the second must be chosen after the trigger of the first.
+    const thresholds = { batchRows: 1, programRowsMax: 0 };
     for (const shards of [1, 3])
-      await withDatabase({ ...small, shards }, async ({ open, env }) => {
+      await withDatabase({ ...small, shards, thresholds }, async ({ open, env }) => {
         const [sql, other] = [new TestConnection(open), new TestConnection(open)];
         const slow = trigger(
           'BEFORE UPDATE OF pad ON t FOR EACH ROW WHEN (OLD.n = 0)',

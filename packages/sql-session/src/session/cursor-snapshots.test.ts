@@ -48,3 +48,23 @@ describe.each(byEffort([3], [1, 3]))('an open cursor on %i shards', (shards) => 
       }),
   );
 });
+
+test('a write does not affect a query that has begun to send its rows', () =>
+  withDatabase({ shards: 3 }, async ({ open }) => {
+    const [own, other] = [new TestConnection(open), new TestConnection(open)];
+    await own.must(`CREATE TABLE t (id int PRIMARY KEY, n int); CREATE TABLE log (id int PRIMARY KEY);
+      INSERT INTO t SELECT i, 0 FROM generate_series(1, 9) i;
+      CREATE FUNCTION n_of(i int) RETURNS int STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT n FROM t WHERE id = i); END'`);
+    await own.must('BEGIN; INSERT INTO log VALUES (1)');
+    const values = new Set<unknown>();
+    // Only the last eight rows read other shards than that of row 1.
+    await own.session.query('SELECT n_of(greatest(1, i - 3999)) FROM generate_series(1, 4008) i', {
+      columns() {},
+      async rows(batch) {
+        if (values.size === 0) await other.must('UPDATE t SET n = 1');
+        for (const [value] of batch) values.add(value);
+      },
+      complete() {},
+    });
+    expect([...values]).toEqual([0]);
+  }));

@@ -26,10 +26,17 @@ export class NodeScheduler extends SimScheduler {
   }
 
   override at(delayMs: number, run: () => void): SimEvent {
-    return this.#world.at(delayMs / this.#rate(), () => {
-      if (this.#isPaused) this.#held.push(run);
+    let isCancelled = false;
+    const event = this.#world.at(delayMs / this.#rate(), () => {
+      if (this.#isPaused) this.#held.push(() => (isCancelled ? undefined : run()));
       else run();
     });
+    return {
+      cancel() {
+        isCancelled = true;
+        event.cancel();
+      },
+    };
   }
 
   pause(): void {

@@ -331,6 +331,13 @@ export class Coordinator implements Store, ChangeFeed {
       before !== undefined && state.options.attempt === undefined && state.hasWrites;
     if ((state.lockedKey ?? earlier ?? state.heldTables) !== undefined || isStarving) {
       before?.end();
+      // The locks of an earlier attempt do not order this one against those whose commits it has met.
+      if (
+        before !== undefined &&
+        (state.lockedKey ?? state.heldTables) === undefined &&
+        !isStarving
+      )
+        await this.#backOff(before);
       const wanted = earlier ?? new WantedLocks();
       const holder = await queueForLocks(
         this.#pessimisticDeps,
@@ -349,15 +356,19 @@ export class Coordinator implements Store, ChangeFeed {
         throw error;
       }
     }
-    const isAlone = this.shardCount === 1 && (this.#options.firstReplica?.isAlone ?? true);
-    if (before !== undefined && !isAlone) {
-      // Retry priority applies only within a node, so use a random backoff to keep transactions on
-      // different nodes from conflicting again. It grows, so that the attempts outlast a slow commit.
-      const { clock, timers, random } = this.#options.env;
-      const grownMs = Math.min((clock.monotonicMs() - before.sinceMs) / 2, backOffMs.max);
-      await timers.sleep(random.float() * Math.max(backOffMs.min, grownMs));
-    }
+    if (before !== undefined) await this.#backOff(before);
     return this.#first.acquirePriority(conflicted, before, signal);
+  }
+
+  /**
+   * Retry priority applies only within a node, so a random pause keeps transactions on different nodes from conflicting
+   * again. It grows, so that the attempts outlast a slow commit.
+   */
+  async #backOff({ sinceMs }: PriorityLock): Promise<void> {
+    if (this.shardCount === 1 && (this.#options.firstReplica?.isAlone ?? true)) return;
+    const { clock, timers, random } = this.#options.env;
+    const grownMs = Math.min((clock.monotonicMs() - sinceMs) / 2, backOffMs.max);
+    await timers.sleep(random.float() * Math.max(backOffMs.min, grownMs));
   }
 
   openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks {

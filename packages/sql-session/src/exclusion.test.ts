@@ -2,7 +2,7 @@
 import { isThemisError, Prng } from '@themisdb/base';
 import { restoreBackup, takeBackup } from '@themisdb/backup/testing';
 import { withDatabase } from '@themisdb/database/testing';
-import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, effort, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withCountingSql } from './testing/rows-read.ts';
 import { TestConnection } from './testing/sql-connection.ts';
@@ -12,7 +12,10 @@ const table = (options: string): string =>
 const overlaps =
   'SELECT count(*) FROM b x JOIN b y ON x.id < y.id AND x.room = y.room AND x.r && y.r';
 
-test.each(seedsByEffort(1, 4, 200))('no two rows ever overlap, seed %i', (seed) =>
+// With seed 15, two writers that have waited for locks meet in their commits.
+const seeds = effort === 'standard' ? [1, 2, 4, 15] : seedsByEffort(1, 4, 200);
+
+test.each(seeds)('no two rows ever overlap, seed %i', (seed) =>
   withDatabase({ shards: seed % 4 === 0 ? 1 : 3 }, async ({ open, database, env }) => {
     const prng = new Prng(seed);
     const monitor = new TestConnection(open);

@@ -533,7 +533,8 @@ function defineJsonb(library: Library): void {
   library.define<[Value]>(
     'jsonb_pretty(jsonb) → text',
     ([value]) => documentText(fromJsonb(value), ''),
-    total,
+    // The indentation of a deep document is several times its size.
+    { ...total, passes: 5 },
   );
 }
 

@@ -435,6 +435,15 @@ function stripNullsOfText(value: Value, context: SqlContext): string {
   return `{${members.map(([key, member]) => `${JSON.stringify(key)}:${stripNullsOfText(member, context)}`).join(',')}}`;
 }
 
+/** The spaces that `jsonb_pretty` adds, which can be several times the size of a deep document. */
+function indentationLength(document: Value, depth = 0): number {
+  if (!isArray(document) && !isJsonObject(document)) return 0;
+  let length = 4 * depth;
+  for (const item of isArray(document) ? document : Object.values(document))
+    length += 4 * (depth + 1) + indentationLength(item, depth + 1);
+  return length;
+}
+
 function defineJsonb(library: Library): void {
   const test = <T extends Value>(
     signature: string,
@@ -532,9 +541,12 @@ function defineJsonb(library: Library): void {
   );
   library.define<[Value]>(
     'jsonb_pretty(jsonb) → text',
-    ([value]) => documentText(fromJsonb(value), ''),
-    // The indentation of a deep document is several times its size.
-    { ...total, passes: 5 },
+    ([value], context) => {
+      const document = fromJsonb(value);
+      spend(context, indentationLength(document));
+      return documentText(document, '');
+    },
+    total,
   );
 }
 

@@ -91,6 +91,18 @@ test('a result is charged before it is built, and the surplus is returned', () =
   expect(charged).toBe(32);
 });
 
+test('jsonb_pretty pays for its indentation, which is little in a shallow document', () => {
+  const parameters = [types.jsonb];
+  const routine = resolveFunction('jsonb_pretty', parameters);
+  const costOfPretty = (document: Value): Cost =>
+    costOf({ routine, kind: 'scalar', name: 'jsonb_pretty', parameters }, [document]);
+  expect(costOfPretty(['x'.repeat(10_000)]).units).toBeLessThan(11_000);
+  let deep: Value = Array.from({ length: 100 }, () => 1);
+  for (let i = 0; i < 50; i++) deep = [deep];
+  const { bytes, result } = costOfPretty(deep);
+  expect(bytes).toBeGreaterThanOrEqual((result as string).length);
+});
+
 test.each(['string_agg', 'json_agg', 'jsonb_agg', 'json_object_agg', 'jsonb_object_agg'])(
   '%s can pause while it builds its result',
   (name) => {

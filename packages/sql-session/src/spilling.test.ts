@@ -1,4 +1,4 @@
-import { byEffort } from '@themisdb/testing/effort';
+import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withDatabase } from '@themisdb/database/testing';
 import { TestConnection } from './testing/sql-connection.ts';
@@ -66,6 +66,24 @@ test.each(byEffort([], [3], [1, 3]))(
         ).toContain('Spilled Bytes');
       }
     }),
+);
+
+test('groups fit into the memory if their large inputs come late', longTest, () =>
+  withDatabase({ queryLimits: { memoryBytesMax: 16 * 2 ** 20 } }, async ({ open }) => {
+    const connection = new TestConnection(open);
+    const text = `CASE WHEN i < 5000 THEN 'a' ELSE repeat('x', 8000) || i END`;
+    const vector = 'CASE WHEN i >= 5000 THEN array_fill(i, ARRAY[1000])::vector END';
+    for (const [aggregate, expected] of [
+      [`min(${text})`, `'a'`],
+      [`max(${text})`, `repeat('x', 8000) || (g + 5000)`],
+      [`sum(${vector})`, 'array_fill(g + 5000, ARRAY[1000])::vector'],
+    ]) {
+      const query = `SELECT count(*) FROM (
+        SELECT i % 1250 AS g, ${aggregate} AS a FROM generate_series(0, 6249) i GROUP BY 1) groups
+      WHERE a = ${expected}`;
+      expect(await connection.must(query), aggregate).toBe('1250');
+    }
+  }),
 );
 
 test('a running maximum charges a large value once', () =>

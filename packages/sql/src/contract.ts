@@ -277,6 +277,8 @@ export interface Accumulator {
   merge(partial: Value): void;
   /** The estimated size of the state. */
   readonly bytes: number;
+  /** Set if `add` keeps the row without reading the earlier ones. */
+  readonly onlyCollects?: boolean;
 }
 
 export interface AggregateRoutine {

@@ -5,6 +5,9 @@ import { add, isSpecial, pack, scaleOf, unpack, type Decimal } from '../types/de
 import { Budget, elementUnits, inSteps, keptBytes } from '../budget.ts';
 import { mustFitText } from './strings.ts';
 
+/** The memory of an accumulator without the values that it keeps. */
+export const fixedBytes = 80;
+
 export class Count implements Accumulator {
   readonly bytes: number = 32;
   #count = 0;
@@ -41,13 +44,18 @@ export interface Reduction<T extends Value> {
 
 /** Combines the rows that have no null argument into a state of bounded size. */
 export class Reduce<T extends Value> implements Accumulator {
-  readonly bytes: number = 96;
   readonly #reduction: Reduction<T>;
   #state: T | null = null;
+  /** Undefined if the state has changed since it was measured. */
+  #stateBytes: number | undefined;
   #count = 0;
 
   constructor(reduction: Reduction<T>) {
     this.#reduction = reduction;
+  }
+
+  get bytes(): number {
+    return fixedBytes + (this.#stateBytes ??= keptBytes(this.#state));
   }
 
   add(args: readonly Value[]): void {
@@ -72,7 +80,9 @@ export class Reduce<T extends Value> implements Accumulator {
   }
 
   #include(state: T, count: number): void {
-    this.#state = this.#state === null ? state : this.#reduction.combine(this.#state, state);
+    const combined = this.#state === null ? state : this.#reduction.combine(this.#state, state);
+    if (combined !== this.#state) this.#stateBytes = undefined;
+    this.#state = combined;
     this.#count += count;
   }
 }
@@ -81,7 +91,6 @@ const carriedDigitsMax = 40;
 
 /** Sums decimals of one scale in a double, and carries that into an exact total before it loses digits. */
 export class DecimalSum implements Accumulator {
-  readonly bytes: number = 96;
   readonly #finish: (sum: Decimal, count: number) => Value;
   #total: Decimal = 0;
   /** By scale, the units that did not fit into the double. */
@@ -92,6 +101,10 @@ export class DecimalSum implements Accumulator {
 
   constructor(finish: (sum: Decimal, count: number) => Value) {
     this.#finish = finish;
+  }
+
+  get bytes(): number {
+    return fixedBytes + keptBytes(this.#total);
   }
 
   add(args: readonly Value[]): void {
@@ -207,6 +220,7 @@ export function joinedItems<Item>(
 
 /** Keeps one item for each row, in order. Without items the result is null. */
 export class Collect<T extends Value> implements Accumulator {
+  readonly onlyCollects: boolean = true;
   bytes = 64;
   readonly #items: T[] = [];
   readonly #pick: (args: readonly Value[]) => T | undefined;

@@ -3,14 +3,16 @@
  * in that order. They keep only the values that can become the result.
  */
 import { assert, isArray, type Value } from '@themisdb/base';
+import { keptBytes } from '../budget.ts';
 import type { Accumulator } from '../contract.ts';
 import { sqlError } from '../errors.ts';
 import type { Library } from '../routines/definition.ts';
 import { toFloat } from '../types/floats.ts';
+import { fixedBytes } from './accumulators.ts';
 import { comparatorOf } from './comparison.ts';
 
 abstract class OrderedSet implements Accumulator {
-  readonly bytes: number = 96;
+  abstract readonly bytes: number;
 
   abstract add(args: readonly Value[]): void;
   abstract result(): Value;
@@ -28,6 +30,7 @@ abstract class OrderedSet implements Accumulator {
 type Locate = (fraction: number, count: number) => number;
 
 class Percentile extends OrderedSet {
+  bytes = fixedBytes;
   readonly #locate: Locate;
   /** The values at the positions that the result needs. */
   readonly #kept = new Map<number, Value>();
@@ -49,12 +52,16 @@ class Percentile extends OrderedSet {
     if (value === null) return;
     if (this.#position === 0) {
       this.#fractions = args[0]!;
+      this.bytes += keptBytes(this.#fractions);
       this.#forEach((position) => {
         this.#kept.set(Math.floor(position), null).set(Math.ceil(position), null);
         return null;
       });
     }
-    if (this.#kept.has(this.#position)) this.#kept.set(this.#position, value!);
+    if (this.#kept.has(this.#position)) {
+      this.#kept.set(this.#position, value!);
+      this.bytes += keptBytes(value!);
+    }
     this.#position++;
   }
 
@@ -89,6 +96,10 @@ class Mode extends OrderedSet {
   constructor(compare: (a: Value, b: Value) => number) {
     super();
     this.#compare = compare;
+  }
+
+  get bytes(): number {
+    return fixedBytes + keptBytes(this.#best) + keptBytes(this.#current);
   }
 
   add([value]: readonly Value[]): void {

@@ -5,7 +5,6 @@ import {
   chargedBytesMin,
   decimalUnits,
   inSteps,
-  keptBytes,
   measureOf,
   mustFitBudget,
   spend,
@@ -94,8 +93,6 @@ class MeteredAccumulator implements Accumulator {
   readonly #measures: readonly (Measure | undefined)[];
   /** The size of the largest argument so far. The state can be as large, and each row is combined with it. */
   #units = 0;
-  /** The memory of the largest input. Only an aggregate that collects its rows measures its own state. */
-  #largestBytes = 0;
 
   constructor(inner: Accumulator, measures: readonly (Measure | undefined)[]) {
     this.#inner = inner;
@@ -103,19 +100,16 @@ class MeteredAccumulator implements Accumulator {
   }
 
   get bytes(): number {
-    return Math.max(this.#inner.bytes, this.#largestBytes);
+    return this.#inner.bytes;
   }
   expect(count: number): void {
     this.#inner.expect?.(count);
   }
   add(args: readonly Value[], context?: WorkCounter): void {
-    // An aggregate that only collects its rows does not read the earlier ones again.
-    if (this.#inner.bytes > this.#units) this.#units = 0;
-    const unitsBefore = this.#units;
+    if (this.#inner.onlyCollects === true) this.#units = 0;
     for (let i = 0; i < args.length; i++)
       this.#units = Math.max(this.#units, this.#measures[i]?.(args[i]!, callUnitsMax) ?? 0);
     mustFitBudget(this.#units);
-    if (this.#units > unitsBefore) this.#mayKeep(args);
     if (this.#units > uncountedUnitsMax) context?.work?.(this.#units);
     this.#inner.add(args);
   }
@@ -127,10 +121,6 @@ class MeteredAccumulator implements Accumulator {
     return this.#inner.partial();
   }
   merge(partial: Value): void {
-    this.#mayKeep(partial);
     this.#inner.merge(partial);
-  }
-  #mayKeep(input: Value): void {
-    this.#largestBytes = Math.max(this.#largestBytes, keptBytes(input));
   }
 }

@@ -253,9 +253,9 @@ export function bindAggregate(call: pg.FuncCall, site: Site): BoundAggregate {
       ({ expression }) => expression,
     ),
   );
-  const isVector = /^(vector|halfvec)$/.test(routine.resultType.name);
+  const isSmall = routine.resultType.length > 0 || routine.resultType.name === 'numeric';
   const isPlain =
-    order.length === 0 && operands.length === 1 && /^(sum|avg|count)$/.test(name) && !isVector;
+    order.length === 0 && operands.length === 1 && /^(sum|avg|count)$/.test(name) && isSmall;
   const input = isPlain
     ? operands[0]!.expression
     : order.length === 0

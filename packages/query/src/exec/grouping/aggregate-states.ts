@@ -190,6 +190,8 @@ class Accumulators implements AggregateStates {
   #totals: Totals | null | undefined;
   /** The inputs that wait, in memory or on disk: the group, the input, and the keys of its ORDER BY. */
   #deferred: Sorter | undefined;
+  /** After `spill`, the size at which the inputs begin to wait. Most states never reach it, because they stop growing. */
+  #bytesMax = Infinity;
   #reading: AsyncGenerator<Columns, void> | undefined;
 
   constructor(code: AggregateCode, step: Step, run: Execution) {
@@ -223,6 +225,10 @@ class Accumulators implements AggregateStates {
     }
 
     for (let i = 0; i < ids.length; i++) {
+      if (this.bytes > this.#bytesMax) {
+        this.#startDeferring();
+        return this.#defer(inputs.slice(i, ids.length), ids.subarray(i), isWhole, true);
+      }
       const accumulator = this.#at(ids[i]!);
       if (grows) this.bytes -= accumulator.bytes;
       if (isWhole) accumulator.merge(inputs.at(i));
@@ -234,13 +240,9 @@ class Accumulators implements AggregateStates {
 
   async spill(): Promise<void> {
     const { collects, sortsBy } = this.#code;
-    if ((!collects && sortsBy === undefined) || this.#deferred !== undefined) return;
-    const order = [
-      ascending(0),
-      ...(sortsBy ?? []).map((descending, k) => ({ register: 2 + k, descending })),
-    ];
-    this.#deferred = new Sorter(order, this.#run, this.#step.nodeId);
-    this.restore = this.#restorer();
+    if (this.#deferred !== undefined) return;
+    this.#bytesMax = this.bytes + this.#run.memory.blockBytes;
+    if (collects || sortsBy !== undefined) this.#startDeferring();
     if (sortsBy === undefined) return;
     const kept = this.#all.map((each) => (each as SortingAccumulator | undefined)?.drain() ?? []);
     this.bytes = 0;
@@ -291,6 +293,15 @@ class Accumulators implements AggregateStates {
     this.#hasAccumulators = true;
     while (this.#all.length <= id) this.#all.push(undefined);
     return (this.#all[id] ??= this.#code.aggregate.create());
+  }
+
+  #startDeferring(): void {
+    const order = [
+      ascending(0),
+      ...(this.#code.sortsBy ?? []).map((descending, k) => ({ register: 2 + k, descending })),
+    ];
+    this.#deferred = new Sorter(order, this.#run, this.#step.nodeId);
+    this.restore = this.#restorer();
   }
 
   async #defer(

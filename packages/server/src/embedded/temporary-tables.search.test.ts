@@ -9,8 +9,10 @@ import { expect, onTestFinished, test } from 'vitest';
 import { open } from './open.ts';
 
 const count = byEffort(1_500, 1_500, 100_000);
-/** The first tables load and compile code, which also stays on the heap. */
-const warmUpCount = 300;
+/** The first tables load and compile code, and fill the caches of statements. Both stay on the heap. */
+const warmUpCount = byEffort(300, 300, 10_000);
+/** The least that a node accepts. The cache of rows has a share of it, and would otherwise grow by more than the limit. */
+const memoryBytes = 640 * 2 ** 20;
 
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');
@@ -24,7 +26,7 @@ function heapBytes(): number {
 
 test(`${count} temporary tables leave less than 10 MiB behind`, async () => {
   const folder = mkdtempSync(join(tmpdir(), 'themis-temporary-'));
-  const db = await open(folder);
+  const db = await open(folder, { memoryBytes });
   const client = new pg.Client(db.pgConfig());
   onTestFinished(async () => {
     await client.end();

@@ -147,7 +147,8 @@ const introduction = `# Performance
 ![The speed of one node relative to PostgreSQL](images/performance.svg)
 
 Servers and clients shared one machine with two cores, and runs can differ by a third or more. **A node has one event loop**, so on a
-machine with more cores PostgreSQL gets faster, and a single node does not.
+machine with more cores PostgreSQL gets faster, and a single node does not. Node.js optimizes code while it runs, so in its first
+seconds under load a server reaches only about a third of its throughput.
 
 The [complete results](../bench/results/README.md) give the date, commit and options of each measurement. To repeat one, run
 \`npm run bench -- WORKLOAD\` in a clone.`;

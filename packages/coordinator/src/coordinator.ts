@@ -8,7 +8,6 @@ import {
   type ChangesPage,
   type ChangesRequest,
   type IdempotencyRecord,
-  LeasedSequences,
   mustBeTruncatable,
   type Placement,
   type PriorityLock,
@@ -30,6 +29,7 @@ import {
   type Transaction,
   type TransactionOptions,
   allowsLoads,
+  waitUntil,
 } from '@themisdb/storage';
 import {
   type AlterableSpec,
@@ -46,7 +46,9 @@ import {
 import {
   BuildPositions,
   isFarAhead,
-  KeyFilters,
+  isWholeRing,
+  LeasedSequences,
+  type PriorityHolder,
   makeRowEncoder,
   RecordPlaces,
   SchemaChanges,
@@ -109,10 +111,10 @@ export interface FirstReplica {
 }
 
 const backOffMs = { min: 20, max: 500 };
+const migrationPollMs = 20;
 
 /**
- * All shards of a database as one `Store`, whether there is one shard or a thousand. A transaction runs the
- * same code as on a single shard, over an engine that routes each key to its owner. See `DistributedView`
+ * All shards of a database as one `Store`, whether there is one shard or a thousand. See `DistributedView`
  * for reads, `TwoPhaseCommit` for commits and `SchemaCommitter` for schema changes.
  *
  * @example
@@ -346,7 +348,7 @@ export class Coordinator implements Store, ChangeFeed {
         wanted,
       );
       try {
-        const priority = await this.#first.acquirePriority(conflicted, before, signal);
+        const priority = await this.#takePriority(conflicted as StoreTransaction, before, signal);
         this.#rowLocks.set(priority, { holder, wanted });
         // The client may never return.
         void this.#context.retryPriority.untilEnd(priority).then(() => holder.expire());
@@ -357,7 +359,31 @@ export class Coordinator implements Store, ChangeFeed {
       }
     }
     if (before !== undefined) await this.#backOff(before);
-    return this.#first.acquirePriority(conflicted, before, signal);
+    return this.#takePriority(conflicted as StoreTransaction, before, signal);
+  }
+
+  async #takePriority(
+    { footprint, awaitedLock }: StoreTransaction,
+    before: PriorityLock | undefined,
+    signal: (() => AbortSignal | undefined) | undefined,
+  ): Promise<PriorityLock> {
+    const { env, clock, pipeline, retryPriority } = this.#first.context;
+    // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
+    // and conflict again. With several shards, `#backOff` serves that purpose.
+    const applying =
+      isWholeRing(this.#first.participant.owned) && pipeline.visibleUpTo(clock.now());
+    // A change of leader ends the wait too.
+    if (applying) await waitUntil(signal)(applying.catch(() => undefined));
+    if (awaitedLock === undefined)
+      return retryPriority.take(footprint, before as PriorityHolder | undefined, waitUntil(signal));
+    before?.end();
+    const cancellation = signal?.();
+    while (this.catalog().byId(awaitedLock)?.state === 'locked') {
+      await env.timers.sleep(migrationPollMs);
+      cancellation?.throwIfAborted();
+      pipeline.mustAcceptWork();
+    }
+    return retryPriority.take(footprint, undefined, waitUntil(signal));
   }
 
   /**
@@ -598,12 +624,9 @@ export class Coordinator implements Store, ChangeFeed {
           viewOf(view.snapshot()).release();
         },
       },
-      // Each shard applies its own key filters.
-      keyFilters: new KeyFilters(),
       encoderOf: (index) => catalogShard.encoderOf(index),
       rulesOf: (collection, catalog) => catalogShard.rulesOf(collection, catalog),
       mustBeAlive: () => catalogShard.mustBeAlive(),
-      visibleUpTo: () => undefined,
       runOnShards: (...given) => runOnShards(this.fragments, ...given),
       collectionVersion,
       scanColumns,

@@ -29,6 +29,7 @@ export {
   hasDistinctNulls,
   isPersistent,
   isUniqueFor,
+  isUniqueLookup,
   persistentIndex,
   type IndexedExpression,
   persistentIndexWith,
@@ -61,9 +62,8 @@ export {
   type CommittedRun,
   type RetryOptions,
   type RunOptions,
-} from './transaction/run.ts';
+} from './contract/run.ts';
 export { waitUntil } from './commit/retry-priority.ts';
-export { mergeSorted } from './transaction/merge-sorted.ts';
 export { asksCollectionVersion } from './participant/state-reader.ts';
 export { sizeOfCollection, sizeOfReplica } from './sizes.ts';
 export type { ShardStore } from './store.ts';
@@ -112,18 +112,18 @@ export { formatVersion } from './format/versions.ts';
 export type * from './contract/columns.ts';
 export { documentVector } from './mvcc/columns/encoded-documents.ts';
 export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';
-export { inSchemaTransaction, runSchemaChange } from './transaction/run-schema-change.ts';
+export { inSchemaTransaction, runSchemaChange } from './contract/run-schema-change.ts';
 export type * from './contract/sequences.ts';
 export {
   drawValues,
   incrementOf,
-  LeasedSequences,
   overwriteSequence,
   readSequence,
+  writeSequence,
   type SequenceState,
-} from './transaction/sequences.ts';
+} from './contract/sequence-state.ts';
 export { mayHoldEdges } from './catalog/graphs.ts';
-export { mustMatch, uuidIn } from './transaction/write/write-targets.ts';
+export { mustMatch, uuidIn } from './commit/write-target.ts';
 export type { Watch, Watches } from './contract/watch.ts';
 export {
   watchKeepAliveMs,
@@ -133,7 +133,7 @@ export {
 } from './watch/shard-watches.ts';
 export * from './contract/stored-code.ts';
 export type { Placement } from './contract/placement.ts';
-export { areDefinitionsCurrent, syncAtHome } from './transaction/sync-at-home.ts';
+export { areDefinitionsCurrent, syncAtHome } from './contract/sync-at-home.ts';
 export type { Redaction } from './changes/redact-responses.ts';
 
 export * from './contract/rules.ts';
@@ -152,5 +152,4 @@ export {
 } from './changes/row-events.ts';
 export { regions } from './format/regions.ts';
 
-export { isUniqueLookup } from './transaction/reader.ts';
 export { isPinLost, pinLost } from './participant/lost-pin.ts';

@@ -77,7 +77,6 @@ export { type IndexReader, type EntityChange } from './index/segments/index-read
 export { type KeyRange } from './index/range.ts';
 export { IndexStatisticsCache } from './index/statistics.ts';
 export { PartCollector } from './log/entries.ts';
-export { KeyFilters } from './mvcc/key-filter.ts';
 export { type TransactionView } from './mvcc/read-views.ts';
 export { Prepared, type Decision } from './participant/prepared-transactions.ts';
 export { wasRefused } from './participant/rules.ts';
@@ -162,3 +161,6 @@ export { SortedTexts } from './mvcc/sorted-texts.ts';
 export type { Patch } from './participant/recent-states.ts';
 export { recordVersions, type RecordVersions } from './transaction/as-of.ts';
 export { inheritedWritesMs } from './participant/handover.ts';
+export { LeasedSequences } from './transaction/sequences.ts';
+export { mergeSorted } from './transaction/merge-sorted.ts';
+export type { PriorityHolder } from './commit/retry-priority.ts';

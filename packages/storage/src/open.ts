@@ -40,7 +40,6 @@ import { metadataLocks } from './participant/proposals.ts';
 import { RecentStates } from './participant/recent-states.ts';
 import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
-import { TransactionProposal } from './commit/proposal.ts';
 import { BodyArena } from './commit/document.ts';
 import { RecordPlaces } from './format/record-place.ts';
 import { KeyMaker } from './commit/key-maker.ts';
@@ -201,18 +200,12 @@ function makeContext(
     initialRanges,
     catalogs,
     mustBeAlive: () => whole.pipeline.mustBeAlive(),
-    visibleUpTo: (readTimestamp) => whole.pipeline.visibleUpTo(readTimestamp),
     collectionVersion: (view, id) => {
       const at = { index: view.index, current: views.current.index };
       return Promise.resolve(whole.collectionVersions.of(id, at)?.toString());
     },
     scanColumns: (view, range, sources) =>
       Promise.resolve(scanSegments(whole, view, range, sources)),
-    commit: async (state) => {
-      clock.observe(state.reads.after);
-      return (await whole.pipeline.submit(new TransactionProposal(whole, state.effects())))
-        .timestamp;
-    },
     indexKinds,
     searchIndexes: new SearchIndexes({
       env,

@@ -2,22 +2,13 @@ import type { TokenRange } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
 import { eraseMovedChanges } from './changes/erase-moved.ts';
 import type { StoreStats } from './contract/store.ts';
-import type {
-  PriorityLock,
-  Timestamp,
-  Transaction,
-  TransactionOptions,
-} from './contract/transaction.ts';
-import { isWholeRing } from './format/owned-ranges.ts';
+import type { Timestamp } from './contract/transaction.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
-import { waitUntil, type PriorityHolder } from './commit/retry-priority.ts';
-import { StoreTransaction } from './transaction/transaction.ts';
 import { redactResponses, type Redaction } from './changes/redact-responses.ts';
 
-const lockPollMs = 20;
 const viewPollMs = 200;
 
 /** One replica of a shard, as `openMachine` assembles it. A `Coordinator` makes a `Store` of the shards. */
@@ -45,43 +36,6 @@ export class ShardStore {
 
   get lastCommit(): Timestamp {
     return this.context.views.current.timestamp;
-  }
-
-  /** Begins a transaction on this replica alone, which sees no other shard and does not confirm leadership. */
-  begin(options: TransactionOptions = {}): Transaction {
-    this.context.pipeline.mustAcceptWork();
-    return new StoreTransaction(this.context, options);
-  }
-
-  async acquirePriority(
-    conflicted: Transaction,
-    before?: PriorityLock,
-    signal?: () => AbortSignal | undefined,
-  ): Promise<PriorityHolder> {
-    const { footprint, awaitedLock } = conflicted as StoreTransaction;
-    // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
-    // and conflict again. For other shards, `Coordinator.acquirePriority` backs off instead.
-    const { context } = this;
-    const applying =
-      isWholeRing(this.participant.owned) && context.visibleUpTo(context.clock.now());
-    // A change of leader ends the wait too.
-    if (applying) await waitUntil(signal)(applying.catch(() => undefined));
-    if (awaitedLock !== undefined) {
-      before?.end();
-      await this.#unlocked(awaitedLock, signal?.());
-      return this.context.retryPriority.take(footprint, undefined, waitUntil(signal));
-    }
-    const holder = before as PriorityHolder | undefined;
-    return this.context.retryPriority.take(footprint, holder, waitUntil(signal));
-  }
-
-  /** Waits until no migration locks the collection. */
-  async #unlocked(collectionId: number, signal: AbortSignal | undefined): Promise<void> {
-    while (this.catalog().byId(collectionId)?.state === 'locked') {
-      await this.context.env.timers.sleep(lockPollMs);
-      signal?.throwIfAborted();
-      this.context.pipeline.mustAcceptWork();
-    }
   }
 
   approximateCount(collection: CollectionInfo): number {

@@ -14,7 +14,7 @@ import {
   stalledCursor,
 } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
-import { mergeSorted, type ScanRequest } from '@themisdb/storage';
+import { type ScanRequest } from '@themisdb/storage';
 import {
   coversRanges,
   decodeCount,
@@ -37,6 +37,7 @@ import {
   type ColumnSource,
   type KeyRange,
   type TransactionView,
+  mergeSorted,
 } from '@themisdb/storage/internal';
 import { viewOf, type DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';

@@ -1,7 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
-  mergeSorted,
   type EdgeLists,
   type EdgeRequest,
   type InMemoryIndex,
@@ -25,6 +24,7 @@ import {
   type IndexReader,
   type KeySpace,
   type TransactionView,
+  mergeSorted,
 } from '@themisdb/storage/internal';
 import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 

@@ -70,7 +70,8 @@ test.each([0, 1])(
       expect(await allOf(reader.reader(seats).scanIndex(byRow, { equal: [7] }))).toEqual([]);
       await reader.writer(seats).insert(doc({ _key: staying, row: 7 }));
       // Hold a transaction open on the other replica, which tracks recent writes only while one is open.
-      const held = groups[0]!.replicas[1]!.store.begin();
+      const { views } = groups[0]!.replicas[1]!.store.context;
+      const held = views.hold();
 
       const range = { start: tokensEnd / 2n, end: tokensEnd };
       for await (const _ of store.moves.moveRange({ from: 1, to: 2, range }));
@@ -79,7 +80,7 @@ test.each([0, 1])(
       if (leader === 1) await groups[0]!.elect(1);
 
       await expect(reader.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
-      held.rollback();
+      views.release(held);
     }),
 );
 

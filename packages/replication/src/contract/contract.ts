@@ -138,7 +138,7 @@ export interface Replica {
    * @throws The signal's reason if `options.signal` aborts.
    * @example
    * await replica.awaitReadable({ type: 'strong' }, { timeoutMs: 5000 });
-   * const transaction = replica.store.begin({ readOnly: true });
+   * const { state, values } = await replica.store.participant.read(request);
    */
   awaitReadable(mode: ReadMode, options: ReadOptions): Awaitable<void>;
   /** Tells the follower on a node the commit index now, instead of with the next message. */

@@ -28,28 +28,33 @@ export async function makeCollection({ store }: Replica): Promise<CollectionInfo
   return c;
 }
 
-export async function put({ store }: Replica, key: string, n: number): Promise<bigint> {
-  const t = store.begin();
-  const c = collectionOf(store);
-  try {
-    const uuid = uuidOfKey(c, key);
-    const existing = await t.reader(c).get(uuid);
-    if (existing === undefined) await t.writer(c).insert(doc({ _key: key, n }));
-    else await t.writer(c).update(uuid, doc({ n }));
-    return await t.commit();
-  } finally {
-    t.rollback();
-  }
+export function put({ store }: Replica, key: string, n: number): Promise<bigint> {
+  return withCoordinator(store, async (all) => {
+    const t = all.begin();
+    const c = collectionOf(store);
+    try {
+      const uuid = uuidOfKey(c, key);
+      const existing = await t.reader(c).get(uuid);
+      if (existing === undefined) await t.writer(c).insert(doc({ _key: key, n }));
+      else await t.writer(c).update(uuid, doc({ n }));
+      return await t.commit();
+    } finally {
+      t.rollback();
+    }
+  });
 }
 
-export async function get({ store }: Replica, key: string): Promise<unknown> {
-  const t = store.begin({ readOnly: true });
-  try {
-    const c = collectionOf(store);
-    return (await t.reader(c).get(uuidOfKey(c, key)))?.document()['n'];
-  } finally {
-    t.rollback();
-  }
+/** Reads the state of the replica, whether or not it is the leader. */
+export function get({ store }: Replica, key: string): Promise<unknown> {
+  return withCoordinator(store, async (all) => {
+    const t = all.begin({ readOnly: true });
+    try {
+      const c = collectionOf(store);
+      return (await t.reader(c).get(uuidOfKey(c, key)))?.document()['n'];
+    } finally {
+      t.rollback();
+    }
+  });
 }
 
 /** Runs `body` with three replicas that hold a collection with one index and one document. */

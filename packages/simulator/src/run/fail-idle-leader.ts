@@ -1,3 +1,4 @@
+import { metadataOf } from '@themisdb/storage';
 import type { World } from '../world/world.ts';
 
 const quiesceMs = 3000;
@@ -19,13 +20,9 @@ export async function failIdleLeader(world: World): Promise<void> {
   if (node === undefined || shards.length === 0) return;
   // A stalled disk is only noticed on a write, so send one. This also wakes the group of the first shard.
   if (shards.length > 1 && world.prng('idle failover').chance(0.5)) {
-    const write = node.ask(async ({ store }) => {
-      const transaction = store.begin();
-      // The commit looks this key up. Unless that is cached, it would stall before it reaches the log.
-      await transaction.findIdempotencyRecord('never synced');
+    const write = node.ask(({ store }) => {
       node.env.disk.slowDown(1e6);
-      transaction.putIdempotencyRecord('never synced', { fingerprint: 'x', body: null });
-      return await transaction.commit();
+      return metadataOf(store).put('never synced', '');
     });
     write.catch(() => undefined);
   } else node.quarantine();

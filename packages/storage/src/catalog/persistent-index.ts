@@ -156,3 +156,8 @@ function expandedTuples(
 function refuse(why: string): never {
   throw themisError('INVALID_INDEX', { message: why });
 }
+
+/** Whether values of the first fields of an index identify at most one entry, so that `TableReader.findUnique` can find it. */
+export function isUniqueLookup(index: IndexInfo, values: readonly Value[]): boolean {
+  return values.length === index.paths.length && isUniqueFor(index, values);
+}

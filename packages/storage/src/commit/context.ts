@@ -1,12 +1,7 @@
 import type { Env, Value } from '@themisdb/base';
 import type { KvEngine, KvRange, ScanOptions, KvEntry, KvSnapshot } from '@themisdb/kv';
 import type { IndexInfo, CollectionInfo, Catalog } from '@themisdb/catalog';
-import type {
-  ScanRequest,
-  TransactionOptions,
-  NodeRows,
-  Timestamp,
-} from '../contract/transaction.ts';
+import type { ScanRequest, TransactionOptions, NodeRows } from '../contract/transaction.ts';
 import type { KeySpace } from '../format/keys.ts';
 import type { StoreLimits } from '../format/limits.ts';
 import type { RecordPlaces } from '../format/record-place.ts';
@@ -53,7 +48,6 @@ export interface StorageContext {
   };
   readonly keyMaker: KeyMaker;
   readonly arena: BodyArena;
-  readonly keyFilters: KeyFilters;
   readonly indexReader: IndexReader;
   /** @throws NOT_IMPLEMENTED if this build does not know the index's kind. */
   encoderOf(index: IndexInfo): EntryEncoder;
@@ -80,8 +74,6 @@ export interface StorageContext {
   ): Promise<AsyncIterable<ColumnRows> | 'remote' | undefined>;
   /** @throws STORE_FAILED */
   mustBeAlive(): void;
-  /** See `CommitPipeline.visibleUpTo`. */
-  visibleUpTo(readTimestamp: Timestamp): Promise<void> | undefined;
   /** Only the coordinator provides them. */
   readonly sequences?: Sequences;
   readonly storedCode?: StoredCodeHost;
@@ -89,11 +81,7 @@ export interface StorageContext {
 
 /** The parts of one open shard that validate and write a transaction. */
 export interface ShardContext extends Omit<StorageContext, keyof ShardState>, ShardState {
-  /** Commits later than `reads.after`, and returns the version of the writes. */
-  commit(transaction: {
-    readonly reads: { readonly after: Timestamp };
-    effects(): Effects;
-  }): Promise<Timestamp>;
+  readonly keyFilters: KeyFilters;
   readonly sealer: Sealer;
   readonly statistics: IndexStatisticsCache;
   readonly collectionVersions: CollectionVersions;

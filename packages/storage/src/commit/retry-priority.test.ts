@@ -6,7 +6,7 @@ import type { Store } from '../contract/store.ts';
 import type { Transaction } from '../contract/transaction.ts';
 import { openHeld } from '../testing/held-log.ts';
 import { doc, idOf, withStore, write } from '../testing/test-store.ts';
-import { runTransaction } from '../transaction/run.ts';
+import { runTransaction } from '../contract/run.ts';
 
 /** Reads the stock, waits briefly, decrements the stock and inserts an order. */
 async function buy(

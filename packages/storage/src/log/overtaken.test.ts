@@ -6,6 +6,7 @@ import { openMachine } from '../open.ts';
 import { HeldLog, openHeld } from '../testing/held-log.ts';
 import { doc, idOf, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
+import { OneShard } from '../testing/one-shard.ts';
 
 async function install(from: StateMachine, into: StateMachine): Promise<void> {
   const state = from.hold();
@@ -39,7 +40,8 @@ test('own commits known to be committed succeed when a snapshot overtakes them',
     const log = new HeldLog(next.machine);
     next.machine.attach(log);
     await next.machine.lead(2);
-    for (let n = 0; n < 5; n++) await write(next.store, (u) => u.writer(c).insert(doc({ n })));
+    const successor = new OneShard(next.store);
+    for (let n = 0; n < 5; n++) await write(successor, (u) => u.writer(c).insert(doc({ n })));
     await install(next.machine, old.machine);
     expect(await commit).toBe(seen);
 

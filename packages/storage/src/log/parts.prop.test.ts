@@ -135,7 +135,7 @@ test.each(Array.from({ length: seeds }, (_, i) => i + 1))(
       expect(await stateOf(leader.engine)).toEqual(await stateOf(engine));
       expect((await verify(store)).faults).toEqual([]);
       expect(leader.acknowledged.length).toBeGreaterThan(2);
-      const t = store.begin({ readOnly: true });
+      const t = new OneShard(store).begin({ readOnly: true });
       const c = store.catalog().find('default', 'c')!;
       for (const key of leader.acknowledged)
         expect(await t.reader(c).get(idOf(c, key))).toBeDefined();

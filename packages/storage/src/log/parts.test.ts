@@ -6,13 +6,13 @@ import { openMachine } from '../open.ts';
 import { openHeld, type HeldLog } from '../testing/held-log.ts';
 import { allOf, doc, openTestStore, write } from '../testing/test-store.ts';
 import { verify } from '../verify.ts';
-import type { ShardStore } from '../store.ts';
+import { OneShard } from '../testing/one-shard.ts';
 
 const partBytesMax = 400;
 
 /** Proposes a document that spans several entries, which the log holds back. */
 async function proposeLong(
-  { store, log }: { store: Pick<ShardStore, 'begin' | 'catalog'>; log: HeldLog },
+  { store, log }: { store: OneShard; log: HeldLog },
   env: SimEnv,
 ): Promise<{ readonly outcome: Promise<string>; readonly parts: readonly LogEntry[] }> {
   log.isHeld = true;
@@ -29,7 +29,7 @@ async function proposeLong(
   return { outcome, parts };
 }
 
-async function keysOf(store: Pick<ShardStore, 'begin' | 'catalog'>): Promise<unknown[]> {
+async function keysOf(store: OneShard): Promise<unknown[]> {
   const t = store.begin({ readOnly: true });
   const records = await allOf(t.reader(store.catalog().find('default', 'c')!).scan());
   t.rollback();
@@ -85,7 +85,7 @@ test('after a crash between parts they are read again from the first, which the 
     const { store, machine } = await openMachine({ env, engine: left });
     expect(machine.applied.index).toBe(first!.index - 1);
     await machine.apply(parts);
-    expect(await keysOf(store)).toEqual(['long']);
+    expect(await keysOf(new OneShard(store))).toEqual(['long']);
   });
 });
 

@@ -19,13 +19,14 @@ test('a replica that installs a snapshot reuses no collection version or catalog
   await env.run(async () => {
     const [ahead, behind] = [await ShardGroup.open(env, 1, 1), await ShardGroup.open(env, 1, 2)];
     const [source, follower] = [ahead.replicas[0]!, behind.replicas[1]!];
-    const books = await new OneShard(source.store).createCollection('default', { name: 'books' });
+    const [writer, reader] = [new OneShard(source.store), new OneShard(follower.store)];
+    const books = await writer.createCollection('default', { name: 'books' });
     const [collectionVersions, versions] = [new Set<unknown>(), new Set<unknown>()];
     for (let n = 0; n < 2; n++) {
-      await write(source.store, (t) => t.writer(books).insert(doc({ n })));
+      await write(writer, (t) => t.writer(books).insert(doc({ n })));
       await follower.machine.install(source.machine.hold().runs());
       collectionVersions.add(
-        await follower.store.begin({ readOnly: true }).reader(books).collectionVersion(),
+        await reader.begin({ readOnly: true }).reader(books).collectionVersion(),
       );
       versions.add(follower.store.context.catalogs.at(Infinity)!.version);
     }

@@ -37,7 +37,7 @@ async function withPendingCommit(
 }
 
 async function readAt(store: OneShard, c: CollectionInfo, asOf: Timestamp): Promise<unknown> {
-  const t = store.shard.begin({ asOf });
+  const t = store.begin({ asOf });
   try {
     const [a, count, rows] = await Promise.all([
       t.reader(c).get(idOf(c, 'a')),
@@ -53,11 +53,11 @@ async function readAt(store: OneShard, c: CollectionInfo, asOf: Timestamp): Prom
 test('a historical read gives the same result before and after an in-flight commit is applied', () =>
   withPendingCommit(async ({ store, log, machine }, { c, readTimestamp, commit }) => {
     const early = readAt(store, c, readTimestamp);
-    const before = await readAt(store, c, store.lastCommit);
+    const before = readAt(store, c, store.lastCommit);
     await store.context.env.timers.sleep(5);
     await machine.apply(log.held.splice(0));
     await commit;
-    expect(before).toEqual([1, 1, 1]);
+    expect(await before).toEqual([1, 1, 1]);
     expect(await early).toEqual([2, 2, 2]);
     expect(await readAt(store, c, readTimestamp)).toEqual([2, 2, 2]);
   }));
@@ -72,8 +72,8 @@ test('a read that waits for a commit fails when the replica is deposed or stops'
     machine.follow({ leader: 2, committedIndex: 0 });
     await refused;
     log.held = [];
-    expect(await readAt(store, c, readTimestamp)).toEqual([1, 1, 1]);
     await machine.lead(2);
+    expect(await readAt(store, c, readTimestamp)).toEqual([1, 1, 1]);
     const t = store.begin();
     await t.writer(c).remove(idOf(c, 'a'));
     const last = t.commit();

@@ -24,7 +24,6 @@ export async function readRecord(
   collection: CollectionInfo,
   uuid: Uuid,
 ): Promise<CommittedRecord | undefined> {
-  await state.reads.settled();
   const { engine, keys } = state.context;
   const readTimestamp = mustHaveHistory(state, collection);
   const snapshot = state.reads.snapshot;
@@ -62,7 +61,6 @@ export async function* scanRecords(
     throw themisError('NOT_IMPLEMENTED', {
       message: 'a scan as of an earlier timestamp cannot run in reverse',
     });
-  await state.reads.settled();
   const { engine, keys } = state.context;
   const readTimestamp = mustHaveHistory(state, collection);
   const options = { snapshot: state.reads.snapshot, batchEntries: request.batchRows };

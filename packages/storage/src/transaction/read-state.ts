@@ -23,8 +23,6 @@ export class ReadState implements GuardedReads {
   readonly #context: StorageContext;
   #view: TransactionView;
   #after: Timestamp;
-  #settling: Promise<void> | undefined;
-  #isClosed = false;
   #validated: ReadSet | undefined;
   #constraintReads: ReadSet | undefined;
   #isChecking = false;
@@ -40,7 +38,6 @@ export class ReadState implements GuardedReads {
     if ((isSerializable && !readOnly) || options.isWatched === true)
       this.#validated = new ReadSet();
     this.#view = context.views.hold(options);
-    if (this.asOf !== undefined) this.#awaitTimestamp(this.asOf);
   }
 
   get view(): TransactionView {
@@ -75,14 +72,6 @@ export class ReadState implements GuardedReads {
 
   commitAfter(timestamp: Timestamp): void {
     if (timestamp > this.#after) this.#after = timestamp;
-  }
-
-  /**
-   * Waits for in-flight commits at or below `asOf`. Await this before each historical read.
-   * @throws NOT_LEADER, STORE_FAILED
-   */
-  async settled(): Promise<void> {
-    if (this.#settling !== undefined) await this.#settling;
   }
 
   /** The set that has to record a read which is made now. Undefined if that read is not validated. */
@@ -148,19 +137,6 @@ export class ReadState implements GuardedReads {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#context.views.release(this.#view);
-  }
-
-  /** Switches to a newer view once all commits up to `readTimestamp` are visible. */
-  #awaitTimestamp(readTimestamp: Timestamp): void {
-    const { views } = this.#context;
-    this.#settling = this.#context.visibleUpTo(readTimestamp)?.then(() => {
-      if (this.#isClosed) return;
-      views.release(this.#view);
-      this.#view = views.hold({});
-    });
-    // Readers get the error from `settled`. Avoid an unhandled rejection if there are none.
-    this.#settling?.catch(() => undefined);
   }
 }

@@ -14,7 +14,7 @@ import { type KvEntry, type KvChange, MergedCursor, PagedCursor } from '@themisd
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { type TokenRange } from '@themisdb/sharding';
 import { type CollectionInfo, type IndexInfo, ringRangesOfEntries } from '@themisdb/catalog';
-import { isUniqueFor } from '../catalog/persistent-index.ts';
+import { isUniqueLookup } from '../catalog/persistent-index.ts';
 import type { IndexEntry, IndexRange, ScanRequest, StoredRecord } from '../contract/transaction.ts';
 import { decodeCount } from '../format/counters.ts';
 import { keyText, metaName, ownerBytes, rangeOf, space, type KeyText } from '../format/keys.ts';
@@ -73,8 +73,7 @@ function recordAtHand(
     if (row !== undefined && seesAllLayers(state, visible))
       return row.envelope && state.recordOf(collection, key, row.envelope);
   }
-  // Read-only transactions skip the Bloom filter, because most of their lookups find a record.
-  return !state.readOnly && state.context.keyFilters.isSurelyAbsent(key) ? undefined : mustFetch;
+  return mustFetch;
 }
 
 /** Returns the cache for the results of a read that is beginning, if a write may need them. */
@@ -243,11 +242,6 @@ export async function* scanEntries(
       fromOwn: ({ key, value }) => value && entryOf(key, value),
     },
   );
-}
-
-/** Whether values of the first fields of an index identify at most one entry, so that `findUnique` can find it. */
-export function isUniqueLookup(index: IndexInfo, values: readonly Value[]): boolean {
-  return values.length === index.paths.length && isUniqueFor(index, values);
 }
 
 /** Implements `TableReader.findUnique`. It reads the claim (the entry that reserves the values), because a point read is cheaper than a scan. */

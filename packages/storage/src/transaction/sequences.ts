@@ -1,19 +1,10 @@
-// Sequences. The state of each is the only entity of its collection, and is written outside the caller's transaction.
+// The state of a sequence is written outside the caller's transaction.
 // A process leases a block of values at a time. Blocks grow with demand, so that a quiet sequence has no gaps.
 // A block is valid for one definition of its sequence. A restart changes the definition, and so ends all blocks.
 
 import { LRUCache } from 'lru-cache';
-import {
-  fromInteger,
-  hasCode,
-  objectFrom,
-  type Awaitable,
-  type Env,
-  type Numeric,
-  type Value,
-} from '@themisdb/base';
-import { themisError, retryError } from '@themisdb/protocol';
-import { uuidOfKey } from '@themisdb/sharding';
+import { fromInteger, hasCode, type Awaitable, type Env, type Numeric } from '@themisdb/base';
+import { retryError } from '@themisdb/protocol';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import type {
   SequencePosition as Position,
@@ -22,9 +13,16 @@ import type {
 } from '../contract/sequences.ts';
 import type { Store } from '../contract/store.ts';
 import type { Timestamp, Transaction } from '../contract/transaction.ts';
-import { runTransaction, validatedError, type CommittedRun } from './run.ts';
+import { runTransaction, validatedError, type CommittedRun } from '../contract/run.ts';
+import {
+  drawValues,
+  incrementOf,
+  overwriteSequence,
+  readSequence,
+  writeSequence,
+  type SequenceState,
+} from '../contract/sequence-state.ts';
 
-const stateKey = 'state';
 const entriesMax = 10_000;
 const blockMax = 1024n;
 /** A block that is used up within this time is followed by one of twice the size. */
@@ -33,11 +31,6 @@ const busyMs = 100;
 const trustedMs = 1000;
 /** Allows for clocks that run at different rates. */
 const driftMs = 20;
-
-export interface SequenceState extends Position {
-  /** Counts the calls of `setval`. */
-  readonly epoch: number;
-}
 
 interface Lease {
   readonly sequence: CollectionInfo;
@@ -56,10 +49,6 @@ function currentIn(catalog: Catalog, { id }: CollectionInfo): CollectionInfo {
   const sequence = catalog.byId(id);
   if (sequence !== undefined) return sequence;
   throw retryError('stale catalog', 'a sequence was changed during the transaction; run it again');
-}
-
-export function incrementOf({ sql }: CollectionInfo): bigint {
-  return BigInt(sql!.sequence!.increment);
 }
 
 /** The state of one definition of a sequence in this process. */
@@ -165,7 +154,7 @@ export class LeasedSequences implements Sequences {
         const isNewest =
           state.epoch === epoch && state.next === next + left * incrementOf(sequence);
         if (isNewest && current.schemaVersion === sequence.schemaVersion)
-          await write(each, current, { ...state, next });
+          await writeSequence(each, current, { ...state, next });
       }).catch((error: unknown) => {
         if (!hasCode(error, 'WRITE_CONFLICT')) throw error;
       });
@@ -229,7 +218,7 @@ export class LeasedSequences implements Sequences {
       state,
       isBusy && cache < blockMax ? min(2n * lease.size, blockMax) : cache,
     );
-    await write(transaction, sequence, after);
+    await writeSequence(transaction, sequence, after);
     return {
       sequence,
       next: first,
@@ -276,59 +265,6 @@ export class LeasedSequences implements Sequences {
   }
 }
 
-/** Takes up to `wanted` values. @throws 2200H */
-export function drawValues(
-  sequence: CollectionInfo,
-  { next, epoch }: SequenceState,
-  wanted: bigint,
-): { readonly first: bigint; readonly size: bigint; readonly after: SequenceState } {
-  const definition = sequence.sql!.sequence!;
-  const [increment, low, high] = [definition.increment, definition.min, definition.max].map(
-    BigInt,
-  ) as [bigint, bigint, bigint];
-  const [start, last] = increment > 0n ? [low, high] : [high, low];
-  const isOver = next < low || next > high;
-  if (isOver && !definition.cycles)
-    throw themisError('SQL_INVALID_DATA', {
-      message: `nextval: reached ${increment > 0n ? 'maximum' : 'minimum'} value of sequence "${sequence.sql!.name ?? sequence.name}" (${last})`,
-      details: { sqlstate: '2200H' },
-    });
-  const first = isOver ? start : next;
-  const size = min(wanted, (last - first) / increment + 1n);
-  return { first, size, after: { next: first + size * increment, isCalled: true, epoch } };
-}
-
-/** Sets the next value, and invalidates the leases of all processes. Returns the previous state. */
-export async function overwriteSequence(
-  transaction: Transaction,
-  sequence: CollectionInfo,
-  { next, isCalled }: Position,
-): Promise<SequenceState> {
-  const old = await readSequence(transaction, sequence);
-  await write(transaction, sequence, { next, isCalled, epoch: old.epoch + 1 });
-  return old;
-}
-
 function min(a: bigint, b: bigint): bigint {
   return a < b ? a : b;
-}
-
-export async function readSequence(
-  transaction: Transaction,
-  sequence: CollectionInfo,
-): Promise<SequenceState> {
-  const stored: Record<string, Value> =
-    (await transaction.reader(sequence).get(uuidOfKey(sequence, stateKey)))?.document() ?? {};
-  const { next = sequence.sql!.sequence!.start, isCalled = false, epoch = 0 } = stored;
-  return { next: BigInt(next as string), isCalled: isCalled === true, epoch: Number(epoch) };
-}
-
-async function write(
-  transaction: Transaction,
-  sequence: CollectionInfo,
-  { next, isCalled, epoch }: SequenceState,
-): Promise<void> {
-  await transaction
-    .writer(sequence)
-    .put(objectFrom({ _key: stateKey, next: String(next), isCalled, epoch }));
 }

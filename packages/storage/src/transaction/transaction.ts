@@ -32,7 +32,7 @@ import type { LockModes } from '../commit/lock-modes.ts';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
 import type { TransactionConstraints } from '../contract/constraints.ts';
-import { validatedError } from './run.ts';
+import { validatedError } from '../contract/run.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
 import { VisibleWrites } from './command-snapshot.ts';
 import { StoreTableReader } from './table-reader.ts';

@@ -10,9 +10,9 @@ import type { SegmentLimits } from './limits.ts';
 import { openMachine } from '../../open.ts';
 import { openHeld } from '../../testing/held-log.ts';
 import { mustAgree, nearIndex } from '../../testing/near-index.ts';
-import { runTransaction } from '../../transaction/run.ts';
+import { runTransaction } from '../../contract/run.ts';
 import { doc, idOf, openTestStore, withStore, write } from '../../testing/test-store.ts';
-import type { OneShard } from '../../testing/one-shard.ts';
+import { OneShard } from '../../testing/one-shard.ts';
 
 const indexKinds = [nearIndex];
 /** Even seeds use segments that are so small that most commits seal or merge one. */
@@ -143,6 +143,7 @@ test.each(sampleByEffort([1, 2, 4], 1))(
       const options = { env, indexKinds, segmentLimits: limitsOf(seed) };
       const leader = await openHeld({ ...options, engine: makeMemoryEngine() });
       const replica = await openMachine({ ...options, engine: makeMemoryEngine() });
+      const follower = new OneShard(replica.store);
       const sent: LogEntry[] = [];
       const propose = leader.log.propose.bind(leader.log);
       leader.log.propose = (datas) => {
@@ -151,7 +152,7 @@ test.each(sampleByEffort([1, 2, 4], 1))(
         return propose(datas);
       };
       const compare = async (): Promise<void> => {
-        const t = replica.store.begin({ readOnly: true });
+        const t = follower.begin({ readOnly: true });
         await mustAgree(t, t.catalog.find('default', 'c')!, prng.below(1000));
         t.rollback();
       };
@@ -170,7 +171,7 @@ test.each(sampleByEffort([1, 2, 4], 1))(
         await compare();
       }
       await leader.store.close();
-      await replica.store.close();
+      await follower.close();
     });
   },
 );

@@ -16,7 +16,7 @@ import {
   write,
   type TestStore,
 } from '../../testing/test-store.ts';
-import { runTransaction } from '../../transaction/run.ts';
+import { runTransaction } from '../../contract/run.ts';
 import { LocalKeys, segmentIdOf } from './local-keys.ts';
 import { NodeResources } from './node-resources.ts';
 import type { SegmentedIndex } from './segmented-index.ts';

@@ -34,7 +34,7 @@ export async function insertRows(
 ): Promise<(RefusedRow | undefined)[]> {
   const keys = recordKeysOf(state.context, collection, rows);
   const isTaken = new Uint8Array(rows.count);
-  await markStored(state, collection, { rows, keys, isTaken });
+  await markStored(state, { rows, keys, isTaken });
   const table = new RowTable(keys);
   // When several rows have the same key, the first one is inserted.
   for (let i = 0; i < rows.count; i++) if (table.add(i) >= 0) isTaken[i] = 1;
@@ -91,18 +91,12 @@ interface Marked {
 }
 
 /** Marks the rows whose key already exists in the snapshot, using a single round of reads. */
-async function markStored(
-  state: TransactionState,
-  collection: CollectionInfo,
-  { rows, keys, isTaken }: Marked,
-): Promise<void> {
-  const { engine, keyFilters } = state.context;
-  const filter = keyFilters.filterOf(space.record, collection.id);
+async function markStored(state: TransactionState, { rows, keys, isTaken }: Marked): Promise<void> {
+  const { engine } = state.context;
   const wanted: Uint8Array[] = [];
   const rowNumbers: number[] = [];
   for (let i = 0, at = 0; i < rows.count; i++, at += recordKeyBytes) {
     if (rows.isMade[i] === 1) continue;
-    if (filter !== undefined && !filter.mayHave(keys, at, at + recordKeyBytes)) continue;
     wanted.push(keys.subarray(at, at + recordKeyBytes));
     rowNumbers.push(i);
   }

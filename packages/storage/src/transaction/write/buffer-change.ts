@@ -45,14 +45,13 @@ function mustReadRecord(state: TransactionState, change: RowChange): boolean {
     change.mustBeNew &&
     change.options.isAbsent !== true &&
     state.writes.buffer.records.get(place.text) === undefined &&
-    !state.context.keyFilters.isSurelyAbsent(place.key) &&
     state.reads.fetched?.cache?.lacksRow(place.collectionId, place.uuid) !== true
   );
 }
 
 function mustReadOwner(state: TransactionState, entry: EntryChange): boolean {
   const { key, value } = entry;
-  if (!entry.needsOwner || state.context.keyFilters.isSurelyAbsent(key)) return false;
+  if (!entry.needsOwner) return false;
   const text = keyText(key);
   const { fetched, view } = state.reads;
   if (state.writes.buffer.entries.get(text) !== undefined) return false;

@@ -5,7 +5,7 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { doc, idOf, plain, withStore, write } from '../../testing/test-store.ts';
 import { verify } from '../../verify.ts';
-import { runTransaction } from '../run.ts';
+import { runTransaction } from '../../contract/run.ts';
 import type { OneShard } from '../../testing/one-shard.ts';
 
 async function withEntity(

@@ -42,11 +42,12 @@ import {
 import { beingChanged } from '../../catalog/migrations.ts';
 import { readRecord } from '../reader.ts';
 import type { TransactionState } from '../state.ts';
-import { attempt, attemptLater, mustMatch, uuidIn } from './write-targets.ts';
+import { attempt, attemptLater } from './write-targets.ts';
 import { bufferChange, readStored, readStoredFor, type StoredValues } from './buffer-change.ts';
 import { RowChange, type ChangeOptions } from './row-change.ts';
 import type { ColumnUsage } from './column-usage.ts';
 import { recordEvent } from './record-event.ts';
+import { mustMatch, uuidIn } from '../../commit/write-target.ts';
 
 interface ManyOptions extends ChangeOptions, BatchOptions {
   /** In a time series collection, treat the documents as series records instead of points. */

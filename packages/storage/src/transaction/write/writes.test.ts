@@ -9,7 +9,7 @@ import type { Transaction } from '../../contract/transaction.ts';
 import { allOf, doc, idOf, plain, withStore, write } from '../../testing/test-store.ts';
 import { formatTimestamp } from '../../format/timestamp.ts';
 import { verify } from '../../verify.ts';
-import { runTransaction } from '../run.ts';
+import { runTransaction } from '../../contract/run.ts';
 import { type OneShard, type OpenStoreOptions } from '../../testing/one-shard.ts';
 
 interface Place {

@@ -1,5 +1,5 @@
 import { isThemisError } from '@themisdb/base';
-import type { Store } from '../contract/store.ts';
+import type { Store } from './store.ts';
 import type { TokenRange } from '@themisdb/sharding';
 
 /**

@@ -1,13 +1,13 @@
 import { hasCode, isThemisError, merge, type Awaitable, type RetryPolicy } from '@themisdb/base';
 import { retryReasonOf } from '@themisdb/protocol';
-import { revealsState } from '../contract/errors.ts';
-import type { Store } from '../contract/store.ts';
+import { revealsState } from './errors.ts';
+import type { Store } from './store.ts';
 import type {
   PriorityLock,
   Timestamp,
   Transaction,
   OptimisticTransactionOptions,
-} from '../contract/transaction.ts';
+} from './transaction.ts';
 
 export interface RetryOptions {
   /**

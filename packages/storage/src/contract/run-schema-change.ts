@@ -7,9 +7,9 @@ import {
   toHex,
   type Env,
 } from '@themisdb/base';
-import type { LockWait, TransactionSchema } from '../contract/locks.ts';
-import type { Store } from '../contract/store.ts';
-import type { Transaction } from '../contract/transaction.ts';
+import type { LockWait, TransactionSchema } from './locks.ts';
+import type { Store } from './store.ts';
+import type { Transaction } from './transaction.ts';
 
 interface SchemaSource {
   readonly store: Store;

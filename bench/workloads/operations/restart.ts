@@ -1,6 +1,6 @@
 import { cpSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { defaultSegmentLimits } from '@themisdb/storage/internal';
+import { defaultSegmentLimits } from '@themisdb/storage/indexes';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { untilIndexLoaded } from '../../harness/prepare.ts';
 import { run } from '../../harness/programs.ts';

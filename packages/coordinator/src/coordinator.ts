@@ -30,6 +30,9 @@ import {
   type TransactionOptions,
   allowsLoads,
   waitUntil,
+  isFarAhead,
+  type CatalogView,
+  type ShardStore,
 } from '@themisdb/storage';
 import {
   type AlterableSpec,
@@ -43,22 +46,18 @@ import {
   type IndexSpec,
   mustBePrimary,
 } from '@themisdb/catalog';
+import { BuildPositions } from '@themisdb/storage/log';
+import { isWholeRing, RecordPlaces } from '@themisdb/storage/format';
 import {
-  BuildPositions,
-  isFarAhead,
-  isWholeRing,
   LeasedSequences,
-  type PriorityHolder,
   makeRowEncoder,
-  RecordPlaces,
-  SchemaChanges,
   splitRows,
   StoreTransaction,
-  type CatalogView,
-  type ShardStore,
   type TransactionContext,
   type TransactionState,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/transaction';
+import { type PriorityHolder } from '@themisdb/storage/commit';
+import { SchemaChanges } from '@themisdb/storage/catalog';
 import { readDistributedChanges, type WithView } from './changes/change-feed.ts';
 import { ChangeWatch } from './changes/change-watch.ts';
 import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';

@@ -32,28 +32,28 @@ import {
   type TransactionOptions,
   type WaitPolicy,
   type LockIntent,
+  keyBytes,
 } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import {
   CommittedRecord,
-  keyBytes,
   KeySpace,
-  lockModes,
   onShard,
-  schemaChanged,
   space,
   spaceOf,
-  StoreTransaction,
-  tableKey,
   textOnShard,
+  type KeyText,
+} from '@themisdb/storage/format';
+import { lockModes, type LockModes } from '@themisdb/storage/commit';
+import { schemaChanged, tableKey } from '@themisdb/storage/participant';
+import {
+  StoreTransaction,
   type GuardedReads,
   type WritesMark,
-  type TransactionView,
-  type KeyText,
-  type LockModes,
   type TransactionContext,
   type TransactionState,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/transaction';
+import { type TransactionView } from '@themisdb/storage/mvcc';
 import { catalogShardId } from '@themisdb/sharding';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import { viewOf, type DistributedView } from './read/distributed-view.ts';

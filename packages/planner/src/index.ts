@@ -90,7 +90,6 @@ export {
   splitIndexKey,
   wholeDocument,
 } from './plan/row-expression.ts';
-export {} from './plan/show.ts';
 export {
   readsOneValue,
   type RoutingParameter,

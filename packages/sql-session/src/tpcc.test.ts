@@ -1,6 +1,6 @@
 import { openTestDatabase, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { makeMemoryEngine, withLayers } from '@themisdb/kv';
-import { regions } from '@themisdb/storage/internal';
+import { regions } from '@themisdb/storage';
 import { makeSimEnv } from '@themisdb/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';

@@ -153,3 +153,4 @@ export {
 export { regions } from './format/regions.ts';
 
 export { isPinLost, pinLost } from './participant/lost-pin.ts';
+export { type StagedShare, watchedPageKeys } from './contract/staging.ts';

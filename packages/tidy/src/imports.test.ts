@@ -47,8 +47,8 @@ function fault(name: string, path: string, specifier: string): string | undefine
   const otherRule = floors[other];
   if (otherRule === undefined) return `unknown package ${other}: add it to floors.ts`;
   if (isTest(path) || rule.testOnly || other === name) return undefined;
-  if (specifier === '@themisdb/storage/internal' && name !== 'coordinator')
-    return 'only coordinator may import the internals of storage; export the name from its index';
+  if (/^@themisdb\/storage\/(?!timestamp$)/.test(specifier) && name !== 'coordinator')
+    return 'only coordinator may import the folders of storage; export the name from its index';
   if (otherRule.testOnly)
     return otherRule.usedBy?.includes(name) ? undefined : `${other} is for tests only`;
   if (rule.only && !rule.only.includes(other))

@@ -1,30 +1,31 @@
 import { themisError } from '@themisdb/protocol';
-import {
-  type ChangesPage,
-  type ChangesRequest,
-  type DefinitionChange,
-  type ShardSnapshot,
-  type Timestamp,
-  type EventSource,
+import type {
+  ChangesPage,
+  ChangesRequest,
+  DefinitionChange,
+  ShardSnapshot,
+  Timestamp,
+  EventSource,
+  CatalogView,
 } from '@themisdb/storage';
 import {
   changeOfKey,
-  changesPage,
   decodeChanges,
   decodeRetained,
-  definitionsOf,
-  findChange,
   KeySpace,
   loadedChanges,
   metaName,
   sizeOfLoad,
-  type CatalogEntry,
-  type CatalogView,
   type ChangeRecord,
+} from '@themisdb/storage/format';
+import {
+  changesPage,
+  findChange,
   type FoundChange,
-  type TransactionContext,
   eventsCollectionId,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/changes';
+import { definitionsOf, type CatalogEntry } from '@themisdb/storage/catalog';
+import { type TransactionContext } from '@themisdb/storage/transaction';
 import { catalogShardId, mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
 import { hasCode } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';

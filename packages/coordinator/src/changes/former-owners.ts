@@ -1,7 +1,7 @@
 import { allOrFirstError, viewOf } from '@themisdb/base';
 import { mayHold } from '@themisdb/sharding';
 import type { Store, Timestamp } from '@themisdb/storage';
-import { idAtEnd, KeySpace, metaName, rangeOf } from '@themisdb/storage/internal';
+import { idAtEnd, KeySpace, metaName, rangeOf } from '@themisdb/storage/format';
 import type { ShardStates } from '../read/shard-states.ts';
 
 /** Implements `Store.absentFormerOwners`. A move is known only from the shard that took the range. */

@@ -1,6 +1,6 @@
 import { themisError } from '@themisdb/protocol';
 import type { ResumeToken, ShardSnapshot, Timestamp } from '@themisdb/storage';
-import { changeOfKey, KeySpace } from '@themisdb/storage/internal';
+import { changeOfKey, KeySpace } from '@themisdb/storage/format';
 
 /** The largest prime below 2^32. */
 const modulus = 4_294_967_291n;

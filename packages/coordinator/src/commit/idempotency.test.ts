@@ -1,7 +1,7 @@
 import { makeMemoryEngine } from '@themisdb/kv';
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
 import { formatTimestamp, runTransaction, timestampOfMs, type Store } from '@themisdb/storage';
-import { KeySpace, rangeOf, space } from '@themisdb/storage/internal';
+import { KeySpace, rangeOf, space } from '@themisdb/storage/format';
 import { expect, test } from 'vitest';
 import { withShards } from '../testing/with-shards.ts';
 

@@ -1,7 +1,7 @@
 import { failShared } from '@themisdb/base/shared-state';
 import { isThemisError, type Env, type TimerHandle } from '@themisdb/base';
-import type { Shard } from '@themisdb/storage';
-import type { Decision, Prepared, ShardStore } from '@themisdb/storage/internal';
+import type { Shard, ShardStore } from '@themisdb/storage';
+import type { Decision, Prepared } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 
 export interface ResolverOptions {

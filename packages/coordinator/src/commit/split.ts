@@ -4,30 +4,26 @@ import {
   type Placement,
   type ShardWriteSet,
   type Timestamp,
-} from '@themisdb/storage';
-import {
-  encodeStep,
   keyBytes,
   keyText,
+  type StagedShare,
+} from '@themisdb/storage';
+import { encodeStep, type SchemaStep } from '@themisdb/storage/catalog';
+import {
   onShard,
-  packRows,
   space,
   spaceOf,
   textOnShard,
   tokenOfKey,
-  type EntryWrite,
   type KeyText,
-  type PackedRows,
-  type PointWrites,
-  type RecordWrite,
-  type SchemaStep,
-  type StagedShare,
   type TextRange,
-  type TransactionState,
-  bufferedEvents,
-  eventsCollectionId,
   type ChangeRecord,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { packRows, type PackedRows, bufferedEvents } from '@themisdb/storage/commit';
+import { type EntryWrite, type RecordWrite } from '@themisdb/storage/participant';
+import { type PointWrites } from '@themisdb/storage/series';
+import { type TransactionState } from '@themisdb/storage/transaction';
+import { eventsCollectionId } from '@themisdb/storage/changes';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { collectionOfKey, listsOf, partsOf } from '../read/shard-reads.ts';
 

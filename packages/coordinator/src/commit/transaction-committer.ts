@@ -1,11 +1,8 @@
 import { settle, type Env } from '@themisdb/base';
-import type { Placement, Shard, Timestamp } from '@themisdb/storage';
-import {
-  sinceWithoutReads,
-  virtualShard,
-  type ShardStore,
-  type TransactionState,
-} from '@themisdb/storage/internal';
+import type { Placement, Shard, Timestamp, ShardStore } from '@themisdb/storage';
+import { sinceWithoutReads } from '@themisdb/storage/participant';
+import { virtualShard } from '@themisdb/storage/format';
+import { type TransactionState } from '@themisdb/storage/transaction';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
 import { lockedKeyOf, queueForLocks } from '../locks/row-locks.ts';

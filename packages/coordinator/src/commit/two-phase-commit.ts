@@ -1,8 +1,15 @@
 import { hasCode, type Env } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { themisError, retryReasonOf } from '@themisdb/protocol';
-import type { DecideRequest, Placement, Shard, ShardWriteSet, Timestamp } from '@themisdb/storage';
-import { emptyWriteSet, wasRefused, writesAnything } from '@themisdb/storage/internal';
+import {
+  type DecideRequest,
+  type Placement,
+  type Shard,
+  type ShardWriteSet,
+  type Timestamp,
+  emptyWriteSet,
+} from '@themisdb/storage';
+import { wasRefused, writesAnything } from '@themisdb/storage/participant';
 import { highest } from '../read/snapshot-provider.ts';
 
 export interface TwoPhaseCommitDeps {

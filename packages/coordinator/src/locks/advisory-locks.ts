@@ -1,5 +1,6 @@
 import type { AdvisoryLocks } from '@themisdb/storage';
-import { lockModes, type KeyText } from '@themisdb/storage/internal';
+import { lockModes } from '@themisdb/storage/commit';
+import { type KeyText } from '@themisdb/storage/format';
 import { catalogShardId } from '@themisdb/sharding';
 import { isLockError, LockHolder, namedKey, type LockHolderDeps } from './lock-holder.ts';
 

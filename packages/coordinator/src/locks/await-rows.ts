@@ -3,7 +3,9 @@
 
 import { retryError } from '@themisdb/protocol';
 import type { KeyLock, LockWait, WaitPolicy } from '@themisdb/storage';
-import type { KeyText, LockModes, TransactionState } from '@themisdb/storage/internal';
+import type { KeyText } from '@themisdb/storage/format';
+import type { LockModes } from '@themisdb/storage/commit';
+import type { TransactionState } from '@themisdb/storage/transaction';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import { LockHolder, type LockHolderDeps } from './lock-holder.ts';
 import { restart } from './restart.ts';

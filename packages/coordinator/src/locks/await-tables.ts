@@ -4,11 +4,9 @@
 import type { Awaitable } from '@themisdb/base';
 import { retryError } from '@themisdb/protocol';
 import type { ShardStore, WriteEvent } from '@themisdb/storage';
-import {
-  optimisticTableConflicts,
-  tableKey,
-  type TransactionState,
-} from '@themisdb/storage/internal';
+import { optimisticTableConflicts } from '@themisdb/storage/commit';
+import { tableKey } from '@themisdb/storage/participant';
+import { type TransactionState } from '@themisdb/storage/transaction';
 import { StatementLocks } from './statement-locks.ts';
 
 /** Implements `TransactionContext.awaitTables`. */

@@ -1,4 +1,6 @@
-import { KeySpace, lockModes, tableKey } from '@themisdb/storage/internal';
+import { KeySpace } from '@themisdb/storage/format';
+import { lockModes } from '@themisdb/storage/commit';
+import { tableKey } from '@themisdb/storage/participant';
 import { makeSimEnv } from '@themisdb/testing';
 import { expect, test } from 'vitest';
 import { LockHolder, type LockHolderDeps } from './lock-holder.ts';

@@ -10,33 +10,33 @@ import {
   type TimerHandle,
 } from '@themisdb/base';
 import { themisError, retryError, retryReasonOf } from '@themisdb/protocol';
-import type {
-  KeyLock,
-  LockCounts,
-  LockMode,
-  LockRequest,
-  LockResult,
-  LockWait,
-  SchemaVersions,
-  Shard,
-  WaitPolicy,
+import {
+  type KeyLock,
+  type LockCounts,
+  type LockMode,
+  type LockRequest,
+  type LockResult,
+  type LockWait,
+  type SchemaVersions,
+  type Shard,
+  type WaitPolicy,
+  keyText,
 } from '@themisdb/storage';
 import {
   advisoryLeaseMs,
-  KeySpace,
-  keyText,
   lockLeaseMs,
-  lockModes,
-  metaName,
   sinceWithoutReads,
+  tableKey,
+} from '@themisdb/storage/participant';
+import {
+  KeySpace,
+  metaName,
   space,
   spaceOfText,
-  tableKey,
-  withWeaker,
   type KeyText,
-  type LockModes,
   type TextRange,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { lockModes, withWeaker, type LockModes } from '@themisdb/storage/commit';
 import { catalogShardId } from '@themisdb/sharding';
 
 export interface LockHolderDeps {

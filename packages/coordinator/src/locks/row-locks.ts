@@ -1,23 +1,23 @@
 import { appended, hasCode, tryFromHex } from '@themisdb/base';
-import type { KeyLock, LockWait } from '@themisdb/storage';
+import { type KeyLock, type LockWait, keyBytes, keyText } from '@themisdb/storage';
 import {
-  keyBytes,
-  keyText,
   lockModes,
   modeOfRecord,
   modeOfWrite,
+  type LockModes,
+  type PendingEntry,
+  type PendingRecord,
+} from '@themisdb/storage/commit';
+import {
   space,
   spaceOf,
   textOnShard,
   tokenOfKey,
   virtualShard,
   type KeyText,
-  type LockModes,
-  type PendingEntry,
-  type PendingRecord,
-  type TransactionState,
-  type TransactionView,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { type TransactionState } from '@themisdb/storage/transaction';
+import { type TransactionView } from '@themisdb/storage/mvcc';
 import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
 import { excludeWriters, OptimisticTableLocks } from './table-locks.ts';
 

@@ -9,37 +9,40 @@ import {
 } from '@themisdb/base';
 import { themisError, retryReasonOf, type Uuid } from '@themisdb/protocol';
 import { type CollectionInfo, referrersOf } from '@themisdb/catalog';
-import type {
-  KeyLock,
-  LockMode,
-  LockWait,
-  ShardStore,
-  TransactionLocks,
-  WaitPolicy,
+import {
+  type KeyLock,
+  type LockMode,
+  type LockWait,
+  type ShardStore,
+  type TransactionLocks,
+  type WaitPolicy,
+  keyBytes,
+  keyText,
 } from '@themisdb/storage';
 import {
   conflictsOf,
+  lockModes,
+  type LockModes,
+  type ReadSet,
+  type WriteBufferMark,
+} from '@themisdb/storage/commit';
+import {
   heldRowsMax,
   type FetchedRow,
-  keyBytes,
-  keyText,
-  lockModes,
   rangesOfTable,
-  schemaChanged,
-  tableKey,
+  type StoreTransaction,
+  type TableLocks,
+} from '@themisdb/storage/transaction';
+import { schemaChanged, tableKey } from '@themisdb/storage/participant';
+import {
   textOnShard,
   tokenOfKey,
   virtualShard,
   type CommittedRecord,
   type KeyText,
-  type LockModes,
-  type ReadSet,
   type RecordPlace,
-  type StoreTransaction,
-  type TableLocks,
   type TextRange,
-  type WriteBufferMark,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
 import { catalogShardId, type ShardMap } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';

@@ -2,16 +2,15 @@ import { allOrFirstError } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import { tokenOfShardKey, type ShardMap } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { LockMode, LockWait, Placement } from '@themisdb/storage';
+import { type LockMode, type LockWait, type Placement, keyText } from '@themisdb/storage';
+import { KeySpace } from '@themisdb/storage/format';
+import { lockModes } from '@themisdb/storage/commit';
 import {
-  KeySpace,
-  keyText,
-  lockModes,
   rangesOfTable,
-  tableKey,
   type TableLocks,
   type TransactionState,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/transaction';
+import { tableKey } from '@themisdb/storage/participant';
 import { viewOf } from '../read/distributed-view.ts';
 import { LockHolder, type Acquisition, type LockHolderDeps } from './lock-holder.ts';
 import { restart } from './restart.ts';

@@ -1,6 +1,6 @@
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
 import { runTransaction } from '@themisdb/storage';
-import { rangeOf, space } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { allOf, doc } from '@themisdb/storage/testing';
 import { expect, test } from 'vitest';
 import { withShards } from '../testing/with-shards.ts';

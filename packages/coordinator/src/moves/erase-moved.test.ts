@@ -1,6 +1,6 @@
 import { ringRangeOfPrefix, tokensEnd } from '@themisdb/sharding';
 import { runTransaction, syncAtHome, type Placement } from '@themisdb/storage';
-import { rangeOf, space } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { expect, test, vi } from 'vitest';
 import { withShards } from '../testing/with-shards.ts';

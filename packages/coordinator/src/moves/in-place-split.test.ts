@@ -1,9 +1,15 @@
 import type { Awaitable } from '@themisdb/base';
 import { expect, test } from 'vitest';
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
-import { runTransaction, verify, type Store, type Transaction } from '@themisdb/storage';
+import {
+  runTransaction,
+  verify,
+  type Store,
+  type Transaction,
+  type ShardStore,
+} from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { rangeOf, space, spaceOf, type ShardStore } from '@themisdb/storage/internal';
+import { rangeOf, space, spaceOf } from '@themisdb/storage/format';
 import { allOf, doc, idOf, mustAgree, nearIndex, plain } from '@themisdb/storage/testing';
 import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';

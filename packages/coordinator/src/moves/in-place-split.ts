@@ -7,17 +7,10 @@ import {
   type CopyRequest,
   type Shard,
   type ShardWriteSet,
-} from '@themisdb/storage';
-import {
-  coversRanges,
-  encodeTransfer,
   keyText,
-  KeySpace,
-  metaName,
-  rangeOf,
-  wasRefused,
-  writeSetOfTransfer,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage';
+import { coversRanges, KeySpace, metaName, rangeOf } from '@themisdb/storage/format';
+import { encodeTransfer, wasRefused, writeSetOfTransfer } from '@themisdb/storage/participant';
 import {
   currentState,
   definitionsOf,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { equalArcs, tokensEnd } from '@themisdb/sharding';
 import { runTransaction } from '@themisdb/storage';
-import { rangeOf, space } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
 import { withShards } from '../testing/with-shards.ts';
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
 import { tokensEnd } from '@themisdb/sharding';
-import { runTransaction, verify, type Store } from '@themisdb/storage';
+import { runTransaction, verify, type Store, type ShardStore } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
-import { rangeOf, space, type ShardStore } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { doc, idOf } from '@themisdb/storage/testing';
 import { longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { equalArcs, loadTokenHash, tokensEnd } from '@themisdb/sharding';
 import { runTransaction, verify } from '@themisdb/storage';
-import { rangeOf, space } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { allOf, doc, idOf, plain } from '@themisdb/storage/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';

@@ -1,29 +1,38 @@
 import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
 import type { TokenRange } from '@themisdb/sharding';
-import { withoutRange, type OwnedRanges, type Shard, type ShardSnapshot } from '@themisdb/storage';
 import {
-  AreaClient,
+  withoutRange,
+  type OwnedRanges,
+  type Shard,
+  type ShardSnapshot,
   CatalogView,
+} from '@themisdb/storage';
+import { AreaClient } from '@themisdb/storage/transaction';
+import {
   decodeAnalyzers,
-  decodeCount,
   decodeEntry,
   decodeGraphs,
   encodeStep,
-  encodeTransfer,
+  type CatalogEntry,
+  type SchemaStep,
+} from '@themisdb/storage/catalog';
+import {
+  decodeCount,
   idAtEnd,
-  keyRangesOf,
   KeySpace,
   metaName,
   ownerOf,
   rangeOf,
-  readsOfTransfer,
   space,
   spaceOf,
   withRange,
+} from '@themisdb/storage/format';
+import {
+  encodeTransfer,
+  keyRangesOf,
+  readsOfTransfer,
   writeSetOfTransfer,
-  type CatalogEntry,
-  type SchemaStep,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/participant';
 import type { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import { StepContent, type MoverContext } from './step-content.ts';
 

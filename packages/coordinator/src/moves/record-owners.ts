@@ -1,6 +1,7 @@
 import { allOrFirstError } from '@themisdb/base';
 import type { Shard } from '@themisdb/storage';
-import { claimOf, KeySpace, metaName } from '@themisdb/storage/internal';
+import { claimOf } from '@themisdb/storage/participant';
+import { KeySpace, metaName } from '@themisdb/storage/format';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 
 /** See `RangeMoves.recordOwners`. `recorded` holds the shards that are done, and is updated. */

@@ -1,23 +1,19 @@
 import { emptyBytes, equalBytes } from '@themisdb/base';
 import { RunWriter, blockOf, type KvEntry } from '@themisdb/kv';
-import type { ShardSnapshot } from '@themisdb/storage';
+import { type ShardSnapshot, ownedPrefixBytes, type CatalogView } from '@themisdb/storage';
+import { expiryEntryOf } from '@themisdb/storage/changes';
+import { indexEntriesOf, type KeyRange } from '@themisdb/storage/indexes';
 import {
-  expiryEntryOf,
-  indexEntriesOf,
   KeySpace,
   onShard,
-  ownedPrefixBytes,
   ownerOf,
   rangeOf,
   space,
   spaceOf,
   tokenBytes,
-  type AreaClient,
-  type CatalogView,
-  type KeyRange,
-  type MovedWrite,
-  type TransactionContext,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { type AreaClient, type TransactionContext } from '@themisdb/storage/transaction';
+import { type MovedWrite } from '@themisdb/storage/participant';
 
 export type MoverContext = Pick<
   TransactionContext,

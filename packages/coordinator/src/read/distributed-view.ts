@@ -22,26 +22,25 @@ import {
   type ShardSnapshot,
   type Timestamp,
   type TransactionOptions,
+  keyText,
+  type CatalogView,
 } from '@themisdb/storage';
 import {
   coversRanges,
   hasToken,
   isWholeRing,
-  keyText,
-  mustMatchSchema,
   onShard,
   ownerOf,
-  ReadSet,
-  sinceWithoutReads,
   space,
   spaceOf,
   tokenOfKey,
   virtualShard,
-  type CatalogView,
-  type KeyRange,
   type KeyText,
-  type TransactionView,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { mustMatchSchema, sinceWithoutReads } from '@themisdb/storage/participant';
+import { ReadSet } from '@themisdb/storage/commit';
+import { type KeyRange } from '@themisdb/storage/indexes';
+import { type TransactionView } from '@themisdb/storage/mvcc';
 import { CatalogReads } from '@themisdb/catalog';
 import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
 import { highest, type ClusterSnapshot } from './snapshot-provider.ts';

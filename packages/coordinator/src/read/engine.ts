@@ -33,12 +33,10 @@ import {
   spaceOf,
   tokenOfKey,
   virtualShard,
-  type ColumnRows,
-  type ColumnSource,
-  type KeyRange,
-  type TransactionView,
-  mergeSorted,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { type ColumnRows, type ColumnSource, type TransactionView } from '@themisdb/storage/mvcc';
+import { type KeyRange } from '@themisdb/storage/indexes';
+import { mergeSorted } from '@themisdb/storage/transaction';
 import { viewOf, type DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';
 

@@ -17,14 +17,15 @@ import type { Value } from '@themisdb/base';
 import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { shardName, type ShardMap } from '@themisdb/sharding';
-import {
-  type FragmentOutput,
-  type FragmentRequest,
-  type FragmentRunner,
-  type NodeRows,
-  type Transaction,
+import type {
+  FragmentOutput,
+  FragmentRequest,
+  FragmentRunner,
+  NodeRows,
+  Transaction,
+  CatalogView,
 } from '@themisdb/storage';
-import { schemaChanged, type CatalogView, type FragmentHost } from '@themisdb/storage/internal';
+import { schemaChanged, type FragmentHost } from '@themisdb/storage/participant';
 import { viewOf } from './distributed-view.ts';
 import { coverCollection, recovering } from './engine.ts';
 import { ResumableState } from './resumable-state.ts';

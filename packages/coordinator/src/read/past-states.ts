@@ -11,32 +11,38 @@ import { prefixEnd, type Env } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { KvEntry, ScanOptions } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import type { OwnedRanges, SchemaVersions, ShardSnapshot, Timestamp } from '@themisdb/storage';
+import {
+  type OwnedRanges,
+  type SchemaVersions,
+  type ShardSnapshot,
+  type Timestamp,
+  keyText,
+  type CatalogView,
+} from '@themisdb/storage';
 import {
   coversRanges,
   decodeCount,
   encodeCount,
   idAtEnd,
-  indexEntriesOf,
   isMeta,
   KeySpace,
-  keyText,
-  mergeScan,
   metaName,
   onShard,
   rangeOf,
-  recordVersions,
-  SortedTexts,
   space,
   spaceOf,
   timestampOf,
   tokenOfKey,
-  type CatalogView,
-  type KeyRange,
-  type Patch,
+} from '@themisdb/storage/format';
+import { indexEntriesOf, type KeyRange } from '@themisdb/storage/indexes';
+import { mergeScan } from '@themisdb/storage/commit';
+import {
+  recordVersions,
   type RecordVersions,
   type TransactionContext,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/transaction';
+import { SortedTexts } from '@themisdb/storage/mvcc';
+import { type Patch } from '@themisdb/storage/participant';
 import { collectionOfKey } from './shard-reads.ts';
 import type { ClusterSnapshot } from './snapshot-provider.ts';
 

@@ -11,21 +11,17 @@ import {
   type RecordHit,
 } from '@themisdb/storage';
 import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
+import { CommittedRecord, onShard, virtualShard, type KeySpace } from '@themisdb/storage/format';
 import {
-  CommittedRecord,
   hitOrder,
   mergeEdges,
   noSlots,
-  onShard,
-  readsDifferently,
-  virtualShard,
   type EntityChange,
-  type IndexKinds,
   type IndexReader,
-  type KeySpace,
-  type TransactionView,
-  mergeSorted,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/indexes';
+import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
+import { type TransactionView } from '@themisdb/storage/mvcc';
+import { mergeSorted } from '@themisdb/storage/transaction';
 import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
 import { viewOf } from './distributed-view.ts';

@@ -14,7 +14,7 @@
 import { allOrFirstError, hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { Shard, ShardSnapshot, TransactionOptions } from '@themisdb/storage';
-import { collectionsAhead, maskOf, type CollectionMask } from '@themisdb/storage/internal';
+import { collectionsAhead, maskOf, type CollectionMask } from '@themisdb/storage/participant';
 import { ShardStates } from './shard-states.ts';
 import {
   ClusterSnapshot,

@@ -13,8 +13,9 @@ import {
   type SearchRequest,
   type ShardSnapshot,
   type Timestamp,
+  type CatalogView,
 } from '@themisdb/storage';
-import type { CatalogView, KeyRange } from '@themisdb/storage/internal';
+import type { KeyRange } from '@themisdb/storage/indexes';
 import { PastStates, type LostState, type PastStatesDeps } from './past-states.ts';
 import type { SnapshotProvider } from './snapshot-provider.ts';
 

@@ -7,15 +7,14 @@ import {
   type Shard,
   type ShardSnapshot,
   type Timestamp,
-} from '@themisdb/storage';
-import {
-  indexOfEntry,
-  inheritedWritesMs,
   keyBytes,
-  KeySpace,
   keyText,
+  type CatalogView,
+} from '@themisdb/storage';
+import { indexOfEntry, inheritedWritesMs, moved } from '@themisdb/storage/participant';
+import {
+  KeySpace,
   metaName,
-  moved,
   onShard,
   ownerOf,
   partsOfRange,
@@ -24,12 +23,11 @@ import {
   spaceOf,
   textOnShard,
   virtualShard,
-  type CatalogView,
-  type KeyRange,
   type KeyText,
-  type ReadSet,
   type TextRange,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { type KeyRange } from '@themisdb/storage/indexes';
+import { type ReadSet } from '@themisdb/storage/commit';
 import type { SnapshotProvider } from './snapshot-provider.ts';
 
 /** A shard on which the transaction has opened a snapshot, or is opening one. */

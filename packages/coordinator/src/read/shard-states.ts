@@ -1,6 +1,6 @@
 import { ShardMap, type TokenRange } from '@themisdb/sharding';
 import { wholeRing, type ShardSnapshot } from '@themisdb/storage';
-import { moved } from '@themisdb/storage/internal';
+import { moved } from '@themisdb/storage/participant';
 
 /** Snapshots of one or more shards that together can serve a read. */
 export class ShardStates {

@@ -8,8 +8,8 @@ import {
   type Shard,
   type ShardSnapshot,
   type Timestamp,
+  isFarAhead,
 } from '@themisdb/storage';
-import { isFarAhead } from '@themisdb/storage/internal';
 import { ShardStates } from './shard-states.ts';
 
 const attemptsMax = 10;

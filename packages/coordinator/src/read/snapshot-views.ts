@@ -1,7 +1,13 @@
 import { hasCode } from '@themisdb/base';
 import { catalogShardId, ringRangeOfPrefix } from '@themisdb/sharding';
-import type { Timestamp, TransactionOptions, Transaction } from '@themisdb/storage';
-import type { CatalogView, ShardStore, StoreTransaction } from '@themisdb/storage/internal';
+import type {
+  Timestamp,
+  TransactionOptions,
+  Transaction,
+  CatalogView,
+  ShardStore,
+} from '@themisdb/storage';
+import type { StoreTransaction } from '@themisdb/storage/transaction';
 import { themisError } from '@themisdb/protocol';
 import { DistributedView, type DistributedViewDeps, viewOf } from './distributed-view.ts';
 import type { ShardStates } from './shard-states.ts';

@@ -13,14 +13,12 @@ import type {
   ShardSample,
   StoredRecord,
   StoreStatistics,
+  ShardStore,
 } from '@themisdb/storage';
-import {
-  CommittedRecord,
-  IndexStatisticsCache,
-  sampleRecords,
-  BuildPositions,
-  type ShardStore,
-} from '@themisdb/storage/internal';
+import { CommittedRecord } from '@themisdb/storage/format';
+import { IndexStatisticsCache } from '@themisdb/storage/indexes';
+import { sampleRecords } from '@themisdb/storage/participant';
+import { BuildPositions } from '@themisdb/storage/log';
 import type { SnapshotProvider } from './snapshot-provider.ts';
 
 const sampleWaitMsMax = 1000;

@@ -11,30 +11,33 @@ import {
 } from '@themisdb/base';
 import type { ShardMap, TokenRange } from '@themisdb/sharding';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { Shard, TransactionOptions } from '@themisdb/storage';
+import {
+  type Shard,
+  type TransactionOptions,
+  ownedPrefixBytes,
+  watchedPageKeys,
+  type CatalogView,
+} from '@themisdb/storage';
 import {
   AreaClient,
   bufferChanges,
-  claimPrefixBytes,
-  decodeBody,
-  encodeEntry,
-  envelopeBytes,
-  indexedAs,
-  moved,
-  mustExist,
-  notUnique,
-  ownedPrefixBytes,
-  rangeOf,
-  space,
   StagedLayer,
-  textRangeOf,
   TransactionState,
-  watchedPageKeys,
-  type BuildPositions,
-  type CatalogView,
   type StagingDeps,
   type TransactionContext,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/transaction';
+import {
+  claimPrefixBytes,
+  decodeBody,
+  envelopeBytes,
+  rangeOf,
+  space,
+  textRangeOf,
+} from '@themisdb/storage/format';
+import { encodeEntry, indexedAs } from '@themisdb/storage/catalog';
+import { moved } from '@themisdb/storage/participant';
+import { mustExist, notUnique } from '@themisdb/storage/commit';
+import { type BuildPositions } from '@themisdb/storage/log';
 
 export interface IndexBuilderDeps {
   readonly context: TransactionContext;

@@ -1,15 +1,15 @@
 import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
 import { themisError, retryReasonOf } from '@themisdb/protocol';
-import { emptyWriteSet, type Placement, type Shard, type ShardWriteSet } from '@themisdb/storage';
 import {
-  encodeStep,
-  entriesOfStep,
-  followsCatalog,
-  schemaChanged,
+  emptyWriteSet,
+  type Placement,
+  type Shard,
+  type ShardWriteSet,
   type CatalogView,
-  type SchemaStep,
   type ShardStore,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage';
+import { encodeStep, entriesOfStep, type SchemaStep } from '@themisdb/storage/catalog';
+import { followsCatalog, schemaChanged } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';

@@ -22,29 +22,27 @@ import {
   type WaitPolicy,
   type IdCounter,
   isPersistent,
+  type CatalogView,
 } from '@themisdb/storage';
 import {
   beingChanged,
   builtUnder,
-  checkInsert,
   entriesOfStep,
-  indexOwnRows,
-  KeySpace,
   readsDifferently,
-  schemaChanged,
   SchemaChanges,
-  space,
-  tableKey,
-  textRangeOf,
   type CatalogEntry,
-  type CatalogView,
   type Clearing,
-  type KeyText,
   type SchemaStep,
+} from '@themisdb/storage/catalog';
+import {
+  checkInsert,
+  indexOwnRows,
   type TransactionContext,
   type TransactionState,
   recordTableEvent,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/transaction';
+import { KeySpace, space, textRangeOf, type KeyText } from '@themisdb/storage/format';
+import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../locks/lock-holder.ts';

@@ -1,6 +1,6 @@
 import { allOrFirstError } from '@themisdb/base';
-import { emptyWriteSet } from '@themisdb/storage';
-import { keyText, rangeOf, space } from '@themisdb/storage/internal';
+import { emptyWriteSet, keyText } from '@themisdb/storage';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { partsOf } from '../read/shard-reads.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
 import type { SchemaTransactionDeps } from './schema-transaction.ts';

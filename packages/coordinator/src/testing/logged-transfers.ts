@@ -1,16 +1,13 @@
 import { expect } from 'vitest';
 import type { KvOperation } from '@themisdb/kv';
 import { equalArcs, ShardMap, type TokenRange } from '@themisdb/sharding';
-import type { Timestamp } from '@themisdb/storage';
+import { type Timestamp, keyBytes, keyText } from '@themisdb/storage';
 import {
   decodeOwnership,
-  keyBytes,
   KeySpace,
-  keyText,
   metaName,
   virtualShard,
   operationsOf,
-  PartCollector,
   space,
   spaceOf,
   textOnShard,
@@ -18,7 +15,8 @@ import {
   transactionOf,
   type KeyText,
   type Ownership,
-} from '@themisdb/storage/internal';
+} from '@themisdb/storage/format';
+import { PartCollector } from '@themisdb/storage/log';
 import type { ShardGroup } from '@themisdb/storage/testing';
 import { placingToken } from './settled.ts';
 

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import { tokensEnd } from '@themisdb/sharding';
 import { verify } from '@themisdb/storage';
-import { rangeOf, space, spaceOf, tokenOfKey } from '@themisdb/storage/internal';
+import { rangeOf, space, spaceOf, tokenOfKey } from '@themisdb/storage/format';
 import type { ShardGroup } from '@themisdb/storage/testing';
 import type { Coordinator } from '../coordinator.ts';
 

@@ -6,6 +6,7 @@ import {
   type Transaction,
   type Watch,
   type Watches,
+  type ShardStore,
 } from '@themisdb/storage';
 import {
   type Catalog,
@@ -14,7 +15,7 @@ import {
   byOid,
   isDeepEqual,
 } from '@themisdb/catalog';
-import type { ShardStore, StoreTransaction } from '@themisdb/storage/internal';
+import type { StoreTransaction } from '@themisdb/storage/transaction';
 import { ShardWatcher } from './shard-watcher.ts';
 import { registrationsOf } from './watched-reads.ts';
 

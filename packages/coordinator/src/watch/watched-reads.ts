@@ -1,15 +1,8 @@
 import { assert } from '@themisdb/base';
-import type { Registration } from '@themisdb/storage';
-import {
-  keyBytes,
-  mergeOverlapping,
-  ownedPrefixBytes,
-  textOnShard,
-  tokenOfKey,
-  type KeyText,
-  type TextRange,
-  type TransactionState,
-} from '@themisdb/storage/internal';
+import { type Registration, keyBytes, ownedPrefixBytes } from '@themisdb/storage';
+import { mergeOverlapping } from '@themisdb/storage/commit';
+import { textOnShard, tokenOfKey, type KeyText, type TextRange } from '@themisdb/storage/format';
+import { type TransactionState } from '@themisdb/storage/transaction';
 import { viewOf } from '../read/distributed-view.ts';
 import { partsOf } from '../read/shard-reads.ts';
 

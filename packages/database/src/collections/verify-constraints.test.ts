@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { makeMemoryEngine } from '@themisdb/kv';
 import { openLocalShards } from '@themisdb/coordinator/testing';
 import { runTransaction } from '@themisdb/storage';
-import { rangeOf, space } from '@themisdb/storage/internal';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { doc, idOf, longTime } from '@themisdb/storage/testing';
 import { makeSimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';

@@ -1,7 +1,7 @@
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { blockOf, RunWriter } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { CommandWriter } from '@themisdb/storage/internal';
+import { CommandWriter } from '@themisdb/storage/format';
 import { openWal, type Wal } from '@themisdb/wal';
 import type { Entry } from '@themisdb/raft';
 import { expect, test } from 'vitest';

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { hasCode } from '@themisdb/base';
-import { verify } from '@themisdb/storage';
-import { KeySpace, keyText, lockModes, sinceWithoutReads } from '@themisdb/storage/internal';
+import { verify, keyText } from '@themisdb/storage';
+import { KeySpace } from '@themisdb/storage/format';
+import { lockModes } from '@themisdb/storage/commit';
+import { sinceWithoutReads } from '@themisdb/storage/participant';
 import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import {
   createCollection,

@@ -10,8 +10,8 @@ import {
   type TestDatabaseOptions,
 } from '@themisdb/database/testing';
 import { makeMemoryEngine, removeSortFiles, withLayers, type KvEngine } from '@themisdb/kv';
-import { verify } from '@themisdb/storage';
-import { rangeOf, regions, space } from '@themisdb/storage/internal';
+import { verify, regions } from '@themisdb/storage';
+import { rangeOf, space } from '@themisdb/storage/format';
 import { allOf, longTime } from '@themisdb/storage/testing';
 import { alwaysStaged, makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';

@@ -1,9 +1,9 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { CatalogReads, CatalogIndex } from '@themisdb/catalog';
 import { openTestDatabase, withDatabase, type TestDatabase } from '@themisdb/database/testing';
-import { encodeStep, CatalogView } from '@themisdb/storage/internal';
+import { encodeStep } from '@themisdb/storage/catalog';
+import { CatalogView, emptyWriteSet } from '@themisdb/storage';
 import { byEffort, longTest } from '@themisdb/testing/effort';
-import { emptyWriteSet } from '@themisdb/storage';
 import { TestSql } from '../testing/sql.ts';
 
 afterEach(() => vi.restoreAllMocks());

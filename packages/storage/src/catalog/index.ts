@@ -1,0 +1,17 @@
+// The stored catalog and its changes, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
+export { decodeAnalyzers } from './analyzers.ts';
+export { decodeEntry, encodeEntry } from './catalog-codec.ts';
+export type { CatalogEntry } from './catalog.ts';
+export { decodeGraphs } from './graphs.ts';
+export { builtUnder, indexedAs } from './index-info.ts';
+export { IndexKinds } from './index-kinds.ts';
+export { beingChanged } from './migrations.ts';
+export { readsDifferently } from './row-layout.ts';
+export { SchemaChanges } from './schema-changes.ts';
+export {
+  type Clearing,
+  definitionsOf,
+  encodeStep,
+  entriesOfStep,
+  type SchemaStep,
+} from './schema-step.ts';

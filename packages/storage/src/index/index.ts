@@ -1,0 +1,9 @@
+// Index entries and search indexes, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
+export { mergeEdges } from './memory/adjacency.ts';
+export type { KeyRange } from './range.ts';
+export { indexEntriesOf } from './record-entries.ts';
+export { hitOrder } from './segments/hit-order.ts';
+export type { EntityChange, IndexReader } from './segments/index-reader.ts';
+export { defaultSegmentLimits } from './segments/limits.ts';
+export { noSlots } from './segments/slot-sets.ts';
+export { IndexStatisticsCache } from './statistics.ts';

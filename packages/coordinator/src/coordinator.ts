@@ -48,14 +48,12 @@ import {
 } from '@themisdb/catalog';
 import { BuildPositions } from '@themisdb/storage/log';
 import { isWholeRing, RecordPlaces } from '@themisdb/storage/format';
-import {
-  LeasedSequences,
-  makeRowEncoder,
-  splitRows,
-  StoreTransaction,
-  type TransactionContext,
-  type TransactionState,
-} from '@themisdb/storage/transaction';
+import { LeasedSequences } from './transaction/sequences.ts';
+import { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
+import { splitRows } from './transaction/bulk/split-rows.ts';
+import { StoreTransaction } from './transaction/transaction.ts';
+import { type TransactionContext } from './transaction/context.ts';
+import { type TransactionState } from './transaction/state.ts';
 import { type PriorityHolder } from '@themisdb/storage/commit';
 import { SchemaChanges } from '@themisdb/storage/catalog';
 import { readDistributedChanges, type WithView } from './changes/change-feed.ts';

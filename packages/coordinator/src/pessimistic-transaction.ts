@@ -46,13 +46,11 @@ import {
 } from '@themisdb/storage/format';
 import { lockModes, type LockModes } from '@themisdb/storage/commit';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
-import {
-  StoreTransaction,
-  type GuardedReads,
-  type WritesMark,
-  type TransactionContext,
-  type TransactionState,
-} from '@themisdb/storage/transaction';
+import { StoreTransaction } from './transaction/transaction.ts';
+import { type GuardedReads } from './transaction/read-state.ts';
+import { type WritesMark } from './transaction/write-state.ts';
+import { type TransactionContext } from './transaction/context.ts';
+import { type TransactionState } from './transaction/state.ts';
 import { type TransactionView } from '@themisdb/storage/mvcc';
 import { catalogShardId } from '@themisdb/sharding';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';

@@ -107,7 +107,14 @@ export { keyOfPrimaryKey, shardKeyPosition } from './format/primary-key.ts';
 export { slotsMax } from './catalog/row-layout.ts';
 
 export type * from './contract/loader.ts';
-export type { StagingCalls } from './contract/staging.ts';
+export {
+  tombstonesSpace,
+  watchedPageKeys,
+  type StagedPart,
+  type StagedShare,
+  type Stager,
+  type StagingCalls,
+} from './contract/staging.ts';
 export { formatVersion } from './format/versions.ts';
 export type * from './contract/columns.ts';
 export { documentVector } from './mvcc/columns/encoded-documents.ts';
@@ -153,4 +160,3 @@ export {
 export { regions } from './format/regions.ts';
 
 export { isPinLost, pinLost } from './participant/lost-pin.ts';
-export { type StagedShare, watchedPageKeys } from './contract/staging.ts';

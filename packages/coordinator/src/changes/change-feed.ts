@@ -25,7 +25,7 @@ import {
   eventsCollectionId,
 } from '@themisdb/storage/changes';
 import { definitionsOf, type CatalogEntry } from '@themisdb/storage/catalog';
-import { type TransactionContext } from '@themisdb/storage/transaction';
+import { type TransactionContext } from '../transaction/context.ts';
 import { catalogShardId, mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
 import { hasCode } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';

@@ -22,7 +22,7 @@ import {
 import { packRows, type PackedRows, bufferedEvents } from '@themisdb/storage/commit';
 import { type EntryWrite, type RecordWrite } from '@themisdb/storage/participant';
 import { type PointWrites } from '@themisdb/storage/series';
-import { type TransactionState } from '@themisdb/storage/transaction';
+import { type TransactionState } from '../transaction/state.ts';
 import { eventsCollectionId } from '@themisdb/storage/changes';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { collectionOfKey, listsOf, partsOf } from '../read/shard-reads.ts';

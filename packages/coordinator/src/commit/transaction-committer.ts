@@ -2,7 +2,7 @@ import { settle, type Env } from '@themisdb/base';
 import type { Placement, Shard, Timestamp, ShardStore } from '@themisdb/storage';
 import { sinceWithoutReads } from '@themisdb/storage/participant';
 import { virtualShard } from '@themisdb/storage/format';
-import { type TransactionState } from '@themisdb/storage/transaction';
+import { type TransactionState } from '../transaction/state.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
 import { lockedKeyOf, queueForLocks } from '../locks/row-locks.ts';

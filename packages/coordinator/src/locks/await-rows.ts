@@ -5,7 +5,7 @@ import { retryError } from '@themisdb/protocol';
 import type { KeyLock, LockWait, WaitPolicy } from '@themisdb/storage';
 import type { KeyText } from '@themisdb/storage/format';
 import type { LockModes } from '@themisdb/storage/commit';
-import type { TransactionState } from '@themisdb/storage/transaction';
+import type { TransactionState } from '../transaction/state.ts';
 import { viewOf, type DistributedView } from '../read/distributed-view.ts';
 import { LockHolder, type LockHolderDeps } from './lock-holder.ts';
 import { restart } from './restart.ts';

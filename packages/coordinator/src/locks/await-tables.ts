@@ -6,7 +6,7 @@ import { retryError } from '@themisdb/protocol';
 import type { ShardStore, WriteEvent } from '@themisdb/storage';
 import { optimisticTableConflicts } from '@themisdb/storage/commit';
 import { tableKey } from '@themisdb/storage/participant';
-import { type TransactionState } from '@themisdb/storage/transaction';
+import { type TransactionState } from '../transaction/state.ts';
 import { StatementLocks } from './statement-locks.ts';
 
 /** Implements `TransactionContext.awaitTables`. */

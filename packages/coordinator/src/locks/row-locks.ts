@@ -16,7 +16,7 @@ import {
   virtualShard,
   type KeyText,
 } from '@themisdb/storage/format';
-import { type TransactionState } from '@themisdb/storage/transaction';
+import { type TransactionState } from '../transaction/state.ts';
 import { type TransactionView } from '@themisdb/storage/mvcc';
 import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
 import { excludeWriters, OptimisticTableLocks } from './table-locks.ts';

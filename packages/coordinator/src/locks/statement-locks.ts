@@ -26,13 +26,10 @@ import {
   type ReadSet,
   type WriteBufferMark,
 } from '@themisdb/storage/commit';
-import {
-  heldRowsMax,
-  type FetchedRow,
-  rangesOfTable,
-  type StoreTransaction,
-  type TableLocks,
-} from '@themisdb/storage/transaction';
+import { heldRowsMax, type FetchedRow } from '../transaction/fetched-rows.ts';
+import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
+import { type StoreTransaction } from '../transaction/transaction.ts';
+import { type TableLocks } from '../transaction/context.ts';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import {
   textOnShard,

@@ -5,11 +5,9 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { type LockMode, type LockWait, type Placement, keyText } from '@themisdb/storage';
 import { KeySpace } from '@themisdb/storage/format';
 import { lockModes } from '@themisdb/storage/commit';
-import {
-  rangesOfTable,
-  type TableLocks,
-  type TransactionState,
-} from '@themisdb/storage/transaction';
+import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
+import { type TableLocks } from '../transaction/context.ts';
+import { type TransactionState } from '../transaction/state.ts';
 import { tableKey } from '@themisdb/storage/participant';
 import { viewOf } from '../read/distributed-view.ts';
 import { LockHolder, type Acquisition, type LockHolderDeps } from './lock-holder.ts';

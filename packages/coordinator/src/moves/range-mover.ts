@@ -7,7 +7,7 @@ import {
   type ShardSnapshot,
   CatalogView,
 } from '@themisdb/storage';
-import { AreaClient } from '@themisdb/storage/transaction';
+import { AreaClient } from '../transaction/bulk/staged-layer.ts';
 import {
   decodeAnalyzers,
   decodeEntry,

@@ -1,6 +1,6 @@
 import type { Env } from '@themisdb/base';
 import type { CopyReport, CopyRequest, Shard, ShardStore } from '@themisdb/storage';
-import type { TransactionContext } from '@themisdb/storage/transaction';
+import type { TransactionContext } from '../transaction/context.ts';
 import type { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 import { InPlaceSplit, type SplitOptions } from './in-place-split.ts';

@@ -12,7 +12,8 @@ import {
   spaceOf,
   tokenBytes,
 } from '@themisdb/storage/format';
-import { type AreaClient, type TransactionContext } from '@themisdb/storage/transaction';
+import { type AreaClient } from '../transaction/bulk/staged-layer.ts';
+import { type TransactionContext } from '../transaction/context.ts';
 import { type MovedWrite } from '@themisdb/storage/participant';
 
 export type MoverContext = Pick<

@@ -36,7 +36,7 @@ import {
 } from '@themisdb/storage/format';
 import { type ColumnRows, type ColumnSource, type TransactionView } from '@themisdb/storage/mvcc';
 import { type KeyRange } from '@themisdb/storage/indexes';
-import { mergeSorted } from '@themisdb/storage/transaction';
+import { mergeSorted } from '../transaction/merge-sorted.ts';
 import { viewOf, type DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';
 

@@ -36,11 +36,8 @@ import {
 } from '@themisdb/storage/format';
 import { indexEntriesOf, type KeyRange } from '@themisdb/storage/indexes';
 import { mergeScan } from '@themisdb/storage/commit';
-import {
-  recordVersions,
-  type RecordVersions,
-  type TransactionContext,
-} from '@themisdb/storage/transaction';
+import { recordVersions, type RecordVersions } from '../transaction/as-of.ts';
+import { type TransactionContext } from '../transaction/context.ts';
 import { SortedTexts } from '@themisdb/storage/mvcc';
 import { type Patch } from '@themisdb/storage/participant';
 import { collectionOfKey } from './shard-reads.ts';

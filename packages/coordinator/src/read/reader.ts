@@ -21,7 +21,7 @@ import {
 } from '@themisdb/storage/indexes';
 import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
 import { type TransactionView } from '@themisdb/storage/mvcc';
-import { mergeSorted } from '@themisdb/storage/transaction';
+import { mergeSorted } from '../transaction/merge-sorted.ts';
 import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
 import { viewOf } from './distributed-view.ts';

@@ -7,7 +7,7 @@ import type {
   CatalogView,
   ShardStore,
 } from '@themisdb/storage';
-import type { StoreTransaction } from '@themisdb/storage/transaction';
+import type { StoreTransaction } from '../transaction/transaction.ts';
 import { themisError } from '@themisdb/protocol';
 import { DistributedView, type DistributedViewDeps, viewOf } from './distributed-view.ts';
 import type { ShardStates } from './shard-states.ts';

@@ -18,14 +18,10 @@ import {
   watchedPageKeys,
   type CatalogView,
 } from '@themisdb/storage';
-import {
-  AreaClient,
-  bufferChanges,
-  StagedLayer,
-  TransactionState,
-  type StagingDeps,
-  type TransactionContext,
-} from '@themisdb/storage/transaction';
+import { AreaClient, StagedLayer, type StagingDeps } from '../transaction/bulk/staged-layer.ts';
+import { bufferChanges } from '../transaction/write/index-changes.ts';
+import { TransactionState } from '../transaction/state.ts';
+import { type TransactionContext } from '../transaction/context.ts';
 import {
   claimPrefixBytes,
   decodeBody,

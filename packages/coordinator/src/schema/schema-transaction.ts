@@ -34,13 +34,11 @@ import {
   type Clearing,
   type SchemaStep,
 } from '@themisdb/storage/catalog';
-import {
-  checkInsert,
-  indexOwnRows,
-  type TransactionContext,
-  type TransactionState,
-  recordTableEvent,
-} from '@themisdb/storage/transaction';
+import { checkInsert } from '../transaction/write/check-insert.ts';
+import { indexOwnRows } from '../transaction/bulk/index-own-rows.ts';
+import { type TransactionContext } from '../transaction/context.ts';
+import { type TransactionState } from '../transaction/state.ts';
+import { recordTableEvent } from '../transaction/write/record-event.ts';
 import { KeySpace, space, textRangeOf, type KeyText } from '@themisdb/storage/format';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';

@@ -15,7 +15,7 @@ import {
   byOid,
   isDeepEqual,
 } from '@themisdb/catalog';
-import type { StoreTransaction } from '@themisdb/storage/transaction';
+import type { StoreTransaction } from '../transaction/transaction.ts';
 import { ShardWatcher } from './shard-watcher.ts';
 import { registrationsOf } from './watched-reads.ts';
 

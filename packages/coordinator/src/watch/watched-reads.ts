@@ -2,7 +2,7 @@ import { assert } from '@themisdb/base';
 import { type Registration, keyBytes, ownedPrefixBytes } from '@themisdb/storage';
 import { mergeOverlapping } from '@themisdb/storage/commit';
 import { textOnShard, tokenOfKey, type KeyText, type TextRange } from '@themisdb/storage/format';
-import { type TransactionState } from '@themisdb/storage/transaction';
+import { type TransactionState } from '../transaction/state.ts';
 import { viewOf } from '../read/distributed-view.ts';
 import { partsOf } from '../read/shard-reads.ts';
 

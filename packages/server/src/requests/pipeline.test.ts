@@ -3,7 +3,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AuditLog, AuthState } from '@themisdb/auth';
 import { errorFromProblem, themisError } from '@themisdb/protocol';
 import { sqlstateOf } from '@themisdb/sql';
-import { StoreTransaction } from '@themisdb/storage/transaction';
+import { StoreTransaction } from '@themisdb/coordinator';
 import { longTest } from '@themisdb/testing/effort';
 import { makeConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';

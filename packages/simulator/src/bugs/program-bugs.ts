@@ -51,7 +51,7 @@ export const programBugs: readonly PlantedBug[] = [
   },
   {
     ...bug('a transaction keeps a row after a rollback has released its lock', [
-      'storage/src/transaction/fetched-rows.ts',
+      'coordinator/src/transaction/fetched-rows.ts',
       'this.#held = undefined;',
       '',
     ]),

@@ -67,7 +67,7 @@ export const sessionBugs: readonly PlantedBug[] = [
     'sql-session/src/copy/large-statements.test.ts',
     'a statement trusts the staged layer of a nested one',
     [
-      'storage/src/transaction/bulk/stage-writes.ts',
+      'coordinator/src/transaction/bulk/stage-writes.ts',
       'layer.checkedFor !== state.reads.view',
       'known === undefined',
     ],

@@ -1,5 +1,12 @@
 // The write buffer, the read set and lock modes, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
-export { mustExist, notUnique } from './index-build.ts';
+export { BulkInsert } from './bulk-insert.ts';
+export type { ShardContext, StorageContext } from './context.ts';
+export { type KeyChoice, keyExists, keyOfNew, mergePatch, toStored } from './document.ts';
+export { changeOf } from './effects-writer.ts';
+export { RowBatch, rowFields } from './encoded-rows.ts';
+export { EntrySorter, lineBytes, lineOf } from './entry-sorter.ts';
+export { Footprint, footprintOf, writesInto } from './footprint.ts';
+export { addRecords, mustExist, notUnique } from './index-build.ts';
 export {
   conflictsOf,
   lockModes,
@@ -9,13 +16,19 @@ export {
   withWeaker,
 } from './lock-modes.ts';
 export { mergeScan } from './merge-scan.ts';
-export { type PackedRows, packRows } from './packed-rows.ts';
+export { type PackedRows, packRows, tokenOfRow } from './packed-rows.ts';
 export { mergeOverlapping, ReadSet } from './read-set.ts';
-export type { PriorityHolder } from './retry-priority.ts';
-export { modeOfRecord } from './row-lock-modes.ts';
+export type { PriorityHolder, WaitFor } from './retry-priority.ts';
+export { modeOfAssignment, modeOfRecord } from './row-lock-modes.ts';
+export { RowTable } from './row-table.ts';
+export type { Effects, Locking } from './validation.ts';
 export {
   bufferedEvents,
+  type Commands,
+  Pending,
   PendingEntry,
+  PendingMap,
   PendingRecord,
+  WriteBuffer,
   type WriteBufferMark,
 } from './write-buffer.ts';

@@ -1,9 +1,22 @@
 // Keys, records and log commands, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
-export { type ChangeRecord, decodeChanges } from './change-codec.ts';
-export { decodeBody } from './codec/row-codec.ts';
+export { type ChangeRecord, decodeChanges, encodeChanges } from './change-codec.ts';
+export { writeDate, writeDecimal } from './codec/compact.ts';
+export {
+  beginDocument,
+  encodeAttribute,
+  encodeMapHeader,
+  encodeNumber,
+  encodeString,
+} from './codec/encode.ts';
+export { getU16, getU32, setU32, setU64 } from './codec/integers.ts';
+export { decodeField, fieldAt, PackedRowWriter } from './codec/packed-row.ts';
+export { decodeBody, derivedKey, encodeColumn, RowCodec, rowCodecOf } from './codec/row-codec.ts';
+export { skipValue } from './codec/skip.ts';
+export { decodeText } from './codec/text.ts';
 export { CommandWriter, operationsOf, timestampOfCommand } from './command.ts';
 export { decodeCount, encodeCount } from './counters.ts';
-export { envelopeBytes, timestampOf } from './envelope.ts';
+export { encodeRemovedKey } from './entity-key.ts';
+export { envelopeBytes, isStaged, isTombstone, stagedEnvelope, timestampOf } from './envelope.ts';
 export {
   changeOfKey,
   claimPrefixBytes,
@@ -12,17 +25,26 @@ export {
   KeySpace,
   type KeyText,
   metaName,
+  ownerBytes,
   ownerOf,
   rangeOf,
+  recordKeyBytes,
   space,
   spaceOf,
   spaceOfText,
+  stagedPrefixBytes,
   type TextRange,
   textRangeOf,
   tokenBytes,
   transactionOf,
 } from './keys.ts';
-export { loadedChanges, sizeOfLoad } from './loaded-changes.ts';
+export {
+  decodePage,
+  encodePage,
+  loadedChanges,
+  pageChangesMax,
+  sizeOfLoad,
+} from './loaded-changes.ts';
 export {
   coversRanges,
   decodeOwnership,
@@ -32,14 +54,24 @@ export {
   withRange,
 } from './owned-ranges.ts';
 export { RecordPlace, RecordPlaces } from './record-place.ts';
-export { CommittedRecord } from './record.ts';
-export { writesOfRun } from './regions.ts';
+export {
+  type AnyRecord,
+  BufferedRecord,
+  CommittedRecord,
+  StagedRecord,
+  type VersionCell,
+} from './record.ts';
+export { sentFileBytes, writesOfRun } from './regions.ts';
 export { decodeRetained } from './retained.ts';
 export {
+  keysInRingRange,
   onShard,
   partsOfRange,
+  RingFinder,
   ringRangeOf,
   textOnShard,
   tokenOfKey,
   virtualShard,
 } from './ring-keys.ts';
+export { mustBeLive, periodOfKey } from './timed-keys.ts';
+export { expiredUpTo, provisionalFrom } from './timestamp.ts';

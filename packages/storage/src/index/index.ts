@@ -1,6 +1,7 @@
 // Index entries and search indexes, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
+export { EntryEncoder, isKeyEnough, type RawEntry, StoredEntry } from './entries.ts';
 export { mergeEdges } from './memory/adjacency.ts';
-export type { KeyRange } from './range.ts';
+export { globalRangeOf, type KeyRange, keyRangeOf } from './range.ts';
 export { indexEntriesOf } from './record-entries.ts';
 export { hitOrder } from './segments/hit-order.ts';
 export type { EntityChange, IndexReader } from './segments/index-reader.ts';

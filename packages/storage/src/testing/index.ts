@@ -6,3 +6,6 @@ export * from './failing-engine.ts';
 export { Participant } from '../participant/participant.ts';
 export * from './one-shard.ts';
 export { openTestEngine } from './test-engine.ts';
+export * from './model.ts';
+export * from './random-value.ts';
+export { loggedChanges } from './logged-changes.ts';

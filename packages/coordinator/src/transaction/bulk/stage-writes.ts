@@ -1,0 +1,283 @@
+import { concatPooled, isThemisError, thresholds } from '@themisdb/base';
+import { removalMarker, Sorter } from '@themisdb/kv';
+import type { CollectionInfo } from '@themisdb/catalog';
+import { catalogShardId } from '@themisdb/sharding';
+import { referencesTo, tombstonesSpace, keyBytes, ownedPrefixBytes } from '@themisdb/storage';
+import {
+  type ChangeRecord,
+  isTombstone,
+  stagedEnvelope,
+  timestampOf,
+  ownerOf,
+  space,
+  spaceOf,
+  textRangeOf,
+  type KeySpace,
+  type TextRange,
+  sentFileBytes,
+} from '@themisdb/storage/format';
+import {
+  changeOf,
+  type PendingEntry,
+  type PendingRecord,
+  bufferedEvents,
+} from '@themisdb/storage/commit';
+import type { TransactionState } from '../state.ts';
+import type { StagedLayer } from './staged-layer.ts';
+import { eventsCollectionId } from '@themisdb/storage/changes';
+
+/**
+ * A row with a savepoint of its own cannot extend a layer, and each further layer slows down all scans of its table. Its cascades
+ * may therefore exceed the thresholds by this factor, so that staging usually comes between two rows.
+ */
+const slackWithinRow = 1.5;
+
+export function isStagingDue(state: TransactionState): boolean {
+  const slack = state.statements.writing?.isWithinRow === true ? slackWithinRow : 1;
+  const isFull =
+    state.usedShare >= slack * thresholds.stagedShare ||
+    (state.hasLayers && state.writes.buffer.items >= slack * thresholds.stagedItems);
+  return isFull && state.writes.points === undefined && state.context.bulk !== undefined;
+}
+
+/** Implements `TableWriter.makeRoom`. */
+export function makeRoom(
+  state: TransactionState,
+  collection: CollectionInfo,
+): Promise<void> | undefined {
+  if (hasManyChosenRows(state))
+    return lockChosenTables(state).then(() => makeRoom(state, collection));
+  const spilling = state.spillQueues();
+  if (isStagingDue(state))
+    return spilling === undefined ? stageLargest(state) : spilling.then(() => stageLargest(state));
+  if (
+    spilling !== undefined ||
+    state.writes.count < thresholds.stagedRowsMin ||
+    state.writes.hasTriedStaging
+  )
+    return spilling;
+  state.writes.hasTriedStaging = true;
+  return stageIfScanned(state, collection);
+}
+
+function hasManyChosenRows({ statements: { chosen }, context }: TransactionState): boolean {
+  return (
+    chosen !== undefined &&
+    chosen.size >= thresholds.stagedShare * context.limits.transactionWritesMax &&
+    context.bulk !== undefined
+  );
+}
+
+/** A statement that skips more rows than it could write locks their tables instead, as if it had staged them. */
+async function lockChosenTables(state: TransactionState): Promise<void> {
+  const tables = new Set([...state.statements.chosen!.keys()].map((key) => ownerOf(keyBytes(key))));
+  for (const id of tables) {
+    await state.tableLocks.lock(id);
+    await state.tableLocks.mustBeUnchanged(id);
+  }
+  state.statements.forgetChosen();
+}
+
+/**
+ * Whether a statement should stage rows that would fit into the write buffer, because that is cheaper. Its table lock must end with
+ * the statement, its rows must need all shards anyway, and no text or vector index must have to start over.
+ */
+export function prefersStaging(
+  state: TransactionState,
+  collection: CollectionInfo,
+  rows: number,
+): boolean {
+  const { options, context } = state;
+  return (
+    options.isAutocommit === true &&
+    rows >= thresholds.stagedRowsMin &&
+    context.bulk !== undefined &&
+    (state.writes.points ?? collection.shardKey ?? collection.colocatedIn) === undefined &&
+    !collection.indexes.some((index) => context.catalogShard.indexKinds.isSearched(index))
+  );
+}
+
+/** A statement that scans its whole table conflicts with all other writers of it, so they lose nothing by the table lock. */
+async function stageIfScanned(state: TransactionState, collection: CollectionInfo): Promise<void> {
+  const [records] = rangesOfTable(state.context.keys, collection);
+  const isSuitable =
+    prefersStaging(state, collection, state.writes.count) &&
+    state.reads.validated?.isScanning(records!) === true &&
+    referencesTo(state.catalog, collection).length === 0;
+  if (isSuitable && (await tryLockTable(state, collection)))
+    await stageCollection(state, collection, false);
+}
+
+/** Work that fits into the write buffer waits this long for the table's other writers, and then joins them. */
+const optionalLockMs = 200;
+
+export async function tryLockTable(
+  state: TransactionState,
+  { id }: CollectionInfo,
+): Promise<boolean> {
+  try {
+    await state.tableLocks.lock(id, optionalLockMs);
+    return true;
+  } catch (error) {
+    if (isThemisError(error) && ['55P03', '40P01'].includes(error.details['sqlstate'] as string))
+      return false;
+    throw error;
+  }
+}
+
+/** Stages the collection that has the most buffered records. */
+export async function stageLargest(state: TransactionState, areRowsLocked = false): Promise<void> {
+  const counts = new Map<number, number>();
+  state.writes.buffer.records.forEach(
+    ({
+      parts: {
+        collection: { id },
+      },
+    }) => counts.set(id, (counts.get(id) ?? 0) + 1),
+  );
+  const [largest] = [...counts]
+    .sort((a, b) => b[1] - a[1])
+    .flatMap(([id]) => state.catalog.byId(id) ?? []);
+  if (largest !== undefined) await stageCollection(state, largest, areRowsLocked, true);
+}
+
+/**
+ * Moves a transaction's buffered writes to a collection into a staged layer. Their rows are then neither locked nor
+ * validated one by one. Instead, the table is locked, and so are those whose foreign keys refer to it.
+ *
+ * @param areRowsLocked Whether the writes are known to be based on the newest versions.
+ * @param isExclusive Whether to lock the referring tables even then. See `StagedLayer.isExclusive`.
+ * @throws WRITE_CONFLICT unless the rows are locked, if one of these tables has changed since the snapshot.
+ */
+export async function stageCollection(
+  state: TransactionState,
+  collection: CollectionInfo,
+  areRowsLocked: boolean,
+  isExclusive: boolean = !areRowsLocked,
+): Promise<void> {
+  const { id } = collection;
+  const records: PendingRecord[] = [];
+  const entries: PendingEntry[] = [];
+  state.writes.buffer.records.forEach(
+    (each) => each.parts.collection.id === id && records.push(each),
+  );
+  state.writes.buffer.entries.forEach(
+    (each) => each.index.collectionId === id && entries.push(each),
+  );
+  if (records.length + entries.length === 0) return;
+  const known = state.writes.extensibleLayer(id);
+  const layer = known ?? (await layerFor(state, id));
+  // A statement can inherit the layer of a nested one, whose snapshot was newer.
+  const mustCheck = !areRowsLocked && layer.checkedFor !== state.reads.view;
+  if (known === undefined || mustCheck || (isExclusive && !layer.isExclusive))
+    for (const table of [
+      id,
+      ...(isExclusive ? referencesTo(state.catalog, collection).map(({ from }) => from.id) : []),
+    ]) {
+      await state.tableLocks.lock(table);
+      await layer.callAll('settleWrites', { collectionId: table });
+      if (mustCheck) await state.tableLocks.mustBeUnchanged(table);
+    }
+  if (mustCheck) layer.checkedFor = state.reads.view;
+  layer.isExclusive ||= isExclusive;
+  try {
+    await stage(state, layer, records, entries);
+    await stageEvents(state);
+  } catch (error) {
+    // A layer with a part of the writes must never commit.
+    layer.close();
+    throw error;
+  }
+  state.writes.evict(records, entries, layer);
+  if (!areRowsLocked) state.reads.validated?.widen(rangesOfTable(state.context.keys, collection));
+}
+
+/** Returns the ranges of a collection's records and unique values. */
+export function rangesOfTable(keys: KeySpace, { id, indexes }: CollectionInfo): TextRange[] {
+  return [
+    keys.owned(space.record, id),
+    ...indexes.map((index) => keys.owned(space.placed, index.id)),
+  ].map(textRangeOf);
+}
+
+/** Returns the layer for the next writes to a collection, which may be a new one. */
+export async function layerFor(state: TransactionState, id: number): Promise<StagedLayer> {
+  let layer = state.writes.extensibleLayer(id);
+  if (layer === undefined) state.writes.addLayer((layer = await state.openLayer(id)));
+  return layer;
+}
+
+/** Adds buffered writes to a layer, with their history and their changes. The caller then evicts them. */
+export async function stage(
+  state: TransactionState,
+  layer: StagedLayer,
+  records: readonly PendingRecord[],
+  entries: readonly PendingEntry[],
+): Promise<void> {
+  const { keys, env } = state.context;
+  const slice = state.timeSlice();
+  const sorters = new Map<number, Sorter>();
+  const add = (
+    key: Uint8Array,
+    value: Uint8Array = removalMarker,
+    of: number = spaceOf(key),
+  ): void => {
+    layer.noteKey(key);
+    const name = 256 * ownerOf(key) + of;
+    if (!sorters.has(name)) sorters.set(name, new Sorter(env, slice));
+    sorters.get(name)!.add(key.subarray(ownedPrefixBytes), value);
+  };
+  const history = {
+    put(key: Uint8Array, value: Uint8Array): void {
+      layer.areaOf(key).historyBytes += key.length + value.length;
+      add(key, value, isTombstone(value) ? tombstonesSpace : space.history);
+    },
+  };
+  for (const record of records) {
+    const { key, committed, parts } = record;
+    if (committed === undefined && parts.body === undefined) continue;
+    const replaced = committed === undefined ? 0n : timestampOf(committed.envelope);
+    add(key, parts.body && concatPooled(stagedEnvelope(replaced), parts.body));
+    const area = layer.areaOf(key);
+    area.count += Number(parts.body !== undefined) - Number(committed !== undefined);
+    const change = changeOf(record, keys, 0n, history);
+    if (change !== undefined) area.addChange(change);
+    if (slice.isOver) await slice.next();
+  }
+  for (const { key, value, existed } of entries) {
+    if (value !== undefined || existed) add(key, value);
+    if (slice.isOver) await slice.next();
+  }
+  for (const [name, sorter] of sorters)
+    await layer.write(
+      { space: name % 256, owner: Math.floor(name / 256), areNoted: true },
+      sorter.sorted(),
+    );
+  await layer.flush();
+}
+
+/** Stages the events of all tables. They have a layer of their own, because they outlast a table that is dropped or rewritten. */
+async function stageEvents(state: TransactionState): Promise<void> {
+  const { context } = state;
+  const writeBuffer = state.writes.buffer;
+  const events = bufferedEvents(writeBuffer);
+  if (events.length === 0) return;
+  const layer = await layerFor(state, eventsCollectionId);
+  const first = layer.areas.find(({ keys }) => keys.shard === catalogShardId)!;
+  const pages = new Map(
+    layer.areas.map((area) => [area, { records: [] as ChangeRecord[], bytes: 0 }]),
+  );
+  for (const { record, key } of events) {
+    const area = key === undefined ? first : layer.areaOf(key);
+    const page = pages.get(area)!;
+    page.records.push(record);
+    page.bytes += record.detail!.length;
+    if (page.bytes < context.limits.bulkBytesMin / 16) continue;
+    area.addPage(page.records.splice(0));
+    page.bytes = 0;
+    if (area.pages.bytes >= sentFileBytes(context.limits)) await area.flush();
+  }
+  for (const [area, { records }] of pages) area.addPage(records);
+  await layer.flush();
+  writeBuffer.events = { ...writeBuffer.events!, last: undefined };
+}

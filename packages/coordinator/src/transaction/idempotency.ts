@@ -1,0 +1,56 @@
+import { type Awaitable, andThen } from '@themisdb/base';
+import { themisError } from '@themisdb/protocol';
+import type { TransactionState } from './state.ts';
+import type { IdempotencyRecord } from '@themisdb/storage';
+import { idempotencySuffix, decodeIdempotencyRecord } from '@themisdb/storage/changes';
+import { periodOfKey, mustBeLive, expiredUpTo } from '@themisdb/storage/format';
+
+/**
+ * Rejects a commit whose idempotency key already has a record in the snapshot, because the request was
+ * already executed. Validation catches records written after the snapshot.
+ */
+export function mustBeUnused(
+  state: TransactionState,
+  key: string,
+  { fingerprint }: IdempotencyRecord,
+): Awaitable<void> {
+  const at = state.context.keys.idempotencyRecord(idempotencySuffix(key));
+  // SDKs never reuse a timed key for another request, so the conflict that its shard would report is the right error.
+  if (periodOfKey(at) !== undefined && state.reads.view.requireAbsent?.(at) === true) return;
+  return andThen(findIdempotencyRecord(state, key), (found) => refuseUsed(found, fingerprint));
+}
+
+function refuseUsed(idempotencyRecord: IdempotencyRecord | undefined, fingerprint: string): void {
+  if (idempotencyRecord === undefined) return;
+  if (idempotencyRecord.fingerprint !== fingerprint)
+    throw themisError('IDEMPOTENCY_MISMATCH', {
+      message: 'the idempotency key was used before with another request',
+    });
+  throw themisError('WRITE_CONFLICT', {
+    message: 'a request with this idempotency key was already executed; read its stored response',
+  });
+}
+
+/**
+ * Returns the unexpired idempotency record for `key` in the transaction's snapshot.
+ * @throws The errors of `mustBeLive`, if a timed key has no record.
+ */
+export function findIdempotencyRecord(
+  state: TransactionState,
+  key: string,
+): Awaitable<IdempotencyRecord | undefined> {
+  const { keys, engine, env, clock } = state.context;
+  const at = keys.idempotencyRecord(idempotencySuffix(key));
+  const period = periodOfKey(at);
+  return andThen(engine.get(at, { snapshot: state.reads.snapshot }), (stored) => {
+    const found = stored && decodeIdempotencyRecord(stored);
+    if (found !== undefined && (period !== undefined || found.expires > expiredUpTo(env.clock))) {
+      const { fingerprint, body, timestamp } = found;
+      return { fingerprint, body, timestamp };
+    }
+    const [now, read] = [clock.now(), state.reads.view.timestamp];
+    mustBeLive(period, now > read ? now : read);
+    state.writes.unusedKeys.add(key);
+    return undefined;
+  });
+}

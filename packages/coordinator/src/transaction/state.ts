@@ -1,0 +1,360 @@
+import {
+  assert,
+  retentionNowMs,
+  thresholds,
+  TimeSlice,
+  type Lease,
+  type Awaitable,
+  noItems,
+} from '@themisdb/base';
+import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
+import type { CollectionInfo } from '@themisdb/catalog';
+import {
+  type Timestamp,
+  type TransactionOptions,
+  type WriteOrigin,
+  waitUntil,
+  type CollectionRules,
+} from '@themisdb/storage';
+import {
+  type KeyText,
+  isStaged,
+  CommittedRecord,
+  StagedRecord,
+  type VersionCell,
+  provisionalFrom,
+  type RecordPlace,
+} from '@themisdb/storage/format';
+import type { TransactionView } from '@themisdb/storage/mvcc';
+import type { TableLocks, TransactionContext } from './context.ts';
+import type { PriorityHolder, WaitFor, Effects, Locking } from '@themisdb/storage/commit';
+import { StagedLayer } from './bulk/staged-layer.ts';
+import { ReadState } from './read-state.ts';
+import { StatementState } from './statement-state.ts';
+import { WriteState } from './write-state.ts';
+
+/**
+ * The state shared by the read, write and commit paths of one transaction. It has three parts, each of which guards its own
+ * fields: `reads`, `writes` and `statements`. A transaction that only looks rows up creates only the first. This class itself
+ * has what spans them: the status, the limits of size and time, and the locks for which a retry has to wait.
+ */
+export class TransactionState {
+  readonly context: TransactionContext;
+  readonly options: TransactionOptions;
+  readonly readOnly: boolean;
+  readonly priorityLock: PriorityHolder | undefined;
+  readonly reads: ReadState;
+  /** See `tableLocks`. */
+  heldTables: TableLocks | undefined;
+  /** The id of a collection that the transaction could not write, because a migration has locked it. */
+  awaitedLock: number | undefined;
+  /** The key whose lock made the commit fail, with the prefix of its shard. */
+  lockedKey: KeyText | undefined;
+  /**
+   * The ring token of this transaction's idempotency record. The first generated `_key` is chosen to fall on
+   * the same shard, to avoid a two-phase commit. The field is cleared once that key is generated.
+   */
+  preferredToken: bigint | undefined;
+  #status: Status = 'open';
+  #memory: Lease | undefined;
+  #lastPlace: RecordPlace | undefined;
+  #lastKey: { readonly key: string; readonly place: RecordPlace } | undefined;
+  // These are created on first use, because most transactions only read.
+  #writes: WriteState | undefined;
+  #statements: StatementState | undefined;
+  #origin: WriteOrigin | undefined;
+  #cell: VersionCell | undefined;
+  #slice: TimeSlice | undefined;
+  #nowMs: number | undefined;
+
+  constructor(context: TransactionContext, options: TransactionOptions) {
+    this.context = context;
+    this.options = options;
+    this.readOnly = options.readOnly === true || options.asOf !== undefined;
+    this.priorityLock = options.priorityLock as PriorityHolder | undefined;
+    this.reads = new ReadState(context, options, this.readOnly);
+  }
+
+  get writes(): WriteState {
+    return (this.#writes ??= new WriteState(this));
+  }
+
+  /** Like `writes`, but does not create that part. */
+  get writesIfAny(): WriteState | undefined {
+    return this.#writes;
+  }
+
+  get statements(): StatementState {
+    return (this.#statements ??= new StatementState());
+  }
+
+  get hasAwaitedRows(): boolean {
+    return this.#statements?.awaited !== undefined;
+  }
+
+  get origin(): WriteOrigin {
+    return (this.#origin ??= { writer: undefined, clock: undefined });
+  }
+
+  get catalog(): TransactionView['catalog'] {
+    return this.reads.view.catalog;
+  }
+
+  /** Reads the committed data together with all `layers`. */
+  get engine(): TransactionContext['engine'] {
+    return this.#writes?.engine ?? this.context.engine;
+  }
+
+  get layers(): readonly StagedLayer[] {
+    return this.#writes?.layers ?? noItems;
+  }
+
+  get hasLayers(): boolean {
+    return this.layers.length > 0;
+  }
+
+  get hasWrites(): boolean {
+    return this.#writes?.hasRows === true;
+  }
+
+  /** Moves long queues of the statement and of deferred constraints to temporary files. Call it between two rows. */
+  spillQueues(): Promise<void> | undefined {
+    const share = thresholds.stagedShare / 2;
+    const { writes } = this;
+    return (
+      this.statements.writing?.spillQueues(share) ??
+      (writes.violations && writes.constraints.spillAbove(share))
+    );
+  }
+
+  rulesOf(collection: CollectionInfo): CollectionRules | undefined {
+    return this.options.isReplay === true
+      ? undefined
+      : this.context.rulesOf(collection, this.catalog);
+  }
+
+  /** Runs checks of constraints, whose reads are validated at any isolation level. */
+  async runChecks(checks: readonly (() => Awaitable<void>)[]): Promise<void> {
+    const wasChecking = this.reads.setChecking(true);
+    try {
+      for (const check of checks) {
+        await check();
+        if (this.slice.isOver) await this.slice.pause();
+      }
+    } finally {
+      this.reads.setChecking(wasChecking);
+    }
+  }
+
+  /** See `Effects.ignoresLocksOnReads`. A single statement should wait only where it would in a transaction block. */
+  get ignoresLocksOnReads(): boolean {
+    return this.options.isAutocommit === true && !this.reads.hasUnguardedChecks;
+  }
+
+  /** Returns what a shard that owns all data has to validate and to log. */
+  effects(view: Effects['view'] = this.reads.view, locking?: Locking): Effects {
+    const { reads, writes } = this;
+    return {
+      view,
+      writeBuffer: writes.buffer,
+      reads: reads.validated,
+      guards: reads.guards,
+      ignoresLocksOnReads: this.ignoresLocksOnReads,
+      counts: writes.counts,
+      idempotencyRecords: writes.idempotencyRecords,
+      points: writes.points,
+      locking,
+    };
+  }
+
+  get tableLocks(): TableLocks {
+    return (this.heldTables ??= this.context.bulk!.tableLocks(this));
+  }
+
+  /** The caller must pass the layer to `WriteState.addLayer`, or close it. */
+  openLayer(collectionId: number): Promise<StagedLayer> {
+    const { env, limits, bulk } = this.context;
+    return StagedLayer.open({ env, limits, shards: bulk!.shards }, collectionId);
+  }
+
+  /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */
+  timeSlice(lengthMs?: number): TimeSlice {
+    const wait = async (yielding: Promise<void>): Promise<void> => {
+      await this.waitFor(yielding);
+      this.mustBeOpen();
+    };
+    return new TimeSlice(this.context.env, wait, lengthMs, true);
+  }
+
+  get waitFor(): WaitFor {
+    return waitUntil(this.options.signal);
+  }
+
+  get cell(): VersionCell {
+    return (this.#cell ??= { version: provisionalVersion(this.context) });
+  }
+
+  /** Wraps a value that was read from the snapshot or from a staged layer. */
+  recordOf(collection: CollectionInfo, key: Uint8Array, envelope: Uint8Array): CommittedRecord {
+    return isStaged(envelope)
+      ? new StagedRecord(collection, key, envelope, this.cell)
+      : new CommittedRecord(collection, key, envelope);
+  }
+
+  /** The time against which the transaction evaluates retention, fixed at first use. */
+  get nowMs(): number {
+    return (this.#nowMs ??= retentionNowMs(this.context.env.clock));
+  }
+
+  mustBeOpen(): void {
+    if (this.#status === 'open') {
+      if (this.priorityLock !== undefined) this.context.retryPriority.use(this.priorityLock);
+      this.context.mustBeAlive();
+      return;
+    }
+    throw themisError('TRANSACTION_ENDED', {
+      message: `the transaction is ${this.#status}; begin another one`,
+    });
+  }
+
+  /** The time slice of the writes, which rules and indexes can make slow. */
+  get slice(): TimeSlice {
+    return (this.#slice ??= this.timeSlice(sliceMs));
+  }
+
+  resetSlice(): void {
+    this.#slice?.reset();
+  }
+
+  recordKey(collection: CollectionInfo, uuid: Uuid): Uint8Array {
+    return this.placeOf(collection, uuid).key;
+  }
+
+  placeOf(collection: CollectionInfo, uuid: Uuid): RecordPlace {
+    const { id } = collection;
+    // A write needs the key of a row that was just read.
+    const last = this.#lastPlace;
+    if (last?.uuid === uuid && last.collectionId === id) return last;
+    return (this.#lastPlace =
+      this.reads.fetched?.cache?.row(id, uuid)?.place ??
+      this.context.places.ofUuid(collection, uuid));
+  }
+
+  /** Implements `TableReader.uuidOf`. The read or write that follows finds the place of that uuid at hand. */
+  uuidOf(collection: CollectionInfo, key: string): Uuid {
+    // A write by key asks for it to lock, to read and to write.
+    let last = this.#lastKey;
+    if (last?.key !== key || last.place.collectionId !== collection.id)
+      last = this.#lastKey = { key, place: this.context.places.ofKey(collection, key) };
+    this.#lastPlace = last.place;
+    return last.place.uuid;
+  }
+
+  noteRead(text: KeyText): void {
+    if (this.reads.noteKey(text)) this.#charge(0);
+  }
+
+  /** See `Transaction.chargeTo`. */
+  get memory(): Lease | undefined {
+    return this.#memory;
+  }
+
+  chargeTo(memory: Lease): void {
+    if (this.#status === 'open') this.#memory ??= memory;
+  }
+
+  /**
+   * Checks the size limits. Call this before buffering a write that adds `bytes` bytes to the log and
+   * consists of `items` records and index entries.
+   *
+   * @throws TRANSACTION_TOO_LARGE, TOO_MANY_REQUESTS
+   */
+  mustFit(bytes: number, items: number): void {
+    const { transactionWritesMax, transactionBytesMax } = this.context.limits;
+    if (this.writes.bufferedCount >= transactionWritesMax)
+      throw tooLarge(`${transactionWritesMax} writes`);
+    if (this.writes.buffer.bytes + bytes > transactionBytesMax)
+      throw tooLarge(`${transactionBytesMax} bytes`);
+    this.#charge(bytes + items * itemBytes);
+  }
+
+  /** The share of the tightest size limit that the transaction has used. */
+  get usedShare(): number {
+    const { bufferedCount, buffer } = this.writes;
+    return this.shareOf(bufferedCount, buffer.bytes, buffer.items);
+  }
+
+  shareOf(writes: number, bytes: number, items: number): number {
+    const { transactionWritesMax, transactionBytesMax } = this.context.limits;
+    return Math.max(
+      writes / transactionWritesMax,
+      bytes / transactionBytesMax,
+      (bytes + items * itemBytes) / (this.memory?.quota.leaseMax ?? Infinity),
+    );
+  }
+
+  /** Grows the memory lease to the estimated size of the transaction plus `moreBytes`. */
+  #charge(moreBytes: number): void {
+    const memory = this.#memory;
+    if (memory === undefined) return;
+    const { buffer, violations, points, count } = this.writes;
+    const readBytes = (this.reads.validated?.size ?? 0) * readKeyBytes + (violations?.bytes ?? 0);
+    // Writes of time series points are held as separate objects outside the write buffer, so count them
+    // too.
+    const items = buffer.items + (points === undefined ? 0 : count);
+    const bytes = buffer.bytes + items * itemBytes + readBytes + moreBytes;
+    if (bytes - memory.used < chargedTogether || memory.tryAdd(bytes - memory.used)) return;
+    // Report a retryable error only if other requests hold more memory than this transaction needs. If they
+    // hold less, waiting for them is unlikely to free enough, because the statement also needs memory for its
+    // rows.
+    const { leaseMax, used } = memory.quota;
+    if (used - memory.used > bytes && bytes < leaseMax) throw memoryExhausted(memory);
+    throw tooLarge(`${memory.used} bytes of memory after ${count} writes`);
+  }
+
+  get status(): Status {
+    return this.#status;
+  }
+
+  beginCommit(): void {
+    assert(this.#status === 'open', 'only an open transaction commits');
+    this.#status = 'committing';
+  }
+
+  end(status: 'committed' | 'rolled-back'): void {
+    assert(this.#status === 'open' || this.#status === 'committing', 'a transaction ends once');
+    this.#status = status;
+    this.reads.close();
+    this.#writes?.close();
+    this.heldTables?.close?.();
+    this.#statements?.close();
+    this.#memory?.close();
+  }
+}
+
+type Status = 'open' | 'committing' | 'committed' | 'rolled-back';
+
+/** The measured heap size of one buffered record or index entry, at its peak during the commit. */
+const itemBytes = 900;
+const sliceMs = 20;
+const readKeyBytes = 120;
+/**
+ * Memory is charged in increments of at least this size, so small transactions, the common case, are
+ * never charged.
+ */
+const chargedTogether = 16 * 1024;
+
+function tooLarge(what: string): Error {
+  return themisError('TRANSACTION_TOO_LARGE', {
+    message: `the transaction would hold more than ${what}; commit in smaller parts, for example with the AQL option commitEvery`,
+  });
+}
+
+/**
+ * The `_rev` that a buffered write shows. It is beyond every real timestamp and different in every
+ * transaction, so that it can be found and replaced once the final one is known.
+ */
+function provisionalVersion(context: TransactionContext): Timestamp {
+  const { random } = context.env;
+  return provisionalFrom | BigInt((random.u32() & 0xffff) * 2 ** 32 + random.u32());
+}

@@ -1,0 +1,214 @@
+import { type Awaitable, type Value, rejecting, noItems } from '@themisdb/base';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import { packRuns } from '@themisdb/kv';
+import type { Uuid } from '@themisdb/protocol';
+import {
+  type EdgeLists,
+  type EdgeRequest,
+  type LinkValueOf,
+  type ColumnPath,
+  type RunContent,
+  type SearchHit,
+  type SearchRequest,
+  type PointRange,
+  type PointTotals,
+  type Points,
+  type PointsOrTotals,
+  type FragmentReads,
+  type IndexEntry,
+  type IndexRange,
+  type NodeRows,
+  type ScanRequest,
+  type StoredRecord,
+  type TableReader,
+  regions,
+} from '@themisdb/storage';
+import { sentFileBytes } from '@themisdb/storage/format';
+import { StoredEntry } from '@themisdb/storage/indexes';
+import * as asOf from './as-of.ts';
+import { partOf } from './bulk/loader.ts';
+import type { VisibleWrites } from './command-snapshot.ts';
+import { readEdges } from './edges.ts';
+import { runOnShards } from './fragments.ts';
+import { scanColumns } from './read-columns.ts';
+import { readPoints, readTotals } from './read-points.ts';
+import * as reader from './reader.ts';
+import { readCollectionVersion } from './reader.ts';
+import { measureIndex, searchIndex } from './search.ts';
+import type { TransactionState } from './state.ts';
+
+/** Implements `TableReader` by choosing between the present and an earlier time. */
+export class StoreTableReader implements TableReader {
+  readonly #state: TransactionState;
+  readonly #table: CollectionInfo;
+  /** The writes of the transaction that the reads see. Default: all. */
+  readonly #snapshot: VisibleWrites | undefined;
+
+  constructor(state: TransactionState, table: CollectionInfo, snapshot: VisibleWrites | undefined) {
+    this.#state = state;
+    this.#table = table;
+    this.#snapshot = snapshot;
+  }
+
+  uuidOf(key: string): Uuid {
+    return this.#state.uuidOf(this.#table, key);
+  }
+
+  get(uuid: Uuid): Awaitable<StoredRecord | undefined> {
+    try {
+      this.#state.mustBeOpen();
+      return this.#state.reads.asOf === undefined
+        ? reader.readRecord(this.#state, this.#table, uuid, this.#snapshot)
+        : asOf.readRecord(this.#state, this.#table, uuid);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  getMany(uuids: readonly Uuid[]): Awaitable<(StoredRecord | undefined)[]> {
+    return rejecting(() => {
+      this.#state.mustBeOpen();
+      return this.#state.reads.asOf === undefined
+        ? reader.readRecords(this.#state, this.#table, uuids, this.#snapshot)
+        : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, this.#table, uuid)));
+    });
+  }
+
+  fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined> {
+    const state = this.#state;
+    if (!(entry instanceof StoredEntry)) return this.get(entry.uuid);
+    // Only these transactions look a key up by its text.
+    if (state.reads.validated !== undefined || state.hasWrites)
+      return this.get(state.context.places.ofOwner(this.#table, entry.key).uuid);
+    return reader.readOwner(state, this.#table, entry);
+  }
+
+  findUnique(index: IndexInfo, values: readonly Value[]): Awaitable<IndexEntry | undefined> {
+    return reader.findUnique(this.#state, index, values, this.#snapshot);
+  }
+
+  tryVisitIndex(
+    index: IndexInfo,
+    range: IndexRange,
+    reverse: boolean,
+    visit: (entry: IndexEntry) => boolean,
+  ): boolean {
+    return reader.tryVisitEntries(
+      this.#state,
+      index,
+      range,
+      { reverse, visible: this.#snapshot },
+      visit,
+    );
+  }
+
+  tryVisitRecords(visit: (record: StoredRecord) => boolean): boolean {
+    return (
+      this.#state.reads.asOf === undefined &&
+      reader.tryVisitRecords(this.#state, this.#table, this.#snapshot, visit)
+    );
+  }
+
+  scan(request: ScanRequest = {}): AsyncIterableIterator<StoredRecord[]> {
+    this.#state.mustBeOpen();
+    return this.#state.reads.asOf === undefined
+      ? reader.scanRecords(this.#state, this.#table, request, this.#snapshot)
+      : asOf.scanRecords(this.#state, this.#table, request);
+  }
+
+  scanColumns(paths: readonly ColumnPath[]): ReturnType<TableReader['scanColumns']> {
+    return scanColumns(this.#state, this.#table, paths, this.#snapshot);
+  }
+
+  scanIndex(
+    index: IndexInfo,
+    range: IndexRange,
+    request: ScanRequest = {},
+  ): AsyncIterableIterator<IndexEntry[]> {
+    this.#state.mustBeOpen();
+    return reader.scanEntries(this.#state, index, range, request, this.#snapshot);
+  }
+
+  async edges(request: EdgeRequest, valueOf?: LinkValueOf): Promise<EdgeLists> {
+    this.#state.mustBeOpen();
+    return this.#state.reads.asOf === undefined
+      ? readEdges(this.#state, this.#table, request, valueOf, this.#snapshot)
+      : [];
+  }
+
+  search(index: IndexInfo, request: SearchRequest): AsyncIterableIterator<readonly SearchHit[]> {
+    this.#state.mustBeOpen();
+    return searchIndex(this.#state, this.#table, index, request, this.#snapshot);
+  }
+
+  measure(
+    index: IndexInfo,
+    query: Value,
+    among?: ReadonlySet<Uuid>,
+  ): AsyncGenerator<void, readonly number[], void> {
+    this.#state.mustBeOpen();
+    return measureIndex(this.#state, this.#table, index, query, this.#snapshot, among);
+  }
+
+  runOnShards(
+    fragment: Value,
+    reads: FragmentReads = {},
+  ): Promise<readonly NodeRows[] | undefined> {
+    const { joined = noItems } = reads;
+    // The shards would pass by a wrapper that filters or decrypts.
+    if (!joined.every((each) => each instanceof StoreTableReader))
+      return Promise.resolve(undefined);
+    const tables = joined.map((each) => each.#table);
+    return runOnShards(
+      this.#state,
+      this.#table,
+      fragment,
+      { ...reads, joined: tables },
+      this.#snapshot,
+    );
+  }
+
+  async count(): Promise<number> {
+    this.#state.mustBeOpen();
+    return this.#state.reads.asOf === undefined
+      ? reader.countRecords(this.#state, this.#table, this.#snapshot)
+      : asOf.countRecords(this.#state, this.#table);
+  }
+
+  async collectionVersion(): Promise<string | undefined> {
+    this.#state.mustBeOpen();
+    return readCollectionVersion(this.#state, this.#table);
+  }
+
+  async *scanRuns(
+    content: RunContent,
+    ringRanges?: ScanRequest['ringRanges'],
+  ): AsyncIterable<Uint8Array> {
+    const { context } = this.#state;
+    const { view } = this.#state.reads;
+    this.#state.mustBeOpen();
+    const { space, owner } = partOf(this.#table, content);
+    for (const blocks of await context.bulk!.scanRegion(
+      view,
+      this.#table.id,
+      context.keys.owned(space, owner),
+      ringRanges,
+    ))
+      for await (const { file } of packRuns(blocks, regions, sentFileBytes(context.limits))) {
+        yield file;
+        this.#state.mustBeOpen();
+      }
+  }
+
+  readPoints(series: Uuid, range: PointRange = {}): AsyncIterableIterator<Points> {
+    return readPoints(this.#state, this.#table, series, range, this.#snapshot);
+  }
+
+  readTotals(
+    series: Uuid,
+    range: Omit<PointRange, 'reverse'>,
+    suffices: (totals: PointTotals) => boolean,
+  ): AsyncIterableIterator<PointsOrTotals> {
+    return readTotals(this.#state, this.#table, series, range, suffices, this.#snapshot);
+  }
+}

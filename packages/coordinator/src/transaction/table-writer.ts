@@ -1,0 +1,177 @@
+import type { Awaitable, Value, ValueObject } from '@themisdb/base';
+import type { CollectionInfo } from '@themisdb/catalog';
+import type { Uuid } from '@themisdb/protocol';
+import { lockModes, modeOfAssignment } from '@themisdb/storage/commit';
+import {
+  type LoadOptions,
+  type LockIntent,
+  type LockMode,
+  type WaitPolicy,
+  allowsLoads,
+  type SeriesWrite,
+  type SeriesWritten,
+  type BatchOptions,
+  type EncodedRows,
+  type InsertOptions,
+  type PutOptions,
+  type RefusedRow,
+  type RowLoader,
+  type TableWriter,
+  type Transaction,
+  type WriteOptions,
+  type WriteResult,
+  keyText,
+  ownedPrefixBytes,
+} from '@themisdb/storage';
+import { BulkLoader } from './bulk/loader.ts';
+import { makeRoom } from './bulk/stage-writes.ts';
+import type { TransactionState } from './state.ts';
+import type { TransactionWriter } from './write/writer.ts';
+
+/** The transaction as a whole, without the snapshot of a statement. A pessimistic one has its own way to lock rows. */
+export interface WritingTransaction extends Transaction {
+  readonly rowWriter: TransactionWriter;
+  lockRow(table: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
+  isSkipped(table: CollectionInfo, uuid: Uuid, mode: LockMode): boolean;
+  lockAndFetch(table: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void>;
+}
+
+/** Implements `TableWriter`. `TransactionWriter` has the steps of a write. */
+export class StoreTableWriter implements TableWriter {
+  readonly #state: TransactionState;
+  readonly #table: CollectionInfo;
+  readonly #transaction: WritingTransaction;
+
+  constructor(state: TransactionState, table: CollectionInfo, transaction: WritingTransaction) {
+    this.#state = state;
+    this.#table = table;
+    this.#transaction = transaction;
+  }
+
+  uuidOf(key: string): Uuid {
+    return this.#state.uuidOf(this.#table, key);
+  }
+
+  async prefetch(uuids: readonly Uuid[]): Promise<number> {
+    const records = await this.#transaction.reader(this.#table).getMany(uuids);
+    return records.reduce((bytes, record) => bytes + (record?.byteLength ?? 0), 0);
+  }
+
+  insert(document: ValueObject, options?: InsertOptions): Awaitable<WriteResult> {
+    try {
+      return this.#transaction.rowWriter.insert(this.#table, document, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  insertMany(
+    documents: readonly ValueObject[],
+    options?: BatchOptions,
+  ): Promise<(WriteResult | { readonly error: unknown })[]> {
+    return this.#transaction.rowWriter.insertMany(this.#table, documents, options);
+  }
+
+  insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
+    return this.#transaction.rowWriter.insertRows(rows);
+  }
+
+  canLoad(hasDefaults?: boolean): boolean {
+    return (
+      this.#table.model !== 'timeseries' &&
+      allowsLoads(this.#state.rulesOf(this.#table), hasDefaults)
+    );
+  }
+
+  beginLoad(options: LoadOptions = {}): RowLoader {
+    const writer = this.#transaction.rowWriter;
+    return new BulkLoader(
+      { state: this.#state, transaction: this.#transaction, writer },
+      writer.current(this.#table),
+      options,
+    );
+  }
+
+  makeRoom(): Promise<void> | undefined {
+    return makeRoom(this.#state, this.#table);
+  }
+
+  put(document: ValueObject, options?: PutOptions): Awaitable<WriteResult> {
+    try {
+      return this.#transaction.rowWriter.put(this.#table, document, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  replace(uuid: Uuid, document: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
+    try {
+      return this.#transaction.rowWriter.replace(this.#table, uuid, document, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  update(uuid: Uuid, patch: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
+    try {
+      return this.#transaction.rowWriter.update(this.#table, uuid, patch, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  remove(uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
+    try {
+      return this.#transaction.rowWriter.remove(this.#table, uuid, options);
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
+  }
+
+  putPoints(series: readonly SeriesWrite[]): Promise<SeriesWritten> {
+    return this.#transaction.rowWriter.putPoints(this.#table, series);
+  }
+
+  removePoints(points: readonly Value[]): Promise<(WriteResult | { readonly error: unknown })[]> {
+    return this.#transaction.rowWriter.removePoints(this.#table, points);
+  }
+
+  chooseRow(uuid: Uuid, assigned: readonly string[] | undefined): void {
+    const state = this.#state;
+    state.statements.choose(
+      state.placeOf(this.#table, uuid).text,
+      modeOfAssignment(this.#table, assigned),
+    );
+  }
+
+  noteConflictingRow(uuid: Uuid, document?: ValueObject): void {
+    const state = this.#state;
+    const key = state.recordKey(this.#table, uuid);
+    // The keys of an exclusion constraint have no claims to wait for, and any update can change them.
+    const hasExclusion = this.#table.sql?.indexes?.some(
+      ({ constraint }) => constraint === 'exclusion',
+    );
+    state.statements.noteConflictingRow(
+      keyText(key),
+      hasExclusion === true ? lockModes.share : lockModes.probe,
+    );
+    if (document === undefined || this.#table.encryption !== undefined) return;
+    for (const index of this.#table.indexes.filter(({ unique }) => unique)) {
+      const encoder = state.context.encoderOf(index);
+      for (const entry of encoder.entriesOf(document, key.subarray(ownedPrefixBytes)))
+        state.statements.noteConflictingRow(keyText(encoder.claimOf(entry.key).key));
+    }
+  }
+
+  lockRow(uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
+    this.#transaction.lockRow(this.#table, uuid, mode, policy);
+  }
+
+  isSkipped(uuid: Uuid, mode: LockMode): boolean {
+    return this.#transaction.isSkipped(this.#table, uuid, mode);
+  }
+
+  lockAndFetch(uuid: Uuid, intent: LockIntent): Awaitable<void> {
+    return this.#transaction.lockAndFetch(this.#table, uuid, intent);
+  }
+}

@@ -1,0 +1,377 @@
+import {
+  noItems,
+  type Awaitable,
+  andThen,
+  perform,
+  andFinally,
+  thenReturn,
+  type Task,
+  awaited,
+  assert,
+  hasCode,
+  orElse,
+  type Value,
+} from '@themisdb/base';
+import { type Catalog, type CollectionInfo, partitionTree, sqlNameOf } from '@themisdb/catalog';
+import { stringifyJson, themisError } from '@themisdb/protocol';
+import {
+  type WriteEvent,
+  runsCode,
+  type StatementTriggers,
+  hasTransitionTable,
+  type CodeCaller,
+  type StatementOptions,
+  type WriteResult,
+  type WrittenRow,
+} from '@themisdb/storage';
+import { modeOfRecord } from '@themisdb/storage/commit';
+import { awaitedRowsMax } from '../statement-state.ts';
+import type { TransactionState } from '../state.ts';
+import { ActionQueue, type QueuedRow, type Action } from './action-queue.ts';
+
+/** The writes of one kind to one table, for which statement triggers fire. */
+interface OpenWrite {
+  /** As in PostgreSQL, the columns of the last write decide which AFTER triggers fire. */
+  write: WriteEvent;
+  /** The number of actions that precede its AFTER STATEMENT triggers. Undefined once they have fired. */
+  end: number | undefined;
+  /** Set once the write has had its last row, unless a cascade adds more. */
+  hasEnded?: true;
+}
+
+/** PostgreSQL checks foreign keys in triggers whose names begin like this, and fires the triggers of a row by name. */
+const foreignKeyTrigger = 'RI_ConstraintTrigger';
+
+/** What a statement needs of the transaction's writer. */
+interface StatementHost {
+  /** Whether the transaction is pessimistic. */
+  readonly locksRows: boolean;
+  readonly code: {
+    triggers(caller: CodeCaller): StatementTriggers;
+    /** Runs stored code while the statement is suspended. */
+    apart<Result>(work: () => Awaitable<Result>): Awaitable<Result>;
+  };
+}
+
+const hasTriggers = ({ collection }: WriteEvent): boolean => runsCode(collection);
+
+/**
+ * One statement of any writer. It owns the command number of its writes, and everything that waits for its end.
+ *
+ * 1. The BEFORE STATEMENT triggers fire.
+ * 2. Each row passes its BEFORE triggers and its constraints, and is written. Its foreign keys and AFTER triggers are queued.
+ * 3. The queue runs in order. The rows that a cascade writes join it at the end, as in PostgreSQL.
+ * 4. The AFTER STATEMENT triggers of a table fire after the last action of its rows.
+ *
+ * With `reportsRows`, step 3 follows each row, except for the triggers with transition tables.
+ *
+ * Invariants:
+ * S1. No action runs before its time, whatever the size of the statement. A long queue spills instead.
+ * S2. Outside SQL, a statement or row that fails leaves no write behind, because its transaction can go on.
+ */
+export class WriteStatement {
+  readonly command: number;
+  readonly options: StatementOptions;
+  readonly #state: TransactionState;
+  readonly #writer: StatementHost;
+  /** Whether a write may leave actions in the queue. If not, it must go through `row`. */
+  isQueueing: boolean;
+  /** The number of actions that were ever queued. */
+  queued = 0;
+  #done = 0;
+  #queue: ActionQueue | undefined;
+  /** With `reportsRows`: the actions that wait for the last row. Those of a row join them once it has succeeded. */
+  #late: { readonly queue: ActionQueue; ofRow: QueuedRow[] } | undefined;
+  #actions: Map<object | string, Action> | undefined;
+  /** The row whose action is running. */
+  #running: QueuedRow | undefined;
+  #triggers: StatementTriggers | undefined;
+  #writes: readonly OpenWrite[] = noItems;
+  #hasSucceeded = false;
+
+  constructor(state: TransactionState, writer: StatementHost, options: StatementOptions) {
+    this.command = state.statements.nextCommand();
+    this.options = options;
+    this.isQueueing = options.reportsRows !== true;
+    this.#state = state;
+    this.#writer = writer;
+  }
+
+  get isSql(): boolean {
+    return this.options.session !== undefined;
+  }
+
+  /** Whether a statement with `reportsRows` is writing a row, or running its actions. */
+  get isWithinRow(): boolean {
+    return this.options.reportsRows === true && this.isQueueing;
+  }
+
+  /** See `PrepareContext.isTyped`. A cascade converts its values as SQL does. */
+  get isTyped(): boolean {
+    return this.isSql || this.#running?.collection.sql !== undefined;
+  }
+
+  run<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    const state = this.#state;
+    const { session, writes = noItems } = this.options;
+    state.statements.enter(this);
+    if (session !== undefined) state.origin.clock = session;
+    const begun = writes.some(hasTriggers)
+      ? () => andThen(perform(this.#beginAll(writes)), work)
+      : work;
+    const whole = (): Awaitable<Result> => andThen(begun(), WriteStatement.#finish<Result>, this);
+    return andFinally(this.isSql ? whole : () => this.#atomically(whole), this.#close.bind(this));
+  }
+
+  /** Writes one row of a statement with `reportsRows`. */
+  async row(write: () => Awaitable<WriteResult>): Promise<WriteResult> {
+    this.isQueueing = true;
+    try {
+      const result = await this.#atomically(() =>
+        andThen(write(), (written) => thenReturn(this.#drain(), written)),
+      );
+      for (const row of this.#late?.ofRow ?? noItems) this.#late!.queue.add(row);
+      return result;
+    } finally {
+      this.#late?.ofRow.splice(0);
+      this.#queue?.close();
+      this.#queue = undefined;
+      this.#done = this.queued;
+      this.isQueueing = false;
+    }
+  }
+
+  /**
+   * Rows in progress follow the definitions with which the statement began.
+   * @throws 55006 if stored code has changed one of them since the catalog was `before`.
+   */
+  mustKeepDefinitions(before: Catalog): void {
+    const { catalog } = this.#state;
+    const shapeOf = (table: CollectionInfo | undefined): string =>
+      stringifyJson([
+        table?.indexes.map(({ id }) => id),
+        table?.columns,
+        table?.foreignKeys,
+        table?.sql?.checks,
+      ] as Value);
+    for (const { collection } of [
+      ...(this.options.writes ?? []),
+      ...this.#writes.map(({ write }) => write),
+    ])
+      for (const { id } of partitionTree(collection, before))
+        if (shapeOf(before.byId(id)) !== shapeOf(catalog.byId(id)))
+          throw themisError('SQL_INVALID_STATE', {
+            message: `cannot change "${sqlNameOf(collection)}" because it is being used by active queries in this session`,
+            details: { sqlstate: '55006' },
+          });
+  }
+
+  /** Queues the check of a constraint. All calls with one `constraint` must pass an equivalent function. */
+  check(constraint: object, row: WrittenRow, run: Action['run']): void {
+    this.#enqueue(this.#actionFor(constraint, { isCheck: true, run }), row);
+  }
+
+  /** Calls the triggers, while this statement is suspended. */
+  withTriggers<Result>(
+    work: (triggers: StatementTriggers) => Awaitable<Result>,
+  ): Awaitable<Result> {
+    const { code } = this.#writer;
+    return code.apart(() => work((this.#triggers ??= code.triggers(this.options))));
+  }
+
+  /** Notes a write for the statement triggers, and takes step 1 if it is the first of its kind. */
+  begin({ collection, event, columns, isCascaded }: WriteEvent): Awaitable<void> {
+    const known = this.#find({ collection, event });
+    const end = this.options.reportsRows === true ? Infinity : this.queued;
+    if (known !== undefined) {
+      if (known.write.columns !== columns) known.write = { ...known.write, columns };
+      return void (known.end = end);
+    }
+    const write = { collection, event, columns, isCascaded };
+    this.#writes = [...this.#writes, { write, end }];
+    return this.withTriggers((triggers) => triggers.begin(write));
+  }
+
+  /** Notes that one of several writes has had its last row. Its AFTER STATEMENT triggers precede the actions of later rows. */
+  end(write: WriteEvent): void {
+    const known = this.#find(write)!;
+    known.end = this.queued;
+    known.hasEnded = true;
+    this.#writes = [known, ...this.#writes.filter((each) => each !== known)];
+  }
+
+  /** Queues the AFTER triggers of a row, around the checks that were queued since `queued` was `position`. */
+  *queueTriggers(write: WriteEvent, row: WrittenRow, position: number): Task<void> {
+    const checks = this.queued - position;
+    const hasTransition = row.collection.sql!.triggers?.some(hasTransitionTable) === true;
+    const isLate = hasTransition && this.options.reportsRows === true;
+    if (hasTransition) yield* awaited(this.#collect(write, row));
+    for (const trigger of yield* awaited(
+      this.withTriggers((triggers) => triggers.afterRow(write, row)),
+    )) {
+      const action = this.#actionFor(trigger, {
+        isCheck: false,
+        run: (each) => this.withTriggers((triggers) => triggers.fire(trigger, each)),
+      });
+      // The detour through the queue lets all rows reach the transition table first.
+      if (isLate && hasTransitionTable(trigger))
+        this.#postpone(action, row, (each) => this.#enqueue(action, each));
+      else this.#enqueue(action, row, trigger.name < foreignKeyTrigger ? checks : 0);
+    }
+  }
+
+  /** Adds a row to the transition tables of a partitioned table. After an update, its two versions can lie in different partitions. */
+  *collectRouted(write: WriteEvent, { before, after }: WriteResult): Task<void> {
+    if (before !== undefined)
+      yield* awaited(this.#collect(write, { collection: before.collection!, before }));
+    if (after !== undefined)
+      yield* awaited(this.#collect(write, { collection: after.collection!, after }));
+  }
+
+  #collect({ collection, event }: WriteEvent, row: WrittenRow): Awaitable<void> {
+    const collect: Action['run'] = (each) =>
+      this.withTriggers((triggers) => triggers.collect({ collection, event }, each));
+    if (this.options.reportsRows !== true) return collect(row);
+    this.#postpone(`${collection.id} ${event}`, row, collect);
+  }
+
+  /** Establishes S1. Call it between two rows. */
+  spillQueues(share: number): Promise<void> | undefined {
+    return this.#queue?.spillAbove(share) ?? this.#late?.queue.spillAbove(share);
+  }
+
+  *#beginAll(writes: readonly WriteEvent[]): Task<void> {
+    for (const write of writes)
+      if (hasTriggers(write) && write.isAnnounced !== true) yield* awaited(this.begin(write));
+  }
+
+  #find({ collection, event }: WriteEvent): OpenWrite | undefined {
+    return this.#writes.find(
+      ({ write }) => write.collection.id === collection.id && write.event === event,
+    );
+  }
+
+  #actionFor(key: object | string, action: Action): Action {
+    this.#actions ??= new Map();
+    if (!this.#actions.has(key)) this.#actions.set(key, action);
+    return this.#actions.get(key)!;
+  }
+
+  #entry(action: Action, { collection, before, after }: WrittenRow): QueuedRow {
+    return {
+      action,
+      collection,
+      before,
+      after,
+      line: this.#running?.line ?? this.options.line?.() ?? 0,
+    };
+  }
+
+  #enqueue(action: Action, row: WrittenRow, overtaken?: number): void {
+    assert(this.isQueueing, 'every queued action is going to run');
+    (this.#queue ??= new ActionQueue(this.#state)).add(this.#entry(action, row), overtaken);
+    this.queued++;
+  }
+
+  #postpone(key: object | string, row: WrittenRow, run: Action['run']): void {
+    this.#late ??= { queue: new ActionQueue(this.#state), ofRow: [] };
+    this.#late.ofRow.push(this.#entry(this.#actionFor(key, { isCheck: false, run }), row));
+  }
+
+  static #finish<Result>(result: Result, statement: WriteStatement): Awaitable<Result> {
+    const isDone = statement.#queue === undefined && statement.#writes.length === 0;
+    statement.#hasSucceeded = isDone;
+    return isDone ? result : thenReturn(statement.#runActions(), result);
+  }
+
+  /** Takes steps 3 and 4. */
+  async #runActions(): Promise<void> {
+    this.isQueueing = true;
+    this.#queue ??= this.#late?.queue;
+    this.#late = undefined;
+    this.#writes = this.#writes.toReversed();
+    for (const each of this.#writes)
+      if (each.hasEnded !== true) each.end = Math.max(each.end!, this.queued);
+    if (this.#writes.length > 0 && this.#queue !== undefined) await this.#endWrites(this.#done);
+    await this.#drain();
+    if (this.#writes.length > 0) await this.#endWrites(Infinity);
+    this.#hasSucceeded = true;
+  }
+
+  async #drain(): Promise<void> {
+    for (let queue = this.#queue; queue !== undefined; queue = this.#queue) {
+      this.#queue = undefined;
+      try {
+        if (queue.hasSpilled)
+          for await (const rows of queue.spilledRows()) await this.#runEach(rows);
+        await this.#runEach(queue.rows);
+      } finally {
+        queue.close();
+        this.#running = undefined;
+      }
+    }
+  }
+
+  async #runEach(rows: readonly QueuedRow[]): Promise<void> {
+    const state = this.#state;
+    for (const row of rows) {
+      const { action, line, collection } = row;
+      this.#running = row;
+      try {
+        await (action.isCheck ? state.runChecks([() => action.run(row)]) : action.run(row));
+      } catch (error) {
+        const shown = action.isCheck
+          ? (state.writes.constraints.redact?.(error, collection) ?? error)
+          : error;
+        throw hasCode(error, 'WRITE_CONFLICT')
+          ? error
+          : (this.options.refusal?.(shown, line) ?? shown);
+      }
+      this.#done++;
+      if (state.writes.violations !== undefined) await state.spillQueues();
+      if (this.#writes.length > 0) await this.#endWrites(this.#done);
+      if (!action.isCheck && state.slice.isOver) await state.slice.pause();
+    }
+  }
+
+  async #endWrites(position: number): Promise<void> {
+    for (const each of this.#writes) {
+      if (each.end === undefined || each.end > position) continue;
+      each.end = undefined;
+      await this.withTriggers((triggers) => triggers.end(each.write));
+    }
+  }
+
+  /** Establishes S2. */
+  #atomically<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    const savepoint = this.#state.writes.savepoint();
+    const undo = (error: unknown): never => {
+      if (this.#state.status === 'open') savepoint.rollback();
+      throw error;
+    };
+    return andFinally(() => orElse(work, undo), savepoint.release);
+  }
+
+  #close(): void {
+    this.#state.statements.leave();
+    this.#queue?.close();
+    this.#late?.queue.close();
+    this.#triggers?.close();
+    if (this.isSql && !this.#writer.locksRows) this.#standInForLocks();
+  }
+
+  /** Makes an optimistic transaction wait for the rows that a pessimistic one would lock, and that no commit will check. */
+  #standInForLocks(): void {
+    const state = this.#state;
+    const { statements } = state;
+    const writeBuffer = state.writes.buffer;
+    statements.chosen?.forEach((modes, key) => {
+      statements.await(key, modes);
+      state.reads.guard(key);
+    });
+    statements.forgetChosen();
+    if (this.#hasSucceeded || state.options.isAutocommit !== true) return;
+    if (writeBuffer.items <= awaitedRowsMax)
+      writeBuffer.records.forEach((record) => statements.await(record.text, modeOfRecord(record)));
+  }
+}

@@ -52,3 +52,4 @@ export { collatorOf, compareCollated, localeAttribute } from './collation.ts';
 export { thresholds, type Thresholds } from './thresholds.ts';
 
 export { countWhile } from './lists.ts';
+export { mergeSorted } from './merge-sorted.ts';

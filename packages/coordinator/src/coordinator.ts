@@ -363,7 +363,7 @@ export class Coordinator implements Store, ChangeFeed {
     { footprint, awaitedLock }: StoreTransaction,
     before: PriorityLock | undefined,
     signal: (() => AbortSignal | undefined) | undefined,
-  ): Promise<PriorityLock> {
+  ): Promise<PriorityHolder> {
     const { env, clock, pipeline, retryPriority } = this.#first.context;
     // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
     // and conflict again. With several shards, `#backOff` serves that purpose.

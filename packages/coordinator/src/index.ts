@@ -2,3 +2,4 @@ export { Coordinator, type CoordinatorOptions, type FirstReplica } from './coord
 export { stepBytesMax, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 export type { SplitNodes } from './moves/in-place-split.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
+export { LeasedSequences } from './transaction/sequences.ts';

@@ -1,7 +1,8 @@
 // Writes store the values that PostgreSQL would, or warn.
 
 import { withDatabase } from '@themisdb/database/testing';
-import { LeasedSequences, type SequenceWaiter } from '@themisdb/storage';
+import { LeasedSequences } from '@themisdb/coordinator';
+import type { SequenceWaiter } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 

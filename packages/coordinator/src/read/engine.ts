@@ -1,4 +1,4 @@
-import { assert, compareBytes, type Awaitable } from '@themisdb/base';
+import { assert, compareBytes, type Awaitable, mergeSorted } from '@themisdb/base';
 import {
   blockOf,
   type KvBlock,
@@ -36,7 +36,6 @@ import {
 } from '@themisdb/storage/format';
 import { type ColumnRows, type ColumnSource, type TransactionView } from '@themisdb/storage/mvcc';
 import { type KeyRange } from '@themisdb/storage/indexes';
-import { mergeSorted } from '../transaction/merge-sorted.ts';
 import { viewOf, type DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';
 

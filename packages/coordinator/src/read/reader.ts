@@ -1,4 +1,4 @@
-import type { Value } from '@themisdb/base';
+import { type Value, mergeSorted } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import {
   type EdgeLists,
@@ -21,7 +21,6 @@ import {
 } from '@themisdb/storage/indexes';
 import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
 import { type TransactionView } from '@themisdb/storage/mvcc';
-import { mergeSorted } from '../transaction/merge-sorted.ts';
 import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
 import { viewOf } from './distributed-view.ts';

@@ -1,11 +1,10 @@
 // An index on an encrypted attribute stores search tokens, which are hashes of the values computed with
 // a data key. During a key rotation, the index holds a mixture: the tokens of each entity come from the
 // key with which that entity was last written.
-import { compareValues, type Value } from '@themisdb/base';
+import { compareValues, mergeSorted, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { declaredFields, tokensAt, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import {
-  mergeSorted,
   valueOfPath,
   type IndexEntry,
   type IndexRange,

@@ -1,11 +1,10 @@
 import type { ValueObject } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { TransactionContext } from '../context.ts';
-import { keyOfNew, toStored } from '@themisdb/storage/commit';
+import { type ShardContext, keyOfNew, toStored } from '@themisdb/storage/commit';
 
 /** Throws the error with which an empty collection would refuse a document. The collection need not exist yet. */
 export function checkInsert(
-  context: TransactionContext,
+  context: ShardContext,
   collection: CollectionInfo,
   given: ValueObject,
 ): void {

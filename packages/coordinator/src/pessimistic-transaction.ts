@@ -239,12 +239,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#rows.beginStatement(wait);
     if (isRevealing && this.#proposedVersion > 0n)
       return this.#confirmReads().then(() => this.runStatement(work, wait));
-    const lastCall = state.options.advisoryLocks?.lastCall;
     // An attempt reports every failure as a rejection.
     const first = this.#attempt(work, false);
-    return first instanceof Promise
-      ? first.catch((this.#repeat<Result>).bind(this, work, lastCall))
-      : first;
+    return first instanceof Promise ? first.catch((this.#repeat<Result>).bind(this, work)) : first;
   }
 
   *#runNested<Result>(work: () => Awaitable<Result>, wait: LockWait): Task<Result> {
@@ -345,17 +342,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.#proposedVersion = 0n;
   }
 
-  /**
-   * Repeats a statement whose attempt has failed, for as long as that may help.
-   * @param lastCall See `SessionLocks.lastCall`.
-   */
-  async #repeat<Result>(
-    work: () => Awaitable<Result>,
-    lastCall: object | undefined,
-    firstError: unknown,
-  ): Promise<Result> {
-    const { advisoryLocks } = this.transactionState.options;
-    const releases: (() => void)[] = [];
+  /** Repeats a statement whose attempt has failed, for as long as that may help. */
+  async #repeat<Result>(work: () => Awaitable<Result>, firstError: unknown): Promise<Result> {
     const wait = this.#rows.wait;
     let migrationLimit: WaitLimit | undefined;
     let conflicts = 0;
@@ -386,7 +374,6 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       for (let error = firstError; ;) {
         await prepareRetry(error);
         this.#deps.counts.repeats++;
-        if (lastCall !== undefined) releases.push(advisoryLocks!.undoCalls(lastCall));
         const attempt = this.#attempt(work, conflicts >= 2);
         try {
           return await attempt;
@@ -396,7 +383,6 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       }
     } finally {
       migrationLimit?.end();
-      for (const release of releases) release();
     }
   }
 

@@ -543,12 +543,11 @@ export class ActiveQuery implements QueryRun, Attempt {
     // If the caller supplied the transaction, validating its reads is up to the caller.
     const isOwn = request.transaction === undefined;
     const isStrict = request.consistency?.isStrict === true;
-    const advisoryLocks = request.sql?.session?.advisoryLocks;
-    const lastCall = advisoryLocks?.lastCall;
-    const releases: (() => void)[] = [];
+    const mark = request.sql?.session?.markStatement();
     this.#busy = true;
     try {
       for (let execution = first; ;) {
+        mark?.beginAttempt();
         const transaction = this.#transaction!;
         let pending: Value[] = [];
         // A batch stays charged to the query until the consumer asks for the next one.
@@ -580,7 +579,6 @@ export class ActiveQuery implements QueryRun, Attempt {
           if (validating !== undefined) await validating;
         } catch (thrown) {
           execution = await this.#restartAfter(thrown);
-          if (lastCall !== undefined) releases.push(advisoryLocks!.undoCalls(lastCall));
           continue;
         }
         if (pending.length > 0) {
@@ -592,7 +590,7 @@ export class ActiveQuery implements QueryRun, Attempt {
     } catch (error) {
       this.#fail(error);
     } finally {
-      for (const release of releases) release();
+      mark?.end();
       this.#busy = false;
       this.#end('finished');
     }

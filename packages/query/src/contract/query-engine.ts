@@ -16,15 +16,14 @@ import type { PlannedIndexKind } from '@themisdb/models';
 import type { QueryAdvice } from '@themisdb/protocol';
 import type { SqlContext, SqlParser } from '@themisdb/sql';
 import type { Catalog } from '@themisdb/catalog';
-import {
-  type Consistency,
-  type Isolation,
-  type LockWaitListener,
-  type ScannedColumns,
-  type SessionLocks,
-  type Store,
-  type Timestamp,
-  type Transaction,
+import type {
+  Consistency,
+  Isolation,
+  LockWaitListener,
+  ScannedColumns,
+  Store,
+  Timestamp,
+  Transaction,
 } from '@themisdb/storage';
 import type {
   BatchStep,
@@ -312,7 +311,7 @@ export interface SqlSource {
   bind(catalog: Catalog, joinsSubqueries: boolean): BoundPlan;
   readonly context: SqlContext;
   /** The statement is not restarted with another plan once this count has changed. */
-  readonly session?: { readonly volatileCalls: number; readonly advisoryLocks: SessionLocks };
+  readonly session?: { readonly volatileCalls: number; markStatement(): SessionMark };
   /** Whether the query evaluates a policy for another one. Its statistics count hidden rows, so they are not reported. */
   readonly isPolicy?: true;
 }
@@ -509,3 +508,11 @@ export interface GraphReads {
 }
 
 export type { TextPosition };
+
+/** The state of an SQL session before a statement that may be repeated. */
+export interface SessionMark {
+  /** Call this before each attempt. From the second on, it undoes what the earlier ones have done to the session. */
+  beginAttempt(): void;
+  /** Call this when the statement has ended. It releases the advisory locks that only abandoned attempts have taken. */
+  end(): void;
+}

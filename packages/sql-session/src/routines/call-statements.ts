@@ -18,6 +18,7 @@ import {
 import type { CodeSession } from './call-stack.ts';
 import { plain } from './execution.ts';
 import { invokeRoutine, type Invocation } from './invoke.ts';
+import { runLocking } from '../statement/run-locking.ts';
 
 export function prepareCall(
   session: CodeSession,
@@ -80,8 +81,9 @@ export function prepareCall(
               args: rows![0]![0] as SqlRow,
             };
           };
-          const invocation = await (own.locks?.runStatement(evaluate, session.lockWait()) ??
-            evaluate());
+          const invocation = await (own.locks === undefined
+            ? evaluate()
+            : runLocking(session, own.locks, evaluate));
           const row = await invokeRoutine(session, own, invocation, options);
           return fixedRows(
             'CALL',

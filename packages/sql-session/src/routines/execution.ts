@@ -51,6 +51,7 @@ import {
 } from '../system-catalog/names/binding-schema.ts';
 import type { RunningStatement } from '../system-catalog/session-catalog.ts';
 import { isErrorOfCode, withContext, type CodeSession } from './call-stack.ts';
+import { runLocking } from '../statement/run-locking.ts';
 
 type ModifiedType = sqlTree.ModifiedType;
 
@@ -340,7 +341,7 @@ export class RoutineExecution {
     const { locks } = this.#transaction;
     return locks === undefined || this.options.isStable === true
       ? work()
-      : locks.runStatement(work, this.session.lockWait());
+      : runLocking(this.session, locks, work);
   }
 
   /**

@@ -71,6 +71,7 @@ import { messageLevels } from '../settings/setting-definitions.ts';
 import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
 import type { DatabaseCounters } from '../system-catalog/database-counters.ts';
 import { StatementPreparer } from './statement-preparer.ts';
+import { StatementMark } from '../statement/statement-mark.ts';
 
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
@@ -229,6 +230,10 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   beforeLastingEffect(): Promise<void> | undefined {
     return this.commits?.beforeEffects('immediate');
+  }
+
+  markStatement(): StatementMark {
+    return new StatementMark(this);
   }
 
   lockWait(): LockWait {

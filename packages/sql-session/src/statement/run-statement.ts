@@ -25,8 +25,8 @@
  * Invariants:
  * R1. A statement is not repeated once a row of it has been sent.
  * R2. The rows of an optimistic write are sent only after its commit, and then no cancellation or limit fails the statement.
- * R3. Only a write that runs no statements of stored code is optimistic, because a repetition would repeat their effects
- *     on the session.
+ * R3. Only a write that runs no statements of stored code is optimistic, because each of those needs a snapshot of its own.
+ * R4. Every repetition begins with the session as it was before the first attempt (`StatementMark`).
  *
  * `run` is a `Task`: it reads like an async function with `yield` for `await`, but creates no promise unless it has to wait.
  * A query whose rows are cached therefore runs straight through. Each task allocates, so the steps that such a query takes
@@ -38,7 +38,6 @@ import {
   awaited,
   backOff,
   hasCode,
-  noItems,
   perform,
   throwIfAborted,
   type Awaitable,
@@ -101,8 +100,7 @@ export class StatementRunner {
 
     let isDescribed = false;
     let count = 0;
-    const { lastCall } = owner.advisoryLocks;
-    let releases: readonly (() => void)[] = noItems;
+    const mark = owner.markStatement();
     try {
       if (block.recovery !== undefined) yield access.caller.wait(block.recovery);
 
@@ -111,6 +109,7 @@ export class StatementRunner {
       if (rowsMax < Infinity) portal.isLazy = true;
       for (let attempt = 1; mustStart; attempt++) {
         const catalogVersion = access.database.store.catalog().version;
+        mark.beginAttempt();
         try {
           const starting = this.start(portal);
           if (starting instanceof Promise) yield starting;
@@ -122,7 +121,6 @@ export class StatementRunner {
           portal.discardRows();
           if (!(yield* awaited(this.#prepareRetry(portal, error, attempt, catalogVersion))))
             throw error;
-          releases = [...releases, owner.advisoryLocks.undoCalls(lastCall)];
         }
       }
 
@@ -149,7 +147,7 @@ export class StatementRunner {
       throw cancellation.aborted && sqlstateOf(error) === '57014' ? cancellation.reason : error;
     } finally {
       // Step 6.
-      for (const release of releases) release();
+      mark.end();
       owner.portals.running = undefined;
       owner.endStatement(portal.statement);
     }
@@ -229,9 +227,14 @@ export class StatementRunner {
     if (preparing !== undefined) yield preparing;
     const { cancellation: signal, beforeFirstRead } = portal;
     const query = access.database.queries.beginWrite({ signal, onLockWait: activity.setBlockers });
+    const mark = this.#owner.markStatement();
+    const attempt = (transaction: Transaction): Awaitable<ResultForRev<void>> => {
+      mark.beginAttempt();
+      return perform(this.#write(transaction, portal, query));
+    };
     try {
       const { commit, isLeadershipConfirmed } = yield* awaited(
-        access.autocommit((transaction) => perform(this.#write(transaction, portal, query)), {
+        access.autocommit(attempt, {
           query,
           key: commits?.uncheckedKey,
           beforeCommit:
@@ -243,7 +246,10 @@ export class StatementRunner {
     } catch (error) {
       // Optimistic retries can run out on a hot row, but READ COMMITTED promises no serialization failures.
       if (!hasCode(error, 'WRITE_CONFLICT') || !block.isReadCommitted) throw error;
+      mark.beginAttempt();
       yield* this.#startInBlock(portal, true);
+    } finally {
+      mark.end();
     }
   }
 

@@ -19,7 +19,13 @@ import {
   type CodeVariables,
   type ResultColumn,
 } from '@themisdb/planner';
-import { type QueryRequest, type QueryRun, type QueryWrite, readerKey } from '@themisdb/query';
+import {
+  type QueryRequest,
+  type QueryRun,
+  type QueryWrite,
+  type SessionMark,
+  readerKey,
+} from '@themisdb/query';
 import {
   enumOf,
   types,
@@ -77,6 +83,7 @@ export type Declared = readonly (SqlType | undefined)[];
 export interface StatementScope extends SqlScope, HeapConsumer {
   readonly catalog: SessionCatalog;
   readonly cancel: (reason: Error) => void;
+  markStatement(): SessionMark;
   readonly engine: SqlScope['engine'] & { readonly cache: StatementCache };
 }
 

@@ -42,6 +42,8 @@ import type { PreparedStatement } from './statement.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
 import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
+import type { SessionMark } from '@themisdb/query';
+import { runLocking } from './run-locking.ts';
 
 interface NamedSavepoint {
   readonly name: string;
@@ -108,6 +110,8 @@ export interface BlockOwner extends SqlScope {
   readonly portals: PortalRegistry;
   readonly boundary: BugBoundary;
   readonly commits: CommitObserver | undefined;
+  /** Marks the session before a statement that may be repeated. */
+  markStatement(): SessionMark;
 }
 
 /**
@@ -480,9 +484,7 @@ export class TransactionBlock implements ConstraintModes {
     if (!transaction.readOnly) transaction.refreshCatalog();
     try {
       const working =
-        locks === undefined
-          ? attempt()
-          : locks.runStatement(attempt, owner.lockWait(), isRevealing);
+        locks === undefined ? attempt() : runLocking(owner, locks, attempt, isRevealing);
       const result = working instanceof Promise ? yield* awaited(working) : working;
       this.mustNotBeAborted();
       const bytes = lockBytes * (transaction.locks?.lockCount ?? 0);
@@ -679,15 +681,22 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Returns the function that undoes the later changes of the session, except for those of its settings. */
   markSession(): () => void {
-    const { advisoryLocks, sequences, roles, listener, portals } = this.#owner;
-    const [overrides, advisoryMark, restores] = [
-      this.#overrides,
-      advisoryLocks.mark,
-      [sequences.mark(), roles.mark(), listener.mark(), portals.mark()],
-    ];
+    const { advisoryLocks } = this.#owner;
+    const { mark } = advisoryLocks;
+    const restore = this.markWithoutLocks();
+    return () => {
+      advisoryLocks.releaseTransactionLocks(mark);
+      restore();
+    };
+  }
+
+  /** Like `markSession`, but the advisory locks stay. */
+  markWithoutLocks(): () => void {
+    const { sequences, roles, listener, portals } = this.#owner;
+    const overrides = this.#overrides;
+    const restores = [sequences.mark(), roles.mark(), listener.mark(), portals.mark()];
     return () => {
       this.#overrides = overrides;
-      advisoryLocks.releaseTransactionLocks(advisoryMark);
       for (const restore of restores) restore();
     };
   }

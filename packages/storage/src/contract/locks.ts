@@ -82,17 +82,6 @@ export interface AdvisoryLocks {
   close(): void;
 }
 
-/** The advisory locks of the session to which a pessimistic transaction belongs. */
-export interface SessionLocks extends Pick<AdvisoryLocks, 'grant'> {
-  /** Marks the session's calls so far, for `undoCalls`. */
-  readonly lastCall: object;
-  /**
-   * Keeps the calls after a mark from counting twice, before their statement is repeated. The locks that they have taken
-   * stay until the result is called, which releases those that the statement has not taken again.
-   */
-  undoCalls(mark: object): () => void;
-}
-
 /** The schema changes that can be part of a transaction. See `Store` for their meaning. */
 export interface SchemaEditor {
   catalog(): Catalog;

@@ -10,7 +10,7 @@ import type {
 } from '@themisdb/catalog';
 import type { EdgeLists, EdgeRequest, LinkValueOf } from './adjacency.ts';
 import type {
-  SessionLocks,
+  AdvisoryLocks,
   LockMode,
   LockWaitListener,
   TransactionLocks,
@@ -167,7 +167,7 @@ interface LockingOptions {
    */
   readonly lockSession?: string | undefined;
   /** The advisory locks of that session. The commit fails if they are lost. */
-  readonly advisoryLocks?: SessionLocks | undefined;
+  readonly advisoryLocks?: Pick<AdvisoryLocks, 'grant'> | undefined;
   /** At READ COMMITTED: whether the writes to a table may still commit after a REVOKE on it. Default: no. */
   readonly keepsPrivileges?:
     ((before: CollectionInfo, after: CollectionInfo) => boolean) | undefined;

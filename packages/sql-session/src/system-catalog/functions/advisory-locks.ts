@@ -1,4 +1,4 @@
-import type { AdvisoryLocks, LockWait, SessionLocks } from '@themisdb/storage';
+import type { AdvisoryLocks, LockWait } from '@themisdb/storage';
 import { sqlError } from '@themisdb/sql';
 import type { SessionMemory } from '../../settings/session-memory.ts';
 
@@ -29,7 +29,7 @@ const locksMax = 10_000;
 export const lockBytes = 600;
 
 /** The advisory locks of a session. A lock that was acquired several times must be released as often. */
-export class SessionAdvisoryLocks implements SessionLocks {
+export class SessionAdvisoryLocks {
   readonly #open: () => AdvisoryLocks;
   #locks: AdvisoryLocks | undefined;
   readonly #memory: SessionMemory;
@@ -128,10 +128,15 @@ export class SessionAdvisoryLocks implements SessionLocks {
     this.#lastCall = call;
   }
 
+  /** Marks the calls so far, for `undoCalls`. */
   get lastCall(): object {
     return this.#lastCall;
   }
 
+  /**
+   * Keeps the calls after a mark from counting twice, before their statement is repeated. The locks that they have taken
+   * stay until the result is called, which releases those that the statement has not taken again.
+   */
   undoCalls(mark: object): () => void {
     const counts = new Map<string, number>();
     this.#lastCall = mark as Call;

@@ -24,6 +24,8 @@ interface PrivateState extends LastValue {
   readonly restart?: { readonly before: PrivateState | undefined } | undefined;
 }
 
+const noStates: ReadonlyMap<number, PrivateState> = new Map();
+
 type Position = Omit<SequenceState, 'epoch'>;
 
 function lastValueAt(sequence: CollectionInfo, { next, isCalled }: Position): LastValue {
@@ -59,10 +61,14 @@ export function seesValuesOf(sequence: CollectionInfo, session: Session, whole: 
   );
 }
 
+/** The results of `currval`, by the oid of the sequence, and the sequence of `lastval`. */
+export interface DrawnValues {
+  readonly byOid: Map<number, Numeric>;
+  lastOid?: number;
+}
+
 /** Other sessions cannot see a sequence that a transaction has changed, so its state is kept here until the commit. */
 export class SessionSequences {
-  /** The results of `currval`, by the oid of the sequence, and the sequence of `lastval`. */
-  readonly drawn: { readonly byOid: Map<number, Numeric>; lastOid?: number } = { byOid: new Map() };
   /** Surrounds each draw of a statement that may be shipped, or has been. */
   aroundDraw:
     ((sequence: CollectionInfo, draw: () => Awaitable<Numeric>) => Awaitable<Numeric>) | undefined;
@@ -71,6 +77,9 @@ export class SessionSequences {
   readonly #waiter: SequenceWaiter;
   /** By the id of the sequence. */
   readonly #private = new Map<number, PrivateState>();
+  #drawn: DrawnValues = { byOid: new Map() };
+  /** Whether a mark shares `#drawn`, which must then be copied before it changes. */
+  #isDrawnMarked = false;
 
   constructor(shared: Sequences, user: SequenceUser) {
     this.#shared = shared;
@@ -80,6 +89,24 @@ export class SessionSequences {
       lockWait: () => user.lockWait(),
       wait: (renewal) => user.access.caller.wait(renewal),
     };
+  }
+
+  /** The caller may change the result. */
+  get drawn(): DrawnValues {
+    if (this.#isDrawnMarked) this.#drawn = { ...this.#drawn, byOid: new Map(this.#drawn.byOid) };
+    this.#isDrawnMarked = false;
+    return this.#drawn;
+  }
+
+  /** Returns the present values, for `restoreDrawn`. */
+  markDrawn(): DrawnValues {
+    this.#isDrawnMarked = true;
+    return this.#drawn;
+  }
+
+  restoreDrawn(marked: DrawnValues): void {
+    this.#drawn = marked;
+    this.#isDrawnMarked = true;
   }
 
   get privateCount(): number {
@@ -140,7 +167,7 @@ export class SessionSequences {
 
   /** Returns the function that undoes later restarts, for a savepoint. As in PostgreSQL, `nextval` and `setval` stay in effect. */
   mark(): () => void {
-    const marked = new Map(this.#private);
+    const marked = this.#private.size === 0 ? noStates : new Map(this.#private);
     return () => {
       for (const id of this.#private.keys()) {
         let state = this.#private.get(id);

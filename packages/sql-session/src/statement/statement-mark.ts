@@ -1,0 +1,52 @@
+import { noItems } from '@themisdb/base';
+import type { SessionMark } from '@themisdb/query';
+import type { SettingValues } from '../settings/settings.ts';
+import type { DrawnValues } from '../system-catalog/functions/sequences.ts';
+import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
+
+interface Session extends BlockOwner {
+  readonly block: TransactionBlock;
+}
+
+/**
+ * The state of a session before a statement that may be repeated. Every layer that repeats one returns to this state first,
+ * so that neither the statement nor its stored code can tell that an earlier attempt has run.
+ *
+ * The mark has all that a savepoint restores in the session, and also `currval` and the counts of advisory locks. Only notices
+ * and the values of sequences cannot be taken back.
+ */
+export class StatementMark implements SessionMark {
+  readonly #session: Session;
+  readonly #settings: SettingValues;
+  readonly #drawn: DrawnValues;
+  readonly #lastAdvisoryCall: object;
+  readonly #restoreBlock: () => void;
+  /** Each releases the advisory locks of an abandoned attempt, unless a later one has taken them again. */
+  #releases: readonly (() => void)[] = noItems;
+  #hasAttempted = false;
+
+  constructor(session: Session) {
+    this.#session = session;
+    this.#settings = session.parameters.values;
+    this.#drawn = session.sequences.markDrawn();
+    this.#lastAdvisoryCall = session.advisoryLocks.lastCall;
+    this.#restoreBlock = session.block.markWithoutLocks();
+  }
+
+  beginAttempt(): void {
+    if (this.#hasAttempted) this.#rewind();
+    this.#hasAttempted = true;
+  }
+
+  #rewind(): void {
+    const { parameters, sequences, advisoryLocks } = this.#session;
+    this.#restoreBlock();
+    if (parameters.values !== this.#settings) parameters.restore(this.#settings);
+    sequences.restoreDrawn(this.#drawn);
+    this.#releases = [...this.#releases, advisoryLocks.undoCalls(this.#lastAdvisoryCall)];
+  }
+
+  end(): void {
+    for (const release of this.#releases) release();
+  }
+}

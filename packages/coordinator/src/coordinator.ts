@@ -29,7 +29,6 @@ import {
   type Transaction,
   type TransactionOptions,
   allowsLoads,
-  waitUntil,
   isFarAhead,
   type CatalogView,
   type ShardStore,
@@ -47,14 +46,14 @@ import {
   mustBePrimary,
 } from '@themisdb/catalog';
 import { BuildPositions } from '@themisdb/storage/log';
-import { isWholeRing, RecordPlaces } from '@themisdb/storage/format';
+import { RecordPlaces } from '@themisdb/storage/format';
 import { LeasedSequences } from './transaction/sequences.ts';
 import { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 import { splitRows } from './transaction/bulk/split-rows.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
-import { type TransactionContext } from './transaction/context.ts';
-import { type TransactionState } from './transaction/state.ts';
-import { type PriorityHolder } from '@themisdb/storage/commit';
+import type { TransactionDeps } from './transaction/deps.ts';
+import { TransactionState } from './transaction/state.ts';
+import { BodyArena } from '@themisdb/storage/commit';
 import { SchemaChanges } from '@themisdb/storage/catalog';
 import { readDistributedChanges, type WithView } from './changes/change-feed.ts';
 import { ChangeWatch } from './changes/change-watch.ts';
@@ -65,15 +64,10 @@ import { absentFormerOwners } from './changes/former-owners.ts';
 import type { ShardStates } from './read/shard-states.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
-import type { LockHolder } from './locks/lock-holder.ts';
-import { mustNotBeLocked } from './locks/await-rows.ts';
-import { awaitTables } from './locks/await-tables.ts';
-import { queueForLocks, WantedLocks } from './locks/row-locks.ts';
 import { RangeMoves } from './moves/range-moves.ts';
-import { PessimisticTransaction, type PessimisticDeps } from './pessimistic-transaction.ts';
-import { DistributedView, viewOf, type DistributedViewDeps } from './read/distributed-view.ts';
-import { collectionVersion, DistributedEngine, scanColumns, scanRegion } from './read/engine.ts';
-import { Fragments, runOnShards } from './read/fragments.ts';
+import { PessimisticTransaction } from './pessimistic-transaction.ts';
+import { DistributedView, type DistributedViewDeps } from './read/distributed-view.ts';
+import { Fragments } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
 import { SnapshotProvider } from './read/snapshot-provider.ts';
 import { SnapshotViews } from './read/snapshot-views.ts';
@@ -81,8 +75,11 @@ import { Statistics } from './read/statistics.ts';
 import { IndexBuilder } from './schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
 import { stagingKey } from './schema/schema-transaction.ts';
-import { OptimisticTableLocks } from './locks/table-locks.ts';
 import { DistributedWatches } from './watch/distributed-watches.ts';
+import type { PriorityHolder } from './locks/retry-priority.ts';
+import { RetryWaits } from './locks/retry-waits.ts';
+import { OpenViews } from './read/open-views.ts';
+import { KeyMaker } from './transaction/write/key-maker.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
@@ -106,9 +103,6 @@ export interface FirstReplica {
   /** Waits until the replica has applied `timestamp`, or by default all acknowledged commits. */
   catchUp(timestamp?: Timestamp): Promise<void>;
 }
-
-const backOffMs = { min: 20, max: 500 };
-const migrationPollMs = 20;
 
 /**
  * All shards of a database as one `Store`, whether there is one shard or a thousand. See `DistributedView`
@@ -138,15 +132,8 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #changes: ChangeWatch;
   readonly #schema: SchemaChanges;
   readonly #indexBuilder: IndexBuilder;
-  readonly #context: TransactionContext;
-  readonly #pessimisticDeps: PessimisticDeps;
-  /** The row locks for which a retry has queued. */
-  readonly #rowLocks = new WeakMap<
-    PriorityLock,
-    { readonly holder: LockHolder; readonly wanted: WantedLocks }
-  >();
+  readonly #transactionDeps: TransactionDeps;
   #lastSeen: Timestamp = 0n;
-  #openCount = 0;
 
   constructor(options: CoordinatorOptions) {
     const { env, map } = options;
@@ -177,18 +164,18 @@ export class Coordinator implements Store, ChangeFeed {
       placement,
       twoPhaseCommit,
     });
-    this.#context = this.#makeContext(committer);
     this.moves = new RangeMoves({
       env,
       shards,
       replicas: this.#replicas,
-      context: this.#context,
+      context: first.context,
       snapshots,
       twoPhaseCommit,
     });
     this.#indexBuilder = new IndexBuilder({
       ...this.#viewDeps,
-      context: this.#context,
+      context: first.context,
+      begin: (given) => new TransactionState(this.#transactionDeps, given),
       refreshMap: () => this.refreshMap(),
       fenceWriters: (index) => this.#schema.fenceWriters(index),
       positions: new BuildPositions(first.context),
@@ -196,20 +183,6 @@ export class Coordinator implements Store, ChangeFeed {
     });
     const schemaCommitter = new SchemaCommitter({ env, shards, first, snapshots, placement });
     this.#schema = this.#makeSchema(schemaCommitter);
-    this.#pessimisticDeps = {
-      counts: this.lockCounts,
-      localLocks: (shard) => this.#replicas.get(shard)?.context.locks,
-      queuedLocksOf: (state) => this.#holderOf(state),
-      ...this.#viewDeps,
-      env,
-      context: this.#context,
-      committer,
-      schemaCommitter,
-      placement,
-      indexBuilder: this.#indexBuilder,
-      map: () => this.shardMap,
-      indexLoaded: (index) => this.#indexLoaded(index),
-    };
     this.#changes = new ChangeWatch(env.timers, shards);
     this.watches = new DistributedWatches(env.timers, shards, first);
     this.#resolver = new Resolver({
@@ -228,9 +201,11 @@ export class Coordinator implements Store, ChangeFeed {
       beginOn: (states, catalog) => {
         const view = new DistributedView(this.#viewDeps, { readOnly: true }, catalog);
         view.borrow(states);
+        this.#transactionDeps.views.add(view);
         return this.#beginOn(view, { readOnly: true, isShardLocal: states.states.size === 1 });
       },
     });
+    this.#transactionDeps = this.#makeTransactionDeps(committer, schemaCommitter);
     for (const store of options.stores.values()) this.addReplica(store);
   }
 
@@ -285,7 +260,7 @@ export class Coordinator implements Store, ChangeFeed {
    * pause.
    */
   get repeatedScanMs(): number | undefined {
-    return this.#context.retryPriority.repeatedScanMs;
+    return this.#transactionDeps.retries.priority.repeatedScanMs;
   }
 
   catalog(): CatalogView {
@@ -299,16 +274,17 @@ export class Coordinator implements Store, ChangeFeed {
 
   begin(options: TransactionOptions = {}): Transaction {
     this.#first.context.pipeline.mustAcceptWork();
-    return this.#beginIn(this.#context, options);
+    return this.#beginOn(this.#transactionDeps.views.open(options), options);
   }
 
   async beginSnapshot(options: TransactionOptions = {}): Promise<Transaction> {
     this.#first.context.pipeline.mustAcceptWork();
-    return this.#beginOn(await this.#views.open(options), options);
+    const view = await this.#views.open(options);
+    return this.#beginOn(this.#transactionDeps.views.add(view), options);
   }
 
   shardsOf(snapshot: Transaction): ShardStates {
-    return viewOf((snapshot as StoreTransaction).transactionState.reads.snapshot).fixed!;
+    return (snapshot as StoreTransaction).transactionState.reads.view.fixed!;
   }
 
   absentFormerOwners(
@@ -318,84 +294,18 @@ export class Coordinator implements Store, ChangeFeed {
     return absentFormerOwners(this.shardsOf(snapshot), versionOfToken(after).version);
   }
 
-  async acquirePriority(
+  acquirePriority(
     conflicted: Transaction,
     before?: PriorityLock,
     signal?: () => AbortSignal | undefined,
   ): Promise<PriorityLock> {
-    const { transactionState: state } = conflicted as StoreTransaction;
-    const earlier = before && this.#rowLocks.get(before)?.wanted;
-    // Priority delays neither SQL transactions nor those of other nodes, and a client's transaction is too slow to slip past them.
-    const isStarving =
-      before !== undefined && state.options.attempt === undefined && state.hasWrites;
-    if ((state.lockedKey ?? earlier ?? state.heldTables) !== undefined || isStarving) {
-      before?.end();
-      // The locks of an earlier attempt do not order this one against those whose commits it has met.
-      if (
-        before !== undefined &&
-        (state.lockedKey ?? state.heldTables) === undefined &&
-        !isStarving
-      )
-        await this.#backOff(before);
-      const wanted = earlier ?? new WantedLocks();
-      const holder = await queueForLocks(
-        this.#pessimisticDeps,
-        state,
-        { signal: signal?.() },
-        wanted,
-      );
-      try {
-        const priority = await this.#takePriority(conflicted as StoreTransaction, before, signal);
-        this.#rowLocks.set(priority, { holder, wanted });
-        // The client may never return.
-        void this.#context.retryPriority.untilEnd(priority).then(() => holder.expire());
-        return priority;
-      } catch (error) {
-        holder.close();
-        throw error;
-      }
-    }
-    if (before !== undefined) await this.#backOff(before);
-    return this.#takePriority(conflicted as StoreTransaction, before, signal);
-  }
-
-  async #takePriority(
-    { footprint, awaitedLock }: StoreTransaction,
-    before: PriorityLock | undefined,
-    signal: (() => AbortSignal | undefined) | undefined,
-  ): Promise<PriorityHolder> {
-    const { env, clock, pipeline, retryPriority } = this.#first.context;
-    // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
-    // and conflict again. With several shards, `#backOff` serves that purpose.
-    const applying =
-      isWholeRing(this.#first.participant.owned) && pipeline.visibleUpTo(clock.now());
-    // A change of leader ends the wait too.
-    if (applying) await waitUntil(signal)(applying.catch(() => undefined));
-    if (awaitedLock === undefined)
-      return retryPriority.take(footprint, before as PriorityHolder | undefined, waitUntil(signal));
-    before?.end();
-    const cancellation = signal?.();
-    while (this.catalog().byId(awaitedLock)?.state === 'locked') {
-      await env.timers.sleep(migrationPollMs);
-      cancellation?.throwIfAborted();
-      pipeline.mustAcceptWork();
-    }
-    return retryPriority.take(footprint, undefined, waitUntil(signal));
-  }
-
-  /**
-   * Retry priority applies only within a node, so a random pause keeps transactions on different nodes from conflicting
-   * again. It grows, so that the attempts outlast a slow commit.
-   */
-  async #backOff({ sinceMs }: PriorityLock): Promise<void> {
-    if (this.shardCount === 1 && (this.#options.firstReplica?.isAlone ?? true)) return;
-    const { clock, timers, random } = this.#options.env;
-    const grownMs = Math.min((clock.monotonicMs() - sinceMs) / 2, backOffMs.max);
-    await timers.sleep(random.float() * Math.max(backOffMs.min, grownMs));
+    const { transactionState } = conflicted as StoreTransaction;
+    const earlier = before as PriorityHolder | undefined;
+    return this.#transactionDeps.retries.beforeRetry(transactionState, earlier, signal);
   }
 
   openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks {
-    return openAdvisoryLocks(this.#pessimisticDeps, session, onLost);
+    return openAdvisoryLocks(this.#transactionDeps, session, onLost);
   }
 
   createCollection(
@@ -463,7 +373,7 @@ export class Coordinator implements Store, ChangeFeed {
 
   loadSizes(collection: CollectionInfo): ReturnType<Store['loadSizes']> {
     const { model, indexes } = collection;
-    const { limits, catalogShard } = this.#context;
+    const { limits, catalogShard } = this.#transactionDeps;
     if (!allowsLoads(catalogShard.rulesOf(collection))) return undefined;
     // A text or vector index would start over after each load.
     if (
@@ -478,13 +388,13 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   rowEncoder(collection: CollectionInfo, options: RowEncoderOptions = {}): RowEncoder | undefined {
-    return makeRowEncoder(this.#first.context, collection, options);
+    return makeRowEncoder(this.#transactionDeps, collection, options);
   }
 
   splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined {
     const map = this.shardMap;
     if (map.shards.length === 1 || collection.colocatedIn !== undefined) return undefined;
-    return splitRows(this.#context, collection, rows, (token) => map.shardOf(token));
+    return splitRows(this.#transactionDeps, collection, rows, (token) => map.shardOf(token));
   }
 
   async findIdempotencyRecord(key: string): Promise<IdempotencyRecord | undefined> {
@@ -495,7 +405,7 @@ export class Coordinator implements Store, ChangeFeed {
 
   readChanges(request: ChangesRequest): Promise<ChangesPage> {
     return this.#withView((view) =>
-      readDistributedChanges(this.#context, view, request, this.#withView),
+      readDistributedChanges(this.#first.context, view, request, this.#withView),
     );
   }
 
@@ -551,7 +461,7 @@ export class Coordinator implements Store, ChangeFeed {
     return {
       commits: sum('commits'),
       conflicts: sum('conflicts'),
-      transactionsOpen: this.#openCount,
+      transactionsOpen: this.#transactionDeps.views.count,
       appliedIndex: sum('appliedIndex'),
       flushedIndex: sum('flushedIndex'),
     };
@@ -571,75 +481,54 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   #beginOn(view: DistributedView, options: TransactionOptions): Transaction {
-    this.#openCount++;
-    const views = { ...this.#context.views, hold: () => view };
-    return this.#beginIn({ ...this.#context, views }, options);
-  }
-
-  #beginIn(context: TransactionContext, options: TransactionOptions): Transaction {
+    const state = new TransactionState(this.#transactionDeps, options, view);
     const mayEscalate = options.mayEscalate === true && options.readOnly !== true;
     return options.lockSession === undefined && !mayEscalate
-      ? new StoreTransaction(context, options)
-      : new PessimisticTransaction(this.#pessimisticDeps, context, options);
-  }
-
-  #holderOf({ heldTables, priorityLock }: TransactionState): LockHolder | undefined {
-    if (heldTables instanceof OptimisticTableLocks) return heldTables.holder;
-    return priorityLock && this.#rowLocks.get(priorityLock)?.holder;
+      ? new StoreTransaction(state)
+      : new PessimisticTransaction(state);
   }
 
   #observe(timestamp: Timestamp): void {
     if (timestamp > this.#lastSeen) this.#lastSeen = timestamp;
   }
 
-  #makeContext(committer: TransactionCommitter): TransactionContext {
-    const catalogShard = this.#first.context;
-    const { env, keys, limits, clock, retryPriority, keyMaker, arena, indexKinds } = catalogShard;
+  #makeTransactionDeps(
+    committer: TransactionCommitter,
+    schemaCommitter: SchemaCommitter,
+  ): TransactionDeps {
+    const catalogStore = this.#first;
+    const { env, keys, limits, indexKinds, encoderOf, rulesOf } = catalogStore.context;
+    const { firstReplica, placeCacheBytes = 64 * 1024 } = this.#options;
+    const shards = this.#shards;
+    const counts = this.lockCounts;
+    const hasOneReplica = (): boolean => shards.size === 1 && (firstReplica?.isAlone ?? true);
     return {
       env,
-      keys,
       limits,
-      clock,
+      encoderOf,
+      rulesOf,
+      shards,
+      replicas: this.#replicas,
+      catalogShard: catalogStore.context,
+      map: () => this.shardMap,
+      placement: () => this.placement,
+      catalog: () => this.catalog(),
+      syncCatalog: () => syncAtHome(this, undefined),
+      keys,
+      places: new RecordPlaces(keys, placeCacheBytes),
+      views: new OpenViews(this.#viewDeps),
+      indexReader: new DistributedReader({ indexKinds, keys }),
+      fragments: this.fragments,
+      keyMaker: new KeyMaker(env.random),
+      arena: new BodyArena(limits),
       sequences: this.sequences,
       storedCode: this.storedCode,
-      retryPriority,
-      places: new RecordPlaces(keys, this.#options.placeCacheBytes ?? 64 * 1024),
-      keyMaker,
-      arena,
-      catalogShard,
-      engine: new DistributedEngine(),
-      indexReader: new DistributedReader({ indexKinds, keys }),
-      views: {
-        hold: (options) => {
-          this.#openCount++;
-          const view = new DistributedView(this.#viewDeps, options, this.catalog());
-          view.tryPin();
-          return view;
-        },
-        release: (view) => {
-          this.#openCount--;
-          viewOf(view.snapshot()).release();
-        },
-      },
-      encoderOf: (index) => catalogShard.encoderOf(index),
-      rulesOf: (collection, catalog) => catalogShard.rulesOf(collection, catalog),
-      mustBeAlive: () => catalogShard.mustBeAlive(),
-      runOnShards: (...given) => runOnShards(this.fragments, ...given),
-      collectionVersion,
-      scanColumns,
-      mustNotBeLocked: (state, rows) =>
-        mustNotBeLocked(this.#pessimisticDeps, state, rows, this.#holderOf(state)),
-      awaitTables: (state, writes) => awaitTables(this.#replicas, state, writes),
-      bulk: {
-        shards: this.#shards,
-        scanRegion,
-        tableLocks: (state) =>
-          new OptimisticTableLocks(this.#pessimisticDeps, this.#holderOf(state), state),
-      },
-      commit: (state) => {
-        const grants = this.#holderOf(state)?.grants;
-        return committer.commit(state, grants && { grants, isPessimistic: false });
-      },
+      counts,
+      retries: new RetryWaits({ env, shards, counts, catalogStore, hasOneReplica }),
+      committer,
+      schemaCommitter,
+      indexBuilder: this.#indexBuilder,
+      indexLoaded: (index) => this.#indexLoaded(index),
     };
   }
 
@@ -667,7 +556,7 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   #transact<Result>(change: (schema: SchemaEditor) => Promise<Result>): Promise<Result> {
-    return this.#change(() => runSchemaChange({ store: this, env: this.#context.env }, {}, change));
+    return this.#change(() => runSchemaChange({ store: this, env: this.#options.env }, {}, change));
   }
 
   /** Runs a schema change. This node must be the leader of shard 1. */

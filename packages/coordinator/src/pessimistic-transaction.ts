@@ -22,14 +22,11 @@ import {
 import {
   revealsState,
   validatedError,
-  type LockCounts,
   type LockMode,
   type LockWait,
-  type Placement,
   type Savepoint,
   type Timestamp,
   type TransactionLocks,
-  type TransactionOptions,
   type WaitPolicy,
   type LockIntent,
   keyBytes,
@@ -49,12 +46,10 @@ import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import { StoreTransaction } from './transaction/transaction.ts';
 import { type GuardedReads } from './transaction/read-state.ts';
 import { type WritesMark } from './transaction/write-state.ts';
-import { type TransactionContext } from './transaction/context.ts';
+import { type TransactionDeps } from './transaction/deps.ts';
 import { type TransactionState } from './transaction/state.ts';
-import { type TransactionView } from '@themisdb/storage/mvcc';
 import { catalogShardId } from '@themisdb/sharding';
-import type { TransactionCommitter } from './commit/transaction-committer.ts';
-import { viewOf, type DistributedView } from './read/distributed-view.ts';
+import type { DistributedView } from './read/distributed-view.ts';
 import { awaitRows, awaitUnchangedRows } from './locks/await-rows.ts';
 import {
   areLocksLost,
@@ -62,25 +57,12 @@ import {
   LockHolder,
   WaitLimit,
   type Acquired,
-  type LockHolderDeps,
 } from './locks/lock-holder.ts';
 import { restart } from './locks/restart.ts';
 import { mustBeUnchanged } from './schema/unchanged-tables.ts';
-import {
-  SchemaTransaction,
-  type SchemaTransactionDeps,
-  isAnnotation,
-} from './schema/schema-transaction.ts';
-import { StatementLocks, type StatementLocksDeps } from './locks/statement-locks.ts';
+import { SchemaTransaction, isAnnotation } from './schema/schema-transaction.ts';
+import { StatementLocks } from './locks/statement-locks.ts';
 import { OptimisticTableLocks, tryLockAtHome } from './locks/table-locks.ts';
-
-export interface PessimisticDeps extends LockHolderDeps, SchemaTransactionDeps, StatementLocksDeps {
-  readonly committer: TransactionCommitter;
-  readonly counts: LockCounts;
-  placement(): Placement | undefined;
-  /** Returns the locks for which the retry of an optimistic transaction has waited. */
-  queuedLocksOf(state: TransactionState): LockHolder | undefined;
-}
 
 /** The state to which a statement or a savepoint can return. */
 interface Mark {
@@ -140,7 +122,7 @@ const migrationPollMs = 20;
 export class PessimisticTransaction extends StoreTransaction implements TransactionLocks {
   override locks: TransactionLocks | undefined = undefined;
   override readonly schema: SchemaTransaction;
-  readonly #deps: PessimisticDeps;
+  readonly #deps: TransactionDeps;
   #holder: LockHolder;
   readonly #isReadCommitted: boolean;
   #rows: StatementLocks;
@@ -152,8 +134,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   #proposedVersion: Timestamp = 0n;
 
   /** The views of the suspended statements, and those that a nested schema change has replaced for good. */
-  declare private enclosingViews?: TransactionView[];
-  declare private retiredViews?: TransactionView[];
+  declare private enclosingViews?: DistributedView[];
+  declare private retiredViews?: DistributedView[];
 
   /** The reads from before `escalate` that the commit validates at any isolation level. */
   declare private unlockedReads?: GuardedReads;
@@ -161,9 +143,9 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   /** The number of locks from before `escalate`, which no savepoint releases. */
   declare private adoptedLocks?: number;
 
-  /** @param context Supplies the first view. Later ones come from `deps.context`. */
-  constructor(deps: PessimisticDeps, context: TransactionContext, options: TransactionOptions) {
-    super(context, options);
+  constructor(state: TransactionState) {
+    super(state);
+    const { deps, options } = state;
     this.#deps = deps;
     this.#holder = new LockHolder(deps, { session: options.lockSession });
     this.#isReadCommitted = options.isolation === 'read committed';
@@ -216,7 +198,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       this.adoptedLocks = this.#holder.mark;
     } else {
       // Those locks only give priority, and would block the new ones.
-      this.#deps.queuedLocksOf(state)?.close();
+      this.#deps.retries.holderOf(state)?.close();
     }
     this.#holder.joinSession(lockSession);
     state.reads.guardConstraintReads();
@@ -258,8 +240,8 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
       enclosing.pop();
       resume();
       if (state.reads.view !== view && !enclosing.includes(view)) {
-        if (state.status !== 'open') this.#deps.context.views.release(view);
-        else if (this.#isReadCommitted) this.#adopt(viewOf(view.snapshot()));
+        if (state.status !== 'open') this.#deps.views.release(view);
+        else if (this.#isReadCommitted) this.#adopt(view);
         else (this.retiredViews ??= []).push(view);
       }
     }
@@ -527,7 +509,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   }
 
   get #view(): DistributedView {
-    return viewOf(this.transactionState.reads.snapshot);
+    return this.transactionState.reads.view;
   }
 
   /** @param isPinned Whether to read a snapshot of all shards, whose reads cannot conflict. */
@@ -564,7 +546,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
     this.transactionState.writes.forgetMark();
     this.#rows.endAttempt();
     while (this.retiredViews?.length && !this.#rows.isNesting)
-      this.#deps.context.views.release(this.retiredViews.pop()!);
+      this.#deps.views.release(this.retiredViews.pop()!);
   };
 
   /** After TRUNCATE … RESTART IDENTITY, a new key can collide with a row that only the snapshot still has. */
@@ -639,13 +621,13 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
 
   #openView(): DistributedView {
     const { isolation, readOnly } = this.transactionState.options;
-    return viewOf(this.#deps.context.views.hold({ isolation, readOnly }).snapshot());
+    return this.#deps.views.open({ isolation, readOnly });
   }
 
   #adopt(next: DistributedView): void {
     const state = this.transactionState;
     if (this.enclosingViews?.includes(state.reads.view) !== true)
-      this.#deps.context.views.release(state.reads.view);
+      this.#deps.views.release(state.reads.view);
     next.overlay = this.schema.overlay;
     state.reads.moveTo(next);
     state.awaitedLock = undefined;
@@ -658,7 +640,7 @@ export class PessimisticTransaction extends StoreTransaction implements Transact
   async #refresh(): Promise<void> {
     if (this.#isReadCommitted) return this.#advance();
     const [old, next] = [this.#view, this.#openView()];
-    const { views } = this.#deps.context;
+    const { views } = this.#deps;
     try {
       await next.pin();
       const used = [...old.schema.keys()].filter((id) => !this.schema.isPrivate(id));

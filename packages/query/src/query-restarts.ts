@@ -1,5 +1,5 @@
-import { hasCode, type Cancellation } from '@themisdb/base';
-import { validatedError, waitUntil, type Transaction } from '@themisdb/storage';
+import { hasCode, type Cancellation, waitUntil } from '@themisdb/base';
+import { validatedError, type Transaction } from '@themisdb/storage';
 import { SubqueryTooLarge } from './exec/subquery.ts';
 import type { Prepared } from './plan-cache.ts';
 import { waitLimitOf, type ActiveQueryDeps, type QueryHost } from './query-host.ts';

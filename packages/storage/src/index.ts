@@ -63,7 +63,6 @@ export {
   type RetryOptions,
   type RunOptions,
 } from './contract/run.ts';
-export { waitUntil } from './commit/retry-priority.ts';
 export { asksCollectionVersion } from './participant/state-reader.ts';
 export { sizeOfCollection, sizeOfReplica } from './sizes.ts';
 export type { ShardStore } from './store.ts';

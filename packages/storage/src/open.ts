@@ -19,7 +19,6 @@ import { EntryEncoder } from './index/entries.ts';
 import { SearchIndexes } from './index/segments/search-indexes.ts';
 import { defaultSegmentLimits, type SegmentLimits } from './index/segments/limits.ts';
 import { ShardIndexReader } from './index/segments/shard-index-reader.ts';
-import type { IndexReader } from './index/segments/index-reader.ts';
 import { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { CommitPipeline } from './log/pipeline.ts';
@@ -40,13 +39,8 @@ import { metadataLocks } from './participant/proposals.ts';
 import { RecentStates } from './participant/recent-states.ts';
 import { Sealer } from './series/sealer.ts';
 import { ShardStore } from './store.ts';
-import { BodyArena } from './commit/document.ts';
-import { RecordPlaces } from './format/record-place.ts';
-import { KeyMaker } from './commit/key-maker.ts';
-import { RetryPriority } from './commit/retry-priority.ts';
 import { ShardSplits } from './participant/splits.ts';
 import { StagingAreas } from './participant/staging-areas.ts';
-import { scanSegments } from './mvcc/segment-scan.ts';
 
 export interface OpenMachineOptions {
   readonly env: Env;
@@ -155,14 +149,13 @@ function makeContext(
   // The pipeline and the sealer need the context themselves, so they are added to it afterwards.
   const context: Omit<
     StoreContext,
-    'pipeline' | 'sealer' | 'splits' | 'staging' | 'catalogShard' | 'indexReader'
+    'pipeline' | 'sealer' | 'splits' | 'staging' | 'indexReader'
   > & {
     pipeline?: CommitPipeline;
     sealer?: Sealer;
     staging?: StagingAreas;
     splits?: ShardSplits;
-    catalogShard?: StoreContext;
-    indexReader?: IndexReader;
+    indexReader?: ShardIndexReader;
   } = {
     env,
     engine,
@@ -170,15 +163,11 @@ function makeContext(
     clock,
     views,
     recent: new RecentWrites(options.recentWritesBytes),
-    retryPriority: new RetryPriority(env),
     limits,
-    arena: new BodyArena(limits),
     retention: { ...defaultRetention, ...options.retention },
 
     counters,
     statistics: recovered.statistics,
-    places: new RecordPlaces(keys),
-    keyMaker: new KeyMaker(env.random),
     keyFilters: keyFiltersOf(recovered),
     columns: new ColumnCache(
       options.columnCacheBytes ?? 512 * 1024 * 1024,
@@ -199,13 +188,6 @@ function makeContext(
     recentStates: new RecentStates(views, env),
     initialRanges,
     catalogs,
-    mustBeAlive: () => whole.pipeline.mustBeAlive(),
-    collectionVersion: (view, id) => {
-      const at = { index: view.index, current: views.current.index };
-      return Promise.resolve(whole.collectionVersions.of(id, at)?.toString());
-    },
-    scanColumns: (view, range, sources) =>
-      Promise.resolve(scanSegments(whole, view, range, sources)),
     indexKinds,
     searchIndexes: new SearchIndexes({
       env,
@@ -226,7 +208,6 @@ function makeContext(
     rulesOf: cachedRules(options.rules, views),
   };
   const whole = context as StoreContext;
-  context.catalogShard = whole;
   context.indexReader = new ShardIndexReader(whole);
   context.pipeline = new CommitPipeline(whole, { applied, membership }, options.partBytesMax);
   context.sealer = new Sealer(whole);

@@ -6,7 +6,6 @@ import type {
   ShardSnapshot,
   Timestamp,
   EventSource,
-  CatalogView,
 } from '@themisdb/storage';
 import {
   changeOfKey,
@@ -25,7 +24,6 @@ import {
   eventsCollectionId,
 } from '@themisdb/storage/changes';
 import { definitionsOf, type CatalogEntry } from '@themisdb/storage/catalog';
-import { type TransactionContext } from '../transaction/context.ts';
 import { catalogShardId, mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
 import { hasCode } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
@@ -38,6 +36,7 @@ import {
 import { absentFormerOwners } from './former-owners.ts';
 import { HistoryDigest, otherHistory } from './history-digest.ts';
 import { highest } from '../read/snapshot-provider.ts';
+import type { ShardContext } from '@themisdb/storage/commit';
 
 /** The maximum number of changes that one read examines, including those that its filter skips. */
 const changesExaminedMax = 10_000;
@@ -57,19 +56,19 @@ export type WithView = <Result>(
  * @throws CHANGES_TRIMMED, INVALID_FIELD
  */
 export async function readDistributedChanges(
-  context: TransactionContext,
+  catalogShard: ShardContext,
   view: DistributedView,
   request: ChangesRequest,
   withView: WithView,
 ): Promise<ChangesPage> {
   const { limit, upTo } = request;
-  const snapshot = view;
+  const source = { keys: catalogShard.keys, reader: view };
   const { map, outages } = view.fixed!;
   const owner = request.near && map.rangeOf(request.near.token).shard;
   const only = owner === request.near?.shard ? owner : undefined;
   if (only !== undefined && outages.has(only)) throw outages.get(only)!;
   const states = new Map([...view.fixed!.states].filter(([shard]) => shard === (only ?? shard)));
-  const keys = only === undefined ? context.keys : new KeySpace(only);
+  const keys = only === undefined ? catalogShard.keys : new KeySpace(only);
   const end = upTo === undefined ? view.timestamp : versionOfToken(upTo).version;
   const trimmed = await trimmedVersions(states);
   const after = startOf(request, end, highest([...trimmed.values()]));
@@ -99,7 +98,7 @@ export async function readDistributedChanges(
       ...(events && { events, written, definitions }),
     };
     try {
-      return await changesPage(context, snapshot, found, rest);
+      return await changesPage(source, found, rest);
     } catch (error) {
       if (!hasCode(error, 'DATA_CORRUPT')) throw error;
       // Dropping a damaged table is the way out, so its rows count as deleted history.
@@ -108,14 +107,14 @@ export async function readDistributedChanges(
           ? { change: each.change, collection: each.collection }
           : each,
       );
-      return await changesPage(context, snapshot, readable, rest);
+      return await changesPage(source, readable, rest);
     }
   };
   const range = { gte: keys.version(after.version), lt: keys.version(end + 1n) };
   const options = { batchEntries: Math.min(256, limit) };
   let current: VersionPosition = { version: after.version, n: -1, history: digest?.text };
   const describe = (record: ChangeRecord): FoundChange | undefined =>
-    findChange(view.catalog as CatalogView, request, record, {
+    findChange(view.catalog, request, record, {
       token: tokenOfVersion(current),
       timestamp: current.version,
     });
@@ -126,7 +125,7 @@ export async function readDistributedChanges(
     if (found.length >= limit || looked++ >= changesExaminedMax) return false;
     // The log of one shard can reach back further than the entries of shard 1.
     if (only !== undefined && view.catalog.forgotten.has(record.collectionId)) {
-      const { trimmedVersion } = context.catalogShard.retained.current;
+      const { trimmedVersion } = catalogShard.retained.current;
       if (current.version <= trimmedVersion) startOf(request, end, trimmedVersion);
     }
     next = current;
@@ -184,9 +183,7 @@ export async function readDistributedChanges(
     if (buffered.length > 0) into.push([buffered]);
   };
   const log =
-    only === undefined
-      ? context.engine.scan(range, { ...options, snapshot })
-      : states.get(only)!.scan(range, options);
+    only === undefined ? view.scan(range, options) : states.get(only)!.scan(range, options);
   for await (const batch of log) {
     for (const { key, value } of batch) {
       const { shard, version } = changeOfKey(key);

@@ -3,11 +3,12 @@ import type { Placement, Shard, Timestamp, ShardStore } from '@themisdb/storage'
 import { sinceWithoutReads } from '@themisdb/storage/participant';
 import { virtualShard } from '@themisdb/storage/format';
 import { type TransactionState } from '../transaction/state.ts';
-import { viewOf, type DistributedView } from '../read/distributed-view.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
 import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
-import { lockedKeyOf, queueForLocks } from '../locks/row-locks.ts';
+import { lockedKeyOf } from '../locks/row-locks.ts';
 import { splitByShard, type CommitExtras } from './split.ts';
 import type { TwoPhaseCommit } from './two-phase-commit.ts';
+import type { LockHolder } from '../locks/lock-holder.ts';
 
 export interface TransactionCommitterDeps {
   readonly env: Env;
@@ -36,7 +37,7 @@ export class TransactionCommitter {
 
   /** Commits the transaction and returns its version. Throws the same errors as `TwoPhaseCommit.commit`. */
   commit(state: TransactionState, extras?: CommitExtras): Promise<Timestamp> {
-    const view = viewOf(state.reads.snapshot);
+    const { view } = state.reads;
     view.mustBeIntact();
     const send = (): Promise<Timestamp> =>
       extras?.publication === undefined && !state.hasLayers && this.#isInPlace(view)
@@ -59,17 +60,13 @@ export class TransactionCommitter {
   ): Promise<Timestamp> {
     // After a wait, the holder of the lock has usually changed the row. A retry must still queue for that lock.
     state.lockedKey = lockedKeyOf(error) ?? state.lockedKey;
-    const { attempt, signal } = state.options;
-    // A transaction that is retried automatically waits before its next attempt instead.
-    if (state.lockedKey !== undefined && (extras ?? attempt) === undefined && signal !== undefined)
-      return await this.#commitWhenUnlocked(state);
-    await viewOf(state.reads.snapshot).recover(error);
+    const queueing = extras === undefined ? state.deps.retries.queueToCommit(state) : undefined;
+    if (queueing !== undefined) return await this.#commitWhenUnlocked(state, await queueing);
+    await state.reads.view.recover(error);
     throw error;
   }
 
-  async #commitWhenUnlocked(state: TransactionState): Promise<Timestamp> {
-    const wait = { signal: state.options.signal!() };
-    const holder = await queueForLocks(this.#deps, state, wait);
+  async #commitWhenUnlocked(state: TransactionState, holder: LockHolder): Promise<Timestamp> {
     try {
       return await this.commit(state, { grants: holder.grants, isPessimistic: false });
     } finally {

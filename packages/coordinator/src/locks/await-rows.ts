@@ -1,13 +1,11 @@
 // The waits for rows on which a statement keeps no lock; see `StatementState.awaited`. No guarantee depends on them: a
 // statement that does not wait is ordered before the open transaction.
 
-import { retryError } from '@themisdb/protocol';
 import type { KeyLock, LockWait, WaitPolicy } from '@themisdb/storage';
 import type { KeyText } from '@themisdb/storage/format';
 import type { LockModes } from '@themisdb/storage/commit';
-import type { TransactionState } from '../transaction/state.ts';
-import { viewOf, type DistributedView } from '../read/distributed-view.ts';
-import { LockHolder, type LockHolderDeps } from './lock-holder.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
+import { LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { WantedLocks } from './row-locks.ts';
 
@@ -58,41 +56,8 @@ export async function awaitUnchangedRows(
   }
 }
 
-/**
- * For an optimistic transaction, which waits between two attempts (`queueForLocks`). One that is not retried automatically
- * does not wait, but under snapshot isolation it fails if one of the rows has changed.
- *
- * @param queued The locks for which this attempt has waited.
- * @throws WRITE_CONFLICT if one of the rows is locked.
- */
-export async function mustNotBeLocked(
-  deps: LockHolderDeps,
-  state: TransactionState,
-  rows: Rows,
-  queued: LockHolder | undefined,
-): Promise<void> {
-  const { attempt, isolation, signal } = state.options;
-  if (attempt === undefined && isolation !== 'snapshot') return;
-  const holder = new LockHolder(deps, { isRestartable: true, session: queued?.session });
-  const view = viewOf(state.reads.snapshot);
-  try {
-    if (attempt === undefined)
-      return await awaitUnchangedRows(holder, view, rows, { policy: 'skip locked' });
-    const refused = await findLocked(holder, view, rows, { signal: signal?.() });
-    if (refused === undefined) return;
-    state.lockedKey = refused.key;
-    state.statements.awaitAll(rows);
-    throw retryError('row locked', 'an SQL transaction has locked a row that the statement uses');
-  } catch (error) {
-    await view.recover(error);
-    throw error;
-  } finally {
-    holder.close();
-  }
-}
-
 /** Takes the locks that are free, until a shard refuses one. Returns that key, and all locks of its shard. */
-async function findLocked(
+export async function findLocked(
   holder: LockHolder,
   view: DistributedView,
   rows: Rows,

@@ -9,13 +9,12 @@ import { tableKey } from '@themisdb/storage/participant';
 import { type TransactionState } from '../transaction/state.ts';
 import { StatementLocks } from './statement-locks.ts';
 
-/** Implements `TransactionContext.awaitTables`. */
+/** Waits for the locks on tables that a statement is about to write. @throws WRITE_CONFLICT if it has to start again. */
 export function awaitTables(
-  replicas: ReadonlyMap<number, ShardStore>,
   state: TransactionState,
   writes: readonly WriteEvent[],
 ): Awaitable<void> {
-  const leader = anyLeader(replicas);
+  const leader = anyLeader(state.deps.replicas);
   if (leader === undefined || leader.locks.isEmpty) return;
   const { heldTables, options } = state;
   for (const { collection } of writes) {

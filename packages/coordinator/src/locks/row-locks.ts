@@ -1,5 +1,5 @@
 import { appended, hasCode, tryFromHex } from '@themisdb/base';
-import { type KeyLock, type LockWait, keyBytes, keyText } from '@themisdb/storage';
+import { type KeyLock, keyBytes, keyText } from '@themisdb/storage';
 import {
   lockModes,
   modeOfRecord,
@@ -8,18 +8,8 @@ import {
   type PendingEntry,
   type PendingRecord,
 } from '@themisdb/storage/commit';
-import {
-  space,
-  spaceOf,
-  textOnShard,
-  tokenOfKey,
-  virtualShard,
-  type KeyText,
-} from '@themisdb/storage/format';
-import { type TransactionState } from '../transaction/state.ts';
-import { type TransactionView } from '@themisdb/storage/mvcc';
-import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
-import { excludeWriters, OptimisticTableLocks } from './table-locks.ts';
+import { textOnShard, tokenOfKey, virtualShard, type KeyText } from '@themisdb/storage/format';
+import type { DistributedView } from '../read/distributed-view.ts';
 
 /** Whether a key needs no lock, only its own, or also an intent lock on the table with this id. */
 export type LockScope = 'none' | 'key' | number;
@@ -56,7 +46,7 @@ export class WantedLocks {
 
   /** Returns the locks by shard. Everything is sorted, so that two statements alone cannot deadlock. */
   byShard(
-    view: Pick<TransactionView, 'shardOf'> & { readonly isSole?: boolean },
+    view: DistributedView,
     scopes?: { scopeOf(key: Uint8Array, modes: LockModes): LockScope },
   ): ShardLocks[] {
     let groups: ShardLocks[] = [];
@@ -65,7 +55,7 @@ export class WantedLocks {
       const modes = this.modes.get(text)!;
       const scope = scopes?.scopeOf(key, modes) ?? 'key';
       if (scope === 'none') continue;
-      const shard = view.isSole === true ? virtualShard : view.shardOf!(tokenOfKey(key)!);
+      const shard = view.isSole ? virtualShard : view.shardOf(tokenOfKey(key)!);
       // Keys begin with their token, so the last group is usually the right one.
       let group = groups.at(-1);
       if (group?.shard !== shard) group = groupOf(groups, shard);
@@ -87,68 +77,4 @@ function groupOf(groups: readonly ShardLocks[], shard: number): ShardLocks | und
 export function lockedKeyOf(error: unknown): KeyText | undefined {
   const hex = hasCode(error, 'WRITE_CONFLICT') ? error.details['lockedKey'] : undefined;
   return typeof hex === 'string' ? keyText(tryFromHex(hex)!) : undefined;
-}
-
-/**
- * How long a transaction that holds some of its locks waits for the others, before it releases all and starts again.
- * The deadlock detector would keep SQL transactions waiting for a second.
- */
-const firstTimeoutMs = 50;
-
-/**
- * Makes an optimistic transaction wait for the lock that refused its commit. It queues for that lock and for the
- * rows that it writes, because it would otherwise starve beside pessimistic writers of the same rows. The caller
- * must close the returned holder.
- *
- * @param wanted The rows of earlier attempts, to which those of this one are added.
- */
-export async function queueForLocks(
-  deps: LockHolderDeps,
-  { writes, reads, options, lockedKey, heldTables, statements }: TransactionState,
-  wait: LockWait,
-  wanted: WantedLocks = new WantedLocks(),
-): Promise<LockHolder> {
-  const tables = heldTables instanceof OptimisticTableLocks ? [...heldTables.tables] : [];
-  if (tables.length === 0) {
-    writes.buffer.records.forEach((record) => wanted.addRecord(record));
-    writes.buffer.entries.forEach((entry) => wanted.addEntry(entry));
-    wanted.addAll(statements.awaited);
-  }
-  const groups = wanted.byShard(reads.view);
-  if (
-    lockedKey !== undefined &&
-    !groups.some(({ locks }) => locks.some(({ key }) => key === lockedKey))
-  ) {
-    const bytes = keyBytes(lockedKey);
-    const modes = spaceOf(bytes) === space.meta ? lockModes.intent : lockModes['key share'];
-    const shard = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
-    groups.unshift({ shard, locks: [{ key: lockedKey, modes }], tables: [] });
-  }
-  const { clock } = deps.env;
-  const endMs = clock.monotonicMs() + (options.lockTimeoutMs ?? Infinity);
-  const within = (ms: number): LockWait => {
-    const timeoutMs = Math.max(1, Math.min(ms, endMs - clock.monotonicMs()));
-    return { ...wait, onWait: options.onLockWait, ...(timeoutMs < Infinity && { timeoutMs }) };
-  };
-  for (let timeoutMs = firstTimeoutMs; ; timeoutMs *= 2) {
-    const holder = new LockHolder(deps, { isRestartable: true });
-    try {
-      for (const id of tables) await excludeWriters(holder, id, within(Infinity));
-      for (const { shard, locks } of groups) {
-        if (holder.mark === 0) await holder.acquire(shard, locks.slice(0, 1), within(Infinity));
-        await holder.acquire(shard, locks, within(timeoutMs));
-      }
-      return holder;
-    } catch (error) {
-      holder.close();
-      if (isLockError(error, '55P03') && clock.monotonicMs() >= endMs) throw error;
-      // Other transactions may lock these rows in the opposite order.
-      const mayBeDeadlock = isLockError(error, '55P03') || isLockError(error, '40P01');
-      if (mayBeDeadlock) for (const { locks } of groups.reverse()) locks.reverse();
-      if (mayBeDeadlock || areLocksLost(error)) continue;
-      // The rows have moved, so the next attempt has to find them first.
-      if (hasCode(error, 'WRITE_CONFLICT')) return holder;
-      throw error;
-    }
-  }
 }

@@ -13,7 +13,6 @@ import {
   type KeyLock,
   type LockMode,
   type LockWait,
-  type ShardStore,
   type TransactionLocks,
   type WaitPolicy,
   keyBytes,
@@ -29,7 +28,8 @@ import {
 import { heldRowsMax, type FetchedRow } from '../transaction/fetched-rows.ts';
 import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
 import { type StoreTransaction } from '../transaction/transaction.ts';
-import { type TableLocks } from '../transaction/context.ts';
+import { type TableLocks, excludeWriters, mustHaveSameRows } from './table-locks.ts';
+import type { TransactionDeps } from '../transaction/deps.ts';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import {
   textOnShard,
@@ -40,19 +40,12 @@ import {
   type RecordPlace,
   type TextRange,
 } from '@themisdb/storage/format';
-import { catalogShardId, type ShardMap } from '@themisdb/sharding';
+import { catalogShardId } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
-import { viewOf, type DistributedView } from '../read/distributed-view.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
 import type { LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';
-import { excludeWriters, mustHaveSameRows } from './table-locks.ts';
-
-export interface StatementLocksDeps {
-  map(): ShardMap;
-  /** Returns the lock table of this node's replica of a shard. It is empty on a follower. */
-  localLocks(shard: number): ShardStore['context']['locks'] | undefined;
-}
 
 /** The transaction whose statements take the locks. */
 interface Owner
@@ -74,7 +67,7 @@ export class StatementLocks implements TableLocks {
   readonly written: Map<number, number> = new Map();
   /** How the running statement waits. */
   wait: LockWait = {};
-  readonly #deps: StatementLocksDeps;
+  readonly #deps: TransactionDeps;
   readonly #owner: Owner;
   readonly #holder: LockHolder;
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
@@ -106,7 +99,7 @@ export class StatementLocks implements TableLocks {
   declare private nested?:
     { readonly keys: Set<KeyText>; depth: number; hasReturned: boolean } | undefined;
 
-  constructor(deps: StatementLocksDeps, owner: Owner, holder: LockHolder) {
+  constructor(deps: TransactionDeps, owner: Owner, holder: LockHolder) {
     this.#deps = deps;
     this.#owner = owner;
     this.#holder = holder;
@@ -199,7 +192,7 @@ export class StatementLocks implements TableLocks {
     const lockedRow = this.#lockedRow;
     if (lockedRow && equalBytes(lockedRow.recordKey, key) && this.#holds(key, text, mode))
       return this.#keepRow(text, lockedRow.bytes);
-    const { transactionWritesMax } = state.context.limits;
+    const { transactionWritesMax } = state.deps.limits;
     this.#requested ??= {
       rows: { wait: undefined, nowait: undefined, 'skip locked': undefined },
       tables: new Set(),
@@ -247,7 +240,8 @@ export class StatementLocks implements TableLocks {
     if (this.#skipped?.has(text) === true || this.#seenLocked?.has(text) === true) return true;
     if (this.#requested?.rows['skip locked']?.modes.has(text) === true) return false;
     const shard = this.shardOf(key);
-    const table = this.#deps.localLocks(shard);
+    // The lock table of a follower is empty.
+    const table = this.#deps.replicas.get(shard)?.context.locks;
     const conflicting = conflictsOf(lockModes[mode]);
     if (table?.isHeldByOther(textOnShard(text, shard), conflicting, this.#holder.session) !== true)
       return false;
@@ -295,7 +289,9 @@ export class StatementLocks implements TableLocks {
     if (!this.isActive || this.#hasAwaitedTable || this.written.has(id)) return false;
     const conflicting = conflictsOf(lockModes.intent);
     return (
-      this.#deps.localLocks(shard)!.isHeldByOther(key, conflicting, this.#holder.session) &&
+      this.#deps.replicas
+        .get(shard)!
+        .context.locks.isHeldByOther(key, conflicting, this.#holder.session) &&
       // The other session may be waiting for this one on another shard.
       this.#holder.onTable(id).length === 0
     );
@@ -317,7 +313,7 @@ export class StatementLocks implements TableLocks {
     if (this.written.has(id)) return undefined;
     this.written.set(id, this.#view.schema.get(id)!);
     return {
-      key: textOnShard(tableKey(this.#owner.transactionState.context.keys, id), shard),
+      key: textOnShard(tableKey(this.#owner.transactionState.deps.keys, id), shard),
       modes: lockModes.intent,
     };
   }
@@ -351,7 +347,7 @@ export class StatementLocks implements TableLocks {
   }
 
   get #view(): DistributedView {
-    return viewOf(this.#owner.transactionState.reads.snapshot);
+    return this.#owner.transactionState.reads.view;
   }
 
   get #lockedRow(): CommittedRecord | undefined {
@@ -428,7 +424,7 @@ export class StatementLocks implements TableLocks {
     for (const { checkedFor, collectionId } of layers)
       if (checkedFor === state.reads.view) used.delete(collectionId);
     for (const id of used)
-      ranges.push(...rangesOfTable(state.context.keys, this.#view.catalog.byId(id)!));
+      ranges.push(...rangesOfTable(state.deps.keys, this.#view.catalog.byId(id)!));
     if (used.size > 0) this.#settled = undefined;
   }
 

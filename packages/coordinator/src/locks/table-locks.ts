@@ -4,15 +4,24 @@ import { tokenOfShardKey, type ShardMap } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { type LockMode, type LockWait, type Placement, keyText } from '@themisdb/storage';
 import { KeySpace } from '@themisdb/storage/format';
-import { lockModes } from '@themisdb/storage/commit';
+import { lockModes, type WriteBufferMark } from '@themisdb/storage/commit';
 import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
-import { type TableLocks } from '../transaction/context.ts';
 import { type TransactionState } from '../transaction/state.ts';
 import { tableKey } from '@themisdb/storage/participant';
-import { viewOf } from '../read/distributed-view.ts';
 import { LockHolder, type Acquisition, type LockHolderDeps } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { ownersOf } from '../read/shard-states.ts';
+
+/** The locks that take the place of row locks and validation for staged writes. The commit checks that they are held. */
+export interface TableLocks {
+  /** Excludes the other writers of a table until the transaction ends. @throws 55P03 after `timeoutMs`. */
+  lock(collectionId: number, timeoutMs?: number): Promise<void>;
+  /** @throws WRITE_CONFLICT if a record of a locked table was written after the snapshot. */
+  mustBeUnchanged(collectionId: number): Promise<void>;
+  /** Called when writes have left the buffer, which invalidates its positions after `mark`. */
+  onEvicted?(mark: WriteBufferMark): void;
+  close?(): void;
+}
 
 /** Excludes the writers of a table, and other loads. Unlike a schema change, this admits `key share`. */
 export async function excludeWriters(
@@ -77,7 +86,7 @@ export async function mustHaveSameRows(
   id: number,
   wait: LockWait,
 ): Promise<void> {
-  const view = viewOf(state.reads.snapshot);
+  const { view } = state.reads;
   const check = async (shard: number): Promise<void> => {
     const { status } = await holder.acquire(shard, [], {
       ...wait,

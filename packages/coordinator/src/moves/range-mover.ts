@@ -34,7 +34,8 @@ import {
   writeSetOfTransfer,
 } from '@themisdb/storage/participant';
 import type { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
-import { StepContent, type MoverContext } from './step-content.ts';
+import { StepContent } from './step-content.ts';
+import type { ShardContext } from '@themisdb/storage/commit';
 
 /** A range of ring tokens to move from one shard to another. */
 export interface RangeMove {
@@ -53,7 +54,7 @@ export interface MoveStep {
 export interface RangeMoverDeps {
   readonly env: Pick<Env, 'timers' | 'random'>;
   readonly shards: ReadonlyMap<number, Shard>;
-  readonly context: MoverContext;
+  readonly context: ShardContext;
   readonly twoPhaseCommit: Pick<TwoPhaseCommit, 'commit'>;
 }
 

@@ -1,18 +1,18 @@
 import type { Env } from '@themisdb/base';
 import type { CopyReport, CopyRequest, Shard, ShardStore } from '@themisdb/storage';
-import type { TransactionContext } from '../transaction/context.ts';
 import type { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
 import { InPlaceSplit, type SplitOptions } from './in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './range-mover.ts';
 import { recordOwners } from './record-owners.ts';
+import type { ShardContext } from '@themisdb/storage/commit';
 
 interface RangeMovesDeps {
   readonly env: Env;
   readonly shards: ReadonlyMap<number, Shard>;
   /** This node's replicas. */
   readonly replicas: ReadonlyMap<number, ShardStore>;
-  readonly context: TransactionContext;
+  readonly context: ShardContext;
   readonly snapshots: SnapshotProvider;
   readonly twoPhaseCommit: TwoPhaseCommit;
 }

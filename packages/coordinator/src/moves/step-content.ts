@@ -13,13 +13,8 @@ import {
   tokenBytes,
 } from '@themisdb/storage/format';
 import { type AreaClient } from '../transaction/bulk/staged-layer.ts';
-import { type TransactionContext } from '../transaction/context.ts';
 import { type MovedWrite } from '@themisdb/storage/participant';
-
-export type MoverContext = Pick<
-  TransactionContext,
-  'encoderOf' | 'env' | 'limits' | 'catalogShard'
->;
+import type { ShardContext } from '@themisdb/storage/commit';
 
 interface StepScope {
   readonly from: number;
@@ -48,13 +43,13 @@ export class StepContent {
   entities = 0;
   /** The size of the keys and values that were read. */
   bytes = 0;
-  readonly #context: MoverContext;
+  readonly #context: ShardContext;
   readonly #scope: StepScope;
   #keyedBytes = 0;
   #firstToken: Uint8Array | undefined;
   #isOneToken = true;
 
-  constructor(context: MoverContext, scope: StepScope) {
+  constructor(context: ShardContext, scope: StepScope) {
     this.#context = context;
     this.#scope = scope;
   }
@@ -134,13 +129,13 @@ export class StepContent {
 
   /** A text or vector index follows single writes, but would start over after each file. */
   #meritsFile(id: number, bytes: number): boolean {
-    const { limits, catalogShard } = this.#context;
+    const { limits, indexKinds } = this.#context;
     const indexes = this.#scope.catalog.byId(id)?.indexes ?? [];
     return (
       // The files of one huge token could not be staged within the time of a two-phase commit.
       this.load <= loadMax &&
       bytes >= limits.bulkBytesMin / 4 &&
-      !indexes.some((index) => catalogShard.indexKinds.isSearched(index))
+      !indexes.some((index) => indexKinds.isSearched(index))
     );
   }
 

@@ -9,7 +9,13 @@ import {
   type Awaitable,
   type TimerHandle,
 } from '@themisdb/base';
-import type { KvSnapshot } from '@themisdb/kv';
+import {
+  stalledCursor,
+  type KvCursor,
+  type KvEntry,
+  type KvRange,
+  type KvSpan,
+} from '@themisdb/kv';
 import { themisError, retryReasonOf, systemNamespace } from '@themisdb/protocol';
 import { mayHold, ringRangeOfPrefix, type ShardMap, type TokenRange } from '@themisdb/sharding';
 import {
@@ -40,7 +46,6 @@ import {
 import { mustMatchSchema, sinceWithoutReads } from '@themisdb/storage/participant';
 import { ReadSet } from '@themisdb/storage/commit';
 import { type KeyRange } from '@themisdb/storage/indexes';
-import { type TransactionView } from '@themisdb/storage/mvcc';
 import { CatalogReads } from '@themisdb/catalog';
 import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
 import { highest, type ClusterSnapshot } from './snapshot-provider.ts';
@@ -56,6 +61,7 @@ import {
 } from './shard-reads.ts';
 import { ResumableState, Resumption, type ResumptionDeps } from './resumable-state.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
+import { scanKeys, type ViewScanOptions } from './scans.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
 const keysMax = 10_000;
@@ -73,6 +79,16 @@ export interface DistributedViewDeps extends ResumptionDeps {
 }
 
 type Values = (Uint8Array | undefined)[];
+
+/** Reads keys that carry the prefix `virtualShard`, wherever they are stored. */
+export interface KeyReader {
+  getOne(key: Uint8Array): Awaitable<Uint8Array | undefined>;
+  /** Returns the values in the order of the keys. */
+  get(keys: readonly Uint8Array[]): Awaitable<Values>;
+  /** Returns a cursor that never waits, and stalls where it would have to. */
+  cursor(range: KvSpan, reverse: boolean): KvCursor;
+  scan(range: KvRange, options: ViewScanOptions): AsyncIterableIterator<KvEntry[]>;
+}
 
 const firstValue = ([value]: Values): Uint8Array | undefined => value;
 
@@ -109,8 +125,7 @@ const none = new Map<number, never>();
  *    are the state at T.
  * 3. A read is recorded before it is sent, so a validation covers all reads that began before it.
  */
-export class DistributedView implements TransactionView, KvSnapshot {
-  readonly index = 0;
+export class DistributedView implements KeyReader {
   /** The catalog without the transaction's own schema changes. */
   committedCatalog: CatalogView;
   /** Adds those changes (see `SchemaTransaction`), or records the reads of a watched transaction. */
@@ -303,10 +318,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#states !== undefined && this.#states.map.shards.length > 1;
   }
 
-  snapshot(): KvSnapshot {
-    return this;
-  }
-
   /** Returns the log index at which the transaction read a shard. */
   since(shard: number): number {
     if (this.#sole !== undefined && shard === virtualShard) return this.#sole.index;
@@ -378,6 +389,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
 
   /** Reads each key from the shard that owns its ring token. Returns the values in the order of the keys. */
   get(keys: readonly Uint8Array[]): Awaitable<Values> {
+    if (keys.length === 0) return [];
     for (const key of keys) this.useKey(key);
     this.#hasLateDefinitions = false;
     return this.#sole?.get(keys, this.#options.readOnly) ?? this.#route(keys);
@@ -389,6 +401,20 @@ export class DistributedView implements TransactionView, KvSnapshot {
     return this.#sole.getOne(key, this.#options.readOnly === true);
   }
 
+  /** Only a lone shard has a cursor. A scan of several has to wait for their snapshot anyway. */
+  cursor(range: KvSpan, reverse: boolean): KvCursor {
+    this.useKey(range.gte);
+    return this.onlyShard?.cursor?.(range, reverse) ?? stalledCursor;
+  }
+
+  scan(range: KvRange, options: ViewScanOptions): AsyncIterableIterator<KvEntry[]> {
+    return scanKeys(this, range, options);
+  }
+
+  /**
+   * Makes the absence of a key, which the transaction writes, a precondition of the commit. Returns false if the
+   * caller should read the key instead, because that needs no other node.
+   */
   requireAbsent(key: Uint8Array): boolean {
     if (this.#sole !== undefined || this.#deps.shards.get(this.shardOf(tokenOfKey(key)!))!.isLocal)
       return false;
@@ -426,6 +452,7 @@ export class DistributedView implements TransactionView, KvSnapshot {
     }
   }
 
+  /** Replaces the transaction's only read so far, a scan of records, with the part that it consumed. */
   narrowScan(read: KeyRange): void {
     if (this.fixed !== undefined) return;
     const shards = [...this.#reads.keys()];
@@ -811,11 +838,6 @@ export class DistributedView implements TransactionView, KvSnapshot {
     this.#timestamp = timestamp;
     this.#deps.observe(timestamp);
   }
-}
-
-export function viewOf(snapshot: KvSnapshot | undefined): DistributedView {
-  assert(snapshot instanceof DistributedView, 'the coordinator reads through a distributed view');
-  return snapshot;
 }
 
 function recordingOverlay(first: CatalogView): (committed: CatalogView) => CatalogView {

@@ -14,7 +14,6 @@
 // F1. Every shard that can hold data of the collection is scanned by exactly one node.
 // F2. All nodes read the same snapshot, with the definitions under which the query was planned.
 import type { Value } from '@themisdb/base';
-import type { KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { shardName, type ShardMap } from '@themisdb/sharding';
 import type {
@@ -26,8 +25,8 @@ import type {
   CatalogView,
 } from '@themisdb/storage';
 import { schemaChanged, type FragmentHost } from '@themisdb/storage/participant';
-import { viewOf } from './distributed-view.ts';
-import { coverCollection, recovering } from './engine.ts';
+import type { DistributedView } from './distributed-view.ts';
+import { coverCollection, recovering } from './scans.ts';
 import { ResumableState } from './resumable-state.ts';
 import { resumedFragment } from './resumed-fragment.ts';
 import { ShardStates } from './shard-states.ts';
@@ -115,14 +114,13 @@ function isPlannedWith({ collections, schema }: FragmentRequest, catalog: Catalo
  * @param host Runs fragments on this node.
  * @param collections The ids of the scanned collection and then of the joined ones.
  */
-export async function runOnShards(
+export async function runFragment(
   host: FragmentHost,
-  snapshot: KvSnapshot,
+  view: DistributedView,
   collections: readonly number[],
   fragment: Value,
   hasFixedOrder: boolean,
 ): Promise<readonly NodeRows[] | undefined> {
-  const view = viewOf(snapshot);
   const states = await coverCollection(view, collections[0]!);
   for (const joined of collections.slice(1)) {
     await coverCollection(view, joined);

@@ -37,7 +37,7 @@ import {
 import { indexEntriesOf, type KeyRange } from '@themisdb/storage/indexes';
 import { mergeScan } from '@themisdb/storage/commit';
 import { recordVersions, type RecordVersions } from '../transaction/as-of.ts';
-import { type TransactionContext } from '../transaction/context.ts';
+import { type TransactionDeps } from '../transaction/deps.ts';
 import { SortedTexts } from '@themisdb/storage/mvcc';
 import { type Patch } from '@themisdb/storage/participant';
 import { collectionOfKey } from './shard-reads.ts';
@@ -50,7 +50,7 @@ export interface LostState {
   readonly schema: SchemaVersions;
 }
 
-export interface PastStatesDeps extends Pick<TransactionContext, 'encoderOf'> {
+export interface PastStatesDeps extends Pick<TransactionDeps, 'encoderOf'> {
   readonly env: Pick<Env, 'timers'>;
 }
 

@@ -12,19 +12,12 @@ import {
 } from '@themisdb/storage';
 import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { CommittedRecord, onShard, virtualShard, type KeySpace } from '@themisdb/storage/format';
-import {
-  hitOrder,
-  mergeEdges,
-  noSlots,
-  type EntityChange,
-  type IndexReader,
-} from '@themisdb/storage/indexes';
+import { hitOrder, mergeEdges, noSlots, type EntityChange } from '@themisdb/storage/indexes';
 import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
-import { type TransactionView } from '@themisdb/storage/mvcc';
 import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
-import { viewOf } from './distributed-view.ts';
-import { coverCollection } from './engine.ts';
+import type { DistributedView } from './distributed-view.ts';
+import { coverCollection } from './scans.ts';
 import type { ShardStates } from './shard-states.ts';
 
 export interface DistributedReaderDeps {
@@ -36,7 +29,7 @@ export interface DistributedReaderDeps {
  * Reads search indexes, of which each shard has its own part. Hits are merged into one order and
  * statistics are summed, so scores do not depend on the number of shards.
  */
-export class DistributedReader implements IndexReader {
+export class DistributedReader {
   readonly #deps: DistributedReaderDeps;
   /**
    * An empty instance of each index. It computes scores and distances for entities that the transaction has
@@ -49,20 +42,19 @@ export class DistributedReader implements IndexReader {
   }
 
   async *search(
-    view: TransactionView,
+    view: DistributedView,
     index: IndexInfo,
     given: SearchRequest,
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
-    const distributed = viewOf(view.snapshot());
-    const { query, among, ringRanges = distributed.ringOf(index.collectionId) } = given;
-    const snapshot = await coverCollection(distributed, index.collectionId, ringRanges);
+    const { query, among, ringRanges = view.ringOf(index.collectionId) } = given;
+    const snapshot = await coverCollection(view, index.collectionId, ringRanges);
     const collection = view.catalog.byId(index.collectionId)!;
     const changed = changes.filter(({ uuid }) => among === undefined || among.has(uuid));
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
     // The shards cannot filter by or return columns that this transaction has changed.
     const isAltered = readsDifferently(
-      distributed.committedCatalog.byId(collection.id)?.layout,
+      view.committedCatalog.byId(collection.id)?.layout,
       collection.layout,
     );
     const { where, filters, projection } = given;
@@ -70,7 +62,7 @@ export class DistributedReader implements IndexReader {
     const request = { query, among, wanted, ...(!isAltered && { where, filters, projection }) };
     const bestFirst: (a: RankedHit, b: RankedHit) => number = hitOrder(this.#deps, collection);
     const own = this.#scored(index, request, changed).sort(bestFirst);
-    const holders = distributed.holdersOf(snapshot.map, collection.id, ringRanges);
+    const holders = view.holdersOf(snapshot.map, collection.id, ringRanges);
     const found = this.#requests(snapshot, collection, holders, request).map(([state, part]) =>
       state.search(index.id, part),
     );
@@ -85,25 +77,24 @@ export class DistributedReader implements IndexReader {
           bestFirst,
         );
     } catch (error) {
-      await distributed.recover(error);
+      await view.recover(error);
       throw error;
     }
   }
 
   async *measure(
-    view: TransactionView,
+    view: DistributedView,
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
     among?: ReadonlySet<Uuid>,
   ): AsyncGenerator<void, readonly number[], void> {
-    const distributed = viewOf(view.snapshot());
-    const snapshot = await coverCollection(distributed, index.collectionId);
+    const snapshot = await coverCollection(view, index.collectionId);
     const totals: number[] = [];
     const add = (numbers: readonly number[], sign: number): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + sign * each));
     const collection = view.catalog.byId(index.collectionId)!;
-    const holders = distributed.holdersOf(snapshot.map, collection.id);
+    const holders = view.holdersOf(snapshot.map, collection.id);
     let open = this.#requests(snapshot, collection, holders, { query, among }).map(
       ([state, part]) => state.measure(index.id, query, part.among),
     );
@@ -127,23 +118,20 @@ export class DistributedReader implements IndexReader {
   }
 
   async edges(
-    view: TransactionView,
+    view: DistributedView,
     collectionId: number,
     request: EdgeRequest,
   ): Promise<EdgeLists> {
-    const distributed = viewOf(view.snapshot());
     const collection = view.catalog.byId(collectionId)!;
     // The shards do not know the columns that this transaction has changed.
-    if (
-      readsDifferently(distributed.committedCatalog.byId(collectionId)?.layout, collection.layout)
-    )
+    if (readsDifferently(view.committedCatalog.byId(collectionId)?.layout, collection.layout))
       return [];
     const ringRanges = determinesPrefix(collection, request.end)
       ? ringRangesOfPrefixes(request.vertices.map(prefixOfId))
-      : distributed.ringOf(collectionId);
-    const snapshot = await coverCollection(distributed, collectionId, ringRanges);
+      : view.ringOf(collectionId);
+    const snapshot = await coverCollection(view, collectionId, ringRanges);
     const responses = await Promise.all(
-      distributed
+      view
         .holdersOf(snapshot.map, collectionId, ringRanges)
         .map(async (shard) => snapshot.at(shard).edges(collectionId, request)),
     );

@@ -9,7 +9,7 @@ import type {
 } from '@themisdb/storage';
 import type { StoreTransaction } from '../transaction/transaction.ts';
 import { themisError } from '@themisdb/protocol';
-import { DistributedView, type DistributedViewDeps, viewOf } from './distributed-view.ts';
+import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
 import type { ShardStates } from './shard-states.ts';
 import { highest } from './snapshot-provider.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
@@ -69,7 +69,7 @@ export class SnapshotViews {
       throw themisError('TRANSACTION_ENDED', {
         message: 'the transaction that has the snapshot has ended',
       });
-    return viewOf((other as StoreTransaction).transactionState.reads.snapshot).share(options);
+    return (other as StoreTransaction).transactionState.reads.view.share(options);
   }
 
   /** Returns a view of the only shard, which a follower may serve. */

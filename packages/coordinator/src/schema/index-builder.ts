@@ -20,8 +20,7 @@ import {
 } from '@themisdb/storage';
 import { AreaClient, StagedLayer, type StagingDeps } from '../transaction/bulk/staged-layer.ts';
 import { bufferChanges } from '../transaction/write/index-changes.ts';
-import { TransactionState } from '../transaction/state.ts';
-import { type TransactionContext } from '../transaction/context.ts';
+import type { TransactionState } from '../transaction/state.ts';
 import {
   claimPrefixBytes,
   decodeBody,
@@ -32,11 +31,12 @@ import {
 } from '@themisdb/storage/format';
 import { encodeEntry, indexedAs } from '@themisdb/storage/catalog';
 import { moved } from '@themisdb/storage/participant';
-import { mustExist, notUnique } from '@themisdb/storage/commit';
+import { mustExist, notUnique, type ShardContext } from '@themisdb/storage/commit';
 import { type BuildPositions } from '@themisdb/storage/log';
 
 export interface IndexBuilderDeps {
-  readonly context: TransactionContext;
+  readonly context: Pick<ShardContext, 'env' | 'keys' | 'limits'>;
+  begin(options: TransactionOptions): TransactionState;
   readonly shards: ReadonlyMap<number, Shard>;
   readonly positions: BuildPositions;
   map(): ShardMap;
@@ -180,7 +180,7 @@ export class IndexBuilder {
     try {
       await layer.callAll('watchIndex', part);
       await this.#inTransaction({ readOnly: true }, async (state) => {
-        await state.reads.view.pin?.(undefined);
+        await state.reads.view.pin(undefined);
         for await (const entries of placedEntries(
           state,
           collection,
@@ -219,7 +219,7 @@ export class IndexBuilder {
   #repair(collection: CollectionInfo, index: IndexInfo, claim: Uint8Array): Promise<void> {
     const { context } = this.#deps;
     return this.#inTransaction({}, async (state) => {
-      await state.reads.view.pin?.(undefined);
+      await state.reads.view.pin(undefined);
       const prefix = concatBytes(
         context.keys.owned(space.index, index.id),
         claim.subarray(claimPrefixBytes),
@@ -227,7 +227,7 @@ export class IndexBuilder {
       state.reads.validated!.addRange(textRangeOf(prefix));
       for await (const entries of placedEntries(state, collection, index, prefix))
         for (const { key, value } of entries) {
-          const stored = await context.engine.get(key, { snapshot: state.reads.snapshot });
+          const stored = await state.reads.view.getOne(key);
           if (stored === undefined || !equalBytes(stored, value))
             bufferChanges(
               state,
@@ -235,7 +235,7 @@ export class IndexBuilder {
               false,
             );
         }
-      if (state.hasWrites) await context.commit(state);
+      if (state.hasWrites) await state.deps.committer.commit(state);
     });
   }
 
@@ -243,7 +243,7 @@ export class IndexBuilder {
     options: TransactionOptions,
     work: (state: TransactionState) => Promise<void>,
   ): Promise<void> {
-    const state = new TransactionState(this.#deps.context, options);
+    const state = this.#deps.begin(options);
     await work(state).finally(() => state.end('rolled-back'));
   }
 }
@@ -255,17 +255,16 @@ async function* placedEntries(
   index: IndexInfo,
   prefix: Uint8Array,
 ): AsyncGenerator<KvEntry[], void> {
-  const { engine, keys } = state.context;
-  const encoder = state.context.encoderOf(mustExist(state.catalog, index));
-  const options = { snapshot: state.reads.snapshot, batchEntries: 1024 };
+  const { keys } = state.deps;
+  const { view } = state.reads;
+  const encoder = state.deps.encoderOf(mustExist(state.catalog, index));
   let last = emptyBytes;
-  for await (const batch of engine.scan(rangeOf(prefix), options)) {
+  for await (const batch of view.scan(rangeOf(prefix), { batchEntries: 1024 })) {
     const entries = batch.flatMap((entry) => encoder.placedOf(entry) ?? []);
     for (const { key, value } of entries) {
       if (equalBytes(last, (last = key))) {
-        const record = await engine.get(
+        const record = await view.getOne(
           concatBytes(keys.owned(space.record, collection.id), value),
-          options,
         );
         throw notUnique(collection, index, decodeBody(collection, record!, envelopeBytes));
       }

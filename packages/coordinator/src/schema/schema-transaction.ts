@@ -15,7 +15,6 @@ import {
 import {
   type Erasure,
   type LockMode,
-  type Shard,
   type StagedCollection,
   type Transaction,
   type TransactionSchema,
@@ -36,7 +35,7 @@ import {
 } from '@themisdb/storage/catalog';
 import { checkInsert } from '../transaction/write/check-insert.ts';
 import { indexOwnRows } from '../transaction/bulk/index-own-rows.ts';
-import { type TransactionContext } from '../transaction/context.ts';
+import { type TransactionDeps } from '../transaction/deps.ts';
 import { type TransactionState } from '../transaction/state.ts';
 import { recordTableEvent } from '../transaction/write/record-event.ts';
 import { KeySpace, space, textRangeOf, type KeyText } from '@themisdb/storage/format';
@@ -45,20 +44,6 @@ import { catalogShardId } from '@themisdb/sharding';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../locks/lock-holder.ts';
 import { restart } from '../locks/restart.ts';
-import { viewOf } from '../read/distributed-view.ts';
-import type { IndexBuilder } from './index-builder.ts';
-import type { SchemaCommitter } from './schema-committer.ts';
-
-export interface SchemaTransactionDeps {
-  readonly context: TransactionContext;
-  readonly shards: ReadonlyMap<number, Shard>;
-  readonly schemaCommitter: SchemaCommitter;
-  readonly indexBuilder: IndexBuilder;
-  /** Returns this node's newest catalog. */
-  catalog(): CatalogView;
-  syncCatalog(): Promise<void> | undefined;
-  indexLoaded(index: IndexInfo): Promise<void>;
-}
 
 /** The services of the transaction to which the schema changes belong. */
 export interface SchemaHost {
@@ -123,7 +108,7 @@ export function stagingKey(collectionId: number): KeyText {
  * to a savepoint therefore needs only the earlier private catalog.
  */
 export class SchemaTransaction implements TransactionSchema {
-  readonly #deps: SchemaTransactionDeps;
+  readonly #deps: TransactionDeps;
   readonly #host: SchemaHost;
   #changes: ReadonlyMap<number, Change> = noChanges;
   /** The staged collections, each with its committed version, and with its entry before the staging if it had one. */
@@ -135,7 +120,7 @@ export class SchemaTransaction implements TransactionSchema {
   #last: { base: CatalogView; changes: unknown; staged: number; result: CatalogView } | undefined;
   #editorMade: SchemaChanges | undefined;
 
-  constructor(deps: SchemaTransactionDeps, host: SchemaHost) {
+  constructor(deps: TransactionDeps, host: SchemaHost) {
     this.#deps = deps;
     this.#host = host;
   }
@@ -275,7 +260,7 @@ export class SchemaTransaction implements TransactionSchema {
   async dependOn(collections: readonly CollectionInfo[]): Promise<void> {
     const ids = collections.map(({ id }) => id).filter((id) => !this.hasChanged(id));
     if (ids.length === 0) return;
-    const seen = viewOf(this.#host.state.reads.snapshot).committedCatalog;
+    const seen = this.#host.state.reads.view.committedCatalog;
     for (const id of ids) await this.#host.lockKey(tableKey(new KeySpace(1), id), 'key share');
     await this.#deps.syncCatalog();
     const current = ids.flatMap((id) => this.#deps.catalog().byId(id) ?? []);
@@ -287,7 +272,7 @@ export class SchemaTransaction implements TransactionSchema {
     mode: LockMode,
     concerns?: (changed: CollectionInfo) => boolean,
   ): Promise<void> {
-    const seen = viewOf(this.#host.state.reads.snapshot).committedCatalog;
+    const seen = this.#host.state.reads.view.committedCatalog;
     await this.#host.lockKey(namedKey(`role ${name}`), mode);
     if (concerns === undefined) return;
     await this.#deps.syncCatalog();
@@ -318,7 +303,7 @@ export class SchemaTransaction implements TransactionSchema {
   publication(): Publication | undefined {
     if (!this.hasChanges) return undefined;
     const catalog = this.catalog();
-    const committed = viewOf(this.#host.state.reads.snapshot).committedCatalog;
+    const committed = this.#host.state.reads.view.committedCatalog;
     for (const { entry } of this.#host.state.options.isReplay === true
       ? []
       : this.#changes.values())
@@ -388,7 +373,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   get #editor(): SchemaChanges {
     return (this.#editorMade ??= new SchemaChanges({
-      indexKinds: this.#deps.context.catalogShard.indexKinds,
+      indexKinds: this.#deps.catalogShard.indexKinds,
       ids: { take: (of, count) => this.#takeIds(of, count) },
       catalog: () => this.catalog(),
       isInTransaction: true,
@@ -400,8 +385,7 @@ export class SchemaTransaction implements TransactionSchema {
         this.#deps.schemaCommitter.mustAdmit(step, this.catalog());
         await this.#apply(step);
       },
-      checkInsert: (collection, document) =>
-        checkInsert(this.#deps.context.catalogShard, collection, document),
+      checkInsert: (collection, document) => checkInsert(this.#deps, collection, document),
       fillIndex: (index) => this.#fill(index),
       indexLoaded: async (index) => {
         if (this.#staged.has(index.collectionId)) await this.#deps.indexLoaded(index);
@@ -474,7 +458,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   #hasWritten(id: number): boolean {
     const { state } = this.#host;
-    const { gte, lt } = textRangeOf(state.context.keys.owned(space.record, id));
+    const { gte, lt } = textRangeOf(state.deps.keys.owned(space.record, id));
     return (
       state.writes.buffer.records.slice(gte, lt).length > 0 ||
       state.layers.some(({ collectionId }) => collectionId === id)
@@ -504,7 +488,7 @@ export class SchemaTransaction implements TransactionSchema {
   async #lockName({ info, isDropped }: CatalogEntry): Promise<void> {
     const { id, namespace, name, state } = info;
     if (isDropped || state === 'hidden' || this.catalog().find(namespace, name)?.id === id) return;
-    const seen = viewOf(this.#host.state.reads.snapshot).committedCatalog;
+    const seen = this.#host.state.reads.view.committedCatalog;
     await this.#host.lockKey(namedKey(`name ${namespace}/${name}`), 'update');
     await this.#deps.syncCatalog();
     if (this.#deps.catalog().find(namespace, name)?.id !== seen.find(namespace, name)?.id)
@@ -514,7 +498,7 @@ export class SchemaTransaction implements TransactionSchema {
   /** Locks a table, unless it is new. Returns the committed entry that the change replaces, if any. */
   async #lock({ info }: CatalogEntry, isShared: boolean): Promise<CatalogEntry | undefined> {
     const { id, namespace } = info;
-    const seen = viewOf(this.#host.state.reads.snapshot).committedCatalog;
+    const seen = this.#host.state.reads.view.committedCatalog;
     const known = this.#changes.get(id) ?? this.#staged.get(id);
     if (known?.original !== undefined) {
       if (!isShared && !this.excludesWriters(id)) {

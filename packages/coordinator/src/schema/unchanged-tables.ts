@@ -3,11 +3,11 @@ import { emptyWriteSet, keyText } from '@themisdb/storage';
 import { rangeOf, space } from '@themisdb/storage/format';
 import { partsOf } from '../read/shard-reads.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
-import type { SchemaTransactionDeps } from './schema-transaction.ts';
+import type { TransactionDeps } from '../transaction/deps.ts';
 
 /** @throws WRITE_CONFLICT if one of the tables has been written since the view `old`. `next` must be pinned. */
 export async function mustBeUnchanged(
-  { context: { keys }, shards }: SchemaTransactionDeps,
+  { keys, shards }: TransactionDeps,
   tableIds: readonly number[],
   old: DistributedView,
   next: DistributedView,

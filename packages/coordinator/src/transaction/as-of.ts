@@ -33,17 +33,17 @@ export async function readRecord(
   collection: CollectionInfo,
   uuid: Uuid,
 ): Promise<CommittedRecord | undefined> {
-  const { engine, keys } = state.context;
+  const { keys } = state.deps;
+  const { view } = state.reads;
   const readTimestamp = mustHaveHistory(state, collection);
-  const snapshot = state.reads.snapshot;
   const key = state.recordKey(collection, uuid);
-  const current = await engine.get(key, { snapshot });
+  const current = await view.getOne(key);
   if (current !== undefined && timestampOf(current) <= readTimestamp)
     return new CommittedRecord(collection, key, current);
   const gte = keys.history(key, readTimestamp);
   const lt = concatBytes(keys.history(key, 0n), new Uint8Array(1));
   // A tombstone lies directly above the version that it ends, so the first entry can be too new.
-  for await (const batch of engine.scan({ gte, lt }, { snapshot, limit: 2 }))
+  for await (const batch of view.scan({ gte, lt }, { limit: 2 }))
     for (const { value } of batch)
       if (timestampOf(value) <= readTimestamp)
         return isTombstone(value) ? undefined : new CommittedRecord(collection, key, value);
@@ -70,10 +70,11 @@ export async function* scanRecords(
     throw themisError('NOT_IMPLEMENTED', {
       message: 'a scan as of an earlier timestamp cannot run in reverse',
     });
-  const { engine, keys } = state.context;
+  const { keys } = state.deps;
+  const { view } = state.reads;
   const readTimestamp = mustHaveHistory(state, collection);
-  const options = { snapshot: state.reads.snapshot, batchEntries: request.batchRows };
-  const scan = (range: KeyRange): AsyncIterable<KvEntry[]> => engine.scan(range, options);
+  const options = { batchEntries: request.batchRows };
+  const scan = (range: KeyRange): AsyncIterable<KvEntry[]> => view.scan(range, options);
   const prefix = keys.owned(space.record, collection.id);
   let left = request.limit ?? Infinity;
   for (const ringRange of request.ringRanges ?? [undefined]) {

@@ -7,9 +7,7 @@ import type { KeyText } from '@themisdb/storage/format';
 import type { CommandSnapshot } from '@themisdb/storage';
 import type { StagedLayer } from './bulk/staged-layer.ts';
 import type { PendingPoints } from '@themisdb/storage/series';
-import type { TransactionContext } from './context.ts';
 import type { TransactionState } from './state.ts';
-import { withStagedReads } from './bulk/staged-reads.ts';
 import { readRecord } from './reader.ts';
 
 const nestedKeysMax = 20_000;
@@ -90,7 +88,6 @@ export class VisibleWrites implements CommandSnapshot {
   readonly layers: readonly StagedLayer[];
   readonly counts: ReadonlyMap<number, number>;
   readonly points: PendingPoints | undefined;
-  readonly engine: TransactionContext['engine'];
   readonly #state: TransactionState;
   /** For the later layers in which nested statements have changed rows: their keys, or `many`. */
   #stagedByNested: Map<StagedLayer, Set<KeyText> | 'many'> | undefined;
@@ -106,9 +103,6 @@ export class VisibleWrites implements CommandSnapshot {
     this.layers = state.hasLayers ? state.layers.slice() : noItems;
     this.counts = new Map(state.writes.counts);
     this.points = state.writes.points?.copy();
-    this.engine = state.hasLayers
-      ? withStagedReads(state.context.engine, this.layers)
-      : state.context.engine;
     state.statements.addSnapshot(this);
   }
 

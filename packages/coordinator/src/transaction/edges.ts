@@ -27,10 +27,10 @@ export async function readEdges(
   valueOf: LinkValueOf | undefined,
   visible?: VisibleWrites,
 ): Promise<EdgeLists> {
-  const { context } = state;
+  const { deps } = state;
   const reads = state.reads.validated;
   const read = (): Promise<EdgeLists> =>
-    context.indexReader.edges(state.reads.view, collection.id, request, []);
+    deps.indexReader.edges(state.reads.view, collection.id, request);
   if (state.readOnly && reads === undefined) return read();
   const { end, link, weight, vertices } = request;
   const index = collection.indexes.find((each) => isEdgeIndex(each, link?.[end].column ?? end));
@@ -38,11 +38,11 @@ export async function readEdges(
     ({ collectionId }) => collectionId === collection.id,
   );
   if (index === undefined || isStaged) return [];
-  const encoder = context.encoderOf(mustBeUsable(state, index));
+  const encoder = deps.encoderOf(mustBeUsable(state, index));
   const lists = await read();
   state.mustBeOpen();
   const { entries, records } = visible ?? state.writes.buffer;
-  const prefix = context.keys.owned(space.record, collection.id);
+  const prefix = deps.keys.owned(space.record, collection.id);
   const whole = rangeOf(prefix);
   const isCovered =
     weight === undefined && index.storedValues.includes(end === '_from' ? '_to' : '_from');

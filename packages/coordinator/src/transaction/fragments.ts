@@ -5,6 +5,7 @@ import { rangeOf, space, type TextRange } from '@themisdb/storage/format';
 
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
+import { runFragment } from '../read/fragments.ts';
 
 /** See `TableReader.runOnShards`. A serializable transaction adds the scanned collection to its read set. */
 export async function runOnShards(
@@ -19,15 +20,15 @@ export async function runOnShards(
   visible?: VisibleWrites,
 ): Promise<readonly NodeRows[] | undefined> {
   state.mustBeOpen();
-  const { context } = state;
+  const { deps } = state;
   const reads = state.reads.validated;
   const writeBuffer = state.writes.buffer;
-  if (context.runOnShards === undefined || state.reads.asOf !== undefined) return undefined;
+  if (state.reads.asOf !== undefined) return undefined;
   // The shards do not know the definitions of a private catalog.
   if (state.catalog.version < 0) return undefined;
   const ids = [collection, ...joined].map(({ id }) => id);
   const ranges = ids.map((id): TextRange => {
-    const { gte, lt } = rangeOf(context.keys.owned(space.record, id));
+    const { gte, lt } = rangeOf(deps.keys.owned(space.record, id));
     return { gte: keyText(gte), lt: keyText(lt) };
   });
   const { layers, points } = visible ?? state.writes;
@@ -41,5 +42,5 @@ export async function runOnShards(
     if (!isFullScan || joined.length > 0) return undefined;
     reads.addRange(ranges[0]!);
   }
-  return await context.runOnShards(state.reads.snapshot, ids, fragment, hasFixedOrder);
+  return await runFragment(deps.fragments, state.reads.view, ids, fragment, hasFixedOrder);
 }

@@ -14,9 +14,9 @@ export function mustBeUnused(
   key: string,
   { fingerprint }: IdempotencyRecord,
 ): Awaitable<void> {
-  const at = state.context.keys.idempotencyRecord(idempotencySuffix(key));
+  const at = state.deps.keys.idempotencyRecord(idempotencySuffix(key));
   // SDKs never reuse a timed key for another request, so the conflict that its shard would report is the right error.
-  if (periodOfKey(at) !== undefined && state.reads.view.requireAbsent?.(at) === true) return;
+  if (periodOfKey(at) !== undefined && state.reads.view.requireAbsent(at)) return;
   return andThen(findIdempotencyRecord(state, key), (found) => refuseUsed(found, fingerprint));
 }
 
@@ -39,16 +39,16 @@ export function findIdempotencyRecord(
   state: TransactionState,
   key: string,
 ): Awaitable<IdempotencyRecord | undefined> {
-  const { keys, engine, env, clock } = state.context;
+  const { keys, env, catalogShard } = state.deps;
   const at = keys.idempotencyRecord(idempotencySuffix(key));
   const period = periodOfKey(at);
-  return andThen(engine.get(at, { snapshot: state.reads.snapshot }), (stored) => {
+  return andThen(state.reads.view.getOne(at), (stored) => {
     const found = stored && decodeIdempotencyRecord(stored);
     if (found !== undefined && (period !== undefined || found.expires > expiredUpTo(env.clock))) {
       const { fingerprint, body, timestamp } = found;
       return { fingerprint, body, timestamp };
     }
-    const [now, read] = [clock.now(), state.reads.view.timestamp];
+    const [now, read] = [catalogShard.clock.now(), state.reads.view.timestamp];
     mustBeLive(period, now > read ? now : read);
     state.writes.unusedKeys.add(key);
     return undefined;

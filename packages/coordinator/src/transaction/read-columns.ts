@@ -18,6 +18,7 @@ import {
 import { overlaidRows, type ColumnRows, columnSourceOf } from '@themisdb/storage/mvcc';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
+import { scanSegments } from '../read/scans.ts';
 
 /** Reading one record by its key costs as much as scanning this many. */
 const lookupCost = 8;
@@ -30,13 +31,13 @@ export async function scanColumns(
   visible?: VisibleWrites,
 ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | 'remote' | undefined> {
   state.mustBeOpen();
-  const { context } = state;
+  const { deps } = state;
   if (
     state.reads.asOf !== undefined ||
     (visible ?? state).layers.some(({ collectionId }) => collectionId === collection.id)
   )
     return undefined;
-  const range = rangeOf(context.keys.owned(space.record, collection.id));
+  const range = rangeOf(deps.keys.owned(space.record, collection.id));
   const pending = (visible ?? state.writes.buffer).records.slice(
     keyText(range.gte),
     keyText(range.lt),
@@ -45,7 +46,7 @@ export async function scanColumns(
   const changes = pending.map((each) => ({ key: each.key, body: each.afterIn(collection) }));
   const own = new Map(pending.map(({ text }, i) => [text, changes[i]!.body]));
   const sources = paths.map((steps) => columnSourceOf(collection.layout, steps));
-  const stored = await context.scanColumns(state.reads.view, range, sources);
+  const stored = await scanSegments(state.reads.view, range, sources);
   async function* tracked(
     scan: AsyncIterable<ColumnRows>,
   ): AsyncIterable<ScannedColumns<StoredRecord>> {
@@ -55,8 +56,8 @@ export async function scanColumns(
     try {
       for await (const { lt, owners, vectors } of scan) {
         const length = owners.length / ownerBytes;
-        seen?.reachBefore(keyText(onShard(lt, context.keys.shard)));
-        const isSmall = (total += length) < context.catalogShard.columns.segmentRows / 32;
+        seen?.reachBefore(keyText(onShard(lt, deps.keys.shard)));
+        const isSmall = (total += length) < deps.catalogShard.columns.segmentRows / 32;
         if (length > 0)
           yield {
             length,
@@ -83,8 +84,8 @@ async function recordsAt(
   positions: Int32Array,
 ): Promise<StoredRecord[]> {
   state.mustBeOpen();
-  const { engine } = state.context;
-  const prefix = state.context.keys.owned(space.record, collection.id);
+  const { view } = state.reads;
+  const prefix = state.deps.keys.owned(space.record, collection.id);
   const keys = Array.from(positions, (row) => {
     const key = pooledBytes(prefix.length + ownerBytes);
     copyBytes(
@@ -96,12 +97,12 @@ async function recordsAt(
     );
     return key;
   });
-  const options = { snapshot: state.reads.snapshot, batchEntries: 1024 };
+  const options = { batchEntries: 1024 };
   const isDense =
     keys.length > lookupCost && lookupCost * keys.length > positions.at(-1)! - positions[0]!;
-  const values = isDense ? [] : await engine.multiGet(keys, options);
+  const values = isDense ? [] : await view.get(keys);
   if (isDense)
-    for await (const batch of engine.scan({ gte: keys[0]!, lt: keyAfter(keys.at(-1)!) }, options))
+    for await (const batch of view.scan({ gte: keys[0]!, lt: keyAfter(keys.at(-1)!) }, options))
       for (const { key, value } of batch)
         for (let order = -1; order < 0 && values.length < keys.length;) {
           order = compareAt(

@@ -161,17 +161,17 @@ async function readFresh(
   const lt =
     to === Infinity ? rangeOf(seriesPrefix(recordKey)).lt : freshKey(recordKey, dayOf(to) + 1);
   if (!isPeek) state.reads.validated?.addRange({ gte: keyText(gte), lt: keyText(lt) });
-  const { engine, catalogShard, keys } = state.context;
+  const { catalogShard, keys } = state.deps;
   const found: Points[] = [];
   let points = 0;
-  for await (const batch of engine.scan({ gte, lt }, { snapshot: state.reads.snapshot })) {
+  for await (const batch of state.reads.view.scan({ gte, lt }, {})) {
     for (const { value } of batch) {
       const block = decodeBlock(value);
       points += block.times.length;
       found.push(block);
     }
   }
-  const shard = state.reads.view.shardOf?.(tokenOfKey(recordKey)!) ?? keys.shard;
+  const shard = state.reads.view.shardOf(tokenOfKey(recordKey)!);
   if (shard === keys.shard)
     catalogShard.sealer.noteRead(recordKey, { points, blocks: found.length });
   return mergeAll(found);
@@ -183,17 +183,16 @@ async function* chunksOf(
   recordKey: Uint8Array,
   { from, to, reverse }: Required<PointRange>,
 ): AsyncIterableIterator<Uint8Array> {
-  const { engine } = state;
-  const snapshot = state.reads.snapshot;
+  const stored = state.stored();
   let range: KvRange = { gte: chunkKey(recordKey, from!), lt: chunksEnd(recordKey) };
   if (reverse === true && to !== Infinity) {
     // Chunks are keyed by their last time, so the chunk that contains `to` has a key at or after `to`.
     const above = { gte: chunkKey(recordKey, to!), lt: range.lt };
-    for await (const [entry] of engine.scan(above, { snapshot, limit: 1 })) {
+    for await (const [entry] of stored.scan(above, { limit: 1 })) {
       yield entry!.value;
     }
     range = { gte: range.gte, lt: above.gte };
   }
-  const options = { snapshot, reverse: reverse === true, batchEntries: chunksAtOnce };
-  for await (const batch of engine.scan(range, options)) for (const { value } of batch) yield value;
+  const options = { reverse: reverse === true, batchEntries: chunksAtOnce };
+  for await (const batch of stored.scan(range, options)) for (const { value } of batch) yield value;
 }

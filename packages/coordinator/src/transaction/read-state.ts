@@ -1,9 +1,8 @@
-import type { KvSnapshot } from '@themisdb/kv';
-import { type StorageContext, ReadSet } from '@themisdb/storage/commit';
+import { ReadSet } from '@themisdb/storage/commit';
 import type { Timestamp, TransactionOptions } from '@themisdb/storage';
 import type { KeyText } from '@themisdb/storage/format';
-import type { TransactionView } from '@themisdb/storage/mvcc';
 import { FetchedRows } from './fetched-rows.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
 
 const noKeys: ReadonlySet<KeyText> = new Set();
 
@@ -19,8 +18,7 @@ export interface GuardedReads {
  */
 export class ReadState implements GuardedReads {
   readonly asOf: Timestamp | undefined;
-  readonly #context: StorageContext;
-  #view: TransactionView;
+  #view: DistributedView;
   #after: Timestamp;
   #validated: ReadSet | undefined;
   #constraintReads: ReadSet | undefined;
@@ -29,27 +27,21 @@ export class ReadState implements GuardedReads {
   #hasUnguardedChecks = false;
   #fetched: FetchedRows | undefined;
 
-  constructor(context: StorageContext, options: TransactionOptions, readOnly: boolean) {
+  constructor(view: DistributedView, options: TransactionOptions, readOnly: boolean) {
     const isSerializable = (options.isolation ?? 'serializable') === 'serializable';
     this.asOf = options.asOf;
-    this.#context = context;
     this.#after = options.after ?? 0n;
     if ((isSerializable && !readOnly) || options.isWatched === true)
       this.#validated = new ReadSet();
-    this.#view = context.views.hold(options);
+    this.#view = view;
   }
 
-  get view(): TransactionView {
+  get view(): DistributedView {
     return this.#view;
   }
 
-  /** The view, in the form that the engine takes. */
-  get snapshot(): KvSnapshot {
-    return this.#view.snapshot();
-  }
-
   /** Directs all further reads to another view. The caller releases the old one. */
-  moveTo(view: TransactionView): void {
+  moveTo(view: DistributedView): void {
     this.commitAfter(this.#view.timestamp);
     this.#view = view;
     this.#fetched?.forgetCache();
@@ -133,9 +125,5 @@ export class ReadState implements GuardedReads {
   validateAtCommit({ guards, constraintReads }: GuardedReads): void {
     if (guards !== this.guards) for (const key of guards) this.guard(key);
     this.#validated ??= constraintReads;
-  }
-
-  close(): void {
-    this.#context.views.release(this.#view);
   }
 }

@@ -24,8 +24,6 @@ import {
   readsGlobalEntries,
 } from '@themisdb/storage';
 import {
-  decodeCount,
-  metaName,
   ownerBytes,
   rangeOf,
   space,
@@ -46,6 +44,7 @@ import { mergeScan } from '@themisdb/storage/commit';
 import { keptRowsMax, type ViewCache } from './fetched-rows.ts';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
+import { collectionVersion, countEntities } from '../read/scans.ts';
 
 const mustFetch = Symbol('must fetch');
 /** A scan that needs more than its first batch continues with at least this many rows at a time. */
@@ -61,7 +60,7 @@ export function readRecord(
   const place = state.placeOf(collection, uuid);
   const known = recordAtHand(state, collection, place, visible);
   if (known !== mustFetch) return known;
-  const reading = (visible ?? state).engine.get(place.key, { snapshot: state.reads.snapshot });
+  const reading = state.stored(visible).getOne(place.key);
   if (!(reading instanceof Promise))
     return reading && state.recordOf(collection, place.key, reading);
   // A read that did not have to wait is as cheap as the cache.
@@ -70,7 +69,7 @@ export function readRecord(
   );
 }
 
-/** Records the read of a row, and returns its result unless only the engine knows it. */
+/** Records the read of a row, and returns its result unless it has to be fetched. */
 function recordAtHand(
   state: TransactionState,
   collection: CollectionInfo,
@@ -119,10 +118,10 @@ export function readOwner(
   entry: StoredEntry,
 ): Awaitable<AnyRecord | undefined> {
   state.mustBeOpen();
-  const key = state.context.keys.recordOfEntry(collection.id, entry.key);
+  const key = state.deps.keys.recordOfEntry(collection.id, entry.key);
   const known = state.reads.fetched?.cache?.row(collection.id, entry.uuid);
   if (known !== undefined) return known.envelope && state.recordOf(collection, key, known.envelope);
-  const reading = state.engine.get(key, { snapshot: state.reads.snapshot });
+  const reading = state.stored().getOne(key);
   if (!(reading instanceof Promise)) return reading && state.recordOf(collection, key, reading);
   const place = new RecordPlace(collection.id, entry.uuid, key);
   return reading.then(keepRecord.bind(undefined, state, cacheToFill(state), collection, place));
@@ -158,7 +157,7 @@ export function readRecords(
   }
   if (missing.length === 0) return out;
   const cache = missing.length <= keptRowsMax ? cacheToFill(state, visible) : undefined;
-  const reading = (visible ?? state).engine.multiGet(missing, { snapshot: state.reads.snapshot });
+  const reading = state.stored(visible).get(missing);
   return andThen(reading, (found) => {
     cache?.makeRoom();
     found.forEach((envelope, i) => {
@@ -177,7 +176,7 @@ export function scanRecords(
 ): AsyncIterableIterator<StoredRecord[]> {
   if (request.ringRanges !== undefined)
     return scanRingRanges(state, collection, request, request.ringRanges, visible);
-  const range = rangeOf(state.context.keys.owned(space.record, collection.id));
+  const range = rangeOf(state.deps.keys.owned(space.record, collection.id));
   return scanRecordRange(state, collection, range, request, visible);
 }
 
@@ -188,7 +187,7 @@ async function* scanRingRanges(
   ringRanges: readonly TokenRange[],
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
-  const prefix = state.context.keys.owned(space.record, collection.id);
+  const prefix = state.deps.keys.owned(space.record, collection.id);
   let { limit } = request;
   for (const ringRange of request.reverse === true ? ringRanges.toReversed() : ringRanges) {
     const range = keysInRingRange(prefix, ringRange);
@@ -212,10 +211,10 @@ function scanRecordRange(
   request: ScanRequest,
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
-  const rowBytes = state.context.catalogShard.columns.rowBytes(collection.id);
+  const rowBytes = state.deps.catalogShard.columns.rowBytes(collection.id);
   return trackedScan(state, range, request, {
     own: (visible ?? state.writes.buffer).records.slice(keyText(range.gte), keyText(range.lt)),
-    engine: (visible ?? state).engine,
+    visible,
     rowsAtOnce: rowBytes && rowsPerRead(rowBytes),
     fromEngine: ({ key, value }: KvEntry): AnyRecord => state.recordOf(collection, key, value),
     fromOwn: (pending): AnyRecord | undefined => pending.afterIn(collection),
@@ -236,14 +235,14 @@ export async function* scanEntries(
     if (entry !== undefined && (request.limit ?? 1) > 0) yield [entry];
     return;
   }
-  const range = keyRangeOf(state.context.encoderOf(index), indexRange);
+  const range = keyRangeOf(state.deps.encoderOf(index), indexRange);
   const ringRanges = ringRangesOfEntries(index, indexRange.equal) ?? request.ringRanges;
   if (ringRanges?.length === 0) return;
   const isGlobal =
     seesAllShards && ringRanges === undefined && readsGlobalEntries(index, indexRange.equal.length);
-  const scanned = isGlobal ? globalRangeOf(state.context.encoderOf(index), indexRange) : range;
+  const scanned = isGlobal ? globalRangeOf(state.deps.encoderOf(index), indexRange) : range;
   const entryOf = (key: Uint8Array, value: Uint8Array): IndexEntry =>
-    new StoredEntry(index, isGlobal ? state.context.keys.entryOfGlobal(index.id, key) : key, value);
+    new StoredEntry(index, isGlobal ? state.deps.keys.entryOfGlobal(index.id, key) : key, value);
   const own = (visible ?? state.writes.buffer).entries.slice(
     keyText(scanned.gte),
     keyText(scanned.lt),
@@ -254,7 +253,7 @@ export async function* scanEntries(
     ringRanges === request.ringRanges ? request : merge(request, { ringRanges }),
     {
       own,
-      engine: (visible ?? state).engine,
+      visible,
       rowsAtOnce: thresholds.scanBatchEntries,
       fromEngine: ({ key, value }: KvEntry) => entryOf(key, value),
       fromOwn: ({ key, value }) => value && entryOf(key, value),
@@ -273,8 +272,8 @@ export function findUnique(
   const index = mustBeUsable(state, given);
   const near = ringRangesOfEntries(index, values);
   if (near?.length === 0) return undefined;
-  const prefix = keyRangeOf(state.context.encoderOf(index), { equal: values }).gte;
-  const claim = state.context.keys.claimOfTuple(prefix, prefix.length, near?.[0]!.start);
+  const prefix = keyRangeOf(state.deps.encoderOf(index), { equal: values }).gte;
+  const claim = state.deps.keys.claimOfTuple(prefix, prefix.length, near?.[0]!.start);
   return andThen(readEntry(state, claim, visible), (owner) => {
     if (owner === undefined) return undefined;
     assert(owner.length === ownerBytes, 'a claim holds token and uuid');
@@ -298,7 +297,7 @@ export function tryVisitEntries(
   visit: (entry: IndexEntry) => boolean,
 ): boolean {
   const index = mustBeUsable(state, given);
-  const range = keyRangeOf(state.context.encoderOf(index), indexRange);
+  const range = keyRangeOf(state.deps.encoderOf(index), indexRange);
   const own = state.hasWrites
     ? (visible ?? state.writes.buffer).entries.slice(keyText(range.gte), keyText(range.lt))
     : noItems;
@@ -314,7 +313,7 @@ export function tryVisitRecords(
   visible: VisibleWrites | undefined,
   visit: (record: StoredRecord) => boolean,
 ): boolean {
-  const range = rangeOf(state.context.keys.owned(space.record, collection.id));
+  const range = rangeOf(state.deps.keys.owned(space.record, collection.id));
   const pending = state.hasWrites ? (visible ?? state.writes.buffer).records : undefined;
   const own =
     pending
@@ -340,11 +339,8 @@ function tryVisit(
 ): boolean {
   state.mustBeOpen();
   if (compareBytes(range.gte, range.lt) >= 0) return true;
-  const stored = (visible ?? state).engine.cursor?.(range, {
-    snapshot: state.reads.snapshot,
-    reverse,
-  });
-  if (stored === undefined || stored.isStalled) return false;
+  const stored = state.stored(visible).cursor(range, reverse);
+  if (stored.isStalled) return false;
   const cursor =
     own.length === 0
       ? stored
@@ -373,7 +369,7 @@ function readEntry(
   if (pending !== undefined) return pending.value;
   const known = state.reads.fetched?.cache;
   if (known?.hasEntry(text) === true && seesAllLayers(state, visible)) return known.entry(text);
-  const reading = (visible ?? state).engine.get(key, { snapshot: state.reads.snapshot });
+  const reading = state.stored(visible).getOne(key);
   if (!(reading instanceof Promise)) return reading;
   return reading.then(keepEntry.bind(undefined, cacheToFill(state, visible), text));
 }
@@ -407,7 +403,7 @@ export function mustBeUsable(state: TransactionState, index: IndexInfo): IndexIn
 interface ScanSources<Own extends { readonly text: KeyText }, Out> {
   /** The transaction's own writes within the range, in key order. */
   readonly own: readonly Own[];
-  readonly engine: TransactionState['engine'];
+  readonly visible: VisibleWrites | undefined;
   /** Undefined if the size of the entries is not known. */
   readonly rowsAtOnce: number | undefined;
   readonly fromEngine: (entry: KvEntry) => Out;
@@ -431,9 +427,9 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
     keyText(range.lt),
     request.reverse,
   );
-  const { engine, rowsAtOnce } = parts;
+  const { rowsAtOnce } = parts;
+  const stored = state.stored(parts.visible);
   const options = {
-    snapshot: state.reads.snapshot,
     ringRanges: request.ringRanges,
     onReadAhead: request.onReadAhead,
     reverse: request.reverse,
@@ -443,11 +439,11 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   };
   const batches =
     options.batchEntries === undefined
-      ? sizedScan(engine, range, options)
+      ? sizedScan(stored, range, options)
       : options.batchEntries <
           Math.min(laterRowsMin, request.limit ?? Infinity, rowsAtOnce ?? Infinity)
-        ? sizedScan(engine, range, { ...options, batchEntries: laterRowsMin }, options.batchEntries)
-        : engine.scan(range, options);
+        ? sizedScan(stored, range, { ...options, batchEntries: laterRowsMin }, options.batchEntries)
+        : stored.scan(range, options);
   let left = request.limit ?? Infinity;
   try {
     if (left <= 0) return;
@@ -474,14 +470,13 @@ export async function countRecords(
   collection: CollectionInfo,
   visible?: VisibleWrites,
 ): Promise<number> {
-  const { keys, engine } = state.context;
+  const { keys } = state.deps;
   if (state.reads.validated !== undefined) {
     const range = rangeOf(keys.owned(space.record, collection.id));
     state.reads.validated.addRange({ gte: keyText(range.gte), lt: keyText(range.lt) });
   }
-  const key = keys.meta(metaName.count, collection.id);
-  const stored = await engine.get(key, { snapshot: state.reads.snapshot });
-  return decodeCount(stored) + ((visible ?? state.writes).counts.get(collection.id) ?? 0);
+  const committed = await countEntities(state.reads.view, collection.id);
+  return committed + ((visible ?? state.writes).counts.get(collection.id) ?? 0);
 }
 
 /** See `TableReader.collectionVersion`. */
@@ -492,5 +487,5 @@ export async function readCollectionVersion(
   // A collection with a retention period has no version, because its points expire without a commit.
   if (!state.readOnly || state.reads.asOf !== undefined || retention !== undefined)
     return undefined;
-  return await state.context.collectionVersion(state.reads.view, id);
+  return await collectionVersion(state.reads.view, id);
 }

@@ -22,7 +22,7 @@ export async function* searchIndex(
 ): AsyncIterableIterator<readonly SearchHit[]> {
   const own = await ownWrites(state, collection, visible);
   const index = mustBeUsable(state, given);
-  const { indexReader } = state.context;
+  const { indexReader } = state.deps;
   for await (const hits of indexReader.search(state.reads.view, index, request, own)) {
     yield hits;
     state.mustBeOpen();
@@ -40,7 +40,7 @@ export async function* measureIndex(
 ): AsyncGenerator<void, readonly number[], void> {
   const own = await ownWrites(state, collection, visible);
   const index = mustBeUsable(state, given);
-  const measuring = state.context.indexReader.measure(state.reads.view, index, query, own, among);
+  const measuring = state.deps.indexReader.measure(state.reads.view, index, query, own, among);
   let next = await measuring.next();
   for (; next.done !== true; next = await measuring.next()) {
     yield;
@@ -56,7 +56,7 @@ async function ownWrites(
   visible?: VisibleWrites,
 ): Promise<readonly EntityChange[]> {
   state.mustBeOpen();
-  const range = rangeOf(state.context.keys.owned(space.record, collection.id));
+  const range = rangeOf(state.deps.keys.owned(space.record, collection.id));
   const whole = { gte: keyText(range.gte), lt: keyText(range.lt) };
   state.reads.validated?.addRange(whole);
   const own = (visible ?? state.writes.buffer).records.slice(whole.gte, whole.lt);

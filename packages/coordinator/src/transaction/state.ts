@@ -6,15 +6,17 @@ import {
   type Lease,
   type Awaitable,
   noItems,
+  waitUntil,
+  type WaitFor,
 } from '@themisdb/base';
 import { themisError, memoryExhausted, type Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
-import {
-  type Timestamp,
-  type TransactionOptions,
-  type WriteOrigin,
-  waitUntil,
-  type CollectionRules,
+import type {
+  Timestamp,
+  TransactionOptions,
+  WriteOrigin,
+  CollectionRules,
+  CatalogView,
 } from '@themisdb/storage';
 import {
   type KeyText,
@@ -25,13 +27,16 @@ import {
   provisionalFrom,
   type RecordPlace,
 } from '@themisdb/storage/format';
-import type { TransactionView } from '@themisdb/storage/mvcc';
-import type { TableLocks, TransactionContext } from './context.ts';
-import type { PriorityHolder, WaitFor, Effects, Locking } from '@themisdb/storage/commit';
+import type { TransactionDeps } from './deps.ts';
+import type { Effects, Locking } from '@themisdb/storage/commit';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import { ReadState } from './read-state.ts';
 import { StatementState } from './statement-state.ts';
 import { WriteState } from './write-state.ts';
+import type { PriorityHolder } from '../locks/retry-priority.ts';
+import { OptimisticTableLocks, type TableLocks } from '../locks/table-locks.ts';
+import type { DistributedView, KeyReader } from '../read/distributed-view.ts';
+import { StagedReader } from './bulk/staged-reads.ts';
 
 /**
  * The state shared by the read, write and commit paths of one transaction. It has three parts, each of which guards its own
@@ -39,7 +44,7 @@ import { WriteState } from './write-state.ts';
  * has what spans them: the status, the limits of size and time, and the locks for which a retry has to wait.
  */
 export class TransactionState {
-  readonly context: TransactionContext;
+  readonly deps: TransactionDeps;
   readonly options: TransactionOptions;
   readonly readOnly: boolean;
   readonly priorityLock: PriorityHolder | undefined;
@@ -67,12 +72,17 @@ export class TransactionState {
   #slice: TimeSlice | undefined;
   #nowMs: number | undefined;
 
-  constructor(context: TransactionContext, options: TransactionOptions) {
-    this.context = context;
+  /** @param view From `OpenViews`. The transaction releases it. */
+  constructor(
+    deps: TransactionDeps,
+    options: TransactionOptions,
+    view: DistributedView = deps.views.open(options),
+  ) {
+    this.deps = deps;
     this.options = options;
     this.readOnly = options.readOnly === true || options.asOf !== undefined;
     this.priorityLock = options.priorityLock as PriorityHolder | undefined;
-    this.reads = new ReadState(context, options, this.readOnly);
+    this.reads = new ReadState(view, options, this.readOnly);
   }
 
   get writes(): WriteState {
@@ -96,13 +106,15 @@ export class TransactionState {
     return (this.#origin ??= { writer: undefined, clock: undefined });
   }
 
-  get catalog(): TransactionView['catalog'] {
+  get catalog(): CatalogView {
     return this.reads.view.catalog;
   }
 
-  /** Reads the committed data together with all `layers`. */
-  get engine(): TransactionContext['engine'] {
-    return this.#writes?.engine ?? this.context.engine;
+  /** Returns a reader of all that lies beneath the write buffer: the view, and the staged layers that `visible` sees. */
+  stored(visible?: { readonly layers: readonly StagedLayer[] }): KeyReader {
+    const { layers } = visible ?? this;
+    const { view } = this.reads;
+    return layers.length === 0 ? view : new StagedReader(view, layers);
   }
 
   get layers(): readonly StagedLayer[] {
@@ -128,9 +140,7 @@ export class TransactionState {
   }
 
   rulesOf(collection: CollectionInfo): CollectionRules | undefined {
-    return this.options.isReplay === true
-      ? undefined
-      : this.context.rulesOf(collection, this.catalog);
+    return this.options.isReplay === true ? undefined : this.deps.rulesOf(collection, this.catalog);
   }
 
   /** Runs checks of constraints, whose reads are validated at any isolation level. */
@@ -152,7 +162,7 @@ export class TransactionState {
   }
 
   /** Returns what a shard that owns all data has to validate and to log. */
-  effects(view: Effects['view'] = this.reads.view, locking?: Locking): Effects {
+  effects(view: Effects['view'], locking?: Locking): Effects {
     const { reads, writes } = this;
     return {
       view,
@@ -168,13 +178,16 @@ export class TransactionState {
   }
 
   get tableLocks(): TableLocks {
-    return (this.heldTables ??= this.context.bulk!.tableLocks(this));
+    return (this.heldTables ??= new OptimisticTableLocks(
+      this.deps,
+      this.deps.retries.holderOf(this),
+      this,
+    ));
   }
 
   /** The caller must pass the layer to `WriteState.addLayer`, or close it. */
   openLayer(collectionId: number): Promise<StagedLayer> {
-    const { env, limits, bulk } = this.context;
-    return StagedLayer.open({ env, limits, shards: bulk!.shards }, collectionId);
+    return StagedLayer.open(this.deps, collectionId);
   }
 
   /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */
@@ -183,7 +196,7 @@ export class TransactionState {
       await this.waitFor(yielding);
       this.mustBeOpen();
     };
-    return new TimeSlice(this.context.env, wait, lengthMs, true);
+    return new TimeSlice(this.deps.env, wait, lengthMs, true);
   }
 
   get waitFor(): WaitFor {
@@ -191,7 +204,7 @@ export class TransactionState {
   }
 
   get cell(): VersionCell {
-    return (this.#cell ??= { version: provisionalVersion(this.context) });
+    return (this.#cell ??= { version: provisionalVersion(this.deps) });
   }
 
   /** Wraps a value that was read from the snapshot or from a staged layer. */
@@ -203,13 +216,13 @@ export class TransactionState {
 
   /** The time against which the transaction evaluates retention, fixed at first use. */
   get nowMs(): number {
-    return (this.#nowMs ??= retentionNowMs(this.context.env.clock));
+    return (this.#nowMs ??= retentionNowMs(this.deps.env.clock));
   }
 
   mustBeOpen(): void {
     if (this.#status === 'open') {
-      if (this.priorityLock !== undefined) this.context.retryPriority.use(this.priorityLock);
-      this.context.mustBeAlive();
+      if (this.priorityLock !== undefined) this.deps.retries.priority.use(this.priorityLock);
+      this.deps.catalogShard.pipeline.mustBeAlive();
       return;
     }
     throw themisError('TRANSACTION_ENDED', {
@@ -236,8 +249,7 @@ export class TransactionState {
     const last = this.#lastPlace;
     if (last?.uuid === uuid && last.collectionId === id) return last;
     return (this.#lastPlace =
-      this.reads.fetched?.cache?.row(id, uuid)?.place ??
-      this.context.places.ofUuid(collection, uuid));
+      this.reads.fetched?.cache?.row(id, uuid)?.place ?? this.deps.places.ofUuid(collection, uuid));
   }
 
   /** Implements `TableReader.uuidOf`. The read or write that follows finds the place of that uuid at hand. */
@@ -245,7 +257,7 @@ export class TransactionState {
     // A write by key asks for it to lock, to read and to write.
     let last = this.#lastKey;
     if (last?.key !== key || last.place.collectionId !== collection.id)
-      last = this.#lastKey = { key, place: this.context.places.ofKey(collection, key) };
+      last = this.#lastKey = { key, place: this.deps.places.ofKey(collection, key) };
     this.#lastPlace = last.place;
     return last.place.uuid;
   }
@@ -270,7 +282,7 @@ export class TransactionState {
    * @throws TRANSACTION_TOO_LARGE, TOO_MANY_REQUESTS
    */
   mustFit(bytes: number, items: number): void {
-    const { transactionWritesMax, transactionBytesMax } = this.context.limits;
+    const { transactionWritesMax, transactionBytesMax } = this.deps.limits;
     if (this.writes.bufferedCount >= transactionWritesMax)
       throw tooLarge(`${transactionWritesMax} writes`);
     if (this.writes.buffer.bytes + bytes > transactionBytesMax)
@@ -285,7 +297,7 @@ export class TransactionState {
   }
 
   shareOf(writes: number, bytes: number, items: number): number {
-    const { transactionWritesMax, transactionBytesMax } = this.context.limits;
+    const { transactionWritesMax, transactionBytesMax } = this.deps.limits;
     return Math.max(
       writes / transactionWritesMax,
       bytes / transactionBytesMax,
@@ -324,7 +336,7 @@ export class TransactionState {
   end(status: 'committed' | 'rolled-back'): void {
     assert(this.#status === 'open' || this.#status === 'committing', 'a transaction ends once');
     this.#status = status;
-    this.reads.close();
+    this.deps.views.release(this.reads.view);
     this.#writes?.close();
     this.heldTables?.close?.();
     this.#statements?.close();
@@ -354,7 +366,7 @@ function tooLarge(what: string): Error {
  * The `_rev` that a buffered write shows. It is beyond every real timestamp and different in every
  * transaction, so that it can be found and replaced once the final one is known.
  */
-function provisionalVersion(context: TransactionContext): Timestamp {
-  const { random } = context.env;
+function provisionalVersion(deps: TransactionDeps): Timestamp {
+  const { random } = deps.env;
   return provisionalFrom | BigInt((random.u32() & 0xffff) * 2 ** 32 + random.u32());
 }

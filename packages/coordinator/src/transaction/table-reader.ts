@@ -36,6 +36,7 @@ import * as reader from './reader.ts';
 import { readCollectionVersion } from './reader.ts';
 import { measureIndex, searchIndex } from './search.ts';
 import type { TransactionState } from './state.ts';
+import { scanRegion } from '../read/scans.ts';
 
 /** Implements `TableReader` by choosing between the present and an earlier time. */
 export class StoreTableReader implements TableReader {
@@ -79,7 +80,7 @@ export class StoreTableReader implements TableReader {
     if (!(entry instanceof StoredEntry)) return this.get(entry.uuid);
     // Only these transactions look a key up by its text.
     if (state.reads.validated !== undefined || state.hasWrites)
-      return this.get(state.context.places.ofOwner(this.#table, entry.key).uuid);
+      return this.get(state.deps.places.ofOwner(this.#table, entry.key).uuid);
     return reader.readOwner(state, this.#table, entry);
   }
 
@@ -184,17 +185,17 @@ export class StoreTableReader implements TableReader {
     content: RunContent,
     ringRanges?: ScanRequest['ringRanges'],
   ): AsyncIterable<Uint8Array> {
-    const { context } = this.#state;
+    const { deps } = this.#state;
     const { view } = this.#state.reads;
     this.#state.mustBeOpen();
     const { space, owner } = partOf(this.#table, content);
-    for (const blocks of await context.bulk!.scanRegion(
+    for (const blocks of await scanRegion(
       view,
       this.#table.id,
-      context.keys.owned(space, owner),
+      deps.keys.owned(space, owner),
       ringRanges,
     ))
-      for await (const { file } of packRuns(blocks, regions, sentFileBytes(context.limits))) {
+      for await (const { file } of packRuns(blocks, regions, sentFileBytes(deps.limits))) {
         yield file;
         this.#state.mustBeOpen();
       }

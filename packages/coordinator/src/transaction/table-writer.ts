@@ -157,7 +157,7 @@ export class StoreTableWriter implements TableWriter {
     );
     if (document === undefined || this.#table.encryption !== undefined) return;
     for (const index of this.#table.indexes.filter(({ unique }) => unique)) {
-      const encoder = state.context.encoderOf(index);
+      const encoder = state.deps.encoderOf(index);
       for (const entry of encoder.entriesOf(document, key.subarray(ownedPrefixBytes)))
         state.statements.noteConflictingRow(keyText(encoder.claimOf(entry.key).key));
     }

@@ -19,7 +19,6 @@ import {
   type StatementOptions,
   type Timestamp,
   type Transaction,
-  type TransactionOptions,
   type Writer,
   type TableReader,
   type TableWriter,
@@ -28,14 +27,14 @@ import {
 } from '@themisdb/storage';
 import { type KeyText } from '@themisdb/storage/format';
 import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
-import type { TransactionContext } from './context.ts';
-import { footprintOf, writesInto, type Footprint, type LockModes } from '@themisdb/storage/commit';
+import type { LockModes } from '@themisdb/storage/commit';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
 import { VisibleWrites } from './command-snapshot.ts';
 import { StoreTableReader } from './table-reader.ts';
 import { StoreTableWriter, type WritingTransaction } from './table-writer.ts';
+import { awaitTables } from '../locks/await-tables.ts';
 
 /** Implements `Transaction` by delegating to the read, write and commit paths. */
 export class StoreTransaction implements WritingTransaction {
@@ -45,14 +44,8 @@ export class StoreTransaction implements WritingTransaction {
   readonly #state: TransactionState;
   #writerMade: TransactionWriter | undefined;
 
-  /** @param state Given only for another view of an existing transaction. */
-  constructor(
-    context: TransactionContext,
-    options: TransactionOptions,
-    state?: TransactionState,
-    snapshot?: VisibleWrites,
-  ) {
-    this.#state = state ?? new TransactionState(context, options);
+  constructor(state: TransactionState, snapshot?: VisibleWrites) {
+    this.#state = state;
     this.snapshot = snapshot;
   }
 
@@ -104,39 +97,38 @@ export class StoreTransaction implements WritingTransaction {
   validate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
-    if (!state.hasAwaitedRows) return state.reads.view.validate?.();
+    if (!state.hasAwaitedRows) return state.reads.view.validate();
     return this.awaitRows(state.statements.takeAwaited()!).then(() => this.validate());
   }
 
   protected async awaitRows(rows: ReadonlyMap<KeyText, LockModes>): Promise<void> {
-    await this.#state.context.mustNotBeLocked?.(this.#state, rows);
+    await this.#state.deps.retries.mustNotBeLocked(this.#state, rows);
   }
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
     this.#state.mustBeOpen();
     const { namespace, ringRange } = this.#state.options;
     const isColocated = namespace !== undefined && this.catalog.isColocated(namespace);
-    return this.#state.reads.view.pin?.(
+    return this.#state.reads.view.pin(
       ringRanges ?? (isColocated ? [ringRangeOfPrefix(namespace)] : ringRange && [ringRange]),
     );
   }
 
   get isDistributed(): boolean {
-    return this.#state.reads.view.isDistributed === true;
+    return this.#state.reads.view.isDistributed;
   }
 
   useDefinitions(collections: readonly CollectionInfo[], mustCheck: boolean): void {
-    this.#state.reads.view.useDefinitions?.(collections, mustCheck);
+    this.#state.reads.view.useDefinitions(collections, mustCheck);
   }
 
   refreshCatalog(): void {
     const { reads, hasWrites, writesIfAny } = this.#state;
-    reads.view.refreshCatalog?.(hasWrites || writesIfAny?.points !== undefined);
+    reads.view.refreshCatalog(hasWrites || writesIfAny?.points !== undefined);
   }
 
   statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
-    const waiting =
-      options.writes && this.#state.context.awaitTables?.(this.#state, options.writes);
+    const waiting = options.writes && awaitTables(this.#state, options.writes);
     const writer = this.rowWriter;
     return waiting === undefined
       ? writer.statement(options, work)
@@ -172,8 +164,7 @@ export class StoreTransaction implements WritingTransaction {
   findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
     return rejecting(() => {
       this.#state.mustBeOpen();
-      if (this.#state.reads.view.shardOf !== undefined)
-        this.#state.preferredToken = idempotencyToken(key);
+      this.#state.preferredToken = idempotencyToken(key);
       return findIdempotencyRecord(this.#state, key);
     });
   }
@@ -197,7 +188,7 @@ export class StoreTransaction implements WritingTransaction {
       throw beingChanged(state.catalog.byId(state.awaitedLock)!);
     }
     if (this.isEmpty) {
-      const validating = state.reads.view.validate?.();
+      const validating = state.reads.view.validate();
       if (validating !== undefined) return this.#commitReads(validating);
       state.end('committed');
       return this.readTimestamp;
@@ -206,17 +197,12 @@ export class StoreTransaction implements WritingTransaction {
     state.reads.guardConstraintReads();
     state.beginCommit();
     try {
-      if (state.writes.points !== undefined) await state.writes.points.encode(state.context.env);
+      if (state.writes.points !== undefined) await state.writes.points.encode(state.deps.env);
       const checking = this.mustHaveUnusedKeys({ isViewNew: false });
       if (checking instanceof Promise) await checking;
-      const { retryPriority, keys } = state.context;
       // A transaction with priority may be waiting for the row locks of this one.
-      if (retryPriority.isTaken && (state.priorityLock ?? this.locks) === undefined) {
-        await retryPriority.waitForPriorityLocks(
-          (footprint) => writesInto(state.effects(), keys, footprint),
-          state.waitFor,
-        );
-      }
+      const yielding = this.locks === undefined && state.deps.retries.yieldToPriority(state);
+      if (yielding) await yielding;
       const timestamp = await this.send();
       state.cell.version = timestamp;
       state.end('committed');
@@ -243,11 +229,6 @@ export class StoreTransaction implements WritingTransaction {
     );
   }
 
-  /** The keys for which a retry needs priority. */
-  get footprint(): Footprint {
-    return footprintOf(this.#state.effects(), this.#state.context.keys);
-  }
-
   chargeTo(memory: Lease): void {
     this.#state.chargeTo(memory);
   }
@@ -258,11 +239,6 @@ export class StoreTransaction implements WritingTransaction {
 
   get transactionState(): TransactionState {
     return this.#state;
-  }
-
-  /** The id of the locked collection for which a retry has to wait, if any. */
-  get awaitedLock(): number | undefined {
-    return this.#state.awaitedLock;
   }
 
   rollback(): void {
@@ -276,7 +252,9 @@ export class StoreTransaction implements WritingTransaction {
 
   /** Sends the writes to the shards, and returns their version. */
   protected send(): Promise<Timestamp> {
-    return this.#state.context.commit(this.#state);
+    const { committer, retries } = this.#state.deps;
+    const grants = retries.holderOf(this.#state)?.grants;
+    return committer.commit(this.#state, grants && { grants, isPessimistic: false });
   }
 
   async #checkDeferred(): Promise<void> {
@@ -323,8 +301,7 @@ class SnapshotView extends StoreTransaction {
   readonly #whole: StoreTransaction;
 
   constructor(whole: StoreTransaction, snapshot: VisibleWrites) {
-    const state = whole.transactionState;
-    super(state.context, state.options, state, snapshot);
+    super(whole.transactionState, snapshot);
     this.locks = whole.locks;
     this.schema = whole.schema;
     this.#whole = whole;

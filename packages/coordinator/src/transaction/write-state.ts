@@ -1,6 +1,5 @@
 import { noItems } from '@themisdb/base';
 import {
-  type StorageContext,
   WriteBuffer,
   type PendingEntry,
   type PendingRecord,
@@ -9,8 +8,7 @@ import {
 import type { IdempotencyRecord, Savepoint } from '@themisdb/storage';
 import { PendingPoints } from '@themisdb/storage/series';
 import type { StagedLayer } from './bulk/staged-layer.ts';
-import { withStagedReads } from './bulk/staged-reads.ts';
-import type { TableLocks } from './context.ts';
+import type { TableLocks } from '../locks/table-locks.ts';
 import type { ReadState } from './read-state.ts';
 import type { StatementState } from './statement-state.ts';
 import {
@@ -21,7 +19,6 @@ import {
 
 /** The transaction that makes the writes. */
 interface Owner extends ConstraintHost {
-  readonly context: StorageContext;
   readonly reads: ReadState;
   readonly statements: StatementState;
   readonly heldTables: TableLocks | undefined;
@@ -53,8 +50,7 @@ export class WriteState {
   readonly #owner: Owner;
   #count = 0;
   #stagedCount = 0;
-  #staged:
-    { readonly layers: StagedLayer[]; readonly engine: StorageContext['engine'] } | undefined;
+  #layers: StagedLayer[] | undefined;
   #counts: Map<number, number> | undefined;
   #points: PendingPoints | undefined;
   #constraints: DeferredConstraints | undefined;
@@ -140,28 +136,19 @@ export class WriteState {
 
   /** The writes that are staged on the shards, oldest first. */
   get layers(): readonly StagedLayer[] {
-    return this.#staged?.layers ?? noItems;
-  }
-
-  /** Reads the committed data together with all `layers`. Undefined if nothing was ever staged. */
-  get engine(): StorageContext['engine'] | undefined {
-    return this.#staged?.engine;
+    return this.#layers ?? noItems;
   }
 
   /** Takes over the layer, and closes it if the transaction has ended. */
   addLayer(layer: StagedLayer): void {
-    const { context, reads } = this.#owner;
+    const { reads } = this.#owner;
     try {
       this.#owner.mustBeOpen();
     } catch (error) {
       layer.close();
       throw error;
     }
-    if (this.#staged === undefined) {
-      const layers: StagedLayer[] = [];
-      this.#staged = { layers, engine: withStagedReads(context.engine, layers) };
-    }
-    this.#staged.layers.push(layer);
+    (this.#layers ??= []).push(layer);
     if (!layer.isEmpty) reads.fetched?.forgetCache();
   }
 
@@ -258,7 +245,7 @@ export class WriteState {
 
   #closeLayers(kept: number): void {
     if (this.layers.length <= kept) return;
-    for (const layer of this.#staged!.layers.splice(kept)) layer.close();
+    for (const layer of this.#layers!.splice(kept)) layer.close();
     this.#owner.reads.fetched?.forgetCache();
   }
 }

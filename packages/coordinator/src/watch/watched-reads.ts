@@ -3,7 +3,6 @@ import { type Registration, keyBytes, ownedPrefixBytes } from '@themisdb/storage
 import { mergeOverlapping } from '@themisdb/storage/commit';
 import { textOnShard, tokenOfKey, type KeyText, type TextRange } from '@themisdb/storage/format';
 import { type TransactionState } from '../transaction/state.ts';
-import { viewOf } from '../read/distributed-view.ts';
 import { partsOf } from '../read/shard-reads.ts';
 
 /** Beyond this many keys and ranges on a shard, each collection and index is watched as one range. */
@@ -21,7 +20,7 @@ export function registrationsOf(
   shards: Iterable<number>,
 ): Map<number, Registration> {
   assert(state.reads.validated !== undefined, 'a watched transaction records its reads');
-  const view = viewOf(state.reads.snapshot);
+  const { view } = state.reads;
   const byShard = new Map<number, Parts>();
   for (const shard of shards) if (view.hasRead(shard)) byShard.set(shard, { keys: [], ranges: [] });
   state.reads.validated.forEach(

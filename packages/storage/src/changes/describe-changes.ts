@@ -1,4 +1,4 @@
-import type { KvEngine, KvSnapshot } from '@themisdb/kv';
+import type { KvEntry } from '@themisdb/kv';
 import { formatUrn, themisError } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -9,10 +9,11 @@ import { isErased, type ChangeRecord } from '../format/change-codec.ts';
 import { decodeRemovedKey, keyOfRecord } from '../format/entity-key.ts';
 import { isTombstone, timestampOf } from '../format/envelope.ts';
 import { CommittedRecord } from '../format/record.ts';
-import type { ShardState } from '../mvcc/shard-state.ts';
-import { rangeOf } from '../format/keys.ts';
+import { rangeOf, type KeySpace } from '../format/keys.ts';
 import { decodeBlock } from '../series/block.ts';
 import { columnsAt, definitionAt, nameAt } from '../catalog/layout-history.ts';
+import type { Awaitable } from '@themisdb/base';
+import type { KeyRange } from '../index/range.ts';
 
 /** A change that matches a request's filter. */
 export interface FoundChange {
@@ -141,9 +142,14 @@ function isBackedUp(
   return info.model !== 'timeseries' || (operation !== 'insert' && operation !== 'update');
 }
 
-type DocumentSource = Pick<ShardState, 'keys'> & {
-  readonly engine: Pick<KvEngine, 'multiGet' | 'scan'>;
-};
+/** The snapshot from which a page reads the documents of its changes. */
+interface DocumentSource {
+  readonly keys: KeySpace;
+  readonly reader: {
+    get(keys: readonly Uint8Array[]): Awaitable<(Uint8Array | undefined)[]>;
+    scan(range: KeyRange, options: { readonly limit: number }): AsyncIterable<KvEntry[]>;
+  };
+}
 
 /** A page of changes ends once its encoded documents reach this total size. */
 const pageBytesMax = 2 * 1024 * 1024;
@@ -155,7 +161,6 @@ const pageBytesMax = 2 * 1024 * 1024;
  */
 export async function changesPage(
   source: DocumentSource,
-  snapshot: KvSnapshot,
   found: readonly FoundChange[],
   end: Omit<ChangesPage, 'changes'>,
 ): Promise<ChangesPage> {
@@ -166,14 +171,14 @@ export async function changesPage(
     // The sizes so far predict how many more documents fit.
     const count = bytes === 0 ? 32 : Math.ceil((done * pageBytesMax) / bytes);
     const part = found.slice(done, done + count);
-    const records = await readVersions(source, snapshot, part, 'document');
-    const earlier = await readVersions(source, snapshot, part, 'previous');
+    const records = await readVersions(source, part, 'document');
+    const earlier = await readVersions(source, part, 'previous');
     const keyless = part.filter(
       (each, i) =>
         each.lacksKey === true ||
         ((each.document ?? each.block) !== undefined && records[i] === undefined),
     );
-    const others = await readAnyVersions(source, snapshot, keyless);
+    const others = await readAnyVersions(source, keyless);
     for (const [i, each] of part.entries()) {
       const { change, collection, block } = each;
       if (bytes >= pageBytesMax)
@@ -206,8 +211,7 @@ export async function changesPage(
 
 /** Reads the document version that each change wrote or replaced, from the current records or from history. */
 async function readVersions(
-  { engine, keys }: DocumentSource,
-  snapshot: KvSnapshot,
+  { reader, keys }: DocumentSource,
   found: readonly FoundChange[],
   side: 'document' | 'previous',
 ): Promise<(CommittedRecord | undefined)[]> {
@@ -222,10 +226,7 @@ async function readVersions(
   const put = ({ i, collection, key }: (typeof wanted)[number], value: Uint8Array): void => {
     records[i] = new CommittedRecord(collection, key, value);
   };
-  const current = await engine.multiGet(
-    wanted.map(({ key }) => key),
-    { snapshot },
-  );
+  const current = await reader.get(wanted.map(({ key }) => key));
   const superseded = wanted.filter((each, at) => {
     const value = current[at];
     if (value === undefined || timestampOf(value) !== each.version) return true;
@@ -233,10 +234,7 @@ async function readVersions(
     return false;
   });
   if (superseded.length === 0) return records;
-  const old = await engine.multiGet(
-    superseded.map(({ key, version }) => keys.history(key, version)),
-    { snapshot },
-  );
+  const old = await reader.get(superseded.map(({ key, version }) => keys.history(key, version)));
   superseded.forEach((each, at) => {
     const value = old[at];
     if (value !== undefined && !isTombstone(value)) put(each, value);
@@ -246,8 +244,7 @@ async function readVersions(
 
 /** Reads some version of each changed entity. All versions have the same key, and those of a series the same tags. */
 async function readAnyVersions(
-  { engine, keys }: DocumentSource,
-  snapshot: KvSnapshot,
+  { reader, keys }: DocumentSource,
   found: readonly FoundChange[],
 ): Promise<Map<FoundChange, CommittedRecord>> {
   const records = new Map<FoundChange, CommittedRecord>();
@@ -255,12 +252,12 @@ async function readAnyVersions(
   const wanted = found.map(({ change: { uuid }, collection }) =>
     keys.record(collection.id, tokenOf(collection, uuid!), uuid!),
   );
-  const current = await engine.multiGet(wanted, { snapshot });
+  const current = await reader.get(wanted);
   for (const [i, key] of wanted.entries()) {
     let value = current[i];
     if (value === undefined) {
       const range = rangeOf(keys.history(key, 0n).subarray(0, key.length));
-      for await (const batch of engine.scan(range, { snapshot, limit: 2 }))
+      for await (const batch of reader.scan(range, { limit: 2 }))
         value ??= batch.find((entry) => !isTombstone(entry.value))?.value;
     }
     if (value !== undefined)

@@ -7,7 +7,7 @@ import { PathReader } from '../format/codec/path-reader.ts';
 import { decodeBody } from '../format/codec/row-codec.ts';
 import { ownedPrefixBytes, ownerBytes, space } from '../format/keys.ts';
 import { keptByKey, type EntryEncoder, type RawEntry } from '../index/entries.ts';
-import type { StorageContext } from './context.ts';
+import type { ShardContext } from './context.ts';
 
 /** In a sorter, the value of a record or a claim is followed by the number of its line. */
 export const lineBytes = 4;
@@ -34,7 +34,7 @@ export class EntrySorter {
   #view = viewOf(emptyBytes);
 
   constructor(
-    context: Pick<StorageContext, 'env' | 'keys' | 'encoderOf'>,
+    context: Pick<ShardContext, 'env' | 'keys' | 'encoderOf'>,
     collection: CollectionInfo,
     index: IndexInfo,
     slice: TimeSlice,

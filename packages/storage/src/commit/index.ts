@@ -1,6 +1,6 @@
 // The write buffer, the read set and lock modes, for `@themisdb/coordinator`. Of the other packages, only tests may import this entry point.
 export { BulkInsert } from './bulk-insert.ts';
-export type { ShardContext, StorageContext } from './context.ts';
+export type { ShardContext } from './context.ts';
 export { type KeyChoice, keyExists, keyOfNew, mergePatch, toStored } from './document.ts';
 export { changeOf } from './effects-writer.ts';
 export { RowBatch, rowFields } from './encoded-rows.ts';
@@ -18,7 +18,6 @@ export {
 export { mergeScan } from './merge-scan.ts';
 export { type PackedRows, packRows, tokenOfRow } from './packed-rows.ts';
 export { mergeOverlapping, ReadSet } from './read-set.ts';
-export type { PriorityHolder, WaitFor } from './retry-priority.ts';
 export { modeOfAssignment, modeOfRecord } from './row-lock-modes.ts';
 export { RowTable } from './row-table.ts';
 export type { Effects, Locking } from './validation.ts';
@@ -32,3 +31,4 @@ export {
   WriteBuffer,
   type WriteBufferMark,
 } from './write-buffer.ts';
+export { BodyArena } from './document.ts';

@@ -4,7 +4,7 @@ export { mergeEdges } from './memory/adjacency.ts';
 export { globalRangeOf, type KeyRange, keyRangeOf } from './range.ts';
 export { indexEntriesOf } from './record-entries.ts';
 export { hitOrder } from './segments/hit-order.ts';
-export type { EntityChange, IndexReader } from './segments/index-reader.ts';
+export type { EntityChange } from './segments/entity-change.ts';
 export { defaultSegmentLimits } from './segments/limits.ts';
 export { noSlots } from './segments/slot-sets.ts';
 export { IndexStatisticsCache } from './statistics.ts';

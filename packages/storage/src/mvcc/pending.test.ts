@@ -72,8 +72,11 @@ test('a read that waits for a commit fails when the replica is deposed or stops'
     machine.follow({ leader: 2, committedIndex: 0 });
     await refused;
     log.held = [];
+    log.isHeld = false;
+    log.nextIndex = machine.applied.index + 1;
     await machine.lead(2);
     expect(await readAt(store, c, readTimestamp)).toEqual([1, 1, 1]);
+    log.isHeld = true;
     const t = store.begin();
     await t.writer(c).remove(idOf(c, 'a'));
     const last = t.commit();

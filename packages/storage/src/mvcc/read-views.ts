@@ -16,12 +16,11 @@
 // 3. Each `hold` is matched by exactly one `release`.
 import { assert } from '@themisdb/base/shared-state';
 import type { KvEngine, KvSnapshot } from '@themisdb/kv';
-import type { TokenRange } from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 
 /** The state of a shard at one log index. All transactions that begin at that index share the view. */
-export class ReadView implements TransactionView {
+export class ReadView {
   readonly index: number;
   readonly timestamp: Timestamp;
   readonly catalog: CatalogView;
@@ -170,29 +169,4 @@ export class ReadViews {
   isHeldBetween(from: number, to: number): boolean {
     return this.#older.some(({ isHeld, index }) => isHeld && from <= index && index < to);
   }
-}
-
-/** The state that a transaction reads: one shard's view, or the coordinator's view of many shards. */
-export interface TransactionView {
-  /** The log index of the state, if it is that of one shard. */
-  readonly index: number;
-  readonly timestamp: Timestamp;
-  readonly catalog: CatalogView;
-  snapshot(): KvSnapshot;
-  /** See `Transaction.validate`. Single-shard views omit this method and the following ones. */
-  validate?(): Promise<void> | undefined;
-  pin?(ringRanges: readonly TokenRange[] | undefined): Promise<void> | undefined;
-  refreshCatalog?(hasWrites: boolean): void;
-  useDefinitions?(collections: readonly { readonly id: number }[], mustCheck: boolean): void;
-  /** Replaces the transaction's only read so far, a scan of records, with the part that it consumed. */
-  narrowScan?(read: { readonly gte: Uint8Array; readonly lt: Uint8Array }): void;
-  /**
-   * Makes the absence of a key, which the transaction writes, a precondition of the commit. Returns false if the
-   * caller should read the key instead, because that needs no other node.
-   */
-  requireAbsent?(key: Uint8Array): boolean;
-  /** See `Transaction.isDistributed`. */
-  readonly isDistributed?: boolean;
-  /** Returns the shard that owns a ring token. Absent if there is only one shard. */
-  shardOf?(token: bigint): number;
 }

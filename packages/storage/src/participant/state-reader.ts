@@ -33,7 +33,7 @@ import {
 } from '../format/keys.ts';
 import { ProjectedRecord } from '../index/segments/projected-record.ts';
 import { CommittedRecord } from '../format/record.ts';
-import type { EntityChange } from '../index/segments/index-reader.ts';
+import type { EntityChange } from '../index/segments/entity-change.ts';
 import { mergeScan } from '../commit/merge-scan.ts';
 import type { ParticipantContext } from './context.ts';
 import type { PinnedState } from './in-doubt.ts';

@@ -9,3 +9,4 @@ export { openTestEngine } from './test-engine.ts';
 export * from './model.ts';
 export * from './random-value.ts';
 export { loggedChanges } from './logged-changes.ts';
+export { openHeld } from './held-log.ts';

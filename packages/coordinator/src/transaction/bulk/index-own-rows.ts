@@ -57,7 +57,7 @@ export async function indexOwnRows(state: TransactionState, index: IndexInfo): P
 
 async function buffer(state: TransactionState, rows: SortedRows, index: IndexInfo): Promise<void> {
   for (const part of rows.parts) {
-    const prefix = state.context.keys.owned(part.space, part.owner);
+    const prefix = state.deps.keys.owned(part.space, part.owner);
     for await (const block of rows.distinct(part)) {
       const changes = entriesOfBlock(block).map(({ key, value }) => ({
         index,

@@ -1,7 +1,7 @@
 import type { CollectionInfo } from '@themisdb/catalog';
 import { type RefusedRow, keyText } from '@themisdb/storage';
 import { recordKeyBytes, space } from '@themisdb/storage/format';
-import type { TransactionContext } from '../context.ts';
+import type { TransactionDeps } from '../deps.ts';
 import { keyExists, BulkInsert, type RowBatch, RowTable } from '@themisdb/storage/commit';
 import type { TransactionState } from '../state.ts';
 import { takesRows } from './row-encoder.ts';
@@ -13,11 +13,11 @@ export function mayInsertRows(
   collection: CollectionInfo,
   rows: RowBatch,
 ): boolean {
-  const { context, writes } = state;
-  const { limits, catalogShard } = context;
+  const { deps, writes } = state;
+  const { limits } = deps;
   return (
     !writes.hasRows &&
-    takesRows(catalogShard, collection) &&
+    takesRows(deps, collection) &&
     writes.count + rows.count <= limits.transactionWritesMax &&
     rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax
   );
@@ -29,7 +29,7 @@ export async function insertRows(
   collection: CollectionInfo,
   rows: RowBatch,
 ): Promise<(RefusedRow | undefined)[]> {
-  const keys = recordKeysOf(state.context, collection, rows);
+  const keys = recordKeysOf(state.deps, collection, rows);
   const isTaken = new Uint8Array(rows.count);
   await markStored(state, { rows, keys, isTaken });
   const table = new RowTable(keys);
@@ -48,7 +48,7 @@ export async function insertRows(
     refused.push({ error: keyExists(collection, rows.key(i)) });
   }
   if (accepted.length > 0) {
-    const bulk = new BulkInsert(state.cell, state.context.catalogShard, collection, {
+    const bulk = new BulkInsert(state.cell, state.deps.catalogShard, collection, {
       rows,
       keys,
       accepted,
@@ -64,12 +64,12 @@ export async function insertRows(
 
 /** The record keys of all rows, one after the other. */
 export function recordKeysOf(
-  context: TransactionContext,
+  deps: TransactionDeps,
   collection: CollectionInfo,
   { bytes, fields, stride, count, recordKeys }: RowBatch,
 ): Uint8Array {
   if (recordKeys?.collectionId === collection.id) return recordKeys.keys;
-  const prefix = context.keys.owned(space.record, collection.id);
+  const prefix = deps.keys.owned(space.record, collection.id);
   const out = new Uint8Array(count * recordKeyBytes);
   const writeOwner = ownerWriter(collection);
   for (let i = 0, at = 0; i < count; i++, at += recordKeyBytes) {
@@ -89,7 +89,6 @@ interface Marked {
 
 /** Marks the rows whose key already exists in the snapshot, using a single round of reads. */
 async function markStored(state: TransactionState, { rows, keys, isTaken }: Marked): Promise<void> {
-  const { engine } = state.context;
   const wanted: Uint8Array[] = [];
   const rowNumbers: number[] = [];
   for (let i = 0, at = 0; i < rows.count; i++, at += recordKeyBytes) {
@@ -98,7 +97,7 @@ async function markStored(state: TransactionState, { rows, keys, isTaken }: Mark
     rowNumbers.push(i);
   }
   if (wanted.length === 0) return;
-  const values = await engine.multiGet(wanted, { snapshot: state.reads.snapshot });
+  const values = await state.reads.view.get(wanted);
   values.forEach((value, i) => {
     if (value !== undefined) isTaken[rowNumbers[i]!] = 1;
   });

@@ -102,7 +102,7 @@ export class BulkLoader implements RowLoader {
   #sinceBreath = 0;
 
   constructor(host: Host, collection: CollectionInfo, options: LoadOptions) {
-    const { context } = host.state;
+    const { deps } = host.state;
     assert(
       host.transaction.writer(collection).canLoad(true),
       'a load implements the rules of its table',
@@ -121,7 +121,7 @@ export class BulkLoader implements RowLoader {
       (collection.layout ?? collection.shardKey) === undefined &&
       hasOnly(this.#rules, ['edge removal', 'foreign keys']);
     this.#json = isPlain
-      ? new JsonRowWriter(this.#rows.records.out, new Map(), context.limits)
+      ? new JsonRowWriter(this.#rows.records.out, new Map(), deps.limits)
       : undefined;
   }
 
@@ -137,7 +137,7 @@ export class BulkLoader implements RowLoader {
       given,
       this.#options.session !== undefined,
     );
-    const body = state.context.arena.encode(collection, document, key);
+    const body = state.deps.arena.encode(collection, document, key);
     const start = this.#begin();
     const { out } = this.#rows.records;
     out.raw(body);
@@ -149,7 +149,7 @@ export class BulkLoader implements RowLoader {
   }
 
   addJson(bytes: Uint8Array, from: number, end: number, line: number): Awaitable<boolean> {
-    const { keyMaker, limits } = this.#host.state.context;
+    const { keyMaker, limits } = this.#host.state.deps;
     const json = this.#json;
     if (json === undefined || end - from > 2 * limits.documentValuesMax) return false;
     const { out } = this.#rows.records;
@@ -247,14 +247,13 @@ export class BulkLoader implements RowLoader {
         0.7);
     // A link makes text and vector indexes start over, which is not worth it for a small addition.
     const isSearched = collection.indexes.some((index) =>
-      state.context.catalogShard.indexKinds.isSearched(index),
+      state.deps.catalogShard.indexKinds.isSearched(index),
     );
     const avoidsLock =
       this.#options.avoidsLock === true &&
       transaction.schema?.isPrivate(collection.id) !== true &&
       !prefersStaging(state, collection, this.#count);
-    if (state.context.bulk === undefined || (fits && (rows.isSmall || isSearched || avoidsLock)))
-      return await this.#insert();
+    if (fits && (rows.isSmall || isSearched || avoidsLock)) return await this.#insert();
     const layer = (this.#layer ??= await this.#openLayer(fits));
     if (layer === undefined) return await this.#insert();
     try {
@@ -314,7 +313,7 @@ export class BulkLoader implements RowLoader {
     if (!mayGiveUp && !isImpatient) return await opening;
     try {
       return await new Promise((resolve, reject) => {
-        const timer = state.context.env.timers.after(shardsTimeoutMs, () =>
+        const timer = state.deps.env.timers.after(shardsTimeoutMs, () =>
           reject(
             themisError('NO_LEADER', {
               message: 'a load needs all shards, and one does not respond',
@@ -375,7 +374,7 @@ export class BulkLoader implements RowLoader {
     const counts = await layer.callAll('settleWrites', { collectionId });
     if (earlier.length === 0 && counts.every((count) => count === 0)) return;
     for (const part of this.#rows.parts.filter(({ isUnique }) => isUnique)) {
-      const prefix = state.context.keys.owned(part.space, part.owner);
+      const prefix = state.deps.keys.owned(part.space, part.owner);
       for await (const block of part.sorter.sorted()) {
         const { bytes, places } = block;
         const keys: Uint8Array[] = [];
@@ -451,7 +450,7 @@ export class BulkLoader implements RowLoader {
         checked: new Set<Value>(),
       };
     });
-    const prefix = state.context.keys.owned(space.record, collection.id);
+    const prefix = state.deps.keys.owned(space.record, collection.id);
     const lines = new Map<CommittedRecord, number>();
     let batchBytes = 0;
     for await (const block of this.#rows.records.sorted()) {

@@ -87,7 +87,7 @@ async function replacePages(
   collection: CollectionInfo,
   areas: readonly AreaClient[],
 ): Promise<void> {
-  const { keys } = state.context;
+  const { keys } = state.deps;
   const { id } = collection;
   const layer = await state.openLayer(id);
   state.writes.addLayer(layer);

@@ -6,49 +6,44 @@ import {
   type RowEncoderOptions,
   hasOnly,
 } from '@themisdb/storage';
-import {
-  type ShardContext,
-  keyOfNew,
-  toStored,
-  RowBatch,
-  rowFields,
-} from '@themisdb/storage/commit';
+import { keyOfNew, toStored, RowBatch, rowFields } from '@themisdb/storage/commit';
 import { findAttributes } from './find-attributes.ts';
 import { JsonRowWriter } from './json-row.ts';
 import { hasPlacedEntries } from '@themisdb/storage/catalog';
+import type { TransactionDeps } from '../deps.ts';
 
 const rowsAtFirst = 1024;
 const bytesAtFirst: number = 512 * 1024;
 
 /** Returns undefined if the collection's documents must be decoded for validation. */
 export function makeRowEncoder(
-  context: ShardContext,
+  deps: TransactionDeps,
   collection: CollectionInfo,
   options: RowEncoderOptions,
 ): RowEncoder | undefined {
-  if (!takesRows(context, collection)) return undefined;
-  return new CollectionRowEncoder(context, collection, options);
+  if (!takesRows(deps, collection)) return undefined;
+  return new CollectionRowEncoder(deps, collection, options);
 }
 
 /** Whether documents can be inserted into the collection without being decoded. */
-export function takesRows(context: ShardContext, collection: CollectionInfo): boolean {
+export function takesRows(deps: TransactionDeps, collection: CollectionInfo): boolean {
   return (
     collection.type === 'document' &&
     collection.model !== 'timeseries' &&
     collection.layout === undefined &&
     collection.shardKey === undefined &&
-    hasOnly(context.rulesOf(collection), []) &&
+    hasOnly(deps.rulesOf(collection), []) &&
     !collection.indexes.some(
       (index) =>
         hasPlacedEntries(index) ||
-        context.indexKinds.checks(index) ||
+        deps.catalogShard.indexKinds.checks(index) ||
         index.paths.some(({ expression }) => expression !== undefined),
     )
   );
 }
 
 class CollectionRowEncoder implements RowEncoder {
-  readonly #context: ShardContext;
+  readonly #deps: TransactionDeps;
   readonly #collection: CollectionInfo;
   readonly #wanted: ReadonlyMap<string, number>;
   readonly #json: JsonRowWriter;
@@ -58,13 +53,13 @@ class CollectionRowEncoder implements RowEncoder {
   #isMade = new Uint8Array(rowsAtFirst);
   #count = 0;
 
-  constructor(context: ShardContext, collection: CollectionInfo, options: RowEncoderOptions) {
-    this.#context = context;
+  constructor(deps: TransactionDeps, collection: CollectionInfo, options: RowEncoderOptions) {
+    this.#deps = deps;
     this.#collection = collection;
     this.#wanted = wantedBy(collection);
     this.#stride = rowFields + this.#wanted.size;
     this.#fields = new Int32Array(rowsAtFirst * this.#stride);
-    const { limits } = context;
+    const { limits } = deps;
     this.#json = new JsonRowWriter(this.#out, this.#wanted, {
       depthMax: Math.min(limits.depthMax, options.depthMax ?? Infinity),
       attributesMax: Math.min(limits.attributesMax, options.attributesMax ?? Infinity),
@@ -82,20 +77,20 @@ class CollectionRowEncoder implements RowEncoder {
 
   tryAddJson(text: Uint8Array, start: number, end: number): boolean {
     // A value takes at least two characters, so only a long text can have too many. The general path counts them.
-    if (end - start > 2 * this.#context.limits.documentValuesMax) return false;
+    if (end - start > 2 * this.#deps.limits.documentValuesMax) return false;
     const at = this.#out.length;
     const json = this.#json;
     if (!json.write(text, start, end)) return false;
     const isMade = json.keyStart < 0;
-    if (isMade) json.insertKey(utf8Encode(this.#context.keyMaker.next()));
+    if (isMade) json.insertKey(utf8Encode(this.#deps.keyMaker.next()));
     this.#add(at, json.keyStart, json.keyEnd, isMade, json.slots);
     return true;
   }
 
   addDocument(given: ValueObject): void {
-    const { key, isMade } = keyOfNew(() => this.#context.keyMaker.next(), this.#collection, given);
+    const { key, isMade } = keyOfNew(() => this.#deps.keyMaker.next(), this.#collection, given);
     const document = toStored(this.#collection, given, key);
-    const body = this.#context.arena.encode(this.#collection, document, key);
+    const body = this.#deps.arena.encode(this.#collection, document, key);
     const out = this.#out;
     const at = out.length;
     out.raw(body);

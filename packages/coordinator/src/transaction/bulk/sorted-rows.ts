@@ -36,13 +36,13 @@ export class SortedRows {
   #charged = 0;
 
   constructor(state: TransactionState, collection: CollectionInfo, indexes: readonly IndexInfo[]) {
-    const { context } = state;
+    const { deps } = state;
     this.#state = state;
     this.slice = state.timeSlice();
-    this.records = new Sorter(context.env, this.slice);
-    this.records.out.expectedBytes = context.limits.sortBytes / 2;
+    this.records = new Sorter(deps.env, this.slice);
+    this.records.out.expectedBytes = deps.limits.sortBytes / 2;
     this.indexes = indexes.map(
-      (index) => new EntrySorter(context, collection, index, this.slice, hasPlacedEntries(index)),
+      (index) => new EntrySorter(deps, collection, index, this.slice, hasPlacedEntries(index)),
     );
     this.parts = [
       {
@@ -78,18 +78,18 @@ export class SortedRows {
 
   /** Whether ordinary writes are cheaper than sorted runs. */
   get isSmall(): boolean {
-    return !this.hasSpilled && this.bytes < this.#state.context.limits.bulkBytesMin;
+    return !this.hasSpilled && this.bytes < this.#state.deps.limits.bulkBytesMin;
   }
 
   /** Yields to the event loop if that is due, and spills if the memory is used up. */
   async breathe(): Promise<void> {
-    const { memory, context } = this.#state;
-    const bytesMax = Math.min(context.limits.sortBytes, (memory?.quota.leaseMax ?? Infinity) / 3);
+    const { memory, deps } = this.#state;
+    const bytesMax = Math.min(deps.limits.sortBytes, (memory?.quota.leaseMax ?? Infinity) / 3);
     // A buffer grows by doubling.
     const wanted = Math.max(0, 2 * this.bytes - this.#charged);
     const isGranted = memory?.tryAdd(wanted) ?? true;
     if (isGranted) this.#charged += wanted;
-    if (this.bytes > (isGranted ? bytesMax : context.limits.bulkBytesMin)) {
+    if (this.bytes > (isGranted ? bytesMax : deps.limits.bulkBytesMin)) {
       this.hasSpilled = true;
       for (const { sorter } of this.parts) if (sorter.bytes > 0) await sorter.spill();
     }
@@ -116,7 +116,7 @@ export class SortedRows {
     const line = lineOf(block, at);
     if (this.duplicate !== undefined && this.duplicate.line <= line) return;
     const key = concatBytes(
-      this.#state.context.keys.owned(of, owner),
+      this.#state.deps.keys.owned(of, owner),
       bytes.subarray(places[at], places[at + 1]),
     );
     this.duplicate = {

@@ -3,23 +3,23 @@ import { prefixOfValue, ringRangeOfPrefix, tokenOf, uuidOfKey } from '@themisdb/
 import type { CollectionInfo } from '@themisdb/catalog';
 import { hasPlacedEntries } from '@themisdb/storage/catalog';
 import { type RowPart, type Rows, hasOnly, rowRuleKinds } from '@themisdb/storage';
-import type { TransactionContext } from '../context.ts';
+import type { TransactionDeps } from '../deps.ts';
 import { RowBatch, tokenOfRow } from '@themisdb/storage/commit';
 import { recordKeysOf } from './insert-rows.ts';
 
 /** Implements `Store.splitRows`. */
 export function splitRows(
-  context: TransactionContext,
+  deps: TransactionDeps,
   collection: CollectionInfo,
   rows: Rows,
   shardOf: (token: bigint) => number,
 ): readonly RowPart[] | undefined {
-  if (!areRowsIndependent(context, collection)) return undefined;
+  if (!areRowsIndependent(deps, collection)) return undefined;
   // A primary key determines the shard only after defaults and conversions have been applied.
   if (collection.sql?.primaryKey !== undefined && collection.shardKey === undefined)
     return undefined;
   if (rows instanceof RowBatch) {
-    const keys = recordKeysOf(context, collection, rows);
+    const keys = recordKeysOf(deps, collection, rows);
     return groupByShard(rows.count, (row) => tokenOfRow(keys, row), shardOf).map((part) => ({
       ...part,
       rows: rows.select(part.positions, { collectionId: collection.id, keys }),
@@ -29,7 +29,7 @@ export function splitRows(
   const documents = (rows as readonly ValueObject[]).map((each) =>
     collection.shardKey !== undefined || Object.hasOwn(each, '_key')
       ? each
-      : Object.assign(makeObject(), { _key: context.keyMaker.next() }, each),
+      : Object.assign(makeObject(), { _key: deps.keyMaker.next() }, each),
   );
   const tokenAt = (row: number): bigint => tokenOfDocument(collection, documents[row]!);
   return groupByShard(documents.length, tokenAt, shardOf).map((part) => ({
@@ -39,10 +39,10 @@ export function splitRows(
 }
 
 /** Whether an insert touches only the shard of its own entity, and does not depend on other entities. */
-function areRowsIndependent(context: TransactionContext, collection: CollectionInfo): boolean {
+function areRowsIndependent(deps: TransactionDeps, collection: CollectionInfo): boolean {
   return (
     collection.model !== 'timeseries' &&
-    hasOnly(context.rulesOf(collection), rowRuleKinds) &&
+    hasOnly(deps.rulesOf(collection), rowRuleKinds) &&
     !collection.indexes.some(hasPlacedEntries)
   );
 }

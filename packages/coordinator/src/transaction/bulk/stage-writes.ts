@@ -37,7 +37,7 @@ export function isStagingDue(state: TransactionState): boolean {
   const isFull =
     state.usedShare >= slack * thresholds.stagedShare ||
     (state.hasLayers && state.writes.buffer.items >= slack * thresholds.stagedItems);
-  return isFull && state.writes.points === undefined && state.context.bulk !== undefined;
+  return isFull && state.writes.points === undefined;
 }
 
 /** Implements `TableWriter.makeRoom`. */
@@ -60,11 +60,9 @@ export function makeRoom(
   return stageIfScanned(state, collection);
 }
 
-function hasManyChosenRows({ statements: { chosen }, context }: TransactionState): boolean {
+function hasManyChosenRows({ statements: { chosen }, deps }: TransactionState): boolean {
   return (
-    chosen !== undefined &&
-    chosen.size >= thresholds.stagedShare * context.limits.transactionWritesMax &&
-    context.bulk !== undefined
+    chosen !== undefined && chosen.size >= thresholds.stagedShare * deps.limits.transactionWritesMax
   );
 }
 
@@ -87,19 +85,18 @@ export function prefersStaging(
   collection: CollectionInfo,
   rows: number,
 ): boolean {
-  const { options, context } = state;
+  const { options, deps } = state;
   return (
     options.isAutocommit === true &&
     rows >= thresholds.stagedRowsMin &&
-    context.bulk !== undefined &&
     (state.writes.points ?? collection.shardKey ?? collection.colocatedIn) === undefined &&
-    !collection.indexes.some((index) => context.catalogShard.indexKinds.isSearched(index))
+    !collection.indexes.some((index) => deps.catalogShard.indexKinds.isSearched(index))
   );
 }
 
 /** A statement that scans its whole table conflicts with all other writers of it, so they lose nothing by the table lock. */
 async function stageIfScanned(state: TransactionState, collection: CollectionInfo): Promise<void> {
-  const [records] = rangesOfTable(state.context.keys, collection);
+  const [records] = rangesOfTable(state.deps.keys, collection);
   const isSuitable =
     prefersStaging(state, collection, state.writes.count) &&
     state.reads.validated?.isScanning(records!) === true &&
@@ -189,7 +186,7 @@ export async function stageCollection(
     throw error;
   }
   state.writes.evict(records, entries, layer);
-  if (!areRowsLocked) state.reads.validated?.widen(rangesOfTable(state.context.keys, collection));
+  if (!areRowsLocked) state.reads.validated?.widen(rangesOfTable(state.deps.keys, collection));
 }
 
 /** Returns the ranges of a collection's records and unique values. */
@@ -214,7 +211,7 @@ export async function stage(
   records: readonly PendingRecord[],
   entries: readonly PendingEntry[],
 ): Promise<void> {
-  const { keys, env } = state.context;
+  const { keys, env } = state.deps;
   const slice = state.timeSlice();
   const sorters = new Map<number, Sorter>();
   const add = (
@@ -258,7 +255,7 @@ export async function stage(
 
 /** Stages the events of all tables. They have a layer of their own, because they outlast a table that is dropped or rewritten. */
 async function stageEvents(state: TransactionState): Promise<void> {
-  const { context } = state;
+  const { deps } = state;
   const writeBuffer = state.writes.buffer;
   const events = bufferedEvents(writeBuffer);
   if (events.length === 0) return;
@@ -272,10 +269,10 @@ async function stageEvents(state: TransactionState): Promise<void> {
     const page = pages.get(area)!;
     page.records.push(record);
     page.bytes += record.detail!.length;
-    if (page.bytes < context.limits.bulkBytesMin / 16) continue;
+    if (page.bytes < deps.limits.bulkBytesMin / 16) continue;
     area.addPage(page.records.splice(0));
     page.bytes = 0;
-    if (area.pages.bytes >= sentFileBytes(context.limits)) await area.flush();
+    if (area.pages.bytes >= sentFileBytes(deps.limits)) await area.flush();
   }
   for (const [area, { records }] of pages) area.addPage(records);
   await layer.flush();

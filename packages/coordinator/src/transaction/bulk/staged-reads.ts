@@ -1,4 +1,4 @@
-import { concatBytes } from '@themisdb/base';
+import { concatBytes, type Awaitable } from '@themisdb/base';
 import {
   blockOf,
   entriesOfBlock,
@@ -7,16 +7,17 @@ import {
   liveBlocks,
   type KvBlock,
   type KvEntry,
-  type ReadOptions,
   stalledCursor,
+  type KvCursor,
+  type KvSpan,
 } from '@themisdb/kv';
 import { ownerOf, spaceOf, stagedPrefixBytes, onShard } from '@themisdb/storage/format';
 import type { KeyRange } from '@themisdb/storage/indexes';
-import type { StorageContext } from '@themisdb/storage/commit';
 import type { AreaClient, StagedLayer } from './staged-layer.ts';
+import type { DistributedView, KeyReader } from '../../read/distributed-view.ts';
+import type { ViewScanOptions } from '../../read/scans.ts';
 
 type Values = (Uint8Array | undefined)[];
-type Engine = StorageContext['engine'];
 
 function hasRegionOf(area: AreaClient, key: Uint8Array): boolean {
   return area.find({ space: spaceOf(key), owner: ownerOf(key) }) !== undefined;
@@ -90,21 +91,63 @@ async function* asBlocks(
   for await (const batch of batches) yield blockOf(batch);
 }
 
-/** Lets a transaction read its staged layers, which lie between its snapshot and its write buffer. */
-export function withStagedReads(engine: Engine, layers: readonly StagedLayer[]): Engine {
-  const mayBeStaged = (key: Uint8Array): boolean => layers.some((layer) => layer.mayHave(key));
-  const getOverlaid = async (keys: readonly Uint8Array[], options?: ReadOptions): Promise<Values> =>
-    overlaid(layers, keys, await engine.multiGet(keys, options));
-  const areasWith = (key: Uint8Array): AreaClient[] =>
-    layers.flatMap(({ areas }) => areas.filter((area) => hasRegionOf(area, key))).reverse();
-  async function* scan(
+/** Reads a view together with the staged layers of its transaction, which lie between it and the write buffer. */
+export class StagedReader implements KeyReader {
+  readonly #view: DistributedView;
+  readonly #layers: readonly StagedLayer[];
+
+  constructor(view: DistributedView, layers: readonly StagedLayer[]) {
+    this.#view = view;
+    this.#layers = layers;
+  }
+
+  getOne(key: Uint8Array): Awaitable<Uint8Array | undefined> {
+    return this.#mayBeStaged(key)
+      ? this.#getOverlaid([key]).then(([value]) => value)
+      : this.#view.getOne(key);
+  }
+
+  get(keys: readonly Uint8Array[]): Awaitable<Values> {
+    return keys.some((key) => this.#mayBeStaged(key))
+      ? this.#getOverlaid(keys)
+      : this.#view.get(keys);
+  }
+
+  cursor(range: KvSpan, reverse: boolean): KvCursor {
+    return this.#areasWith(range.gte).length === 0
+      ? this.#view.cursor(range, reverse)
+      : stalledCursor;
+  }
+
+  scan(range: KeyRange, options: ViewScanOptions): AsyncIterableIterator<KvEntry[]> {
+    return this.#areasWith(range.gte).length === 0
+      ? this.#view.scan(range, options)
+      : this.#scanOverlaid(range, options);
+  }
+
+  #mayBeStaged(key: Uint8Array): boolean {
+    return this.#layers.some((layer) => layer.mayHave(key));
+  }
+
+  /** Newest first. */
+  #areasWith(key: Uint8Array): AreaClient[] {
+    return this.#layers
+      .flatMap(({ areas }) => areas.filter((area) => hasRegionOf(area, key)))
+      .reverse();
+  }
+
+  async #getOverlaid(keys: readonly Uint8Array[]): Promise<Values> {
+    return overlaid(this.#layers, keys, await this.#view.get(keys));
+  }
+
+  async *#scanOverlaid(
     range: KeyRange,
-    options: Parameters<Engine['scan']>[1],
+    options: ViewScanOptions,
   ): AsyncIterableIterator<KvEntry[]> {
     const { reverse = false, batchEntries = 256 } = options;
     const sources = [
-      ...areasWith(range.gte).map((area) => scanStaged(area, range, reverse)),
-      engine.scan(range, { ...options, limit: undefined }),
+      ...this.#areasWith(range.gte).map((area) => scanStaged(area, range, reverse)),
+      this.#view.scan(range, { ...options, limit: undefined }),
     ];
     let { limit = Infinity } = options;
     for await (const block of liveBlocks(sources.map(asBlocks), { reverse })) {
@@ -114,18 +157,4 @@ export function withStagedReads(engine: Engine, layers: readonly StagedLayer[]):
       if (limit === 0) return;
     }
   }
-  return {
-    get: (key, options) =>
-      mayBeStaged(key)
-        ? getOverlaid([key], options).then(([value]) => value)
-        : engine.get(key, options),
-    multiGet: (keys, options) =>
-      keys.some(mayBeStaged) ? getOverlaid(keys, options) : engine.multiGet(keys, options),
-    cursor: (range, options) =>
-      (areasWith(range.gte).length === 0 && engine.cursor?.(range, options)) || stalledCursor,
-    scan: (range, options) =>
-      areasWith(range.gte!).length === 0
-        ? engine.scan(range, options)
-        : scan(range as KeyRange, options),
-  };
 }

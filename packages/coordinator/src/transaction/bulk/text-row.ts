@@ -59,7 +59,7 @@ export class TextRowWriter {
   readonly key: ByteWriter = new ByteWriter();
   readonly #collection: CollectionInfo;
   readonly #columns: readonly TextColumn[];
-  readonly #state: Pick<TransactionState, 'context' | 'origin'>;
+  readonly #state: Pick<TransactionState, 'deps' | 'origin'>;
   readonly #rules: CollectionRules | undefined;
   readonly #slots: readonly Slot[];
   readonly #writer: PackedRowWriter;
@@ -68,7 +68,7 @@ export class TextRowWriter {
     collection: CollectionInfo,
     columns: readonly TextColumn[],
     rules: CollectionRules | undefined,
-    state: Pick<TransactionState, 'context' | 'origin'>,
+    state: Pick<TransactionState, 'deps' | 'origin'>,
   ) {
     const { layout, sql, shardKey } = collection;
     this.#collection = collection;
@@ -111,7 +111,7 @@ export class TextRowWriter {
 
   /** Appends a row, and sets `key`. Returns false if the table's rules have to see it, to refuse it or to complete it. */
   write(out: ByteWriter, { bytes, bounds, at, others }: TextRow): boolean {
-    const { limits, keyMaker } = this.#state.context;
+    const { limits, keyMaker } = this.#state.deps;
     const writer = this.#writer;
     const start = out.length;
     let isFine = !this.needsRules;

@@ -3,8 +3,8 @@ import { Sorter, entriesOfBlock } from '@themisdb/kv';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import type { WrittenRow } from '@themisdb/storage';
-import type { StorageContext } from '@themisdb/storage/commit';
 import { type AnyRecord, BufferedRecord, type VersionCell } from '@themisdb/storage/format';
+import type { TransactionDeps } from '../deps.ts';
 
 /** Work on a written row that waits for the end of its statement. Rows share their actions, so that they can be spilled. */
 export interface Action {
@@ -21,7 +21,7 @@ export interface QueuedRow<Kind = Action> extends WrittenRow {
 
 /** The transaction of a queue. */
 export interface QueueHost {
-  readonly context: Pick<StorageContext, 'env'>;
+  readonly deps: Pick<TransactionDeps, 'env'>;
   readonly cell: VersionCell;
   shareOf(writes: number, bytes: number, items: number): number;
   timeSlice(): TimeSlice;
@@ -52,7 +52,7 @@ export class ActionQueue<Kind = Action> {
       return undefined;
     // All keys are equal, so the sorter keeps the order.
     const { sorter, shared } = (this.#spilled ??= {
-      sorter: new Sorter(state.context.env, state.timeSlice()),
+      sorter: new Sorter(state.deps.env, state.timeSlice()),
       shared: [],
     });
     const { out } = sorter;

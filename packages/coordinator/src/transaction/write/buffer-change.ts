@@ -33,7 +33,7 @@ export function readStored(
     for (const entry of change.entries) if (mustReadOwner(state, entry)) keys.push(entry.key);
   }
   if (keys.length === 0) return noneStored;
-  const reading = state.engine.multiGet(keys, { snapshot: state.reads.snapshot });
+  const reading = state.stored().get(keys);
   return andThen(reading, collectStored, state, changes, keys);
 }
 
@@ -54,7 +54,7 @@ function mustReadOwner(state: TransactionState, entry: EntryChange): boolean {
   const { fetched, view } = state.reads;
   if (state.writes.buffer.entries.get(text) !== undefined) return false;
   const mayAssume = state.options.assumesUnique === true && value !== undefined;
-  if (mayAssume && view.requireAbsent?.(key) === true) return false;
+  if (mayAssume && view.requireAbsent(key)) return false;
   return fetched?.cache?.lacksEntry(text) !== true;
 }
 
@@ -86,7 +86,7 @@ async function withHolders(
         keys.push(recordKeyOf(state, collection, holder));
     }
   if (keys.length === 0) return found;
-  const records = await state.engine.multiGet(keys, { snapshot: state.reads.snapshot });
+  const records = await state.stored().get(keys);
   records.forEach((record, i) => {
     if (record !== undefined) found.set(keyText(keys[i]!), record);
   });

@@ -1,7 +1,7 @@
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { StorageContext } from '@themisdb/storage/commit';
 import { hasOnly, partialRuleKinds, type CollectionRules } from '@themisdb/storage';
 import { rowCodecOf, type RowCodec } from '@themisdb/storage/format';
+import type { TransactionDeps } from '../deps.ts';
 
 /** The columns of an SQL table that its writes have to decode. The others can be copied as bytes. */
 export interface ColumnUsage {
@@ -16,18 +16,18 @@ const byRules = new WeakMap<CollectionRules, ColumnUsage | 'all columns'>();
 
 /** A table needs all columns unless it has only the rules of `partialRuleKinds`, and only indexes on columns. */
 export function columnUsageOf(
-  context: StorageContext,
+  deps: TransactionDeps,
   collection: CollectionInfo,
   rules: CollectionRules | undefined,
 ): ColumnUsage | 'all columns' {
   if (rules === undefined || collection.sql === undefined) return 'all columns';
   let usage = byRules.get(rules);
-  if (usage === undefined) byRules.set(rules, (usage = findUsage(context, collection, rules)));
+  if (usage === undefined) byRules.set(rules, (usage = findUsage(deps, collection, rules)));
   return usage;
 }
 
 function findUsage(
-  context: StorageContext,
+  deps: TransactionDeps,
   collection: CollectionInfo,
   rules: CollectionRules,
 ): ColumnUsage | 'all columns' {
@@ -38,7 +38,7 @@ function findUsage(
   const keyColumns = layout!.key?.slots.map((slot) => layout!.slots[slot]!.name) ?? [];
   // Once a column of the key is dropped, an update has to store the `_key`.
   if (keyColumns.includes(undefined)) return 'all columns';
-  const indexed = indexes.flatMap((index) => context.encoderOf(index).attributes);
+  const indexed = indexes.flatMap((index) => deps.encoderOf(index).attributes);
   const read = [...new Set([...rules.reads, ...indexed])];
   if (!read.every((name): name is string => name !== undefined && codec.hasSlot(name)))
     return 'all columns';

@@ -49,7 +49,7 @@ export function precomputeEntries(
   let slow: Iterable<void>[] | undefined;
   for (let i = 0; i < indexes.length; i++) {
     const index = indexes[i]!;
-    const { precompute } = state.context.encoderOf(index);
+    const { precompute } = state.deps.encoderOf(index);
     if (precompute === undefined) continue;
     for (const document of [before, after]) {
       const steps = document === undefined ? undefined : precompute(document);
@@ -77,7 +77,7 @@ export function entryChanges(
   const { before, after } = documents;
   for (let i = 0; i < collection.indexes.length; i++) {
     const index = collection.indexes[i]!;
-    const encoder = state.context.encoderOf(index);
+    const encoder = state.deps.encoderOf(index);
     if (after !== undefined) encoder.check?.(after);
     if (before !== undefined && after !== undefined && encoder.isUnaffected(before, after))
       continue;
@@ -243,10 +243,7 @@ async function claimValue(
   if (claim === undefined) return;
   const text = keyText(claim.key);
   const pending = state.writes.buffer.entries.get(text);
-  const holder =
-    pending === undefined
-      ? await state.engine.get(claim.key, { snapshot: state.reads.snapshot })
-      : pending.value;
+  const holder = pending === undefined ? await state.stored().getOne(claim.key) : pending.value;
   if (holder === undefined) return bufferChanges(state, [claim], false);
   if (equalBytes(holder, claim.value!)) return;
   state.noteRead(text);

@@ -18,19 +18,15 @@ const drawsMax = 10_000;
  * the keys remain evenly distributed.
  */
 function generateKey(state: TransactionState, collection: CollectionInfo): string {
-  const { context, preferredToken } = state;
+  const { deps, preferredToken } = state;
   const { view } = state.reads;
-  let key = context.keyMaker.next();
+  let key = deps.keyMaker.next();
   if (preferredToken === undefined || (collection.shardKey ?? collection.colocatedIn) !== undefined)
     return key;
   state.preferredToken = undefined;
-  const shard = view.shardOf!(preferredToken);
-  for (
-    let draws = 1;
-    draws < drawsMax && view.shardOf!(tokenOf(collection, key)) !== shard;
-    draws++
-  )
-    key = context.keyMaker.next();
+  const shard = view.shardOf(preferredToken);
+  for (let draws = 1; draws < drawsMax && view.shardOf(tokenOf(collection, key)) !== shard; draws++)
+    key = deps.keyMaker.next();
   return key;
 }
 
@@ -57,7 +53,7 @@ async function withDefaults(
   omitted: ReturnType<NonNullable<CollectionRules['awaitedDefaults']>>,
   given: ValueObject,
 ): Promise<ValueObject> {
-  const { context } = state;
+  const { deps } = state;
   // A session must draw from its sequences itself, so that `currval` knows the values. It also holds the state
   // of a sequence that its transaction has created or changed, and checks the privileges of a writer who may have only a GRANT.
   const hasSession =
@@ -69,7 +65,7 @@ async function withDefaults(
         sequence === undefined || host.schema?.excludesWriters(sequence.id) === true,
     );
   const waiter: SequenceWaiter = {
-    lockSession: () => context.keyMaker.next(),
+    lockSession: () => deps.keyMaker.next(),
     lockWait: () => ({ timeoutMs: sequenceLockMsMax }),
     wait: (renewal) => renewal,
   };
@@ -78,7 +74,7 @@ async function withDefaults(
   for (const { column, sequence } of omitted)
     row[column] = await (hasSession
       ? host.code.defaultOf({ collection, event: 'insert' }, column)
-      : context.sequences!.next(sequence!, waiter));
+      : deps.sequences.next(sequence!, waiter));
   return row;
 }
 

@@ -149,7 +149,7 @@ export class RowChange {
 
   /** Returns the columns that suffice for this change. @param patch The argument of an update. */
   neededColumns(patch?: ValueObject): ColumnUsage | 'all columns' {
-    const usage = columnUsageOf(this.#state.context, this.collection, this.rules);
+    const usage = columnUsageOf(this.#state.deps, this.collection, this.rules);
     if (usage === 'all columns') return usage;
     const { bytes, bodyStart, byteLength } = this.before!;
     const suffices =
@@ -267,7 +267,7 @@ export class RowChange {
     const state = this.#state;
     const document = this.#document;
     if (document !== undefined) {
-      const { arena, limits } = state.context;
+      const { arena, limits } = state.deps;
       const copied = this.#hasAllColumns ? undefined : this.before;
       const body = (this.#body = arena.encode(collection, document, this.#key, copied));
       // The encoder has not counted the values in the copied fields. Each takes at least a byte, so only a large row can have too many.

@@ -53,7 +53,7 @@ export class StoredCode implements TransactionCode {
   #rowsInProgress = 0;
 
   constructor(state: TransactionState, transaction: Transaction) {
-    const open = state.context.storedCode?.open;
+    const open = state.deps.storedCode.open;
     if (open === undefined)
       throw themisError('NOT_IMPLEMENTED', {
         message: 'this store cannot run functions and triggers',
@@ -162,13 +162,13 @@ export class StoredCode implements TransactionCode {
         after: before,
         isSkipped: true,
       };
-    const { context, cell } = this.#state;
-    const key = typeof row!['_key'] === 'string' ? row!['_key'] : context.keyMaker.next();
+    const { deps, cell } = this.#state;
+    const key = typeof row!['_key'] === 'string' ? row!['_key'] : deps.keyMaker.next();
     const uuid = uuidOfKey(collection, key);
     const after = new BufferedRecord(
       collection,
       uuid,
-      context.arena.encode(collection, makeObject(), key),
+      deps.arena.encode(collection, makeObject(), key),
       cell,
     );
     return { uuid, key, after, isSkipped: true };

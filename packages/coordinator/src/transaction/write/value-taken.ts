@@ -18,7 +18,7 @@ export function recordKeyOf(
   { id }: CollectionInfo,
   owner: Uint8Array,
 ): Uint8Array {
-  return concatBytes(state.context.keys.owned(space.record, id), owner);
+  return concatBytes(state.deps.keys.owned(space.record, id), owner);
 }
 
 /** Returns the `_key` of the entity that holds a unique value, or undefined if its record was not read. */

@@ -11,7 +11,7 @@ import { rangeOf, space } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
 import type { ShardState } from '../../mvcc/shard-state.ts';
 import { sizedScan } from '../../mvcc/sized-scan.ts';
-import type { EntityChange } from './index-reader.ts';
+import type { EntityChange } from './entity-change.ts';
 import { noSlots } from './slot-sets.ts';
 
 /** One scan finds this many hits. A caller that reads on causes another scan. */

@@ -14,12 +14,12 @@ import type {
 import type { StoredRecord } from '../../contract/transaction.ts';
 import { ownedPrefixBytes, tokenBytes } from '../../format/keys.ts';
 import { CommittedRecord } from '../../format/record.ts';
-import type { TransactionView } from '../../mvcc/read-views.ts';
+import type { ReadView } from '../../mvcc/read-views.ts';
 import type { ShardState } from '../../mvcc/shard-state.ts';
 import { vertexId } from '../memory/edge-values.ts';
 import { ColumnSearch } from './column-search.ts';
 import { hitOrder } from './hit-order.ts';
-import type { EntityChange, IndexReader } from './index-reader.ts';
+import type { EntityChange } from './entity-change.ts';
 import { segmentsAt, type Layout, type VisibleSegment } from './layout.ts';
 import {
   isBatch,
@@ -47,7 +47,7 @@ type Context = Pick<ShardState, 'engine' | 'env' | 'keys'> & {
 };
 
 /** Reads the search indexes and adjacency lists of one shard. */
-export class ShardIndexReader implements IndexReader {
+export class ShardIndexReader {
   readonly #context: Context;
 
   constructor(context: Context) {
@@ -55,7 +55,7 @@ export class ShardIndexReader implements IndexReader {
   }
 
   async *search(
-    view: TransactionView,
+    view: ReadView,
     index: IndexInfo,
     request: SearchRequest,
     changes: readonly EntityChange[],
@@ -80,7 +80,7 @@ export class ShardIndexReader implements IndexReader {
   }
 
   async *measure(
-    view: TransactionView,
+    view: ReadView,
     index: IndexInfo,
     query: Value,
     changes: readonly EntityChange[],
@@ -114,7 +114,7 @@ export class ShardIndexReader implements IndexReader {
   }
 
   async edges(
-    view: TransactionView,
+    view: ReadView,
     collectionId: number,
     request: EdgeRequest,
     changes: readonly EntityChange[],
@@ -136,11 +136,7 @@ export class ShardIndexReader implements IndexReader {
       .map((list, i) => (incomplete.has(request.vertices[i]) ? undefined : list));
   }
 
-  #scanned(
-    view: TransactionView,
-    index: IndexInfo,
-    changes: readonly EntityChange[],
-  ): ScannedSearch {
+  #scanned(view: ReadView, index: IndexInfo, changes: readonly EntityChange[]): ScannedSearch {
     const empty = this.#context.searchIndexes.kindOf(index).segments!.create(index);
     const collection = view.catalog.byId(index.collectionId)!;
     return new ScannedSearch(this.#context, view.snapshot(), collection, empty, changes);
@@ -242,7 +238,7 @@ export class ShardIndexReader implements IndexReader {
 }
 
 interface Asked {
-  readonly view: TransactionView;
+  readonly view: ReadView;
   readonly collection: CollectionInfo;
   readonly segmented: SegmentedIndex;
   readonly layout: Layout;

@@ -127,9 +127,9 @@ test('a second scan asks the engine for nothing, and a write costs one record', 
     expect(await reads()).toEqual({ scans: 0, gets: 1 });
     await reads();
     expect(await reads()).toEqual({ scans: 0, gets: 0 });
-    expect(store.context.catalogShard.columns.bytes).toBeGreaterThan(3000 * 8);
+    expect(store.context.columns.bytes).toBeGreaterThan(3000 * 8);
     await store.dropCollection(c);
-    expect(store.context.catalogShard.columns.bytes).toBe(0);
+    expect(store.context.columns.bytes).toBe(0);
   }));
 
 test('columns that do not fit into memory come from a file, or from the records if that is damaged', () =>
@@ -152,7 +152,7 @@ test('columns that do not fit into memory come from a file, or from the records 
         const { scans } = engine.stats();
         expect((await scanned(t, c, [name])).flat()).toEqual(expected);
         t.rollback();
-        expect(store.context.catalogShard.columns.bytes).toBeLessThanOrEqual(60_000);
+        expect(store.context.columns.bytes).toBeLessThanOrEqual(60_000);
         return engine.stats().scans - scans;
       };
       for (const name of ['n', 's']) expect(await scansFor(name)).toBeGreaterThan(0);
@@ -181,7 +181,7 @@ test('a row of nine numbers and four categories, as in TPC-H, is cached in 110 b
     const t = store.begin({ readOnly: true });
     await scanned(t, c, names);
     t.rollback();
-    expect(store.context.catalogShard.columns.bytes / rows.length).toBeLessThanOrEqual(110);
+    expect(store.context.columns.bytes / rows.length).toBeLessThanOrEqual(110);
   }));
 
 test('large records are read a few at a time', longTest, () =>

@@ -2,11 +2,8 @@ import { makeMemoryEngine } from '@themisdb/kv';
 import { makeSimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { Store } from '../contract/store.ts';
-import type { Transaction } from '../contract/transaction.ts';
-import { openHeld } from '../testing/held-log.ts';
-import { doc, idOf, withStore, write } from '../testing/test-store.ts';
-import { runTransaction } from '../contract/run.ts';
+import { type Store, type Transaction, runTransaction } from '@themisdb/storage';
+import { openHeld, doc, idOf, withStore, write } from '@themisdb/storage/testing';
 
 /** Reads the stock, waits briefly, decrements the stock and inserts an order. */
 async function buy(

@@ -1,9 +1,6 @@
-import type { Env } from '@themisdb/base';
-import type { PriorityLock } from '../contract/transaction.ts';
-import type { Footprint } from './footprint.ts';
-
-/** Settles with the given promise, or rejects if the caller stops waiting. */
-export type WaitFor = (priorityLock: Promise<void>) => Promise<void>;
+import type { Env, WaitFor } from '@themisdb/base';
+import type { PriorityLock } from '@themisdb/storage';
+import type { Footprint } from '@themisdb/storage/commit';
 
 /** A priority lock that is held or waited for. */
 export interface PriorityHolder extends PriorityLock {
@@ -143,24 +140,4 @@ export class RetryPriority {
     this.#holders.splice(at === -1 ? this.#holders.length : at, 0, holder);
     return holder;
   }
-}
-
-/**
- * Returns a wait that the signal can abort. The signal is requested only if there is something to wait
- * for.
- */
-export function waitUntil(signalOf: (() => AbortSignal | undefined) | undefined): WaitFor {
-  return async (priorityLock) => {
-    const signal = signalOf?.();
-    if (signal === undefined) return priorityLock;
-    signal.throwIfAborted();
-    await new Promise<void>((resolve, reject) => {
-      const giveUp = (): void => reject(signal.reason as Error);
-      signal.addEventListener('abort', giveUp, { once: true });
-      void priorityLock.then(() => {
-        signal.removeEventListener('abort', giveUp);
-        resolve();
-      });
-    });
-  };
 }

@@ -1,27 +1,19 @@
-import { assert, compareBytes, type Awaitable, mergeSorted } from '@themisdb/base';
+import { assert, compareBytes, mergeSorted } from '@themisdb/base';
 import {
   blockOf,
   type KvBlock,
   type PackedRun,
-  type KvEngine,
   type KvEntry,
   type KvRange,
-  type ReadOptions,
   type ScanOptions,
-  type CursorOptions,
-  type KvCursor,
-  type KvSpan,
-  stalledCursor,
 } from '@themisdb/kv';
 import type { TokenRange } from '@themisdb/sharding';
 import { type ScanRequest } from '@themisdb/storage';
 import {
   coversRanges,
   decodeCount,
-  encodeCount,
   hasToken,
   idAtEnd,
-  isMeta,
   KeySpace,
   metaName,
   onShard,
@@ -34,53 +26,33 @@ import {
   tokenOfKey,
   virtualShard,
 } from '@themisdb/storage/format';
-import { type ColumnRows, type ColumnSource, type TransactionView } from '@themisdb/storage/mvcc';
+import type { ColumnRows, ColumnSource } from '@themisdb/storage/mvcc';
 import { type KeyRange } from '@themisdb/storage/indexes';
-import { viewOf, type DistributedView } from './distributed-view.ts';
+import type { DistributedView } from './distributed-view.ts';
 import { ownersOf, type ShardStates } from './shard-states.ts';
 
 type ShardScanOptions = Omit<ScanOptions, 'snapshot'>;
 type ReadShard = (shard: number, range: KeyRange) => AsyncGenerator<KvEntry[], void>;
 
-/**
- * Reads the engines of all shards as if they were one. A key is read on the shard that owns its ring token,
- * and a range is read from its shards in key order. Keys carry the prefix `virtualShard`.
- */
-export class DistributedEngine implements Pick<KvEngine, 'get' | 'multiGet'> {
-  get(key: Uint8Array, options?: ReadOptions): Awaitable<Uint8Array | undefined> {
-    const view = viewOf(options?.snapshot);
-    return isMeta(key, metaName.count) ? count(view, key) : view.getOne(key);
-  }
+/** The options of a scan over shards. */
+export type ViewScanOptions = ShardScanOptions & Pick<ScanRequest, 'ringRanges' | 'onReadAhead'>;
 
-  multiGet(
-    keys: readonly Uint8Array[],
-    options?: ReadOptions,
-  ): Awaitable<(Uint8Array | undefined)[]> {
-    return keys.length === 0 ? [] : viewOf(options?.snapshot).get(keys);
-  }
-
-  /** Only a lone shard has a cursor. A scan of several has to wait for their snapshot anyway. */
-  cursor(range: KvSpan, { snapshot, reverse }: CursorOptions): KvCursor {
-    const view = viewOf(snapshot);
-    view.useKey(range.gte);
-    return view.onlyShard?.cursor?.(range, reverse) ?? stalledCursor;
-  }
-
-  scan(
-    { gte, lt }: KvRange,
-    request: ScanOptions & Pick<ScanRequest, 'ringRanges' | 'onReadAhead'>,
-  ): AsyncIterableIterator<KvEntry[]> {
-    const { snapshot, ringRanges, reverse, limit, batchEntries, keysOnly } = request;
-    const options = { reverse, limit, batchEntries, keysOnly };
-    assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
-    const [view, range] = [viewOf(snapshot), { gte, lt }];
-    const { sole } = view;
-    // The index of a lone shard needs no routing, so a small scan can do without another generator.
-    if (sole === undefined || ringRanges !== undefined || spaceOf(gte) !== space.index)
-      return scanShards(view, range, request, options);
-    view.useKey(gte);
-    return scanShard(sole, virtualShard, range, options);
-  }
+/** Reads a range of keys from its shards, in key order. The keys carry the prefix `virtualShard`. */
+export function scanKeys(
+  view: DistributedView,
+  { gte, lt }: KvRange,
+  request: ViewScanOptions,
+): AsyncIterableIterator<KvEntry[]> {
+  const { ringRanges, reverse, limit, batchEntries, keysOnly } = request;
+  const options = { reverse, limit, batchEntries, keysOnly };
+  assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
+  const range = { gte, lt };
+  const { sole } = view;
+  // The index of a lone shard needs no routing, so a small scan can do without another generator.
+  if (sole === undefined || ringRanges !== undefined || spaceOf(gte) !== space.index)
+    return scanShards(view, range, request, options);
+  view.useKey(gte);
+  return scanShard(sole, virtualShard, range, options);
 }
 
 async function* scanShards(
@@ -157,12 +129,11 @@ export function coverCollection(
 
 /** Scans a region of a collection in blocks, with one source for each shard. */
 export async function scanRegion(
-  given: TransactionView,
+  view: DistributedView,
   id: number,
   region: Uint8Array,
   ringRanges?: readonly TokenRange[],
 ): Promise<readonly AsyncIterable<KvBlock | PackedRun>[]> {
-  const view = viewOf(given.snapshot());
   const states = await coverCollection(view, id);
   const wanted = ownersOf(states.map, ringRanges ?? view.ringOf(id));
   const shards = view.holdersOf(states.map, id).filter((shard) => wanted.includes(shard));
@@ -196,29 +167,29 @@ async function getEverywhere(
   });
 }
 
-async function count(view: DistributedView, key: Uint8Array): Promise<Uint8Array> {
-  const counts = await getEverywhere(view, key);
-  return encodeCount(counts.reduce((sum, [, value]) => sum + decodeCount(value), 0));
+/** Returns the number of entities that a collection has on all shards together. */
+export async function countEntities(view: DistributedView, collectionId: number): Promise<number> {
+  const counts = await getEverywhere(view, virtualKeys.meta(metaName.count, collectionId));
+  return counts.reduce((sum, [, value]) => sum + decodeCount(value), 0);
 }
 
 /** Returns the version of a collection, which combines its versions on all shards. */
 export async function collectionVersion(
-  view: TransactionView,
+  view: DistributedView,
   collectionId: number,
 ): Promise<string | undefined> {
   const key = virtualKeys.meta(metaName.collectionVersion, collectionId);
-  const versions = await getEverywhere(viewOf(view.snapshot()), key);
+  const versions = await getEverywhere(view, key);
   if (versions.some(([, value]) => value === undefined)) return undefined;
   return versions.map(([shard, value]) => `${shard}:${decodeCount(value)}`).join(' ');
 }
 
 /** Scans the segments of each shard in ring order, if all of them are on this node. */
-export async function scanColumns(
-  given: TransactionView,
+export async function scanSegments(
+  view: DistributedView,
   { gte, lt }: KeyRange,
   sources: readonly ColumnSource[],
 ): Promise<AsyncIterable<ColumnRows> | 'remote' | undefined> {
-  const view = viewOf(given.snapshot());
   const states = await coverCollection(view, ownerOf(gte));
   const owners = new Set(view.holdersOf(states.map, ownerOf(gte)));
   // When the other node stops, a scan of records continues at its key, whereas a fragment must start again.

@@ -65,7 +65,6 @@ import type { ShardStates } from './read/shard-states.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
 import { RangeMoves } from './moves/range-moves.ts';
-import { PessimisticTransaction } from './pessimistic-transaction.ts';
 import { DistributedView, type DistributedViewDeps } from './read/distributed-view.ts';
 import { Fragments } from './read/fragments.ts';
 import { DistributedReader } from './read/reader.ts';
@@ -158,11 +157,11 @@ export class Coordinator implements Store, ChangeFeed {
       options.firstReplica?.catchUp(timestamp),
     );
     const committer = new TransactionCommitter({
-      ...this.#viewDeps,
-      env,
       first,
+      snapshots,
       placement,
       twoPhaseCommit,
+      observe: (timestamp) => this.#observe(timestamp),
     });
     this.moves = new RangeMoves({
       env,
@@ -481,11 +480,7 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   #beginOn(view: DistributedView, options: TransactionOptions): Transaction {
-    const state = new TransactionState(this.#transactionDeps, options, view);
-    const mayEscalate = options.mayEscalate === true && options.readOnly !== true;
-    return options.lockSession === undefined && !mayEscalate
-      ? new StoreTransaction(state)
-      : new PessimisticTransaction(state);
+    return new StoreTransaction(new TransactionState(this.#transactionDeps, options, view));
   }
 
   #observe(timestamp: Timestamp): void {

@@ -58,8 +58,6 @@ export interface CommitExtras {
   /** The grant of the session's advisory locks, which are on shard 1. */
   readonly advisoryGrant?: number | undefined;
   readonly isPessimistic: boolean;
-  /** Called if the commit takes one phase, in which case the shard releases the locks of a pessimistic transaction. */
-  readonly onOnePhase?: ((shard: number) => void) | undefined;
   readonly publication?: Publication | undefined;
 }
 

@@ -1,18 +1,13 @@
-import { settle, type Env } from '@themisdb/base';
-import type { Placement, Shard, Timestamp, ShardStore } from '@themisdb/storage';
+import type { Placement, Timestamp, ShardStore } from '@themisdb/storage';
 import { sinceWithoutReads } from '@themisdb/storage/participant';
 import { virtualShard } from '@themisdb/storage/format';
 import { type TransactionState } from '../transaction/state.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
-import { lockedKeyOf } from '../locks/row-locks.ts';
 import { splitByShard, type CommitExtras } from './split.ts';
 import type { TwoPhaseCommit } from './two-phase-commit.ts';
-import type { LockHolder } from '../locks/lock-holder.ts';
 
 export interface TransactionCommitterDeps {
-  readonly env: Env;
-  readonly shards: ReadonlyMap<number, Shard>;
   /** Notes the version of a commit. */
   observe(timestamp: Timestamp): void;
   /** This node's replica of shard 1. */
@@ -20,6 +15,12 @@ export interface TransactionCommitterDeps {
   readonly snapshots: Pick<SnapshotProvider, 'map'>;
   readonly twoPhaseCommit: TwoPhaseCommit;
   placement(): Placement | undefined;
+}
+
+export interface Committed {
+  readonly version: Timestamp;
+  /** The shard of a one-phase commit. */
+  readonly onlyShard: number | undefined;
 }
 
 /** Commits the buffered writes of a transaction by the cheapest protocol that covers its shards. */
@@ -35,43 +36,16 @@ export class TransactionCommitter {
     this.#deps = deps;
   }
 
-  /** Commits the transaction and returns its version. Throws the same errors as `TwoPhaseCommit.commit`. */
-  commit(state: TransactionState, extras?: CommitExtras): Promise<Timestamp> {
+  /** Sends the writes to the shards once. Throws the same errors as `TwoPhaseCommit.commit`. */
+  async commit(state: TransactionState, extras?: CommitExtras): Promise<Committed> {
     const { view } = state.reads;
-    view.mustBeIntact();
-    const send = (): Promise<Timestamp> =>
-      extras?.publication === undefined && !state.hasLayers && this.#isInPlace(view)
-        ? this.#inPlace(view, state, extras)
-        : this.#byShard(view, state, extras);
-    return Promise.resolve(
-      settle(send, this.#observed, (error) => this.#afterFailure(error, state, extras)),
-    );
-  }
-
-  readonly #observed = (version: Timestamp): Timestamp => {
-    this.#deps.observe(version);
-    return version;
-  };
-
-  async #afterFailure(
-    error: unknown,
-    state: TransactionState,
-    extras: CommitExtras | undefined,
-  ): Promise<Timestamp> {
-    // After a wait, the holder of the lock has usually changed the row. A retry must still queue for that lock.
-    state.lockedKey = lockedKeyOf(error) ?? state.lockedKey;
-    const queueing = extras === undefined ? state.deps.retries.queueToCommit(state) : undefined;
-    if (queueing !== undefined) return await this.#commitWhenUnlocked(state, await queueing);
-    await state.reads.view.recover(error);
-    throw error;
-  }
-
-  async #commitWhenUnlocked(state: TransactionState, holder: LockHolder): Promise<Timestamp> {
-    try {
-      return await this.commit(state, { grants: holder.grants, isPessimistic: false });
-    } finally {
-      holder.close();
-    }
+    const isInPlace =
+      extras?.publication === undefined && !state.hasLayers && this.#isInPlace(view);
+    const committed = isInPlace
+      ? { version: await this.#inPlace(view, state, extras), onlyShard: virtualShard }
+      : await this.#byShard(view, state, extras);
+    this.#deps.observe(committed.version);
+    return committed;
   }
 
   /**
@@ -103,7 +77,6 @@ export class TransactionCommitter {
     // At READ COMMITTED, each write was computed from the newest version under a lock.
     const isLocked = extras?.isPessimistic === true && state.options.isolation === 'read committed';
     const seen = { index: isLocked ? sinceWithoutReads : view.since(virtualShard) };
-    extras?.onOnePhase?.(virtualShard);
     const locking = extras && {
       isPessimistic: extras.isPessimistic,
       grant: extras.grants.get(virtualShard),
@@ -115,11 +88,11 @@ export class TransactionCommitter {
     });
   }
 
-  #byShard(
+  async #byShard(
     view: DistributedView,
     state: TransactionState,
     extras: CommitExtras | undefined,
-  ): Promise<Timestamp> {
+  ): Promise<Committed> {
     const { first, snapshots, twoPhaseCommit } = this.#deps;
     // The commit must be ordered after the creation of every collection that it uses. Collections are created
     // on shard 1, so include that shard's last commit.
@@ -135,20 +108,16 @@ export class TransactionCommitter {
     });
     if (writeSets.size === 0) {
       // The transaction removed everything that it had inserted.
-      return Promise.resolve(view.validate()).then(() => view.timestamp);
+      await view.validate();
+      return { version: view.timestamp, onlyShard: undefined };
     }
-    if (writeSets.size === 1) for (const shard of writeSets.keys()) extras?.onOnePhase?.(shard);
-    const committing = twoPhaseCommit.commit(writeSets, extras?.publication && 1);
-    if ([...writeSets.values()].every(({ definitions }) => definitions.length === 0))
-      return committing;
-    return committing.then((version) => {
-      for (const [shard, { definitions }] of writeSets) {
-        if (definitions.length === 0) continue;
-        const known = this.#defined.get(shard) ?? new Set<number>();
-        for (const id of view.schema.keys()) known.add(id);
-        this.#defined.set(shard, known);
-      }
-      return version;
-    });
+    const version = await twoPhaseCommit.commit(writeSets, extras?.publication && 1);
+    for (const [shard, { definitions }] of writeSets) {
+      if (definitions.length === 0) continue;
+      const known = this.#defined.get(shard) ?? new Set<number>();
+      for (const id of view.schema.keys()) known.add(id);
+      this.#defined.set(shard, known);
+    }
+    return { version, onlyShard: writeSets.size === 1 ? [...writeSets.keys()][0] : undefined };
   }
 }

@@ -7,7 +7,6 @@ import type { ShardStore, WriteEvent } from '@themisdb/storage';
 import { optimisticTableConflicts } from '@themisdb/storage/commit';
 import { tableKey } from '@themisdb/storage/participant';
 import { type TransactionState } from '../transaction/state.ts';
-import { StatementLocks } from './statement-locks.ts';
 
 /** Waits for the locks on tables that a statement is about to write. @throws WRITE_CONFLICT if it has to start again. */
 export function awaitTables(
@@ -16,12 +15,12 @@ export function awaitTables(
 ): Awaitable<void> {
   const leader = anyLeader(state.deps.replicas);
   if (leader === undefined || leader.locks.isEmpty) return;
-  const { heldTables, options } = state;
+  const { locks, heldTables, options } = state;
   for (const { collection } of writes) {
     const key = tableKey(leader.keys, collection.id);
-    if (heldTables instanceof StatementLocks) {
-      if (heldTables.isLockedOut(collection.id, leader.keys.shard, key))
-        return heldTables.awaitTable(leader.keys.shard, key);
+    if (locks !== undefined) {
+      if (locks.rows.isLockedOut(collection.id, leader.keys.shard, key))
+        return locks.rows.awaitTable(leader.keys.shard, key);
     } else if (
       options.isAutocommit === true &&
       options.attempt === 1 &&

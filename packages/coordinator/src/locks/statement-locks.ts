@@ -27,9 +27,7 @@ import {
 } from '@themisdb/storage/commit';
 import { heldRowsMax, type FetchedRow } from '../transaction/fetched-rows.ts';
 import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
-import { type StoreTransaction } from '../transaction/transaction.ts';
 import { type TableLocks, excludeWriters, mustHaveSameRows } from './table-locks.ts';
-import type { TransactionDeps } from '../transaction/deps.ts';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import {
   textOnShard,
@@ -46,12 +44,10 @@ import type { DistributedView } from '../read/distributed-view.ts';
 import type { LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { WantedLocks, type LockScope } from './row-locks.ts';
+import type { TransactionState } from '../transaction/state.ts';
 
-/** The transaction whose statements take the locks. */
-interface Owner
-  extends
-    Pick<StoreTransaction, 'transactionState' | 'catalog'>,
-    Pick<TransactionLocks, 'lockTable'> {
+/** The locking part of the transaction. */
+interface Owner extends Pick<TransactionLocks, 'lockTable'> {
   readonly schema: {
     readonly hasChanges: boolean;
     isPrivate(id: number): boolean;
@@ -59,7 +55,7 @@ interface Owner
   };
 }
 
-/** Locks the rows that a statement has written, chosen or requested: steps 2 and 3 of `PessimisticTransaction`. */
+/** Locks the rows that a statement has written, chosen or requested: steps 2 and 3 of `PessimisticLocks`. */
 export class StatementLocks implements TableLocks {
   /** The shards whose locks must last until the commit. Other locks only delay. */
   readonly essential: Set<number> = new Set();
@@ -67,7 +63,7 @@ export class StatementLocks implements TableLocks {
   readonly written: Map<number, number> = new Map();
   /** How the running statement waits. */
   wait: LockWait = {};
-  readonly #deps: TransactionDeps;
+  readonly #state: TransactionState;
   readonly #owner: Owner;
   readonly #holder: LockHolder;
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
@@ -99,8 +95,8 @@ export class StatementLocks implements TableLocks {
   declare private nested?:
     { readonly keys: Set<KeyText>; depth: number; hasReturned: boolean } | undefined;
 
-  constructor(deps: TransactionDeps, owner: Owner, holder: LockHolder) {
-    this.#deps = deps;
+  constructor(state: TransactionState, owner: Owner, holder: LockHolder) {
+    this.#state = state;
     this.#owner = owner;
     this.#holder = holder;
   }
@@ -124,7 +120,7 @@ export class StatementLocks implements TableLocks {
 
   /** Sets the running statement aside, after `lockAll`. Returns the function that resumes it. */
   suspend(): () => void {
-    const state = this.#owner.transactionState;
+    const state = this.#state;
     const lockedRow = this.#lockedRow;
     const awaitedRows = state.statements.awaited;
     const [wait, skipped] = [this.wait, this.#skipped];
@@ -144,11 +140,11 @@ export class StatementLocks implements TableLocks {
   }
 
   beginAttempt(): void {
-    this.#unlocked = this.#owner.transactionState.writes.buffer.position;
+    this.#unlocked = this.#state.writes.buffer.position;
   }
 
   endAttempt(): void {
-    const state = this.#owner.transactionState;
+    const state = this.#state;
     this.#unlocked = this.#seenLocked = undefined;
     state.reads.fetched?.setLocked(undefined);
     state.statements.takeAwaited();
@@ -167,7 +163,7 @@ export class StatementLocks implements TableLocks {
 
   async mustBeUnchanged(id: number): Promise<void> {
     if (!this.#owner.schema.isPrivate(id))
-      await mustHaveSameRows(this.#holder, this.#owner.transactionState, id, this.wait);
+      await mustHaveSameRows(this.#holder, this.#state, id, this.wait);
   }
 
   onEvicted(mark: WriteBufferMark): void {
@@ -179,6 +175,10 @@ export class StatementLocks implements TableLocks {
     };
   }
 
+  close(): void {
+    this.#holder.close();
+  }
+
   /** Forgets all but the first tables that were written. */
   keepTables(count: number): void {
     for (const id of [...this.written.keys()].slice(count)) this.written.delete(id);
@@ -186,7 +186,7 @@ export class StatementLocks implements TableLocks {
 
   /** Implements `TableWriter.lockRow`. */
   request(collection: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
-    const state = this.#owner.transactionState;
+    const state = this.#state;
     const place = state.placeOf(collection, uuid);
     const { key, text } = place;
     const lockedRow = this.#lockedRow;
@@ -212,10 +212,7 @@ export class StatementLocks implements TableLocks {
 
   /** Returns the snapshot's version of a row that the statement has just read, if that needs neither a wait nor a message. */
   #rowAtHand(place: RecordPlace): FetchedRow | undefined {
-    const cached = this.#owner.transactionState.reads.fetched?.cache?.row(
-      place.collectionId,
-      place.uuid,
-    );
+    const cached = this.#state.reads.fetched?.cache?.row(place.collectionId, place.uuid);
     const view = this.#view;
     if (cached !== undefined || !view.isSole) return cached;
     // The transaction's cache leaves out the single reads that the shard's own has answered.
@@ -228,9 +225,9 @@ export class StatementLocks implements TableLocks {
   /** Implements `TableWriter.isSkipped`. A subquery that runs several times in one attempt chooses the same rows. */
   isSkipped(collection: CollectionInfo, uuid: Uuid, mode: LockMode): boolean {
     if (!this.isActive) return false;
-    const { key, text } = this.#owner.transactionState.placeOf(collection, uuid);
+    const { key, text } = this.#state.placeOf(collection, uuid);
     if (!this.#isLocked(key, text, mode)) return false;
-    const state = this.#owner.transactionState;
+    const state = this.#state;
     // Above READ COMMITTED, a row that has changed since the snapshot fails the statement, even if it is locked again.
     if (state.options.isolation !== 'read committed') (this.#passedOver ??= new Set()).add(text);
     return true;
@@ -241,7 +238,7 @@ export class StatementLocks implements TableLocks {
     if (this.#requested?.rows['skip locked']?.modes.has(text) === true) return false;
     const shard = this.shardOf(key);
     // The lock table of a follower is empty.
-    const table = this.#deps.replicas.get(shard)?.context.locks;
+    const table = this.#state.deps.replicas.get(shard)?.context.locks;
     const conflicting = conflictsOf(lockModes[mode]);
     if (table?.isHeldByOther(textOnShard(text, shard), conflicting, this.#holder.session) !== true)
       return false;
@@ -251,14 +248,13 @@ export class StatementLocks implements TableLocks {
 
   /** Returns the stored version of a row if a locking read has returned it, and its lock includes `mode`. */
   heldRow(id: number, key: Uint8Array, text: KeyText, mode: LockMode): Uint8Array | undefined {
-    const envelope = this.#owner.transactionState.reads.fetched?.held(text);
+    const envelope = this.#state.reads.fetched?.held(text);
     return envelope && this.written.has(id) && this.#holds(key, text, mode) ? envelope : undefined;
   }
 
   /** Whether the rows that the statement reads are either in the write buffer, or as their shards store them. */
   get readsStoredRows(): boolean {
-    const { schema, transactionState } = this.#owner;
-    return !this.isNesting && !schema.hasChanges && !transactionState.hasLayers;
+    return !this.isNesting && !this.#owner.schema.hasChanges && !this.#state.hasLayers;
   }
 
   shardOf(key: Uint8Array): number {
@@ -274,7 +270,7 @@ export class StatementLocks implements TableLocks {
   /** Establishes invariant P7. */
   #keepRow(text: KeyText, envelope: Uint8Array): void {
     if (this.#holds(keyBytes(text), text, 'share'))
-      this.#owner.transactionState.reads.openFetched().hold(text, envelope);
+      this.#state.reads.openFetched().hold(text, envelope);
   }
 
   /** Keeps the requested rows, once they are locked and known to be unchanged. */
@@ -289,7 +285,7 @@ export class StatementLocks implements TableLocks {
     if (!this.isActive || this.#hasAwaitedTable || this.written.has(id)) return false;
     const conflicting = conflictsOf(lockModes.intent);
     return (
-      this.#deps.replicas
+      this.#state.deps.replicas
         .get(shard)!
         .context.locks.isHeldByOther(key, conflicting, this.#holder.session) &&
       // The other session may be waiting for this one on another shard.
@@ -304,8 +300,7 @@ export class StatementLocks implements TableLocks {
     await this.#holder.acquire(shard, [{ key, modes: lockModes.intent }], this.wait);
     // Table locks begin on shard 1. Anywhere else, a second intent lock could deadlock with them (invariant P3).
     if (shard !== catalogShardId) this.#holder.releaseTo(mark);
-    if (this.#owner.transactionState.options.isolation === 'read committed')
-      throw restart('row changed');
+    if (this.#state.options.isolation === 'read committed') throw restart('row changed');
   }
 
   /** Notes that a table is written, and returns its intent lock unless another shard has it (invariant P3). */
@@ -313,7 +308,7 @@ export class StatementLocks implements TableLocks {
     if (this.written.has(id)) return undefined;
     this.written.set(id, this.#view.schema.get(id)!);
     return {
-      key: textOnShard(tableKey(this.#owner.transactionState.deps.keys, id), shard),
+      key: textOnShard(tableKey(this.#state.deps.keys, id), shard),
       modes: lockModes.intent,
     };
   }
@@ -322,7 +317,7 @@ export class StatementLocks implements TableLocks {
   lockAll(): Awaitable<void> {
     const unlocked = this.#unlocked;
     if (unlocked === undefined) return undefined;
-    const { reads, writes, statements } = this.#owner.transactionState;
+    const { reads, writes, statements } = this.#state;
     const isLocked =
       (this.#requested ?? this.#passedOver ?? reads.constraintReads) === undefined &&
       reads.guards.size === 0 &&
@@ -336,7 +331,7 @@ export class StatementLocks implements TableLocks {
    * @throws WRITE_CONFLICT if the statement has to be repeated.
    */
   async lockAfterError(): Promise<void> {
-    const state = this.#owner.transactionState;
+    const state = this.#state;
     const { waits } = this.#holder;
     // Nothing is going to refer to the targets of its foreign keys.
     state.reads.forgetConstraintReads();
@@ -347,22 +342,23 @@ export class StatementLocks implements TableLocks {
   }
 
   get #view(): DistributedView {
-    return this.#owner.transactionState.reads.view;
+    return this.#state.reads.view;
   }
 
   get #lockedRow(): CommittedRecord | undefined {
-    return this.#owner.transactionState.reads.fetched?.locked;
+    return this.#state.reads.fetched?.locked;
   }
 
   #forgetRequests(): void {
-    const { reads, statements } = this.#owner.transactionState;
+    const { reads, statements } = this.#state;
     reads.forgetGuardedReads();
     statements.forgetChosen();
     this.#requested = this.#passedOver = undefined;
   }
 
   *#lockSince(unlocked: WriteBufferMark): Task<void> {
-    const { schema, transactionState: state } = this.#owner;
+    const { schema } = this.#owner;
+    const state = this.#state;
     const { statements } = state;
     const { guards, constraintReads } = state.reads;
     const writeBuffer = state.writes.buffer;
@@ -379,7 +375,7 @@ export class StatementLocks implements TableLocks {
     for (const key of guards) wanted.add(key, lockModes.share);
     if (constraintReads !== undefined)
       addConstraintReads(constraintReads, wanted, dependents, hasRemoval);
-    if (this.#owner.transactionState.hasLayers) this.#dropCovered(wanted, dependents);
+    if (this.#state.hasLayers) this.#dropCovered(wanted, dependents);
     if (this.nested !== undefined)
       for (const locks of [wanted, nowait, skippable]) this.#noteNested(locks, dependents);
     const { mark } = this.#holder;
@@ -409,7 +405,8 @@ export class StatementLocks implements TableLocks {
 
   /** Removes the row locks that the table locks of staged writes cover. Their tables are checked for changes instead. */
   #dropCovered(wanted: WantedLocks, ranges: TextRange[]): void {
-    const { schema, transactionState: state } = this.#owner;
+    const { schema } = this.#owner;
+    const state = this.#state;
     const layers = state.layers.filter(
       ({ isExclusive, collectionId }) => isExclusive && !schema.isPrivate(collectionId),
     );
@@ -441,7 +438,8 @@ export class StatementLocks implements TableLocks {
 
   /** Establishes invariant P4. */
   async #lockReferrers(wanted: WantedLocks): Promise<void> {
-    const { catalog, schema } = this.#owner;
+    const { schema } = this.#owner;
+    const { catalog } = this.#state;
     const copies = new Set<CollectionInfo>();
     for (const [key, modes] of wanted.modes) {
       const id = (modes & lockModes.remove) === 0 ? undefined : this.#view.useKey(keyBytes(key));
@@ -516,7 +514,7 @@ export class StatementLocks implements TableLocks {
     const byShard = new Map<number, TextRange[]>();
     const fresh = ranges.filter(({ gte, lt }) => !settled.has(gte + lt));
     for (const range of fresh)
-      for (const { shard, ...part } of partsOf(view.fixed?.map ?? this.#deps.map(), range)) {
+      for (const { shard, ...part } of partsOf(view.fixed?.map ?? this.#state.deps.map(), range)) {
         if (!view.hasRead(shard)) continue;
         if (!byShard.has(shard)) byShard.set(shard, []);
         byShard.get(shard)!.push(part);

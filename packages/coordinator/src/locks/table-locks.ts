@@ -20,7 +20,8 @@ export interface TableLocks {
   mustBeUnchanged(collectionId: number): Promise<void>;
   /** Called when writes have left the buffer, which invalidates its positions after `mark`. */
   onEvicted?(mark: WriteBufferMark): void;
-  close?(): void;
+  /** Releases all locks of the transaction. */
+  close(): void;
 }
 
 /** Excludes the writers of a table, and other loads. Unlike a schema change, this admits `key share`. */

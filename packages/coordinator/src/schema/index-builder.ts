@@ -235,7 +235,14 @@ export class IndexBuilder {
               false,
             );
         }
-      if (state.hasWrites) await state.deps.committer.commit(state);
+      if (!state.hasWrites) return;
+      try {
+        state.reads.view.mustBeIntact();
+        await state.deps.committer.commit(state);
+      } catch (error) {
+        await state.reads.view.recover(error);
+        throw error;
+      }
     });
   }
 

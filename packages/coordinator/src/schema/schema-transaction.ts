@@ -56,7 +56,7 @@ export interface SchemaHost {
   /** Locks a key on shard 1 until the commit, and returns the grant. */
   lockKey(key: KeyText, mode: LockMode): Promise<number>;
   /** Locks the statement's writes so far, and validates its reads. */
-  settle(): Promise<void>;
+  lockAndValidate(): Promise<void>;
   /** Moves to a snapshot that has everything that was staged. */
   refresh(): Promise<void>;
   checkAborted(): void;
@@ -287,7 +287,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   async refresh(): Promise<void> {
     if (!this.hasStaged) return;
-    await this.#host.settle();
+    await this.#host.lockAndValidate();
     await this.#host.refresh();
   }
 
@@ -451,7 +451,7 @@ export class SchemaTransaction implements TransactionSchema {
       known.indexes.some(({ state }) => state === 'building')
     )
       return false;
-    await this.#host.settle();
+    await this.#host.lockAndValidate();
     await this.#host.refresh();
     return (await this.#host.transaction.reader(known).count()) === 0;
   }
@@ -504,7 +504,7 @@ export class SchemaTransaction implements TransactionSchema {
       if (!isShared && !this.excludesWriters(id)) {
         // The statement must see the writes for which it has waited.
         await this.#host.lockTable(id);
-        await this.#host.settle();
+        await this.#host.lockAndValidate();
         await this.#host.refresh();
       }
       return known.original;
@@ -533,7 +533,7 @@ export class SchemaTransaction implements TransactionSchema {
 
   /** Commits as much of the definitions as is needed to write their data outside the transaction. */
   async #stage(infos: readonly CollectionInfo[]): Promise<void> {
-    await this.#host.settle();
+    await this.#host.lockAndValidate();
     const committed = this.#deps.catalog();
     const expected = new Map(this.expectedVersions());
     const entries = infos.map((info): CatalogEntry => {

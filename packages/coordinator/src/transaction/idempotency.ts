@@ -1,4 +1,4 @@
-import { type Awaitable, andThen } from '@themisdb/base';
+import { type Awaitable, andThen, allOrFirstError } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { TransactionState } from './state.ts';
 import type { IdempotencyRecord } from '@themisdb/storage';
@@ -6,10 +6,27 @@ import { idempotencySuffix, decodeIdempotencyRecord } from '@themisdb/storage/ch
 import { periodOfKey, mustBeLive, expiredUpTo } from '@themisdb/storage/format';
 
 /**
+ * Checks that the present view has no record under an idempotency key of this transaction. The commit validates that.
+ * @param isViewNew Whether the keys that were found unused before must be looked up again.
+ */
+export function mustHaveUnusedKeys(
+  state: TransactionState,
+  { isViewNew }: { readonly isViewNew: boolean },
+): Awaitable<void> {
+  const { writes } = state;
+  if (writes.idempotencyRecords.size === 0) return undefined;
+  return allOrFirstError(
+    [...writes.idempotencyRecords].map(([key, record]) =>
+      !isViewNew && writes.unusedKeys.has(key) ? undefined : mustBeUnused(state, key, record),
+    ),
+  );
+}
+
+/**
  * Rejects a commit whose idempotency key already has a record in the snapshot, because the request was
  * already executed. Validation catches records written after the snapshot.
  */
-export function mustBeUnused(
+function mustBeUnused(
   state: TransactionState,
   key: string,
   { fingerprint }: IdempotencyRecord,

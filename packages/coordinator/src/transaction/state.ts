@@ -37,6 +37,7 @@ import type { PriorityHolder } from '../locks/retry-priority.ts';
 import { OptimisticTableLocks, type TableLocks } from '../locks/table-locks.ts';
 import type { DistributedView, KeyReader } from '../read/distributed-view.ts';
 import { StagedReader } from './bulk/staged-reads.ts';
+import type { PessimisticLocks } from './pessimistic-locks.ts';
 
 /**
  * The state shared by the read, write and commit paths of one transaction. It has three parts, each of which guards its own
@@ -49,6 +50,8 @@ export class TransactionState {
   readonly readOnly: boolean;
   readonly priorityLock: PriorityHolder | undefined;
   readonly reads: ReadState;
+  /** The part that locks rows. Undefined while the transaction is optimistic. */
+  locks: PessimisticLocks | undefined;
   /** See `tableLocks`. */
   heldTables: TableLocks | undefined;
   /** The id of a collection that the transaction could not write, because a migration has locked it. */
@@ -338,7 +341,7 @@ export class TransactionState {
     this.#status = status;
     this.deps.views.release(this.reads.view);
     this.#writes?.close();
-    this.heldTables?.close?.();
+    this.heldTables?.close();
     this.#statements?.close();
     this.#memory?.close();
   }

@@ -28,12 +28,9 @@ import { makeRoom } from './bulk/stage-writes.ts';
 import type { TransactionState } from './state.ts';
 import type { TransactionWriter } from './write/writer.ts';
 
-/** The transaction as a whole, without the snapshot of a statement. A pessimistic one has its own way to lock rows. */
-export interface WritingTransaction extends Transaction {
+/** The transaction as a whole, without the snapshot of a statement. */
+interface WritingTransaction extends Transaction {
   readonly rowWriter: TransactionWriter;
-  lockRow(table: CollectionInfo, uuid: Uuid, mode: LockMode, policy: WaitPolicy): void;
-  isSkipped(table: CollectionInfo, uuid: Uuid, mode: LockMode): boolean;
-  lockAndFetch(table: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void>;
 }
 
 /** Implements `TableWriter`. `TransactionWriter` has the steps of a write. */
@@ -164,14 +161,16 @@ export class StoreTableWriter implements TableWriter {
   }
 
   lockRow(uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
-    this.#transaction.lockRow(this.#table, uuid, mode, policy);
+    const state = this.#state;
+    if (state.locks !== undefined) state.locks.lockRow(this.#table, uuid, mode, policy);
+    else if (!state.readOnly) state.reads.guard(state.placeOf(this.#table, uuid).text);
   }
 
   isSkipped(uuid: Uuid, mode: LockMode): boolean {
-    return this.#transaction.isSkipped(this.#table, uuid, mode);
+    return this.#state.locks?.rows.isSkipped(this.#table, uuid, mode) ?? false;
   }
 
   lockAndFetch(uuid: Uuid, intent: LockIntent): Awaitable<void> {
-    return this.#transaction.lockAndFetch(this.#table, uuid, intent);
+    return this.#state.locks?.lockAndFetch(this.#table, uuid, intent);
   }
 }

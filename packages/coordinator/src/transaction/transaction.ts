@@ -1,18 +1,13 @@
-import { allOrFirstError, rejecting, type Awaitable, type Lease } from '@themisdb/base';
-import type { Uuid } from '@themisdb/protocol';
+import { rejecting, type Awaitable, type Lease } from '@themisdb/base';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { beingChanged } from '@themisdb/storage/catalog';
 import { idempotencySuffix } from '@themisdb/storage/changes';
 import {
   idempotencyToken,
-  type LockMode,
   type TransactionLocks,
   type TransactionSchema,
-  type WaitPolicy,
-  type LockIntent,
   type TransactionCode,
-  keyText,
   type CommandSnapshot,
   type IdempotencyRecord,
   type Savepoint,
@@ -25,28 +20,70 @@ import {
   type TransactionConstraints,
   validatedError,
 } from '@themisdb/storage';
-import { type KeyText } from '@themisdb/storage/format';
-import { mustBeUnused, findIdempotencyRecord } from './idempotency.ts';
-import type { LockModes } from '@themisdb/storage/commit';
+import { mustHaveUnusedKeys, findIdempotencyRecord } from './idempotency.ts';
 import { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
 import { VisibleWrites } from './command-snapshot.ts';
 import { StoreTableReader } from './table-reader.ts';
-import { StoreTableWriter, type WritingTransaction } from './table-writer.ts';
+import { StoreTableWriter } from './table-writer.ts';
 import { awaitTables } from '../locks/await-tables.ts';
+import type { LockHolder } from '../locks/lock-holder.ts';
+import { lockedKeyOf } from '../locks/row-locks.ts';
+import { PessimisticLocks } from './pessimistic-locks.ts';
 
-/** Implements `Transaction` by delegating to the read, write and commit paths. */
-export class StoreTransaction implements WritingTransaction {
-  declare readonly locks?: TransactionLocks | undefined;
-  declare readonly schema?: TransactionSchema | undefined;
+/**
+ * A transaction over all shards. It is optimistic, unless it has `locks`.
+ *
+ * | Part | Where |
+ * |---|---|
+ * | Reads of its view, merged with its own writes | `reader`, and `ReadState` |
+ * | Writes, which are buffered until the commit | `writer`, and `WriteState` |
+ * | Statements, with their triggers and deferred checks | `statement`, and `StatementState` |
+ * | Locks, and the repetition of a statement after a wait | `PessimisticLocks` |
+ * | The waits between the attempts of an optimistic transaction | `RetryWaits` |
+ *
+ * This class is only a handle. All handles of a transaction share one `TransactionState`, and differ in the command snapshot
+ * that they give to their readers; see `at`.
+ */
+export class StoreTransaction implements Transaction {
   readonly snapshot: VisibleWrites | undefined;
   readonly #state: TransactionState;
-  #writerMade: TransactionWriter | undefined;
+  /** The handle without a snapshot. */
+  readonly #whole: StoreTransaction;
+  #rowWriter: TransactionWriter | undefined;
 
-  constructor(state: TransactionState, snapshot?: VisibleWrites) {
+  /** @param at Given only for a further handle of a transaction. */
+  constructor(
+    state: TransactionState,
+    at?: { readonly whole: StoreTransaction; readonly snapshot: VisibleWrites },
+  ) {
     this.#state = state;
-    this.snapshot = snapshot;
+    this.#whole = at?.whole ?? this;
+    this.snapshot = at?.snapshot;
+    const { lockSession } = state.options;
+    if (at === undefined && lockSession !== undefined) this.#beginLocking(lockSession);
+  }
+
+  get locks(): TransactionLocks | undefined {
+    return this.#state.locks;
+  }
+
+  get schema(): TransactionSchema | undefined {
+    return this.#state.locks?.schema;
+  }
+
+  escalate(lockSession: string): void {
+    const state = this.#state;
+    if (state.locks !== undefined || state.readOnly) return;
+    state.mustBeOpen();
+    this.#beginLocking(lockSession);
+  }
+
+  #beginLocking(lockSession: string): void {
+    const state = this.#state;
+    state.locks = new PessimisticLocks(this.#whole, state, lockSession);
+    state.heldTables = state.locks.rows;
   }
 
   get readTimestamp(): Timestamp {
@@ -91,18 +128,16 @@ export class StoreTransaction implements WritingTransaction {
   }
 
   writer(table: CollectionInfo): TableWriter {
-    return new StoreTableWriter(this.#state, table, this);
+    return new StoreTableWriter(this.#state, table, this.#whole);
   }
 
   validate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
     if (!state.hasAwaitedRows) return state.reads.view.validate();
-    return this.awaitRows(state.statements.takeAwaited()!).then(() => this.validate());
-  }
-
-  protected async awaitRows(rows: ReadonlyMap<KeyText, LockModes>): Promise<void> {
-    await this.#state.deps.retries.mustNotBeLocked(this.#state, rows);
+    const rows = state.statements.takeAwaited()!;
+    const waiting = state.locks?.awaitRows(rows) ?? state.deps.retries.mustNotBeLocked(state, rows);
+    return waiting.then(() => this.validate());
   }
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
@@ -140,25 +175,28 @@ export class StoreTransaction implements WritingTransaction {
   }
 
   at(snapshot: CommandSnapshot | undefined): Transaction {
-    return snapshot === undefined ? this : new SnapshotView(this, snapshot as VisibleWrites);
+    const whole = this.#whole;
+    if (snapshot === undefined) return whole;
+    return new StoreTransaction(this.#state, { whole, snapshot: snapshot as VisibleWrites });
   }
 
   savepoint(): Savepoint {
-    this.#state.mustBeOpen();
-    return this.#state.writes.savepoint();
-  }
-
-  lockRow(collection: CollectionInfo, uuid: Uuid, _mode: LockMode, _policy: WaitPolicy): void {
     const state = this.#state;
-    if (!state.readOnly) state.reads.guard(keyText(state.recordKey(collection, uuid)));
+    state.mustBeOpen();
+    const writes = state.writes.mark();
+    const locks = state.locks?.mark();
+    return {
+      rollback() {
+        state.mustBeOpen();
+        state.writes.rollbackTo(writes);
+        state.locks?.rollbackTo(writes, locks);
+      },
+      release: () => state.writes.forgetMark(),
+    };
   }
 
-  lockAndFetch(_collection: CollectionInfo, _uuid: Uuid, _intent: LockIntent): Awaitable<void> {}
-
-  mustSeeCommitted(): void {}
-
-  isSkipped(_collection: CollectionInfo, _uuid: Uuid, _mode: LockMode): boolean {
-    return false;
+  mustSeeCommitted(): void {
+    this.#state.locks?.mustSeeCommitted();
   }
 
   findIdempotencyRecord(key: string): Awaitable<IdempotencyRecord | undefined> {
@@ -175,58 +213,98 @@ export class StoreTransaction implements WritingTransaction {
     this.#state.writes.putIdempotencyRecord(key, idempotencyRecord);
   }
 
+  /**
+   * 1. Finish the work that was put off: deferred constraints, awaited rows, and the net effect of staged writes.
+   * 2. If there is nothing to write, confirm the locks and validate the reads. That ends the commit.
+   * 3. Send the writes, with the reads to validate and the grants of the locks. `TransactionCommitter` chooses the protocol.
+   * 4. If the shards refuse them for a reason that is about to pass, wait, and take step 3 again.
+   *
+   * Whatever the outcome, the transaction has ended afterwards.
+   */
   async commit(): Promise<Timestamp> {
     const state = this.#state;
-    if (state.writesIfAny?.violations !== undefined) await this.#checkDeferred();
-    if (state.hasAwaitedRows) await this.validate();
-    if (state.hasLayers) await this.#keepNetChanges();
+    const { locks, reads } = state;
+    const { committer, retries, env } = state.deps;
     state.mustBeOpen();
-    if (state.awaitedLock !== undefined) {
-      // Fail the commit, because a batch operation may have reported the lock conflict only as the
-      // error of one item.
-      state.end('rolled-back');
-      throw beingChanged(state.catalog.byId(state.awaitedLock)!);
-    }
-    if (this.isEmpty) {
-      const validating = state.reads.view.validate();
-      if (validating !== undefined) return this.#commitReads(validating);
-      state.end('committed');
-      return this.readTimestamp;
-    }
-    state.reads.validateAtCommit(state.reads);
-    state.reads.guardConstraintReads();
-    state.beginCommit();
+
+    // Step 1.
     try {
-      if (state.writes.points !== undefined) await state.writes.points.encode(state.deps.env);
-      const checking = this.mustHaveUnusedKeys({ isViewNew: false });
-      if (checking instanceof Promise) await checking;
-      // A transaction with priority may be waiting for the row locks of this one.
-      const yielding = this.locks === undefined && state.deps.retries.yieldToPriority(state);
-      if (yielding) await yielding;
-      const timestamp = await this.send();
-      state.cell.version = timestamp;
-      state.end('committed');
-      return timestamp;
+      if (state.writesIfAny?.violations !== undefined) await this.#checkDeferred();
+      if (state.hasAwaitedRows) await this.validate();
+      if (state.hasLayers) await keepNetChanges(state);
+      state.mustBeOpen();
+      // A batch operation may have reported the migration only as the error of one item.
+      if (state.awaitedLock !== undefined)
+        throw beingChanged(state.catalog.byId(state.awaitedLock)!);
     } catch (error) {
-      state.end('rolled-back');
+      this.rollback();
       throw error;
+    }
+
+    state.beginCommit();
+    let outcome: 'committed' | 'rolled-back' = 'rolled-back';
+    /** The locks for which an optimistic transaction has waited in step 4. */
+    let queued: LockHolder | undefined;
+    try {
+      // Step 2.
+      if (state.writesIfAny?.isEmpty !== false && locks?.schema.hasChanges !== true) {
+        const confirming = locks?.confirm();
+        if (confirming instanceof Promise) await confirming;
+        const validating = reads.view.validate();
+        if (validating !== undefined) await validating;
+        outcome = 'committed';
+        return this.readTimestamp;
+      }
+
+      // Step 3.
+      reads.validateAtCommit(reads);
+      reads.guardConstraintReads();
+      if (state.writes.points !== undefined) await state.writes.points.encode(env);
+      for (let attempt = 1; ; attempt++) {
+        // No lock protects an idempotency key, so another request can have used it before a new view.
+        const checking = mustHaveUnusedKeys(state, { isViewNew: locks?.renewView() === true });
+        if (checking instanceof Promise) await checking;
+        // A retry with priority may be waiting for the locks of this transaction, which therefore never yields to it.
+        const yielding =
+          (locks ?? queued) === undefined ? retries.yieldToPriority(state) : undefined;
+        if (yielding !== undefined) await yielding;
+        reads.view.mustBeIntact();
+        const grants = (queued ?? retries.holderOf(state))?.grants;
+        const extras = locks?.commitExtras() ?? (grants && { grants, isPessimistic: false });
+        try {
+          const committed = await committer.commit(state, extras);
+          const syncing = locks?.committed(extras!, committed);
+          if (syncing !== undefined) await syncing;
+          outcome = 'committed';
+          return (state.cell.version = committed.version);
+        } catch (error) {
+          // Step 4. After a wait, the holder of the lock has usually changed the row. A retry must still queue for that lock.
+          state.lockedKey = lockedKeyOf(error) ?? state.lockedKey;
+          if (extras === undefined) queued = await retries.queueToCommit(state);
+          if (extras === undefined && queued !== undefined) continue;
+          await reads.view.recover(error);
+          const pausing = locks?.pauseAfterRefusal(error, attempt);
+          if (pausing === undefined) throw error;
+          await pausing;
+        }
+      }
+    } finally {
+      queued?.close();
+      state.end(outcome);
     }
   }
 
-  /**
-   * Checks that the present view has no record under an idempotency key of this transaction. The commit validates that.
-   * @param isViewNew Whether the keys that were found unused before must be looked up again.
-   */
-  protected mustHaveUnusedKeys({ isViewNew }: { readonly isViewNew: boolean }): Awaitable<void> {
-    const state = this.#state;
-    if (state.writes.idempotencyRecords.size === 0) return undefined;
-    return allOrFirstError(
-      [...state.writes.idempotencyRecords].map(([key, record]) =>
-        !isViewNew && state.writes.unusedKeys.has(key)
-          ? undefined
-          : mustBeUnused(state, key, record),
-      ),
-    );
+  async #checkDeferred(): Promise<void> {
+    const check = (): Promise<void> => this.constraints.check('all');
+    try {
+      await (this.locks === undefined ? check() : this.locks.runStatement(check, {}));
+    } catch (error) {
+      throw await validatedError(this, error);
+    }
+  }
+
+  rollback(): void {
+    if (this.#state.status === 'open') this.#state.end('rolled-back');
   }
 
   chargeTo(memory: Lease): void {
@@ -241,101 +319,8 @@ export class StoreTransaction implements WritingTransaction {
     return this.#state;
   }
 
-  rollback(): void {
-    if (this.#state.status === 'open') this.#state.end('rolled-back');
-  }
-
-  /** Whether the commit has nothing to write. */
-  protected get isEmpty(): boolean {
-    return this.#state.writesIfAny?.isEmpty ?? true;
-  }
-
-  /** Sends the writes to the shards, and returns their version. */
-  protected send(): Promise<Timestamp> {
-    const { committer, retries } = this.#state.deps;
-    const grants = retries.holderOf(this.#state)?.grants;
-    return committer.commit(this.#state, grants && { grants, isPessimistic: false });
-  }
-
-  async #checkDeferred(): Promise<void> {
-    const check = (): Promise<void> => this.constraints.check('all');
-    this.#state.mustBeOpen();
-    try {
-      await (this.locks === undefined ? check() : this.locks.runStatement(check, {}));
-    } catch (error) {
-      throw await validatedError(this, error).finally(() => this.rollback());
-    }
-  }
-
-  async #keepNetChanges(): Promise<void> {
-    try {
-      await keepNetChanges(this.#state);
-    } catch (error) {
-      this.rollback();
-      throw error;
-    }
-  }
-
-  async #commitReads(validating: Promise<void>): Promise<Timestamp> {
-    const state = this.#state;
-    state.beginCommit();
-    try {
-      await validating;
-    } catch (error) {
-      state.end('rolled-back');
-      throw error;
-    }
-    state.end('committed');
-    return this.readTimestamp;
-  }
-
   get rowWriter(): TransactionWriter {
-    return (this.#writerMade ??= new TransactionWriter(this.#state, this));
-  }
-}
-
-/** A transaction whose reads see a snapshot. It shares the state of the whole one, and leaves writes, locks and the end to it. */
-class SnapshotView extends StoreTransaction {
-  override readonly locks: TransactionLocks | undefined;
-  override readonly schema: TransactionSchema | undefined;
-  readonly #whole: StoreTransaction;
-
-  constructor(whole: StoreTransaction, snapshot: VisibleWrites) {
-    super(whole.transactionState, snapshot);
-    this.locks = whole.locks;
-    this.schema = whole.schema;
-    this.#whole = whole;
-  }
-
-  override get rowWriter(): TransactionWriter {
-    return this.#whole.rowWriter;
-  }
-
-  override at(snapshot: CommandSnapshot | undefined): Transaction {
-    return this.#whole.at(snapshot);
-  }
-
-  override writer(table: CollectionInfo): TableWriter {
-    return this.#whole.writer(table);
-  }
-
-  override mustSeeCommitted(): void {
-    this.#whole.mustSeeCommitted();
-  }
-
-  override validate(): Promise<void> | undefined {
-    return this.#whole.validate();
-  }
-
-  override savepoint(): Savepoint {
-    return this.#whole.savepoint();
-  }
-
-  override commit(): Promise<Timestamp> {
-    return this.#whole.commit();
-  }
-
-  override rollback(): void {
-    this.#whole.rollback();
+    const whole = this.#whole;
+    return (whole.#rowWriter ??= new TransactionWriter(this.#state, whole));
   }
 }

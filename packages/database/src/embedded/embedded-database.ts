@@ -98,7 +98,7 @@ export function makeDatabase(
       const { signal } = given;
       const caller = embeddedCaller(namespace, unrestricted, signal);
       const check = (): void => signal?.throwIfAborted();
-      const options = { ...given, check, signal: () => signal, mayEscalate: runSql !== undefined };
+      const options = { ...given, check, signal: () => signal };
       return await retryOnConflict(session, options, async (begin) => {
         const client: ClientTransaction = {
           owner: caller,

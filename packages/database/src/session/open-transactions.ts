@@ -176,7 +176,6 @@ export class OpenTransactions {
       ...options,
       namespace,
       priorityLock: turn,
-      mayEscalate: true,
       lockTimeoutMs: tokenLimits?.tokenLockWaitMs,
       isLongLived: true,
       signal: () => entry.committer?.signal,

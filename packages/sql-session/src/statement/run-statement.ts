@@ -17,7 +17,7 @@
  * |---|---|
  * | A conflict of a snapshot, before its first row | the query engine (`QueryRestarts`) |
  * | A conflict of an optimistic write | `Session.autocommit`, which also commits it. On a hot row, the mode becomes `locking`. |
- * | A change of a row that the statement has locked | `PessimisticTransaction.runStatement`, which keeps the locks |
+ * | A change of a row that the statement has locked | `PessimisticLocks.runStatement`, which keeps the locks |
  * | An outdated definition, or a lack of memory | step 4 |
  * | A deadlock or a serialization failure | the client, as in PostgreSQL. For a request, that is `runJsonStatement`. |
  * | A change of leader, or a shard on another node | the routing of requests (`runRoute`), unless something has committed |

@@ -142,8 +142,6 @@ interface OptimisticOptions {
   readonly onLockWait?: LockWaitListener | undefined;
   /** The limit for each of those waits. Default: none. */
   readonly lockTimeoutMs?: number | undefined;
-  /** Lets an optimistic transaction become pessimistic; see `Transaction.escalate`. */
-  readonly mayEscalate?: boolean | undefined;
   /** Whether the transaction commits after one statement, so that no client can prolong its locks. */
   readonly isAutocommit?: boolean | undefined;
   /**
@@ -163,7 +161,7 @@ interface OptimisticOptions {
 interface LockingOptions {
   /**
    * Makes the transaction pessimistic; see `Transaction.locks`. The value identifies the session for the detection
-   * of deadlocks. Only the coordinator supports this option.
+   * of deadlocks.
    */
   readonly lockSession?: string | undefined;
   /** The advisory locks of that session. The commit fails if they are lost. */
@@ -378,10 +376,8 @@ export interface Transaction extends TransactionControl {
   /** The schema changes of a pessimistic transaction, which commit together with its writes. */
   readonly schema?: TransactionSchema | undefined;
   /**
-   * Makes a transaction with the option `mayEscalate` pessimistic from its next statement on, so that it can change the
-   * schema. Its earlier reads and writes are still validated at the commit.
-   *
-   * @throws NOT_IMPLEMENTED if it has staged writes.
+   * Makes an optimistic transaction pessimistic from its next statement on, so that it can change the schema. Its earlier
+   * reads and writes are still validated at the commit. A read-only transaction stays as it is. Wrappers omit this method.
    */
   escalate?(lockSession: string): void;
   /** Returns this transaction with reads that see a snapshot, or else the newest writes. Writes always see the newest. */

@@ -76,7 +76,7 @@ export interface ProposedRow {
 /**
  * The row, table and advisory locks of one shard. They exist only in the memory of the leader, which may hand them to
  * its successor (see `Handover`). See
- * `PessimisticTransaction` in `@themisdb/coordinator` for the protocol.
+ * `PessimisticLocks` in `@themisdb/coordinator` for the protocol.
  *
  * Invariants:
  * L1. Different sessions never hold conflicting modes on one key.

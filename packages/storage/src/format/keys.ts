@@ -86,6 +86,8 @@ export const metaName = {
   statistics: 's',
   /** `S` + index u32: the statistics of entries that a command links. The same command deletes the key. */
   linkedStatistics: 'S',
+  /** The version of a two-phase commit that adds nothing to this shard's change log. The same command deletes the key. */
+  commitVersion: 'V',
   /** `b` + index u32: the position of an unfinished index build (`log/build-positions.ts`). */
   indexBuild: 'b',
   /** The watermarks of garbage collection (`retained.ts`). */

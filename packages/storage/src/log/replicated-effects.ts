@@ -5,7 +5,7 @@ import type { CatalogEntry, CatalogView } from '../catalog/catalog.ts';
 import { decodeGraphs } from '../catalog/graphs.ts';
 import { decodeNextIds } from '../catalog/stored-ids.ts';
 import { versionOfChanges } from '../format/change-codec.ts';
-import { getU32 } from '../format/codec/integers.ts';
+import { getU32, getU64 } from '../format/codec/integers.ts';
 import { decodeCount } from '../format/counters.ts';
 import {
   idAtEnd,
@@ -32,6 +32,7 @@ import { isFresh } from '../series/keys.ts';
 import type { StoreContext } from './context.ts';
 import type { LoggedWrite } from '../format/command.ts';
 import { isEntitySpace } from '../format/regions.ts';
+import type { Timestamp } from '../contract/transaction.ts';
 
 /** The keys and ranges that a command wrote, for validating later commands. */
 interface Changed {
@@ -103,11 +104,9 @@ export class ReplicatedEffects {
       end('aborted');
       return command;
     }
-    const changes = command.operations.findLast(
-      (each) => each.type === 'put' && spaceOf(each.key) === space.change,
-    );
-    if (changes?.type === 'put' && !command.changesCatalog) {
-      const committed = { ...command, version: versionOfChanges(changes.value) };
+    const version = versionOfCommit(command.operations);
+    if (version !== undefined && !command.changesCatalog) {
+      const committed = { ...command, version };
       end(committed);
       return committed;
     }
@@ -225,6 +224,16 @@ export class ReplicatedEffects {
     }
     return catalog;
   }
+}
+
+/** Returns the version at which a command commits a prepared transaction, if the command tells it. */
+function versionOfCommit(operations: AppliedCommand['operations']): Timestamp | undefined {
+  for (const operation of operations.toReversed()) {
+    if (operation.type !== 'put') continue;
+    if (spaceOf(operation.key) === space.change) return versionOfChanges(operation.value);
+    if (isMeta(operation.key, metaName.commitVersion)) return getU64(operation.value, 0);
+  }
+  return undefined;
 }
 
 const isKeyWrite = (write: LoggedWrite): boolean => !isBulkWrite(write);

@@ -13,7 +13,7 @@ import {
 import type { Timestamp } from '../contract/transaction.ts';
 import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
-import { keyBytes, textRangeOf, type TextRange } from '../format/keys.ts';
+import { keyBytes, textRangeOf, type TextRange, metaName } from '../format/keys.ts';
 import { hasToken, ownsStill, withoutRange } from '../format/owned-ranges.ts';
 import { tokenOfKey } from '../format/ring-keys.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
@@ -50,6 +50,7 @@ import {
 } from './write-set.ts';
 import { isEntitySpace } from '../format/regions.ts';
 import { recordSharedCommit } from './shared-commits.ts';
+import { timestampBytes } from '../format/timestamp.ts';
 
 // The log commands of one-phase and two-phase commit.
 
@@ -327,7 +328,16 @@ export function endProposal(
       missing: [],
       leaving: entry.leaving,
     };
-    return applyWriteSet(context, command, entry.writeSet, validated, { timestamp, version });
+    const built = applyWriteSet(context, command, entry.writeSet, validated, {
+      timestamp,
+      version,
+    });
+    // A follower takes the version from the change log, which has nothing about unique values and global index entries.
+    if (entry.writeSet.records.length === 0 && entry.writeSet.entries.length > 0) {
+      command.put(keys.meta(metaName.commitVersion), timestampBytes(version));
+      command.delete(keys.meta(metaName.commitVersion));
+    }
+    return built;
   };
   const build = (timestamp: Timestamp): BuiltCommand => {
     assert(entry.isLocking, 'a prepared write set ends once');

@@ -14,7 +14,7 @@ import type { DistributedView } from '../read/distributed-view.ts';
 /** Whether a key needs no lock, only its own, or also an intent lock on the table with this id. */
 export type LockScope = 'none' | 'key' | number;
 
-interface ShardLocks {
+export interface ShardLocks {
   readonly shard: number;
   locks: KeyLock[];
   /** The tables that need an intent lock. */
@@ -67,6 +67,22 @@ export class WantedLocks {
     }
     return groups.length > 1 ? groups.sort((a, b) => a.shard - b.shard) : groups;
   }
+}
+
+/** Rearranges the result of `WantedLocks.byShard` in the order in which the rows were added. A shard can then occur several times. */
+export function inOrderOf(wanted: WantedLocks, groups: readonly ShardLocks[]): ShardLocks[] {
+  const places = new Map<KeyText, { readonly shard: number; readonly lock: KeyLock }>();
+  for (const { shard, locks } of groups)
+    for (const lock of locks) places.set(textOnShard(lock.key, virtualShard), { shard, lock });
+  const runs: ShardLocks[] = [];
+  for (const text of wanted.modes.keys()) {
+    const place = places.get(text);
+    if (place === undefined) continue;
+    if (runs.at(-1)?.shard !== place.shard)
+      runs.push({ shard: place.shard, locks: [], tables: [] });
+    runs.at(-1)!.locks.push(place.lock);
+  }
+  return runs;
 }
 
 function groupOf(groups: readonly ShardLocks[], shard: number): ShardLocks | undefined {

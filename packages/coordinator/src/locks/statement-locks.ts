@@ -41,9 +41,9 @@ import {
 import { catalogShardId } from '@themisdb/sharding';
 import { partsOf } from '../read/shard-reads.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
-import type { LockHolder } from './lock-holder.ts';
+import { isLockError, type LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
-import { WantedLocks, type LockScope } from './row-locks.ts';
+import { inOrderOf, WantedLocks, type LockScope, type ShardLocks } from './row-locks.ts';
 import type { TransactionState } from '../transaction/state.ts';
 
 /** The locking part of the transaction. */
@@ -63,9 +63,9 @@ export class StatementLocks implements TableLocks {
   readonly written: Map<number, number> = new Map();
   /** How the running statement waits. */
   wait: LockWait = {};
+  readonly holder: LockHolder;
   readonly #state: TransactionState;
   readonly #owner: Owner;
-  readonly #holder: LockHolder;
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
   #unlocked: WriteBufferMark | undefined;
   /** The rows of `request` that are not locked yet, and their tables. */
@@ -98,7 +98,7 @@ export class StatementLocks implements TableLocks {
   constructor(state: TransactionState, owner: Owner, holder: LockHolder) {
     this.#state = state;
     this.#owner = owner;
-    this.#holder = holder;
+    this.holder = holder;
   }
 
   /** Whether an attempt of a statement is running. */
@@ -155,15 +155,15 @@ export class StatementLocks implements TableLocks {
 
   async lock(id: number, timeoutMs: number | undefined = this.wait.timeoutMs): Promise<void> {
     if (this.#owner.schema.isPrivate(id)) return;
-    await excludeWriters(this.#holder, id, { ...this.wait, timeoutMs });
-    for (const shard of this.#holder.grants.keys()) this.essential.add(shard);
+    await excludeWriters(this.holder, id, { ...this.wait, timeoutMs });
+    for (const shard of this.holder.grants.keys()) this.essential.add(shard);
     this.#view.use(id);
     this.intentOn(id, 1);
   }
 
   async mustBeUnchanged(id: number): Promise<void> {
     if (!this.#owner.schema.isPrivate(id))
-      await mustHaveSameRows(this.#holder, this.#state, id, this.wait);
+      await mustHaveSameRows(this.holder, this.#state, id, this.wait);
   }
 
   onEvicted(mark: WriteBufferMark): void {
@@ -176,7 +176,7 @@ export class StatementLocks implements TableLocks {
   }
 
   close(): void {
-    this.#holder.close();
+    this.holder.close();
   }
 
   /** Forgets all but the first tables that were written. */
@@ -200,7 +200,7 @@ export class StatementLocks implements TableLocks {
       count: 0,
     };
     if (this.#requested.rows[policy]?.modes.has(text) !== true) this.#requested.count++;
-    if (this.#holder.mark + this.#requested.count > transactionWritesMax)
+    if (this.holder.mark + this.#requested.count > transactionWritesMax)
       throw themisError('TRANSACTION_TOO_LARGE', {
         message: `a transaction can lock at most ${transactionWritesMax} rows; use LOCK TABLE`,
       });
@@ -240,7 +240,7 @@ export class StatementLocks implements TableLocks {
     // The lock table of a follower is empty.
     const table = this.#state.deps.replicas.get(shard)?.context.locks;
     const conflicting = conflictsOf(lockModes[mode]);
-    if (table?.isHeldByOther(textOnShard(text, shard), conflicting, this.#holder.session) !== true)
+    if (table?.isHeldByOther(textOnShard(text, shard), conflicting, this.holder.session) !== true)
       return false;
     (this.#seenLocked ??= new Set()).add(text);
     return true;
@@ -264,7 +264,7 @@ export class StatementLocks implements TableLocks {
 
   #holds(key: Uint8Array, text: KeyText, mode: LockMode): boolean {
     const shard = this.shardOf(key);
-    return this.#holder.holds(shard, textOnShard(text, shard), lockModes[mode]);
+    return this.holder.holds(shard, textOnShard(text, shard), lockModes[mode]);
   }
 
   /** Establishes invariant P7. */
@@ -287,19 +287,19 @@ export class StatementLocks implements TableLocks {
     return (
       this.#state.deps.replicas
         .get(shard)!
-        .context.locks.isHeldByOther(key, conflicting, this.#holder.session) &&
+        .context.locks.isHeldByOther(key, conflicting, this.holder.session) &&
       // The other session may be waiting for this one on another shard.
-      this.#holder.onTable(id).length === 0
+      this.holder.onTable(id).length === 0
     );
   }
 
   /** Waits for the intent lock on a table. @throws WRITE_CONFLICT at READ COMMITTED, to get a new snapshot. */
   async awaitTable(shard: number, key: KeyText): Promise<void> {
-    const { mark } = this.#holder;
+    const { mark } = this.holder;
     this.#hasAwaitedTable = true;
-    await this.#holder.acquire(shard, [{ key, modes: lockModes.intent }], this.wait);
+    await this.holder.acquire(shard, [{ key, modes: lockModes.intent }], this.wait);
     // Table locks begin on shard 1. Anywhere else, a second intent lock could deadlock with them (invariant P3).
-    if (shard !== catalogShardId) this.#holder.releaseTo(mark);
+    if (shard !== catalogShardId) this.holder.releaseTo(mark);
     if (this.#state.options.isolation === 'read committed') throw restart('row changed');
   }
 
@@ -332,12 +332,12 @@ export class StatementLocks implements TableLocks {
    */
   async lockAfterError(): Promise<void> {
     const state = this.#state;
-    const { waits } = this.#holder;
+    const { waits } = this.holder;
     // Nothing is going to refer to the targets of its foreign keys.
     state.reads.forgetConstraintReads();
     await this.lockAll();
     // The holder may also have changed other rows on which the error depends.
-    if (this.#holder.waits > waits && state.options.isolation === 'read committed')
+    if (this.holder.waits > waits && state.options.isolation === 'read committed')
       throw restart('row changed');
   }
 
@@ -366,6 +366,7 @@ export class StatementLocks implements TableLocks {
     const wanted = requested?.wait ?? new WantedLocks();
     const nowait = requested?.nowait;
     const skippable = requested?.['skip locked'];
+    const isOrdered = (requested?.wait?.modes.size ?? 0) > 1;
     writeBuffer.forEachSince(unlocked, wanted);
     wanted.addAll(statements.chosen);
     const hasRemoval = (this.#hasRemoval ||= wanted.hasRemoval);
@@ -378,7 +379,7 @@ export class StatementLocks implements TableLocks {
     if (this.#state.hasLayers) this.#dropCovered(wanted, dependents);
     if (this.nested !== undefined)
       for (const locks of [wanted, nowait, skippable]) this.#noteNested(locks, dependents);
-    const { mark } = this.#holder;
+    const { mark } = this.holder;
     const skippedBefore = this.#skipped?.size;
     const view = this.#view;
     let isChanged = false;
@@ -388,12 +389,12 @@ export class StatementLocks implements TableLocks {
       if (skippable !== undefined) isChanged = yield* this.#lockRows(skippable, 'skip locked');
       if (this.#skipped?.size !== skippedBefore && !isChanged) throw restart('row skipped');
       if (nowait !== undefined) isChanged ||= yield* this.#lockRows(nowait, 'nowait');
-      isChanged ||= yield* this.#lockRows(wanted, 'wait');
-      if (this.#holder.mark > mark) this.#settled = undefined;
+      isChanged ||= yield* isOrdered ? this.#lockInOrder(wanted) : this.#lockRows(wanted, 'wait');
+      if (this.holder.mark > mark) this.#settled = undefined;
       if (dependents.length > 0)
         isChanged = (yield* awaited(this.#checkRanges(dependents))) || isChanged;
     } catch (error) {
-      if (this.#holder.mark > mark) this.#settled = undefined;
+      if (this.holder.mark > mark) this.#settled = undefined;
       if (retryReasonOf(error, 'statement') === undefined) yield view.recover(error);
       throw error;
     }
@@ -451,15 +452,48 @@ export class StatementLocks implements TableLocks {
   }
 
   /** Returns whether one of the rows has changed since the snapshot. */
-  *#lockRows(wanted: WantedLocks, policy: WaitPolicy): Task<boolean> {
+  #lockRows(wanted: WantedLocks, policy: WaitPolicy): Task<boolean> {
+    return this.#acquire(this.#groupsOf(wanted), policy);
+  }
+
+  /**
+   * Like `#lockRows`, for the rows of a locking read. While it waits for one, it holds none of those that the query has returned
+   * later, so applications that sort their locks with ORDER BY cannot deadlock.
+   */
+  *#lockInOrder(wanted: WantedLocks): Task<boolean> {
+    const groups = this.#groupsOf(wanted);
+    const runs = inOrderOf(wanted, groups);
+    if (groups.length === 1)
+      return yield* this.#acquire([{ ...groups[0]!, locks: runs[0]!.locks }], 'wait');
+    yield* this.#acquire(
+      groups.map((group) => ({ ...group, locks: [] })),
+      'wait',
+    );
+    // The order can need a request for each row. If all rows are free, one for each shard is enough.
+    const { mark } = this.holder;
+    try {
+      return yield* this.#acquire(groups, 'nowait');
+    } catch (error) {
+      if (!isLockError(error, '55P03')) throw error;
+    }
+    this.holder.releaseTo(mark);
+    return yield* this.#acquire(runs, 'wait');
+  }
+
+  #groupsOf(wanted: WantedLocks): ShardLocks[] {
     const view = this.#view;
-    const { signal, timeoutMs, onWait } = this.wait;
-    let isChanged = false;
     const groups = wanted.byShard(view, this);
     // Invariant P6. A co-located table keeps its intent lock on its own shard, which also has the rows that it refers to.
     for (let i = 1; i < groups.length; i++)
       for (const id of groups[i]!.tables)
         if (view.catalog.byId(id)?.colocatedIn === undefined) groups[0]!.tables.push(id);
+    return groups;
+  }
+
+  *#acquire(groups: readonly ShardLocks[], policy: WaitPolicy): Task<boolean> {
+    const view = this.#view;
+    const { signal, timeoutMs, onWait } = this.wait;
+    let isChanged = false;
     for (const { shard, locks, tables } of groups) {
       const how = {
         signal,
@@ -475,7 +509,7 @@ export class StatementLocks implements TableLocks {
       for (const part of policy === 'wait'
         ? [intents.length === 0 ? locks : intents.concat(locks)]
         : [intents, locks]) {
-        const acquiring = this.#holder.acquire(
+        const acquiring = this.holder.acquire(
           shard,
           part,
           part === intents ? merge(how, { policy: 'wait' }) : how,
@@ -522,7 +556,7 @@ export class StatementLocks implements TableLocks {
     let isChanged = false;
     for (const [shard, parts] of byShard) {
       const how = { ...this.wait, ranges: parts, since: view.since(shard) };
-      isChanged = (await this.#holder.acquire(shard, [], how)).status !== 'unchanged' || isChanged;
+      isChanged = (await this.holder.acquire(shard, [], how)).status !== 'unchanged' || isChanged;
     }
     for (const { gte, lt } of fresh) settled.add(gte + lt);
     return isChanged;

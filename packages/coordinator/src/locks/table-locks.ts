@@ -14,6 +14,7 @@ import { ownersOf } from '../read/shard-states.ts';
 
 /** The locks that take the place of row locks and validation for staged writes. The commit checks that they are held. */
 export interface TableLocks {
+  readonly holder: LockHolder;
   /** Excludes the other writers of a table until the transaction ends. @throws 55P03 after `timeoutMs`. */
   lock(collectionId: number, timeoutMs?: number): Promise<void>;
   /** @throws WRITE_CONFLICT if a record of a locked table was written after the snapshot. */

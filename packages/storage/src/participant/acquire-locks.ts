@@ -203,11 +203,13 @@ class Acquisition {
 
 function preparedInTheWay(
   context: ParticipantContext,
-  { locks, ranges, schema }: LockRequest,
+  { locks, ranges, schema, read }: LockRequest,
 ): readonly Prepared[] {
   const { prepared } = context;
-  if (locks.length + ranges.length === 0) return [];
+  if (locks.length + ranges.length === 0 && read === undefined) return [];
   const keys = locks.map(({ key }) => keyBytes(key));
+  // The holder may have its lock on this row already, and `key share` has not kept writers away.
+  if (read !== undefined) keys.push(read);
   const scanned = new Footprint(new Set(), ranges);
   const removed = locks.filter(({ modes }) => (modes & lockModes.remove) !== 0);
   return prepared.all.filter((entry) => {

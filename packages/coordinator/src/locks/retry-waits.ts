@@ -13,9 +13,10 @@
  * A client's transaction is not retried by the server. If a lock refuses its commit, the commit itself waits for that lock, and is
  * sent once more (`queueToCommit`).
  *
- * No guarantee depends on any of these waits. They only keep a transaction from starving.
+ * No guarantee depends on any of these waits. They only keep a transaction from starving. The locks of `lockRequestedRows` are
+ * different: without them, SELECT … FOR UPDATE in a trigger would exclude nothing.
  */
-import { hasCode, waitUntil, type Env } from '@themisdb/base';
+import { hasCode, toHex, waitUntil, type Env } from '@themisdb/base';
 import { retryError } from '@themisdb/protocol';
 import { keyBytes, type LockWait, type PriorityLock, type ShardStore } from '@themisdb/storage';
 import { footprintOf, lockModes, writesInto, type LockModes } from '@themisdb/storage/commit';
@@ -143,6 +144,30 @@ export class RetryWaits {
     } finally {
       holder.close();
     }
+  }
+
+  /**
+   * Takes the locks that the locking reads of an optimistic transaction have asked for, in their own modes. The commit then
+   * validates that the rows have not changed, so the transaction is ordered as if it had held the locks all along.
+   *
+   * @throws WRITE_CONFLICT with `details.lockedKey`, if one of the locks is not free.
+   */
+  async lockRequestedRows(state: TransactionState, holder: LockHolder): Promise<void> {
+    const rows = state.statements.requested!;
+    const { mark } = holder;
+    const refused = await findLocked(holder, state.reads.view, rows, {
+      signal: state.options.signal?.(),
+    });
+    if (refused === undefined) return;
+    holder.releaseTo(mark);
+    state.statements.awaitAll(rows);
+    throw retryError(
+      'row locked',
+      'an SQL transaction has locked a row that a locking read has chosen',
+      {
+        lockedKey: toHex(keyBytes(refused.key)),
+      },
+    );
   }
 
   async #takePriority(

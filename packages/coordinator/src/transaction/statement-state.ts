@@ -14,6 +14,7 @@ export class StatementState implements Commands {
   #snapshots: readonly VisibleWrites[] = noItems;
   #chosen: Map<KeyText, LockModes> | undefined;
   #awaited: Map<KeyText, LockModes> | undefined;
+  #requested: Map<KeyText, LockModes> | undefined;
   #codeRunner: CodeRunner | undefined;
 
   /** The statement that is writing. Undefined also while it waits for stored code. */
@@ -67,6 +68,16 @@ export class StatementState implements Commands {
   /** The rows and unique values for whose holders validation waits, without keeping a lock. */
   get awaited(): ReadonlyMap<KeyText, LockModes> | undefined {
     return this.#awaited;
+  }
+
+  /** The rows of locking reads in an optimistic transaction. It locks them for the duration of its commit. */
+  get requested(): ReadonlyMap<KeyText, LockModes> | undefined {
+    return this.#requested;
+  }
+
+  request(key: KeyText, modes: LockModes): void {
+    this.#requested ??= new Map();
+    this.#requested.set(key, (this.#requested.get(key) ?? 0) | modes);
   }
 
   /** Returns `awaited`, and forgets it. */

@@ -22,6 +22,7 @@ import {
   type WriteResult,
   keyText,
   ownedPrefixBytes,
+  rowLockModes,
 } from '@themisdb/storage';
 import { BulkLoader } from './bulk/loader.ts';
 import { makeRoom } from './bulk/stage-writes.ts';
@@ -162,8 +163,12 @@ export class StoreTableWriter implements TableWriter {
 
   lockRow(uuid: Uuid, mode: LockMode, policy: WaitPolicy): void {
     const state = this.#state;
-    if (state.locks !== undefined) state.locks.lockRow(this.#table, uuid, mode, policy);
-    else if (!state.readOnly) state.reads.guard(state.placeOf(this.#table, uuid).text);
+    if (state.locks !== undefined) return state.locks.lockRow(this.#table, uuid, mode, policy);
+    if (state.readOnly) return;
+    const { text } = state.placeOf(this.#table, uuid);
+    state.reads.guard(text);
+    // The other modes stand for the ranges that a constraint has read, which the commit validates.
+    if (rowLockModes.includes(mode)) state.statements.request(text, lockModes[mode]);
   }
 
   isSkipped(uuid: Uuid, mode: LockMode): boolean {

@@ -269,9 +269,12 @@ export class StoreTransaction implements Transaction {
           (locks ?? queued) === undefined ? retries.yieldToPriority(state) : undefined;
         if (yielding !== undefined) await yielding;
         reads.view.mustBeIntact();
-        const grants = (queued ?? retries.holderOf(state))?.grants;
-        const extras = locks?.commitExtras() ?? (grants && { grants, isPessimistic: false });
+        const hasLocks = (locks ?? queued ?? retries.holderOf(state)) !== undefined;
         try {
+          if (state.statements.requested !== undefined)
+            await retries.lockRequestedRows(state, queued ?? state.tableLocks.holder);
+          const grants = (queued ?? retries.holderOf(state))?.grants;
+          const extras = locks?.commitExtras() ?? (grants && { grants, isPessimistic: false });
           const committed = await committer.commit(state, extras);
           const syncing = locks?.committed(extras!, committed);
           if (syncing !== undefined) await syncing;
@@ -280,8 +283,13 @@ export class StoreTransaction implements Transaction {
         } catch (error) {
           // Step 4. After a wait, the holder of the lock has usually changed the row. A retry must still queue for that lock.
           state.lockedKey = lockedKeyOf(error) ?? state.lockedKey;
-          if (extras === undefined) queued = await retries.queueToCommit(state);
-          if (extras === undefined && queued !== undefined) continue;
+          const queueing = hasLocks ? undefined : retries.queueToCommit(state);
+          if (queueing !== undefined) {
+            // The locks of the first request would block those of the second.
+            state.heldTables?.holder.releaseTo(0);
+            queued = await queueing;
+            continue;
+          }
           await reads.view.recover(error);
           const pausing = locks?.pauseAfterRefusal(error, attempt);
           if (pausing === undefined) throw error;

@@ -36,6 +36,8 @@ const reasons = {
   'locks lost': 'transaction',
   /** A schema change has given a prepared statement other columns. The statement has had no effect. */
   'result type changed': 'session',
+  /** A prepared statement must run in another way than it was about to. It has had no effect. */
+  'statement changed': 'session',
 } as const;
 
 export type RetryReason = keyof typeof reasons;

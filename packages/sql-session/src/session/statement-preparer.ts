@@ -96,9 +96,8 @@ export class StatementPreparer implements Preparer {
   #withCatalog<Result>(
     prepare: (transaction: Transaction | undefined) => Awaitable<Result>,
   ): Awaitable<Result> {
-    const isNewest =
-      this.#session.block.isReadCommitted && this.#session.access.schemaTransaction === undefined;
-    return isNewest ? prepare(undefined) : this.#session.block.use(prepare);
+    const { block } = this.#session;
+    return block.catalogSource === undefined ? prepare(undefined) : block.use(prepare);
   }
 
   /** The trees of a long text are charged until the present work ends. */

@@ -4,7 +4,7 @@
  * statement (`SqlSession.prepare`), and has bound its parameters to a portal.
  *
  * 1. Admit it: the transaction block must not have failed, and a write needs a transaction that is not read-only.
- * 2. Choose its mode (`transactionModeOf`): snapshot, optimistic or locking. This happens before any of it runs.
+ * 2. Choose its mode (`transactionModeOf`) by the present schema: snapshot, optimistic or locking. This happens before any of it runs.
  * 3. Attempt it in that mode. A write does all its work here, and a query computes its first rows.
  * 4. If the attempt has failed for a known reason, undo it, and go back to step 2.
  * 5. Send the rows.
@@ -117,7 +117,7 @@ export class StatementRunner {
           if (filling instanceof Promise) yield filling;
           break;
         } catch (error) {
-          if (attempt === attemptsMax || !isRepeatable(portal)) throw error;
+          if (attempt === attemptsMax || !isRepeatable(portal, error)) throw error;
           portal.discardRows();
           if (!(yield* awaited(this.#prepareRetry(portal, error, attempt, catalogVersion))))
             throw error;
@@ -164,6 +164,7 @@ export class StatementRunner {
       this.#owner.arrive(false);
       return startIn(undefined, portal);
     }
+    prepared.refresh?.(this.#owner.block.catalogSource);
     const observing = this.#observe(prepared.kind, parsed!.text);
     return observing === undefined
       ? this.#attempt(portal)
@@ -345,6 +346,7 @@ export class StatementRunner {
     const owner = this.#owner;
     const { caller, database } = owner.access;
     const { source, parsed, prepared, prepareAsWritten } = portal.statement;
+    if (retryReasonOf(error) === 'statement changed') return true;
     if (this.#isOverload(error)) {
       await caller.wait(backOff(database.env, attempt, backOffMs));
       return true;
@@ -517,8 +519,13 @@ const usesTransaction = (portal: Portal): boolean => portal.usesTransaction;
 const wantsNoHold = ({ hold }: Portal): boolean => hold === 'no';
 
 /** Whether a failed attempt has left nothing behind. Commands, DDL, DO and CALL can have. */
-function isRepeatable({ statement: { prepared }, isFinal }: Portal): boolean {
+function isRepeatable(
+  { statement: { prepared, parsed }, isFinal }: Portal,
+  error: unknown,
+): boolean {
   const { kind, isProcedural } = prepared;
+  const isExecute = parsed !== undefined && 'ExecuteStmt' in parsed.tree;
+  if (isExecute && retryReasonOf(error) === 'statement changed') return true;
   return kind !== 'utility' && kind !== 'ddl' && isProcedural !== true && !isFinal;
 }
 

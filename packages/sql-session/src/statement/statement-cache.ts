@@ -39,6 +39,10 @@ export interface Description extends Pick<
   | 'procedure'
 > {
   readonly reads: CatalogReads;
+  /** Identifies the role and the search path for which it holds. */
+  readonly audience: string;
+  /** Identifies all that decides how the statement is run. Only statements that agree in it share a plan. */
+  readonly behaviour: string;
   readonly modifies: boolean;
   readonly takesAdvisoryLocks: boolean;
   /** Set if all the functions that it names can run on another node. See `PreparedStatement`. */

@@ -139,6 +139,11 @@ export interface PreparedStatement {
   readonly needsLocks?: boolean;
   /** Set if the statement can be shipped. The other node must find the same types of parameters and columns. */
   readonly portableSignature?: string | undefined;
+  /**
+   * Brings `kind`, `needsLocks` and `portableSignature` up to date with the schema. Only the types stay as they were prepared.
+   * @param transaction Without the checks of permissions. Default: this node's newest catalog applies.
+   */
+  refresh?(transaction: Transaction | undefined): void;
   execute(params: readonly Value[], options: ExecuteOptions): Awaitable<StatementResult>;
 }
 
@@ -199,13 +204,19 @@ export function prepareShared(
   return andThen(preparing, (query) => {
     const values = template.values(query.parameterTypes, query.unlikeLiterals, scope.context);
     if (values === undefined) return undefined;
-    const { kind, columns, needsLocks, portableSignature } = query;
     return {
-      kind,
-      columns,
-      needsLocks,
-      portableSignature,
+      get kind() {
+        return query.kind;
+      },
+      get needsLocks() {
+        return query.needsLocks;
+      },
+      get portableSignature() {
+        return query.portableSignature;
+      },
+      columns: query.columns,
       parameterTypes: [],
+      refresh: (current) => query.refresh(current),
       execute: (_, options) => query.execute(values, options),
     };
   });
@@ -325,34 +336,56 @@ function prepareQuery(
   declared: Declared,
 ): Awaitable<PreparedQuery> {
   const { scope, transaction } = running;
-  const {
-    access,
-    engine: { cache },
-  } = scope;
-  const catalog = transaction?.catalog ?? access.catalog;
-  const { variables, template } = statement;
-  const text = template?.text ?? statement.text;
-  const names = variables === undefined ? '' : JSON.stringify(variables);
-  const variant = `${access.namespace}${names}${template ? ' template' : ''} ${readerKey(catalog)} ${pathKey(new SessionCatalog(scope, running))} ${typesKey(declared)}`;
-  const known = cache.description(text, variant);
-  if (known?.reads.holdFor(catalog) === true) return new PreparedQuery(scope, statement, known);
-  const reads = new CatalogReads(catalog);
-  let bound: BoundStatement;
+  const catalog = transaction?.catalog ?? scope.access.catalog;
   try {
-    bound = reads.during(() =>
-      bindWithTypes(statement.tree, { ...bindingSchema(running, catalog), variables }, declared),
+    return new PreparedQuery(
+      scope,
+      statement,
+      describeQuery(running, catalog, statement, declared),
     );
   } catch (error) {
     if (!isThemisError(error)) throw error;
     // This node may not have heard of a schema change yet.
     return syncCatalog(running).then(() => {
-      if ((transaction?.catalog ?? access.catalog).version === catalog.version) throw error;
+      if ((transaction?.catalog ?? scope.access.catalog).version === catalog.version) throw error;
       return prepareQuery(running, statement, declared);
     });
   }
+}
+
+interface DescribedQuery {
+  readonly description: Description;
+  readonly unused: UnusedPlan | undefined;
+}
+
+function audienceOf(running: RunningStatement, catalog: Catalog): string {
+  return `${readerKey(catalog)} ${pathKey(new SessionCatalog(running.scope, running))}`;
+}
+
+/** Finds the description of a query in the cache, or else binds the query. */
+function describeQuery(
+  running: RunningStatement & { readonly scope: StatementScope },
+  catalog: Catalog,
+  statement: QueryStatement,
+  declared: Declared,
+): DescribedQuery {
+  const { scope } = running;
+  const { cache } = scope.engine;
+  const { variables, template } = statement;
+  const text = template?.text ?? statement.text;
+  const names = variables === undefined ? '' : JSON.stringify(variables);
+  const audience = audienceOf(running, catalog);
+  const variant = `${scope.access.namespace}${names}${template ? ' template' : ''} ${audience} ${typesKey(declared)}`;
+  const known = cache.description(text, variant);
+  if (known?.reads.holdFor(catalog) === true) return { description: known, unused: undefined };
+  const reads = new CatalogReads(catalog);
+  const bound = reads.during(() =>
+    bindWithTypes(statement.tree, { ...bindingSchema(running, catalog), variables }, declared),
+  );
   const description = {
     ...reads.during(() => describe(bound, statement, new SessionCatalog(scope, running).whole)),
     reads,
+    audience,
   };
   cache.addDescription(text, variant, description, catalog);
   const unused =
@@ -362,47 +395,60 @@ function prepareQuery(
     )
       ? { bound, catalog, settings: settingsKey(contextOf(running)) }
       : undefined;
-  return new PreparedQuery(scope, statement, description, unused);
+  return { description, unused };
 }
 
 function describe(
   bound: BoundStatement,
   { variables, template }: QueryStatement,
   whole: Catalog,
-): Omit<Description, 'reads'> {
+): Omit<Description, 'reads' | 'audience'> {
   const { parameterTypes, columns, plan, locksRows, sessionCalls, routines, procedure } = bound;
   const rest = `${columnsKey(columns)}${variables === undefined ? '' : JSON.stringify(variables)}`;
   const calls = [...sessionCalls];
   const isVolatile = routines.some(({ sql }) => sql!.routine!.volatility === 'volatile');
   const computesSequence =
     sessionCalls.has('nextval') && !plan.definitions!.some(({ sql }) => sql?.kind === 'sequence');
-  return {
-    parameterTypes,
-    unlikeLiterals: bound.unlikeLiterals,
-    columns,
+  const isPortable = calls.every(isPortableFunction);
+  const encrypted = plan.reads.filter(
+    (table) => table.encryption !== undefined && table.columns !== undefined,
+  );
+  const howToRun = {
     ordersByCtid: bound.ordersByCtid,
     fixedSettings: bound.fixedSettings,
     locksRows: locksRows || sendsMessages(sessionCalls),
     modifies: sendsMessages(sessionCalls) || plan.modifies,
-    procedure,
     pinsSnapshot: isVolatile && plan.reads.length > 0,
     nestsStatements: isVolatile || plan.writes.some((table) => firesStatements(table, whole)),
-    // A statement is shipped as it was written.
-    portableSignature: calls.every(isPortableFunction)
-      ? `${typesKey(template ? [] : parameterTypes)} ${rest}`
-      : undefined,
     takesAdvisoryLocks: calls.some((name) => name.includes('advisory')),
     readsCatalog:
       computesSequence || parameterTypes.includes(types.regclass) || readsCatalog(sessionCalls),
-    encrypted: plan.reads.filter(
-      (table) => table.encryption !== undefined && table.columns !== undefined,
-    ),
-    signature: `${typesKey(parameterTypes)} ${rest}${template ? ` template ${typesKey(template.declared)}` : ''}`,
     statistics: statisticsReadBy(sessionCalls),
     replicationTables: replicationTablesIn(sessionCalls),
     readsSequences: sessionCalls.has('pg_catalog.pg_sequences'),
+  };
+  return {
+    ...howToRun,
+    encrypted,
+    behaviour: [...Object.values(howToRun), isPortable, encrypted.map(({ id }) => id)].join(';'),
+    parameterTypes,
+    unlikeLiterals: bound.unlikeLiterals,
+    columns,
+    procedure,
+    // A statement is shipped as it was written.
+    portableSignature: isPortable
+      ? `${typesKey(template ? [] : parameterTypes)} ${rest}`
+      : undefined,
+    signature: `${typesKey(parameterTypes)} ${rest}${template ? ` template ${typesKey(template.declared)}` : ''}`,
     kept: undefined,
   };
+}
+
+function resultTypeChanged(): Error {
+  return retryError('result type changed', 'cached plan must not change result type', {
+    sqlstate: '0A000',
+    routine: 'RevalidateCachedQuery',
+  });
 }
 
 async function syncCatalog({ scope, transaction }: RunningStatement): Promise<void> {
@@ -412,41 +458,92 @@ async function syncCatalog({ scope, transaction }: RunningStatement): Promise<vo
   transaction?.refreshCatalog();
 }
 
-/** A prepared SELECT, INSERT, UPDATE or DELETE. */
+/**
+ * A prepared SELECT, INSERT, UPDATE or DELETE. The types of its parameters and columns are fixed. The rest of its description
+ * follows the schema, the role and the search path: `refresh` updates it before the session chooses how to run the statement,
+ * and `#mustBehaveAs` refuses to make a plan if that choice has been overtaken. A cached plan was made under the same `behaviour`.
+ */
 class PreparedQuery implements PreparedStatement {
-  readonly kind: 'read' | 'lock' | 'write' | 'call';
-  readonly needsLocks: boolean;
   readonly columns: readonly ResultColumn[] | undefined;
   readonly #scope: StatementScope;
   readonly #statement: QueryStatement;
-  readonly #description: Description;
   readonly #verb: string;
+  #description: Description;
   #unused: UnusedPlan | undefined;
   #unqualified: readonly Reference[] | undefined;
 
   constructor(
     scope: StatementScope,
     statement: QueryStatement,
-    description: Description,
-    unused?: UnusedPlan,
+    { description, unused }: DescribedQuery,
   ) {
-    this.kind = description.modifies
-      ? 'write'
-      : description.locksRows
-        ? 'lock'
-        : description.nestsStatements
-          ? 'call'
-          : 'read';
-    this.needsLocks =
-      description.nestsStatements ||
-      description.locksRows ||
-      (description.modifies && description.takesAdvisoryLocks);
     this.columns = description.columns;
     this.#scope = scope;
     this.#statement = statement;
     this.#description = description;
     this.#verb = queryTags[sqlTree.typeOfNode(statement.tree)]!;
     this.#unused = unused;
+  }
+
+  get kind(): 'read' | 'lock' | 'write' | 'call' {
+    const { modifies, locksRows, nestsStatements } = this.#description;
+    if (modifies) return 'write';
+    if (locksRows) return 'lock';
+    return nestsStatements ? 'call' : 'read';
+  }
+
+  get needsLocks(): boolean {
+    const { modifies, locksRows, nestsStatements, takesAdvisoryLocks } = this.#description;
+    return nestsStatements || locksRows || (modifies && takesAdvisoryLocks);
+  }
+
+  refresh(given: Transaction | undefined): void {
+    const scope = this.#scope;
+    if (this.#description.reads.holdFor(given?.catalog ?? scope.access.database.store.catalog()))
+      return;
+    const transaction = given && scope.access.authorize(given);
+    const running = { scope, parser: scope.engine.cache.parser, transaction };
+    this.#describeAgain(running, transaction?.catalog ?? scope.access.catalog);
+  }
+
+  /** @throws The error of binding, or 0A000 if the types would change. */
+  #describeAgain(running: RunningStatement, catalog: Catalog): void {
+    const scope = this.#scope;
+    const statement = this.#statement;
+    const { template } = statement;
+    const describeAs = (declared: Declared): DescribedQuery =>
+      describeQuery({ ...running, scope }, catalog, statement, declared);
+    const described =
+      template === undefined
+        ? describeAs(
+            currentTypes(this.#description.parameterTypes, new SessionCatalog(scope, running)),
+          )
+        : this.#tryTemplate(
+            () => describeAs(template.declared),
+            ({ description }) => description,
+          );
+    if (
+      described === undefined ||
+      columnsKey(described.description.columns) !== columnsKey(this.columns)
+    )
+      throw resultTypeChanged();
+    this.#description = described.description;
+    this.#unused = described.unused;
+  }
+
+  /** @throws A retryable error if the statement is being run in a way that does not suit `catalog`, the role or the search path. */
+  #mustBehaveAs(behaviour: string, running: RunningStatement, catalog: Catalog): void {
+    const { reads, audience } = this.#description;
+    if (!reads.holdFor(catalog) || audience !== audienceOf(running, catalog))
+      this.#describeAgain(running, catalog);
+    // The plan must be checked against the same definitions as the description.
+    this.#description.reads.holdFor(catalog);
+    if (this.#description.behaviour !== behaviour)
+      throw retryError(
+        'statement changed',
+        'the schema was changed while the statement was starting; run it again',
+        { sqlstate: '40001' },
+      );
   }
 
   get portableSignature(): string | undefined {
@@ -488,9 +585,11 @@ class PreparedQuery implements PreparedStatement {
     const { parser } = scope.engine.cache;
     const running = { scope, parser, transaction, signal, statistics, fixedSettings };
     const context = contextOf(running);
-    const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement =>
-      this.#bind(running, catalog, context, { values: params, joinsSubqueries });
     const description = this.#description;
+    const bind = (catalog: Catalog, joinsSubqueries: boolean): BoundStatement => {
+      this.#mustBehaveAs(description.behaviour, running, catalog);
+      return this.#bind(running, catalog, context, { values: params, joinsSubqueries });
+    };
     // PostgreSQL promises no order either, but in a table that has only grown, it is that of insertion.
     if (description.ordersByCtid)
       scope.context.warn?.(
@@ -498,7 +597,10 @@ class PreparedQuery implements PreparedStatement {
       );
     const settings = settingsKey(context);
     if (description.kept?.settings !== settings)
-      description.kept = { settings, variant: `${settings} ${description.signature}` };
+      description.kept = {
+        settings,
+        variant: `${settings} ${description.signature} ${description.behaviour}`,
+      };
     const { kept } = description;
     const template = this.#statement.template?.text;
     return {
@@ -543,24 +645,28 @@ class PreparedQuery implements PreparedStatement {
     const bound =
       template === undefined
         ? bindAs(currentTypes(this.#description.parameterTypes, context.catalog))
-        : this.#tryBindTemplate(() => bindAs(template.declared));
+        : this.#tryTemplate(
+            () => bindAs(template.declared),
+            (each) => each,
+          );
     if (bound === undefined || columnsKey(bound.columns) !== columnsKey(this.columns))
-      throw retryError('result type changed', 'cached plan must not change result type', {
-        sqlstate: '0A000',
-        routine: 'RevalidateCachedQuery',
-      });
+      throw resultTypeChanged();
     return bound;
   }
 
   /** Returns undefined unless the template still takes the values to which its literals were converted. */
-  #tryBindTemplate(bind: () => BoundStatement): BoundStatement | undefined {
+  #tryTemplate<Result>(
+    bind: () => Result,
+    typesOf: (result: Result) => Pick<Description, 'parameterTypes' | 'unlikeLiterals'>,
+  ): Result | undefined {
     const { parameterTypes, unlikeLiterals } = this.#description;
     try {
-      const bound = bind();
+      const result = bind();
+      const found = typesOf(result);
       const isSame =
-        typesKey(bound.parameterTypes) === typesKey(parameterTypes) &&
-        [...bound.unlikeLiterals].every((number) => unlikeLiterals.has(number));
-      return isSame ? bound : undefined;
+        typesKey(found.parameterTypes) === typesKey(parameterTypes) &&
+        [...found.unlikeLiterals].every((number) => unlikeLiterals.has(number));
+      return isSame ? result : undefined;
     } catch (error) {
       if (isThemisError(error)) return undefined;
       throw error;
@@ -686,8 +792,13 @@ async function prepareExplain(
     return explainRows(run.profile!, given, request.namespace);
   };
   return {
-    kind: isRun ? query.kind : 'read',
-    needsLocks: isRun && query.needsLocks,
+    get kind() {
+      return isRun ? query.kind : 'read';
+    },
+    get needsLocks() {
+      return isRun && query.needsLocks;
+    },
+    refresh: (current) => query.refresh(current),
     parameterTypes: query.parameterTypes,
     columns: [
       {

@@ -172,6 +172,12 @@ export class TransactionBlock implements ConstraintModes {
     return this.#begun?.transaction;
   }
 
+  /** The transaction whose catalog the next statement sees. At READ COMMITTED, it usually sees this node's newest instead. */
+  get catalogSource(): Transaction | undefined {
+    const isNewest = this.isReadCommitted && this.#owner.access.schemaTransaction === undefined;
+    return isNewest ? undefined : this.transaction;
+  }
+
   get locks(): Transaction['locks'] {
     return this.#begun?.transaction.locks;
   }

@@ -25,6 +25,7 @@ import { sessionFrom, type ClientOptions } from './client-options.ts';
 import { followChanges, readChanges, type ChangesOptions } from './changes.ts';
 import { Collection } from './collection.ts';
 import { Commit } from './commit.ts';
+import { mustSuitClient } from './orm-drivers.ts';
 import type { OperatorKey, RequestSigner } from './request-signer.ts';
 import { isConflict } from './retry.ts';
 import { Scope } from './scope.ts';
@@ -348,7 +349,7 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
   ): LiveQuery<Row>;
   /**
    * Yields what awaiting a query of Drizzle or Kysely yields, and again whenever a commit changes it. The query runs with
-   * the credential of this client.
+   * the credential of this client, and fails if the ORM's connection has another database, role or settings.
    */
   live<Result>(query: OrmQuery<Result>, options?: LiveOptions): LiveResults<Result>;
   live(
@@ -364,7 +365,11 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
     if (isOrmQuery(query)) {
       const { text, params: values } = statementOfOrm(query);
       const results = connection.subscribe(text, values, { ...options, language: 'sql' }, 'text');
-      return mapResults(results, (rows) => resultOfOrm(query, rows));
+      let checked: Promise<void> | undefined;
+      return mapResults(results, async (rows) => {
+        await (checked ??= mustSuitClient(query, this));
+        return await resultOfOrm(query, rows);
+      });
     }
     return typeof query === 'object'
       ? connection.subscribe(query.query, Object.assign({}, query.params, params), options)

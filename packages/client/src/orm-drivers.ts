@@ -1,9 +1,14 @@
 // The drivers with which Drizzle and Kysely run live queries. `protocol/src/orm-query.ts` explains the replays.
 import {
   asTexts,
+  describeOrmSession,
+  describeSession,
+  mustBeSameSession,
+  onConnectionOfOrm,
   parsedRows,
   replayIn,
   withLocalDates,
+  type OrmQuery,
   type ReplayConnection,
   type TextResult,
 } from '@themisdb/protocol';
@@ -59,6 +64,15 @@ export function kyselyPool(source: KyselyPool | SqlClient): KyselyPool {
   return 'sql' in source ? poolOnClient(source) : replayingPool(source);
 }
 
+/** @throws INVALID_FIELD if the query could have another result on the client than on the ORM's own connection. */
+export async function mustSuitClient(query: OrmQuery<unknown>, client: SqlClient): Promise<void> {
+  const session = await onConnectionOfOrm(query, async (connection) =>
+    connection.client === client ? undefined : await describeOrmSession(connection),
+  );
+  if (session !== undefined)
+    mustBeSameSession(session, await describeSession(connectionOf(client)));
+}
+
 function poolOnClient(client: SqlClient): KyselyPool {
   const connection = {
     async query(text: string, params: readonly unknown[] = []) {
@@ -112,12 +126,21 @@ async function run(
   text: string,
   params: readonly unknown[],
 ): Promise<TextResult> {
-  const send = async (statement: string, values: readonly unknown[]): Promise<TextResult> =>
-    (await client.sql(statement, values, { notation: 'text', rowMode: 'array' })) as TextResult;
-  const selectValue = async (query: string): Promise<unknown> =>
-    (await send(query, [])).rows[0]![0];
   const replay = replayIn(params);
-  return await (replay?.({ parserOf, selectValue }) ?? send(text, params.map(withLocalDates)));
+  return await (replay?.({ ...connectionOf(client), parserOf }) ??
+    send(client, text, params.map(withLocalDates)));
+}
+
+function connectionOf(client: SqlClient): Omit<ReplayConnection, 'parserOf'> {
+  return { client, selectValue: async (text) => (await send(client, text, [])).rows[0]![0] };
+}
+
+async function send(
+  client: SqlClient,
+  text: string,
+  params: readonly unknown[],
+): Promise<TextResult> {
+  return (await client.sql(text, params, { notation: 'text', rowMode: 'array' })) as TextResult;
 }
 
 /** As in node-postgres, the last of several columns with one name wins. */

@@ -37,6 +37,7 @@ export type * from './jobs.ts';
 export type * from './recovery.ts';
 export * from './live.ts';
 export * from './orm-query.ts';
+export * from './orm-session.ts';
 export type { FollowerBody, ReplicationBody } from './api/replication.ts';
 export * from './placement.ts';
 export { attributeFor, attributeOfColumn, columnOfAttribute } from './column-names.ts';

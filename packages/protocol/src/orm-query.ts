@@ -14,9 +14,11 @@ export type OrmQuery<Result> = { execute(): Promise<Result> } & (
 
 /** What a `Replay` needs from the connection on which the ORM executes it. */
 export interface ReplayConnection {
+  /** The client through which the ORM runs its statements, unless it has a pool. */
+  readonly client?: object;
   parserOf(oid: number): (text: string) => unknown;
   /** Returns the only value of a query. */
-  selectValue(text: string): Promise<unknown>;
+  readonly selectValue: (text: string) => Promise<unknown>;
 }
 
 export type Replay = (connection: ReplayConnection) => Promise<TextResult>;
@@ -68,14 +70,19 @@ export function optionsOfOrm<Options>(second: unknown, third: unknown): Partial<
   throw invalid('the query of an ORM has its own parameters; give the options directly after it');
 }
 
-/** Returns the role as which the ORM would run the query. */
-export async function roleOfOrm(query: OrmQuery<unknown>): Promise<string> {
-  let role: unknown;
+/** Calls `work` with the connection on which the ORM would run the query. */
+export async function onConnectionOfOrm<Result>(
+  query: OrmQuery<unknown>,
+  work: (connection: ReplayConnection) => Promise<Result>,
+): Promise<Result> {
+  let outcome: Promise<Result> | undefined;
   await executeWith(query, async (connection) => {
-    role = await connection.selectValue('SELECT current_user');
+    outcome = work(connection);
+    // Drizzle would hide an error behind its own.
+    await outcome.catch(() => undefined);
     return { columns: [], rows: [] };
   });
-  return role as string;
+  return await outcome!;
 }
 
 /** Returns what awaiting the query yields for a live result in the notation `text`, whose first row holds the columns. */

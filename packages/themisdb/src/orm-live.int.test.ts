@@ -3,7 +3,13 @@ import { count, eq, relations, sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import * as column from 'drizzle-orm/pg-core';
 import { drizzle as drizzleOnProxy } from 'drizzle-orm/pg-proxy';
-import { CamelCasePlugin, Kysely, PostgresDialect, type PostgresPool } from 'kysely';
+import {
+  CamelCasePlugin,
+  Kysely,
+  PostgresDialect,
+  sql as kyselySql,
+  type PostgresPool,
+} from 'kysely';
 import pg from 'pg';
 import { afterAll, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { drizzleProxy, kyselyPool, openInMemory, ThemisClient, type OrmQuery } from './index.ts';
@@ -128,6 +134,87 @@ test("an embedded database applies the policies of the pool's role, or of the gi
     themis.live(db.select({ id: posts.id }).from(posts), { role: 'ann' }),
   ])
     expect(await first(results)).toEqual([{ id: 1 }]);
+});
+
+const notes = column.pgTable('notes', { body: column.text() });
+const createNotes = (name: string, body: string): string =>
+  `CREATE TABLE ${name} AS SELECT '${body}' AS body; GRANT SELECT ON ${name} TO PUBLIC`;
+await themis.sql('CREATE DATABASE shop');
+await themis.inNamespace('shop').sql(createNotes('notes', 'shop'));
+await themis.sql(`${createNotes('notes', 'public')}; CREATE SCHEMA acme; ${createNotes('acme.notes', 'acme')};
+  CREATE ROLE bob LOGIN; GRANT USAGE ON SCHEMA acme TO bob; ALTER ROLE bob SET search_path = acme`);
+const bodyInSession = `concat_ws(' ', body, current_user, session_user, current_setting('app.tenant', true), timestamptz '2026-01-01Z')`;
+
+test.each<[pg.PoolConfig, string]>([
+  [{ database: 'shop' }, "'shop' as its database"],
+  [{ options: '-c search_path=acme' }, "'acme' as its setting search_path"],
+  [{ options: '-c TimeZone=Asia/Tokyo' }, 'setting timezone'],
+  [{ options: '-c app.tenant=7' }, 'setting app.tenant'],
+  [{ user: 'bob' }, "'bob' as its role"],
+  [{ options: '-c role=bob' }, "'bob' as its role"],
+])('a pool with %j is followed when embedded, and refused by a client', async (config, message) => {
+  const own = poolWith({ ...themis.pgConfig(), ...config });
+  const kysely = new Kysely<{ notes: object }>({
+    dialect: new PostgresDialect({ pool: kyselyPool(own) }),
+  });
+  const onDrizzle = (on: pg.Pool) =>
+    drizzle(on)
+      .select({ body: sql.raw(bodyInSession) })
+      .from(notes);
+  // Its runs must not be shared with the same statement in another session.
+  const usual = themis.live(onDrizzle(pool));
+  await usual.next();
+  const queries: OrmQuery<unknown>[] = [
+    onDrizzle(own),
+    kysely.selectFrom('notes').select(kyselySql.raw(bodyInSession).as('body')),
+  ];
+  for (const query of queries) {
+    expect(await first(themis.live(query))).toEqual(await query.execute());
+    await expect(first(client.live(query))).rejects.toThrow(message);
+  }
+  await usual.return!();
+});
+
+test('the settings of a connection last beyond the first result, also with another role', async () => {
+  const own = poolWith({ ...themis.pgConfig(), max: 1 });
+  await own.query('SET search_path = acme');
+  const results = themis.live(drizzle(own).select().from(notes), { role: 'bob' });
+  expect((await results.next()).value).toEqual([{ body: 'acme' }]);
+  await own.query("UPDATE notes SET body = 'new'");
+  expect(await first(results)).toEqual([{ body: 'new' }]);
+});
+
+test('settings that cannot change a result are no obstacle', async () => {
+  const own = poolWith({
+    ...themis.pgConfig(),
+    application_name: 'web',
+    statement_timeout: 60_000,
+    options: '-c default_transaction_isolation=serializable',
+  });
+  const query = drizzle(own).select().from(notes);
+  await expectSame(query, [query]);
+});
+
+test('a query on the client of another namespace does not read this one', async () => {
+  const query = drizzleOnProxy(drizzleProxy(client.namespace('shop')))
+    .select()
+    .from(notes);
+  expect(await first(themis.live(query))).toEqual([{ body: 'shop' }]);
+  await expect(first(client.live(query))).rejects.toThrow("'shop' as its database");
+});
+
+test('another server, a transaction and a temporary table are refused', async () => {
+  const expectRefusal = async (query: OrmQuery<unknown>, message: string): Promise<void> => {
+    await expect(first(themis.live(query))).rejects.toThrow(message);
+    await expect(first(client.live(query))).rejects.toThrow(message);
+  };
+  const other = await openInMemory();
+  onTestFinished(() => other.close());
+  await expectRefusal(drizzle(poolWith(other.pgConfig())).select().from(notes), 'another server');
+  await db.transaction((tx) => expectRefusal(tx.select().from(notes), 'in a transaction'));
+  const own = poolWith({ ...themis.pgConfig(), max: 1 });
+  await own.query('CREATE TEMP TABLE notes (body text)');
+  await expectRefusal(drizzle(own).select().from(notes), 'temporary objects');
 });
 
 test('a query whose result would differ is refused with the way out', async () => {

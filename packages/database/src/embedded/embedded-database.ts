@@ -135,8 +135,9 @@ export function makeDatabase(
         role: true,
         refreshMs: true,
         notation: true,
+        settings: true,
       });
-      const { language, signal, role, refreshMs, notation } = options;
+      const { language, signal, role, refreshMs, notation, settings } = options;
       const source = (): LiveSource => {
         if (role !== undefined && !open.privileges.directory.roles().has(role))
           throw sqlError('22023', `role "${role}" does not exist`);
@@ -148,7 +149,7 @@ export function makeDatabase(
           ? parametersOf(params)
           : { params: params && toValue(params, 'params') };
         return querySource(
-          { query, language, notation, refresh_ms: refreshMs, ...values },
+          { query, language, notation, settings, refresh_ms: refreshMs, ...values },
           runSql!.run,
         );
       };

@@ -125,6 +125,8 @@ export interface Database {
       readonly refreshMs?: number | undefined;
       /** For the drivers of ORMs. The first row holds the columns, and the others are arrays of texts. */
       readonly notation?: 'text' | undefined;
+      /** For the drivers of ORMs. The settings of the SQL session in which the query runs. */
+      readonly settings?: Readonly<Record<string, string>> | undefined;
       readonly signal?: AbortSignal | undefined;
     },
   ): AsyncIterableIterator<Row[]>;

@@ -45,6 +45,8 @@ const resultLengthMax = 16 * 1024 * 1024;
 const resultBytesMax = 64 * 1024 * 1024;
 const refreshMsRange = { min: 100, max: 24 * 60 * 60 * 1000 };
 
+type Settings = Readonly<Record<string, string>>;
+
 export type RunSql = (
   session: Session,
   text: string,
@@ -54,6 +56,7 @@ export type RunSql = (
     readonly liveRowsMax?: number;
     readonly refusesClock?: boolean;
     readonly notation?: LiveRequest['notation'];
+    readonly settings?: Settings | undefined;
   },
 ) => Promise<SqlResponse>;
 
@@ -62,7 +65,10 @@ export function isLiveSql({ query, language }: Pick<LiveRequest, 'query' | 'lang
 }
 
 /** @throws INVALID_FIELD if the parameters do not suit the language, or the interval is out of range. */
-export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): LiveSource {
+export function querySource(
+  request: Omit<LiveRequest, 'id'> & { readonly settings?: Settings | undefined },
+  runSql: RunSql,
+): LiveSource {
   // AQL's optional keyword is blanked, which keeps the positions of errors.
   const query = request.query.replace(/^(\s*)LIVE(?=\s+FOR\b)/i, '$1    ');
   const isSql = isLiveSql(request);
@@ -73,16 +79,25 @@ export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): L
       details: { path: ['params'] },
     });
   const types = request.types ?? undefined;
-  const { notation, refresh_ms: refreshMs } = request;
+  const { notation, settings, refresh_ms: refreshMs } = request;
   if (notation !== undefined && !isSql)
     throw themisError('INVALID_FIELD', {
       message: 'only an SQL query has a notation',
       details: { path: ['notation'] },
     });
+  if (settings !== undefined && !isSql)
+    throw themisError('INVALID_FIELD', { message: 'only an SQL query has settings' });
   if (refreshMs !== undefined) mustBeInterval(refreshMs);
   const refusesClock = refreshMs === undefined;
   return {
-    key: stringifyJson([query, params, types ?? null, notation ?? null, refreshMs ?? null]),
+    key: stringifyJson([
+      query,
+      params,
+      types ?? null,
+      notation ?? null,
+      refreshMs ?? null,
+      settings ?? null,
+    ]),
     refreshMs,
     describe: () => (isSql ? normalizeSql : normalizeStatement)(query),
     async run(session, { liveRowsMax }) {
@@ -90,7 +105,7 @@ export function querySource(request: Omit<LiveRequest, 'id'>, runSql: RunSql): L
         const batches = joinedBatches(session, { text: query, params: params as ValueObject });
         return await rowTexts(batches, liveRowsMax);
       }
-      const options = { types, liveRowsMax, refusesClock, notation };
+      const options = { types, liveRowsMax, refusesClock, notation, settings };
       const response = await runSql(session, query, params, options);
       if (notation === undefined) return await rowTexts([sqlObjects(response)], liveRowsMax);
       return [stringifyJson(response.columns), ...(await rowTexts([response.rows], liveRowsMax))];

@@ -13,12 +13,10 @@ import {
   mustName,
   optionsOfOrm,
   resultOfOrm,
-  roleOfOrm,
   statementOfOrm,
   themisError,
   type OrmQuery,
 } from '@themisdb/protocol';
-import { localSuperuser } from '../contract/local-clients.ts';
 import {
   collectionMethods,
   databaseMethods,
@@ -30,6 +28,7 @@ import {
 import { isPlain } from '../sharing/encoding.ts';
 import type { Connections } from './connections.ts';
 import type { Lifetime } from './lifetime.ts';
+import { liveInOrmSession } from './orm-live.ts';
 import { guardRepetition, outsideOperations, refuseIfRepeated } from './repeated-calls.ts';
 import type { EmbeddedCollection, EmbeddedDatabase, OrmLiveOptions, SqlListener } from './types.ts';
 
@@ -129,8 +128,7 @@ function inNamespace(namespace: string, opening: Opening): EmbeddedDatabase {
         return (await backend.transaction(namespace, guarded, options)) as Result;
       }),
     live(given: unknown, second?: unknown, third?: unknown) {
-      if (isOrmQuery(given))
-        return followOrm(opening, namespace, given, optionsOfOrm(second, third));
+      if (isOrmQuery(given)) return followOrm(opening, given, optionsOfOrm(second, third));
       const [text, params, options = {}] = [given, second, third] as Parameters<Database['live']>;
       return follow(opening, options.signal, (signal) =>
         backend.live(namespace, text, params!, { ...options, signal }),
@@ -180,22 +178,12 @@ function queryOf(cursor: QueryCursor, lifetime: Lifetime): RunningQuery {
 
 function followOrm(
   opening: Opening,
-  namespace: string,
   query: OrmQuery<unknown>,
   options: OrmLiveOptions,
 ): AsyncIterableIterator<never> {
-  const { text, params } = statementOfOrm(query);
-  async function* start(signal: AbortSignal): AsyncGenerator<unknown, void> {
-    // As the superuser, the query would return rows that policies hide from the ORM's pool.
-    const role = 'role' in options ? localSuperuser : await roleOfOrm(query);
-    yield* opening.instance.backend.live(namespace, text, params, {
-      ...(role !== localSuperuser && { role }),
-      ...options,
-      language: 'sql',
-      notation: 'text',
-      signal,
-    });
-  }
+  const statement = statementOfOrm(query);
+  const start = (signal: AbortSignal): AsyncIterable<unknown> =>
+    liveInOrmSession(opening.instance.backend, query, statement, { ...options, signal });
   return follow(opening, options.signal, start, (rows) => resultOfOrm(query, rows as unknown[]));
 }
 

@@ -18,7 +18,7 @@ export interface EmbeddedDatabase extends Omit<
 > {
   /** Returns a handle for another namespace of the same database. Closing either handle closes both. */
   inNamespace(namespace: string): EmbeddedDatabase;
-  /** Yields what awaiting a query of Drizzle or Kysely yields, and again whenever a commit changes it. By default it has the role of the ORM's pool. */
+  /** Yields what awaiting a query of Drizzle or Kysely yields, and again whenever a commit changes it. It has the database, the settings and by default the role of the ORM's pool. */
   live<Result>(query: OrmQuery<Result>, options?: OrmLiveOptions): AsyncIterableIterator<Result>;
   /** Yields the result of a read-only AQL or SQL query, and a new one whenever a commit changes it. */
   live<Row = Value>(...args: Parameters<Database['live']>): AsyncIterableIterator<Row[]>;
@@ -50,7 +50,7 @@ export interface EmbeddedDatabase extends Omit<
 
 export type OrmLiveOptions = Omit<
   NonNullable<Parameters<Database['live']>[2]>,
-  'language' | 'notation'
+  'language' | 'notation' | 'settings'
 >;
 
 export interface EmbeddedCollection<T extends object = ValueObject> extends Omit<

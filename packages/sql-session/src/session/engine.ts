@@ -1,4 +1,4 @@
-import type { TimerHandle } from '@themisdb/base';
+import { toHex, type TimerHandle } from '@themisdb/base';
 import {
   withoutAuthorization,
   type OpenDatabase,
@@ -46,6 +46,7 @@ export class SqlEngine implements SharedState {
   readonly startedMs: number;
   readonly compileBody: typeof compileBody = compileBody;
   readonly transactionIds: TransactionIds;
+  #instanceId: string | undefined;
 
   constructor(database: OpenDatabase, host: SqlHost = {}) {
     this.database = database;
@@ -60,6 +61,12 @@ export class SqlEngine implements SharedState {
     database.closing.addEventListener('abort', () => {
       for (const session of this.sessions) session.abort(database.closing.reason as Error);
     });
+  }
+
+  get serverId(): string {
+    return (
+      this.host.clusterUuid?.() ?? (this.#instanceId ??= toHex(this.database.env.random.bytes(16)))
+    );
   }
 
   /** Evaluates a policy for a caller without an SQL session. */

@@ -35,6 +35,8 @@ export interface SqlRequest {
   readonly timeZone?: string | undefined;
   /** The setting `search_path`. */
   readonly searchPath?: string | undefined;
+  /** Any other settings, by name. */
+  readonly settings?: Readonly<Record<string, string>> | undefined;
   /** The role that the connection has set. */
   readonly role?: string | undefined;
   /** The temporary schema of the connection on whose behalf the statement runs. */
@@ -42,8 +44,9 @@ export interface SqlRequest {
 }
 
 /** The settings that a request names. */
-export function settingsOf({ timeZone, searchPath, role }: SqlRequest): [string, string][] {
-  const settings: [string, string][] = [];
+export function settingsOf(request: SqlRequest): [string, string][] {
+  const { timeZone, searchPath, role } = request;
+  const settings = Object.entries(request.settings ?? {});
   if (timeZone !== undefined) settings.push(['timezone', timeZone]);
   if (searchPath !== undefined) settings.push(['search_path', searchPath]);
   if (role !== undefined) settings.push(['role', role]);

@@ -157,6 +157,19 @@ export class SqlSettings {
       }));
   }
 
+  /** The values that differ from the built-in defaults, including the user's own, but not the role and the modes of transactions. */
+  changed(): Record<string, string> {
+    const current = new Map([...this.values.session, ...this.values.local]);
+    return Object.fromEntries(
+      [...current].filter(
+        ([key, value]) =>
+          value !== settingDefinitions.get(key)?.initial &&
+          !isAboutRole(key) &&
+          !isOfTransaction(key.replace(/^default_/, '')),
+      ),
+    );
+  }
+
   /** Without a value, restores the one with which the session started. */
   set(name: string, text: string | undefined, isLocal: boolean): void {
     const key = name.toLowerCase();

@@ -31,6 +31,8 @@ interface Described {
 /** The part of `SqlEngine` that statements can see. */
 export interface SharedState {
   readonly startedMs: number;
+  /** Identifies the cluster, or else this running instance of an embedded database. */
+  readonly serverId: string;
   readonly host: { readonly connectToPublisher?: ConnectToPublisher; hasOtherNodes?(): boolean };
   isStandby(): boolean;
   readonly cache: { readonly parser: SqlParser };
@@ -57,7 +59,7 @@ export interface SqlScope extends SequenceUser {
   readonly isConnection: boolean;
   setting(name: string): string | undefined;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
-  readonly parameters: Pick<SqlSettings, 'override' | 'common' | 'all'>;
+  readonly parameters: Pick<SqlSettings, 'override' | 'common' | 'all' | 'changed'>;
   readonly databaseName: string;
   readonly backendPid: number;
   readonly clientAddress: string | undefined;

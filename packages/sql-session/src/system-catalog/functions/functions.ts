@@ -1,6 +1,7 @@
 // The functions that need the session: its catalog, its settings or its sequences.
 
 import {
+  bySchema,
   namespaceOfDatabase,
   parentOf,
   type CollectionInfo,
@@ -12,7 +13,7 @@ import {
 import { andThen, fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { denial, withResolved } from '@themisdb/database';
 import { identityFunction, sequenceStateFunction } from '@themisdb/planner';
-import { tryFormatIso, version } from '@themisdb/protocol';
+import { tryFormatIso, version, type SessionDescription } from '@themisdb/protocol';
 import type { LockWait } from '@themisdb/storage';
 import {
   snapshotText,
@@ -130,6 +131,21 @@ define(
   { needs: 'shipped state' },
 );
 define('current_user', '() → name', (_, { userName }) => userName, { needs: 'shipped state' });
+// The live queries of ORMs compare two sessions with this.
+define('describe_session', '() → text', (_, catalog) => {
+  const scope = scopeOf(catalog);
+  const { whole, session, usedTemporarySchema: temporary } = catalog;
+  return JSON.stringify({
+    server: scope.engine.serverId,
+    database: catalog.databaseName,
+    sessionUser: scope.setting('session_authorization')!,
+    currentUser: catalog.userName,
+    settings: scope.parameters.changed(),
+    isInTransaction: scope.block.isExplicit,
+    hasTemporaryObjects:
+      temporary !== undefined && whole.lookup(session.namespace, bySchema, temporary).length > 0,
+  } satisfies SessionDescription);
+});
 define('pg_backend_pid', '() → int4', (_, catalog) => scopeOf(catalog).backendPid, {
   needs: 'session',
 });

@@ -26,7 +26,7 @@ function start(data: string, program: string, env: NodeJS.ProcessEnv = {}): Chil
 }
 
 function ownerOf(data: string): { pid: number; invitation: { address: string } } {
-  return JSON.parse(readFileSync(join(data, 'owner.json'), 'utf8')) as ReturnType<typeof ownerOf>;
+  return JSON.parse(readFileSync(join(data, 'owner'), 'utf8')) as ReturnType<typeof ownerOf>;
 }
 
 test('processes that open a new folder at once lose no acknowledged write and repeat none, while its owners are killed', async () => {

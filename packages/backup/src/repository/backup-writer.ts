@@ -26,7 +26,7 @@ export interface BackupWriterDeps extends WriterSettings {
 
 /** Returns the path of a manifest within a target. */
 export function manifestName({ chain, number }: Pick<Manifest, 'chain' | 'number'>): string {
-  return `${chain}/${String(number).padStart(6, '0')}.json`;
+  return `${chain}/${String(number).padStart(6, '0')}.manifest`;
 }
 
 /** Returns the time up to which a backup contains all acknowledged writes. */

@@ -181,8 +181,8 @@ test('a missing or edited manifest is reported, and earlier times stay restorabl
   writeFileSync(path, readFileSync(path, 'utf8').replace('"timeMs": 300', '"timeMs": 301'));
   await expect(repository.plan()).rejects.toMatchObject({ code: 'BACKUP_CORRUPT' });
   rmSync(path);
-  await expect(repository.plan()).rejects.toThrow('000003.json is missing');
-  await expect(repository.lastOf({ source: 'own' })).rejects.toThrow('000003.json is missing');
+  await expect(repository.plan()).rejects.toThrow('000003.manifest is missing');
+  await expect(repository.lastOf({ source: 'own' })).rejects.toThrow('000003.manifest is missing');
   expect(await partsFor(repository, 150)).toEqual([100, 200]);
 });
 

@@ -1,9 +1,9 @@
 // The layout of backups in a target. A chain is a folder with one full backup and the incremental backups
 // that continue it:
 //
-//   20261226T074000.123Z-1f3a9c/000001.json                    the manifest of the full backup
+//   20261226T074000.123Z-1f3a9c/000001.manifest                the manifest of the full backup
 //                               000001-shard-002-….runs        one of its files
-//                               000002.json                    the manifest of the first incremental backup
+//                               000002.manifest                the manifest of the first incremental backup
 //
 // A backup first writes its files and then creates its manifest, which is the commit point. A crash leaves
 // only files that no manifest lists. They are removed with their chain.
@@ -324,7 +324,7 @@ export class BackupRepository {
   async #open(chain: string): Promise<Chain> {
     const { files } = await this.target.list(chain);
     const numbers = [...files.keys()].map((name) =>
-      Number(/^(\d{6,7})\.json$/.exec(name)?.[1] ?? 0),
+      Number(/^(\d{6,7})\.manifest$/.exec(name)?.[1] ?? 0),
     );
     return {
       name: chain,

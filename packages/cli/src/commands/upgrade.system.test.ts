@@ -80,7 +80,7 @@ describe('a rolling upgrade under load', () => {
   const outputOf = (...args: readonly string[]): Promise<string> =>
     themisdb(...args).then(({ out, err }) => out + err);
   const activeVersion = ({ dataFolder }: ServerProcess): unknown =>
-    (JSON.parse(readFileSync(join(dataFolder, 'version.json'), 'utf8')) as { active: number })
+    (JSON.parse(readFileSync(join(dataFolder, 'format-version'), 'utf8')) as { active: number })
       .active;
 
   const work: Readonly<Record<keyof typeof rounds, (n: number) => Promise<unknown>>> = {

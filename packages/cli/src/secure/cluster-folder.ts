@@ -31,7 +31,7 @@ interface SavedClusterDescription {
   readonly capabilities?: Readonly<Record<string, readonly string[]>>;
 }
 
-const notesFile = 'cluster.json';
+const notesFile = 'cluster-notes';
 
 /**
  * The output folder of `themisdb secure`: one subfolder per node and per user, and `ca` with the
@@ -125,7 +125,7 @@ export class ClusterFolder {
     capabilities: readonly string[] = ['admin'],
   ): string {
     const ofOtherKind = kind === 'user' ? this.#notes.operators : this.#notes.users;
-    if (/^(ca|node\d+|cluster\.json)$/.test(name) || ofOtherKind.includes(name)) {
+    if (/^(ca|node\d+|cluster-notes)$/.test(name) || ofOtherKind.includes(name)) {
       throw themisError('CONFIG_INVALID', {
         message: `${join(this.path, name)} is reserved for another purpose; give the ${kind} another name`,
       });

@@ -32,7 +32,7 @@ interface Admitted {
   orders: string[];
 }
 
-const file = 'admitted.json';
+const file = 'admitted';
 
 /**
  * The nodes and shards that this node accepts as part of a secured cluster. They are those that existed when

@@ -1,7 +1,7 @@
 import { readTextFile, replaceTextFile, Serial, toHex, type Disk, type Env } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-const file = 'identity.json';
+const file = 'identity';
 const uuidBytes = 16;
 
 /** What a node knows about its cluster's identity. It is stored in the data folder, and sent to nodes that have none. */
@@ -109,6 +109,6 @@ function parse(text: string): IdentityRecord {
   }
   if (isIdentityRecord(value)) return value;
   throw themisError('FORMAT_UNKNOWN', {
-    message: `the file ${file} in the data folder is damaged: delete it, and the node takes its identity from cluster.json`,
+    message: `the file ${file} in the data folder is damaged: delete it, and the node takes its identity from the file cluster-state`,
   });
 }

@@ -2,7 +2,7 @@ import { readTextFile, replaceTextFile, Serial, type Disk } from '@themisdb/base
 import { themisError } from '@themisdb/protocol';
 import { tryClusterState, type ClusterState } from './cluster-state.ts';
 
-const file = 'cluster.json';
+const file = 'cluster-state';
 
 /** This node's durable copy of the newest cluster state that it has read from shard 1. */
 export class StateCopy {

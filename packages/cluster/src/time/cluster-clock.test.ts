@@ -186,6 +186,6 @@ test('a wrong majority is held too, also on a node that joins meanwhile', () =>
 
 test('a damaged file is refused with the way out', () =>
   withServers([1], async (servers) => {
-    await replaceTextFile(servers.env(1).disk, 'clock.json', '{"trustedMs":');
-    await expect(servers.start(1)).rejects.toThrow(/clock.json .* delete the file/);
+    await replaceTextFile(servers.env(1).disk, 'clock', '{"trustedMs":');
+    await expect(servers.start(1)).rejects.toThrow(/clock .* delete the file/);
   }));

@@ -1,7 +1,7 @@
 import { readTextFile, replaceTextFile, type Disk } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
-const file = 'clock.json';
+const file = 'clock';
 
 interface Stored {
   readonly trustedMs: number;

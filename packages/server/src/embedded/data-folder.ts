@@ -7,8 +7,8 @@ const harmless = /^(\.gitkeep|\.gitignore|\.DS_Store|lost\+found|state|certs)$/;
 /** A folder with all entries of one list is ours. Opening it reports any damage. */
 const signatures = [
   ['log', 'state'],
-  ['log', 'version.json'],
-  ['state', 'version.json'],
+  ['log', 'format-version'],
+  ['state', 'format-version'],
   ['processes', 'process-1'],
   ['restore-incomplete'],
 ];

@@ -5,6 +5,7 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -395,13 +396,29 @@ test('a guest with keys is refused while a new owner lacks them, and takes over 
   await worker.sql('SELECT');
 });
 
+test('no file of an application or a server has a name for which nodemon restarts', async () => {
+  const data = newPath();
+  const watched = (): string[] =>
+    readdirSync(data, { recursive: true, encoding: 'utf8' }).filter((name) =>
+      /\.([cm]?[jt]sx?|json|ya?ml)$/.test(name),
+    );
+  const db = await open(data, { log: silentLog, retention: { historyMs: 60_000 } });
+  await db.sql('CREATE TABLE t AS SELECT 1 AS n');
+  expect(watched()).toEqual([]);
+  await db.close();
+  const server = await startServer(makeConfig({ port: 0, data, processes: 1 }), { log: silentLog });
+  await (await guestOf(data)).sql('TABLE t');
+  expect(watched()).toEqual([]);
+  await server.stop();
+  expect(watched()).toEqual([]);
+});
+
 test('only a reader of the folder can join it, and a copy of the folder is another database', async () => {
   const data = newPath();
   const owner = await opened(data);
   await owner.sql('CREATE TABLE t ()');
   const { address } = readOwnerFile(data)!.invitation!;
-  for (const path of [address, join(data, 'owner.json')])
-    expect(statSync(path).mode & 0o077).toBe(0);
+  for (const path of [address, join(data, 'owner')]) expect(statSync(path).mode & 0o077).toBe(0);
   for (const greeting of ['{"secret":"guess"}\n', 'null\n', 'x'.repeat(5000)]) {
     const stranger = connectTo(address).on('error', () => undefined);
     stranger.write(greeting);
@@ -414,7 +431,7 @@ test('only a reader of the folder can join it, and a copy of the folder is anoth
   await (await opened(copy)).sql('DROP TABLE t');
   await (await guestOf(data)).sql('TABLE t');
 
-  const file = join(data, 'owner.json');
+  const file = join(data, 'owner');
   writeFileSync(
     file,
     JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), version: '0.0.1' }),

@@ -1,7 +1,7 @@
 // Whichever process opens a folder first runs its database, and that may be a tool or a script without options. Four rules keep it
 // from overriding those of the application:
 //
-// 1. The folder keeps its retention in `retention.json`, because a shorter one would delete history.
+// 1. The folder keeps its retention in the file `retention`, because a shorter one would delete history.
 // 2. The owner publishes its options, and a guest that asks for others is refused.
 // 3. A guest that takes over continues with the limits of the previous owner, on which the other guests rely.
 // 4. Functions cannot be published, so a guest that lacks one of its owner's does not take over, and a guest that has one does
@@ -25,7 +25,7 @@ export interface FolderOptions {
   readonly rules?: unknown;
 }
 
-const name = 'retention.json';
+const name = 'retention';
 const queryLimitsPrefix = 'queryLimits.';
 
 /** Returns the given retention, completed by the one that the folder has kept. @throws DATA_CORRUPT */

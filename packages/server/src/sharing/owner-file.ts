@@ -1,10 +1,10 @@
-// `owner.json` in a data folder tells other processes how to reach the folder's owner. Only the holder of the folder's lock
+// The file `owner` in a data folder tells other processes how to reach the folder's owner. Only the holder of the folder's lock
 // writes it. It stays behind after a crash, so it proves nothing: a reader connects, and otherwise tries to get the lock.
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { themisError, version } from '@themisdb/protocol';
 
-const name = 'owner.json';
+const name = 'owner';
 
 /** Every version must be able to read `version`, `pid` and `folder`. */
 export interface OwnerFile {

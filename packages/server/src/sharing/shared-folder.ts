@@ -2,8 +2,8 @@
 //
 // To find the owner, a process repeats two steps until one succeeds:
 //
-// 1. Read `owner.json`, and connect to the socket that it names.
-// 2. Open the engine, which takes the folder's lock. Then listen on a new socket, and write `owner.json`.
+// 1. Read the file `owner`, and connect to the socket that it names.
+// 2. Open the engine, which takes the folder's lock. Then listen on a new socket, and write `owner`.
 //
 // An owner that closes stops listening and asks its guests to leave. They finish their running calls and open transactions,
 // begin nothing new there, and disconnect. The owner then closes the engine, which releases the lock. If it crashes instead,

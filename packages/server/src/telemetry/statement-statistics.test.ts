@@ -91,7 +91,7 @@ test('the statistics survive a restart, and a damaged file is ignored', async ()
     [{ calls: 2 }],
     [{ duration_ms: 600 }],
   ]);
-  writeFileSync(join(folder, 'statements.json'), '{"statements": [1]}');
+  writeFileSync(join(folder, 'statements'), '{"statements": [1]}');
   await third.load();
   expect(third.statements('*')).toEqual([]);
 });

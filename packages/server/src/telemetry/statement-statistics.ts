@@ -38,7 +38,7 @@ export const slowQuerySchema: z.ZodType<SlowQueryBody> = z
   })
   .meta({ id: 'SlowQuery' });
 
-const file = 'statements.json';
+const file = 'statements';
 const savedSchema = z.object({ statements: z.array(totalsSchema), slow: z.array(slowQuerySchema) });
 
 export const slowQueriesMax = 500;

@@ -10,7 +10,7 @@ import { open } from '../../embedded/open.ts';
 
 const { oldest, newest } = clusterVersions;
 const data = mkdtempSync(join(tmpdir(), 'themis-version-'));
-const file = join(data, 'version.json');
+const file = join(data, 'format-version');
 const start = () => startServer(makeConfig({ port: 0, data }), { log: silentLog });
 const stamps = (): unknown[] =>
   readdirSync(data, { recursive: true }).map((name) => [
@@ -30,7 +30,7 @@ test.each([
     `cluster version ${newest + 2}, but .* ${oldest} to ${newest}`,
   ],
   [{ active: newest, required: newest + 1 }, 'start the build that wrote it.*export and import'],
-  [{}, 'version.json in the data folder is damaged'],
+  [{}, 'format-version in the data folder is damaged'],
 ])('a folder at %j is refused and left unchanged', async (version, message) => {
   writeFileSync(file, JSON.stringify(version));
   const before = stamps();

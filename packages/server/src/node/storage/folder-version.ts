@@ -10,7 +10,7 @@ import { themisError, version } from '@themisdb/protocol';
 import { z } from 'zod';
 
 /** The name and the two fields of this file must never change, because every build has to be able to read them. */
-const file = 'version.json';
+const file = 'format-version';
 const stored = z.object({ active: z.int().positive(), required: z.int().positive() });
 type Stored = z.infer<typeof stored>;
 

@@ -2,9 +2,9 @@ import { isUtf8 } from 'node:buffer';
 import { isThemisError } from '@themisdb/base';
 import { cellJson, type CellRules, type CellType } from './csv-cells.ts';
 import type { Chunk, ChunkOptions, LineError, Place } from './chunk.ts';
-import { startOfLine } from './csv-header.ts';
 import { CsvText, type CsvDialect } from './csv-text.ts';
 import { lineBlocks } from './line-blocks.ts';
+import { endOfLine, startOfLine } from './line-ends.ts';
 import type { CellWarnings } from './cell-warnings.ts';
 import type { TextSource } from './text-source.ts';
 
@@ -106,10 +106,9 @@ function damagedLines(block: Buffer, firstLine: number): ReadonlySet<number> | u
   if (isUtf8(block)) return undefined;
   const lines = new Set<number>();
   for (let start = 0, line = firstLine; start < block.length; line++) {
-    const newline = block.indexOf(10, start);
-    const end = newline === -1 ? block.length : newline;
+    const end = endOfLine(block, start);
     if (!isUtf8(block.subarray(start, end))) lines.add(line);
-    start = end + 1;
+    start = end;
   }
   return lines;
 }

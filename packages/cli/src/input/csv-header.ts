@@ -2,6 +2,7 @@ import { themisError } from '@themisdb/protocol';
 import type { Place } from './chunk.ts';
 import { CsvText } from './csv-text.ts';
 import { lineBlocks } from './line-blocks.ts';
+import { startOfLine } from './line-ends.ts';
 import type { TextSource } from './text-source.ts';
 
 export interface CsvHeader {
@@ -36,7 +37,7 @@ export async function readCsvHeader(
       });
     }
     const { names, notes } = namesOf(csv.cells);
-    if (!hasQuotes && text.split(/\r?\n/).some((row) => row.split(delimiter).some(looksQuoted)))
+    if (!hasQuotes && text.split(/[\r\n]/).some((row) => row.split(delimiter).some(looksQuoted)))
       notes.push(
         'quotes are loaded as part of their cells; if they only enclose cells, use --quotes',
       );
@@ -82,15 +83,4 @@ function namesOf(cells: readonly string[]): { names: string[]; notes: string[] }
   if (seen.has('_rev'))
     notes.push('column _rev is not loaded: every document gets a revision of its own');
   return { names, notes };
-}
-
-/** Returns the byte offset of a 1-based line in a block that starts at line 1. */
-export function startOfLine(bytes: Uint8Array, line: number): number {
-  let at = 0;
-  for (let n = 1; n < line; n++) {
-    const end = bytes.indexOf(10, at);
-    if (end === -1) return bytes.length;
-    at = end + 1;
-  }
-  return at;
 }

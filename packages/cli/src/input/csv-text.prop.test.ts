@@ -17,7 +17,8 @@ function readAll(text: string, delimiter = ','): unknown[] {
   return out;
 }
 
-const pieces = ['a', '1', ' ', 'é', '27" w', '', ',', '""', '\n', '\r\n', '🙂', ';'];
+const lineEnds = ['\r\n', '\n', '\r'];
+const pieces = ['a', '1', ' ', 'é', '27" w', '', ',', '""', '\n', '\r\n', '\r', '🙂', ';'];
 
 /** Returns a random cell, quoted when necessary and sometimes when not. */
 function randomCell(random: Prng): string {
@@ -30,16 +31,17 @@ function randomCell(random: Prng): string {
 test.each([1, 2, 3, 4])('parses like a reference CSV library, seed %i', (seed) => {
   const random = new Prng(seed);
   for (let round = 0; round < 300; round++) {
-    const end = random.below(2) === 0 ? '\n' : '\r\n';
+    const end = (): string => lineEnds[random.below(lineEnds.length)]!;
     const rows = Array.from({ length: 1 + random.below(5) }, () =>
       Array.from({ length: 1 + random.below(4) }, () => randomCell(random)).join(','),
     );
-    const text = rows.join(end) + (random.below(2) === 0 ? end : '');
+    const text =
+      rows.reduce((all, row) => all + end() + row) + (random.below(2) === 0 ? end() : '');
     const expected = parse(text, {
       relax_quotes: true,
       relax_column_count: true,
       skip_empty_lines: true,
-      record_delimiter: ['\n', '\r\n'],
+      record_delimiter: lineEnds,
     });
     const cells = readAll(text).map((record) => (record as unknown[]).slice(1));
     expect(cells, JSON.stringify(text)).toEqual(expected);

@@ -1,3 +1,5 @@
+import { carriageReturn, newline } from './line-ends.ts';
+
 export interface CsvDialect {
   readonly delimiter: string;
   /** Whether a cell can be quoted. Default: true. */
@@ -59,30 +61,28 @@ export class CsvText {
         const end = this.#closingQuote(at + 1);
         if (end < 0) return 'open';
         const cell = text.slice(at + 1, end);
-        for (let i = cell.indexOf('\n'); i !== -1; i = cell.indexOf('\n', i + 1)) line++;
+        line += cell.match(lineEnds)?.length ?? 0;
         this.#push(cell.includes('"') ? cell.replaceAll('""', '"') : cell, true);
         at = end + 1;
-        if (text.charCodeAt(at) === carriageReturn && this.#isLineEnd(at + 1)) at++;
         if (text.charCodeAt(at) !== this.#delimiter && !this.#isLineEnd(at)) return 'odd';
       } else {
         const start = at;
         at = this.#endOfPlain(at);
-        const isLast = this.#isLineEnd(at);
-        const hasReturn = isLast && at > start && text.charCodeAt(at - 1) === carriageReturn;
-        this.#push(text.slice(start, hasReturn ? at - 1 : at), false);
+        this.#push(text.slice(start, at), false);
       }
       if (this.#isLineEnd(at)) break;
       at++;
     }
-    this.#next = { at: at + 1, line: line + 1 };
+    this.#next = { at: this.#afterLineEnd(at), line: line + 1 };
     const isBlank = this.cells.length === 1 && this.cells[0] === '' && !this.isQuoted[0];
     return isBlank ? 'blank' : 'record';
   }
 
   /** Continues after the first line of the current record. */
   skipLine(): void {
-    const end = this.#text.indexOf('\n', this.#at);
-    this.#next = { at: end === -1 ? this.#text.length : end + 1, line: this.#line + 1 };
+    let end = this.#at;
+    while (!this.#isLineEnd(end)) end++;
+    this.#next = { at: this.#afterLineEnd(end), line: this.#line + 1 };
   }
 
   #push(cell: string, isQuoted: boolean): void {
@@ -104,16 +104,20 @@ export class CsvText {
     let at = from;
     for (; at < length; at++) {
       const code = text.charCodeAt(at);
-      if (code === this.#delimiter || code === newline) break;
+      if (code === this.#delimiter || code === newline || code === carriageReturn) break;
     }
     return at;
   }
 
   #isLineEnd(at: number): boolean {
-    return at >= this.#text.length || this.#text.charCodeAt(at) === newline;
+    const code = this.#text.charCodeAt(at);
+    return at >= this.#text.length || code === newline || code === carriageReturn;
+  }
+
+  #afterLineEnd(at: number): number {
+    return at + (this.#text.startsWith('\r\n', at) ? 2 : 1);
   }
 }
 
 const quote = 0x22;
-const newline = 0x0a;
-const carriageReturn = 0x0d;
+const lineEnds = /\r\n?|\n/g;

@@ -47,6 +47,7 @@ class ValueScanner {
   #isInString = false;
   #isEscaped = false;
   #hasOutside = false;
+  #isAfterReturn = false;
   /** The position of the next byte. */
   #at: { bytes: number; line: number };
   readonly #start: Place;
@@ -98,7 +99,9 @@ class ValueScanner {
         }
         if (this.#step(byte)) endValue(i + 1);
       }
-      if (byte === code.newline) this.#at.line++;
+      if (byte === code.carriageReturn || (byte === code.newline && !this.#isAfterReturn))
+        this.#at.line++;
+      this.#isAfterReturn = byte === code.carriageReturn;
     }
     if (from >= 0) this.#keep(piece.subarray(from));
     this.#at.bytes += piece.length;

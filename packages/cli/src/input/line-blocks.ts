@@ -1,4 +1,5 @@
 import type { ChunkOptions } from './chunk.ts';
+import { endOfLastLine } from './line-ends.ts';
 import type { TextSource } from './text-source.ts';
 
 export interface LineBlock {
@@ -23,14 +24,14 @@ export async function* lineBlocks(
     return { bytes, endBytes };
   };
   for await (const piece of source.read(start.bytes, chunkBytes)) {
-    const newline = piece.lastIndexOf(10);
-    if (newline === -1 || pendingBytes + newline + 1 < chunkBytes) {
+    const end = endOfLastLine(piece);
+    if (end === 0 || pendingBytes + end < chunkBytes) {
       pending.push(piece);
       pendingBytes += piece.length;
       continue;
     }
-    const block = take(piece.subarray(0, newline + 1));
-    const rest = piece.subarray(newline + 1);
+    const block = take(piece.subarray(0, end));
+    const rest = piece.subarray(end);
     if (rest.length > 0) pending.push(rest);
     pendingBytes = rest.length;
     yield block;

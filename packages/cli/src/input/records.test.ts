@@ -153,6 +153,30 @@ test.each<[string, Uint8Array, string?]>([
     expect((await read('e.csv', bytes, { encoding, cuts, chunkBytes: 8 })).rows).toEqual(rows);
 });
 
+test.each<[string, string, number[]]>([
+  ['m.csv', 'id,s\r1,"a\rb"\r2,"c\nd"\n3,e\r\n4,f\r', [2, 4, 6, 7]],
+  ['m.csv', 'id,s\n1,"a\rb"\r\n2,"c\nd"\r3,e\r\r\n4,f', [2, 4, 6, 8]],
+  [
+    'm.jsonl',
+    '{"id":1,"s":"a\\rb"}\r{"id":2,"s":"c\\nd"}\r\n{"id":3,"s":"e"}\n{"id":4,"s":"f"}\r',
+    [1, 2, 3, 4],
+  ],
+  [
+    'm.json',
+    '[{"id":1,"s":"a\\rb"},\r{"id":2,"s":"c\\nd"},\r\n{"id":3,\r"s":"e"},\n{"id":4,"s":"f"}]',
+    [1, 2, 3, 5],
+  ],
+])('%s can mix all line ends: %j', async (name, content, lines) => {
+  const expected = ['a\rb', 'c\nd', 'e', 'f'].map((s, i) => ({ id: i + 1, s }));
+  for (const bytes of [content, Buffer.from(`\ufeff${content}`, 'utf16le')])
+    for (const chunkBytes of [1, 2, 3, 7, 1000])
+      expect(await read(name, bytes, { chunkBytes, cuts: true })).toMatchObject({
+        rows: expected,
+        lines,
+        refused: [],
+      });
+});
+
 test('rejects a whole file in another encoding, but only the line if one is damaged', async () => {
   await expect(read('l.csv', Buffer.from('name\nM\xfcller\n', 'latin1'))).rejects.toMatchObject({
     code: 'BAD_UTF8',

@@ -176,7 +176,7 @@ async function layoutOf(
       .trimStart();
     if (text === '') continue;
     if (text.startsWith('[')) return 'array';
-    return format === 'jsonl' || isJson(text.split('\n', 1)[0]!) ? 'lines' : 'values';
+    return format === 'jsonl' || isJson(text.split(/[\r\n]/, 1)[0]!) ? 'lines' : 'values';
   }
   return 'lines';
 }

@@ -2,10 +2,11 @@ import { isUtf8 } from 'node:buffer';
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs';
 import { createGunzip } from 'node:zlib';
 import { themisError } from '@themisdb/protocol';
+import { endOfLastLine, endOfLine } from './line-ends.ts';
 
 /**
- * Presents a file as UTF-8 text with "\n" or "\r\n" line endings, regardless of its encoding and
- * compression. Offsets count bytes of that text, which equal file offsets for a plain UTF-8 file.
+ * Presents a file as UTF-8 text, regardless of its encoding and compression.
+ * Offsets count bytes of that text, which equal file offsets for a plain UTF-8 file.
  */
 export class TextSource {
   readonly path: string;
@@ -32,7 +33,7 @@ export class TextSource {
 
   /** Reads the text from `startBytes` in pieces of up to roughly `pieceBytes`. */
   async *read(startBytes: number, pieceBytes: number = 1 << 20): AsyncIterableIterator<Buffer> {
-    const { isGzip, encoding, bomBytes, hasOldLineEnds } = this.#form;
+    const { isGzip, encoding, bomBytes } = this.#form;
     const canSeek = !isGzip && encoding === 'utf-8';
     const start = canSeek ? startBytes + bomBytes : 0;
     let skip = canSeek ? 0 : startBytes;
@@ -40,7 +41,6 @@ export class TextSource {
     for await (const piece of this.#decoded(start, Math.min(pieceBytes, 1 << 20))) {
       const rest = piece.subarray(Math.min(skip, piece.length));
       skip -= piece.length - rest.length;
-      if (hasOldLineEnds) replaceByte(rest, 13, 10);
       if (rest.length > 0) yield rest;
     }
   }
@@ -72,14 +72,12 @@ export class TextSource {
   }
 }
 
-/** The file's compression, encoding and line endings. */
+/** The file's compression and encoding. */
 export interface TextFileProperties {
   readonly isGzip: boolean;
   /** A label of the WHATWG Encoding Standard. */
   readonly encoding: string;
   readonly bomBytes: number;
-  /** Whether lines end in a lone "\r", as on classic Mac OS. */
-  readonly hasOldLineEnds: boolean;
 }
 
 const headBytes = 8 * 1024 * 1024;
@@ -94,9 +92,7 @@ export async function openText(path: string, given?: string): Promise<TextSource
   const isGzip = start[0] === 0x1f && start[1] === 0x8b;
   const head = isGzip ? await gunzipHead(path) : start;
   const { encoding, bomBytes } = given === undefined ? detect(path, head) : named(given, head);
-  const isWide = encoding.startsWith('utf-16');
-  const hasOldLineEnds = !isWide && !head.includes(10) && head.includes(13);
-  return new TextSource(path, { isGzip, encoding, bomBytes, hasOldLineEnds });
+  return new TextSource(path, { isGzip, encoding, bomBytes });
 }
 
 function readHead(path: string): Buffer {
@@ -164,15 +160,14 @@ function utf16Of(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
  * later.
  */
 function firstNonUtf8Line(head: Buffer): number | undefined {
-  if (isUtf8(head.subarray(0, head.lastIndexOf(10) + 1 || head.length))) return undefined;
+  if (isUtf8(head.subarray(0, endOfLastLine(head) || head.length))) return undefined;
   let first: number | undefined;
   let foreign = 0;
   let line = 0;
   for (let start = 0; start < head.length;) {
-    const newline = head.indexOf(10, start);
-    const isTorn = newline === -1 && head.length === headBytes;
-    const bytes = head.subarray(start, newline === -1 ? head.length : newline);
-    start += bytes.length + 1;
+    const bytes = head.subarray(start, endOfLine(head, start));
+    start += bytes.length;
+    const isTorn = start === headBytes;
     line++;
     if (isTorn || !bytes.some((byte) => byte > 127)) continue;
     if (isUtf8(bytes)) return undefined;
@@ -180,10 +175,6 @@ function firstNonUtf8Line(head: Buffer): number | undefined {
     foreign++;
   }
   return foreign * 1000 > line ? first : undefined;
-}
-
-function replaceByte(bytes: Buffer, from: number, to: number): void {
-  for (let i = bytes.indexOf(from); i !== -1; i = bytes.indexOf(from, i + 1)) bytes[i] = to;
 }
 
 /** Returns the file's size in bytes. @throws FILE_NOT_FOUND */

@@ -165,3 +165,48 @@ test('a position with an altitude is refused with the way out', async () => {
   expect(err).toContain('keep the altitude in a column of its own');
   expect(err).not.toContain('from -90 to 90');
 });
+
+test('--create chooses numeric if a double would change any number of a column', async () => {
+  const cells = ['9007199254740993', '0.30000000000000005', '1.2345678901234567891e5', '0.1'];
+  const file = cli.file('digits.csv', `a,b,c,d\n1e-3,1e-3,1e-3,1e-3\n${cells.join()}\n`);
+  expect((await cli.run(['import', file, '--create'])).out).toMatch(
+    /a numeric,\s+b numeric,\s+c numeric,\s+d double precision\s[^]*2 created/,
+  );
+  expect(await values('SELECT a::text, b::text, c::text FROM digits WHERE a > 1')).toEqual([
+    '9007199254740993',
+    '0.30000000000000005',
+    '123456.78901234567891',
+  ]);
+});
+
+test.each(['csv', 'jsonl'])('numbers in %s keep their digits, or are refused', async (format) => {
+  await client.sql(`CREATE TABLE exact_${format} (whole bigint, part numeric)`);
+  const rows = [
+    ['9007199254740993.0', '0.10000000000000000001'],
+    ['9.007199254740995e15', '1.00000000000000000001e2'],
+    ['1.2345678901234568e18', '9007199254740993.0'],
+    ['1.00000000000000000001', '1'],
+  ];
+  const lines =
+    format === 'csv'
+      ? ['whole,part', ...rows]
+      : rows.map(([whole, part]) => `{"whole": ${whole}, "part": ${part}}`);
+  const file = cli.file(`exact_${format}.${format}`, lines.join('\n'));
+  const { out, err } = await cli.run(['import', file]);
+  expect(out, err).toBe('4 records: 3 created, 1 failed\n');
+  expect(
+    await values(`SELECT whole || ' ' || trim_scale(part) FROM exact_${format} ORDER BY whole`),
+  ).toEqual([
+    '9007199254740993 0.10000000000000000001',
+    '9007199254740995 100.000000000000000001',
+    '1234567890123456800 9007199254740993',
+  ]);
+});
+
+test('a document keeps a long integer, and a fraction that it cannot keep is named', async () => {
+  const file = cli.file('long.jsonl', '{"a": [9007199254740993.0], "b": 0.10000000000000000001}');
+  expect((await cli.run(['import', file, '--create'])).err).toContain(
+    'numbers such as 0.10000000000000000001 were rounded',
+  );
+  expect((await cli.run(['export', 'long'])).out).toContain('[9007199254740993]');
+});

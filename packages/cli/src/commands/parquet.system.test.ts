@@ -155,6 +155,19 @@ pq.write_table(table.replace_schema_metadata({"geo": json.dumps({"columns": colu
       expect(await typesOf('folder', '-c', 'parts')).toBe('year bigint, city text, id bigint');
     });
 
+    test('--create finds types that hold the values of all files of a folder', async () => {
+      await python(`import os
+os.mkdir("grown")
+pq.write_table(pa.table({"x": pa.array([0.5], pa.float32()), "d": [Decimal("1.5")]}), "grown/1.parquet")
+pq.write_table(pa.table({"x": [0.1234567890123], "d": [Decimal("1.2345")], "new": [1]}), "grown/2.parquet")`);
+      const { code, err } = await cli.run(['import', pathOf('grown'), '--create']);
+      expect(code, err).toBe(0);
+      expect((await client.sql('SELECT x, d::text, new FROM grown ORDER BY x')).rows).toEqual([
+        { x: 0.1234567890123, d: '1.2345', new: 1 },
+        { x: 0.5, d: '1.5', new: null },
+      ]);
+    });
+
     test("DuckDB's logical types", async () => {
       await load('logical.parquet', 'logical');
       expect(await documents('logical')).toEqual([

@@ -46,6 +46,22 @@ export function sqlTypeOf(field: Field): string {
   }
 }
 
+/** In each list, a type can hold the values of those before it. */
+const widening = [
+  ['smallint', 'integer', 'bigint'],
+  ['real', 'double precision'],
+];
+
+/** Returns a type that holds every value of two results of `sqlTypeOf`, if there is one. */
+export function commonTypeOf(a: string, b: string): string | undefined {
+  if (a === b) return a;
+  const list = widening.find((each) => each.includes(a) && each.includes(b));
+  if (list !== undefined) return list.findLast((each) => each === a || each === b);
+  const isExact = (type: string): boolean =>
+    /^(smallint|integer|bigint|numeric(\(.*\))?)$/.test(type);
+  return isExact(a) && isExact(b) ? 'numeric' : undefined;
+}
+
 function integerOf(bytes: number): string {
   return bytes <= 2
     ? 'smallint'

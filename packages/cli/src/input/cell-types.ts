@@ -1,4 +1,5 @@
 import { isInt64, tryParseInteger } from '@themisdb/base';
+import { survivesAsDouble } from './exact-numbers.ts';
 
 /** The types that a column of text can get. */
 type Inferred =
@@ -24,6 +25,7 @@ const doubleDigits = 15;
 /** Finds the one type that holds all cells of a column without changing any. */
 export class ColumnType {
   #type: Inferred | undefined;
+  /** Whether a double would change one of the numbers. */
   #hasLongNumber = false;
   #numbers = 0;
   #others = 0;
@@ -33,7 +35,8 @@ export class ColumnType {
     const type = isText ? 'text' : typeOf(cell);
     if (widening[0]!.includes(type)) {
       this.#numbers++;
-      this.#hasLongNumber ||= type !== 'double precision' && cell.length > doubleDigits + 4;
+      this.#hasLongNumber ||=
+        (cell.length > doubleDigits || type === 'double precision') && !survivesAsDouble(cell);
     } else {
       this.#others++;
       this.#firstOther ??= cell;

@@ -9,7 +9,7 @@ import {
   type CollectionBody,
   type ColumnBody,
 } from '@themisdb/protocol';
-import { sqlTypeOf } from './arrow-types.ts';
+import { commonTypeOf, sqlTypeOf } from './arrow-types.ts';
 import { ColumnType } from './cell-types.ts';
 import type { Chunk, LineError, Place } from './chunk.ts';
 import { recordReaderOf, takesSqlNotation } from './column-cells.ts';
@@ -92,11 +92,27 @@ export async function columnarColumns(
   const types = new Map<string, string>(
     [...partitions].map(([name, { type }]) => [name, type === 'bigint' ? type : 'text']),
   );
-  for await (const [{ columns }] of batchesOf(path, format)) {
-    for (const { field } of columns) types.set(field.name, sqlTypeOf(field));
-    return [...types].map(([name, type]) => ({ name, type }));
-  }
-  return [];
+  // The files of a folder can differ, if the program that wrote them has changed.
+  const declared = new Map<string, string>();
+  let hasRows = false;
+  for (const part of partsOf(path))
+    for await (const [{ columns }] of batchesOf(part.path, format)) {
+      hasRows = true;
+      for (const { field } of columns) {
+        if (field.kind === 'null' && declared.has(field.name)) continue;
+        const own = sqlTypeOf(field);
+        const before = declared.get(field.name) ?? own;
+        const type = commonTypeOf(before, own);
+        if (type === undefined)
+          throw themisError('INVALID_FIELD', {
+            message: `column ${field.name} is ${own} in ${part.path}, but ${before} in an earlier file; create the table first, or add --documents`,
+          });
+        types.set(field.name, type);
+        if (field.kind !== 'null') declared.set(field.name, type);
+      }
+      break;
+    }
+  return hasRows ? [...types].map(([name, type]) => ({ name, type })) : [];
 }
 
 async function* batchesOf(

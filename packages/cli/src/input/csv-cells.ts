@@ -1,5 +1,6 @@
 import { tryParseInteger } from '@themisdb/base';
 import type { CollectionBody } from '@themisdb/protocol';
+import { survivesAsDouble } from './exact-numbers.ts';
 
 /** The declared type of a column. `any` infers the type of each cell. */
 export type CellType = 'any' | 'text' | 'number' | 'float' | 'boolean' | 'json';
@@ -77,7 +78,11 @@ const booleans = /^(true|false|t|f|1|0)$/i;
  */
 function plain(text: string): string {
   if (/^[+-]?\d+$/.test(text)) return String(BigInt(text));
-  return /^-?(0|[1-9]\d*)(\.\d+)?$/.test(text) ? text : String(Number(text));
+  if (/^-?(0|[1-9]\d*)(\.\d+)?$/.test(text)) return text;
+  if (survivesAsDouble(text) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER)
+    return String(Number(text));
+  const [, sign, whole, fraction, exponent] = /^\+?(-?)(\d*)\.?(\d*)(.*)$/.exec(text)!;
+  return `${sign!}${BigInt(whole!)}.${fraction || '0'}${exponent!}`;
 }
 
 function isJson(text: string): boolean {

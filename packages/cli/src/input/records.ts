@@ -5,6 +5,7 @@ import type { Chunk, Place } from './chunk.ts';
 import { declaredTypes } from './csv-cells.ts';
 import { csvChunks, type CsvOptions } from './csv-chunks.ts';
 import { readCsvHeader, type CsvHeader } from './csv-header.ts';
+import { ExactNumbers } from './exact-numbers.ts';
 import { ExtendedJson } from './extended-json.ts';
 import { jsonChunks } from './json-chunks.ts';
 import { jsonlChunks } from './jsonl-chunks.ts';
@@ -89,7 +90,7 @@ export async function openRecords(
   return choices.format === 'csv'
     ? openCsv(source, choices, collection)
     : warningOfZeros(
-        await withSqlNotation(await openJson(source, choices), collection),
+        await withSqlNotation(await openJson(source, choices, collection), collection),
         collection,
       );
 }
@@ -134,19 +135,26 @@ function warningOfZeros(file: RecordFile, { columns = [] }: CollectionBody): Rec
   };
 }
 
-async function openJson(source: TextSource, choices: ReadOptions): Promise<RecordFile> {
+async function openJson(
+  source: TextSource,
+  choices: ReadOptions,
+  collection: CollectionBody,
+): Promise<RecordFile> {
   const layout = await layoutOf(source, choices.format);
   const { chunkBytes, key } = choices;
   const extended = new ExtendedJson();
+  const numbers = new ExactNumbers(collection.columns);
   const read: RecordFile['read'] = (start) =>
-    layout === 'lines'
-      ? jsonlChunks(source, { start, chunkBytes })
-      : jsonChunks(source, { start, chunkBytes, isArray: layout === 'array' });
+    numbers.convert(
+      layout === 'lines'
+        ? jsonlChunks(source, { start, chunkBytes })
+        : jsonChunks(source, { start, chunkBytes, isArray: layout === 'array' }),
+    );
   return {
     source,
     first: { bytes: 0, line: 1 },
     notes: layout === 'array' ? [] : await geoJsonNotes(source),
-    warnings: () => extended.warnings(),
+    warnings: () => [...extended.warnings(), ...numbers.warnings()],
     keyFrom: key,
     read: choices.keepsExtendedJson === true ? read : (start) => extended.convert(read(start)),
   };
@@ -212,15 +220,20 @@ async function openCsv(
   const cells = new CellWarnings(columns);
   const warnings = new Set<string>();
   const readers = await readersOf(collection, (message) => void warnings.add(message));
+  const numbers = new ExactNumbers(collection.columns);
   const layout = { columns, delimiter, hasQuotes, quotedIsText, readers };
   const options = { ...layout, keyColumn: key, types, nulls, strings, warnings: cells };
   return {
     source,
     first,
     notes,
-    warnings: () => [...(collection.sql ? [] : cells.warnings()), ...warnings],
+    warnings: () => [
+      ...(collection.sql ? [] : cells.warnings()),
+      ...warnings,
+      ...numbers.warnings(),
+    ],
     keyFrom: undefined,
-    read: (start) => csvChunks(source, { ...options, start, chunkBytes }),
+    read: (start) => numbers.convert(csvChunks(source, { ...options, start, chunkBytes })),
   };
 }
 

@@ -40,4 +40,9 @@ export * from './orm-query.ts';
 export * from './orm-session.ts';
 export type { FollowerBody, ReplicationBody } from './api/replication.ts';
 export * from './placement.ts';
-export { attributeFor, attributeOfColumn, columnOfAttribute } from './column-names.ts';
+export {
+  attributeFor,
+  attributeOfColumn,
+  columnOfAttribute,
+  shortenedNames,
+} from './column-names.ts';

@@ -210,3 +210,20 @@ test('a document keeps a long integer, and a fraction that it cannot keep is nam
   );
   expect((await cli.run(['export', 'long'])).out).toContain('[9007199254740993]');
 });
+
+test('--create shortens headings that are too long for SQL, and the file loads again', async () => {
+  const question = 'How satisfied were you with the service during your last visit here';
+  const headings = [`${question}?`, `${question} too?`, 'é'.repeat(40)] as const;
+  const file = cli.file('2026-survey.csv', `${headings.join()}\n1,2,3\n`);
+  const flags = ['--key', headings[0], '--text', headings[2]];
+  const { out, err } = await cli.run(['import', file, '--create', ...flags]);
+  expect(out, err).toContain('1 created');
+  expect(err).toContain(`column "${question}?" is named "${question.slice(0, 63)}"`);
+  const more = cli.file('more.csv', `${headings.join()}\n4,5,6\n`);
+  expect((await cli.run(['import', more, '-c', '_2026-survey'])).code).toBe(0);
+  const names = [question.slice(0, 63), `${question.slice(0, 61)}_2`, 'é'.repeat(31)] as const;
+  expect((await client.sql('TABLE "_2026-survey" ORDER BY 1')).rows).toEqual([
+    { [names[0]]: 1, [names[1]]: 2, [names[2]]: '3' },
+    { [names[0]]: 4, [names[1]]: 5, [names[2]]: '6' },
+  ]);
+});

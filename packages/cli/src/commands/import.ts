@@ -246,7 +246,7 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
   return {
     url: urlOf(flags, terminal),
     namespace: flags.namespace ?? 'default',
-    collection: flags.collection ?? stem.replaceAll(/[^A-Za-z0-9_-]/g, '_'),
+    collection: flags.collection ?? stem.replaceAll(/[^\w-]/g, '_').replace(/^(?![A-Za-z_])/, '_'),
     format,
     encoding: flags.encoding,
     delimiter: flags.delimiter,

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { isThemisError, prefetch, ThemisError } from '@themisdb/base';
-import { themisError, type ImportResponse } from '@themisdb/protocol';
+import { shortenedNames, themisError, type ImportResponse } from '@themisdb/protocol';
 import type { Collection, ImportOptions } from '@themisdb/client';
 import type { Chunk, Place } from './chunk.ts';
 import { removeState, writeState, type ImportState } from './import-state.ts';
@@ -52,7 +52,9 @@ export async function importFile(
   const info = await collection.info();
   if (before !== undefined && before.collectionId !== info.id) throw isAnother(info.name, file);
   // A table derives its keys itself.
-  const key = info.sql?.primaryKey?.includes(choices.key ?? '') === true ? undefined : choices.key;
+  const given = choices.key ?? '';
+  const column = shortenedNames([given]).get(given) ?? given;
+  const key = info.sql?.primaryKey?.includes(column) === true ? undefined : choices.key;
   const records = parentsFirst(
     await openRecords(file, { ...choices, key }, info),
     info,

@@ -1,5 +1,5 @@
-import { mustName, themisError } from '@themisdb/protocol';
-import { quoteIdentifier } from '@themisdb/sql';
+import { mustName, shortenedNames, themisError } from '@themisdb/protocol';
+import { quoteIdentifier, toName } from '@themisdb/sql';
 import { csvColumns, isColumnar, type FileColumn, type ReadOptions } from './records.ts';
 
 export interface NewTable {
@@ -12,19 +12,30 @@ export interface NewTable {
 export async function tableFor(
   file: string,
   choices: ReadOptions & { readonly collection: string },
-  shardKey: string | undefined,
+  givenShardKey: string | undefined,
 ): Promise<NewTable> {
+  if (toName(choices.collection) !== choices.collection)
+    throw refuse(
+      `${choices.collection} is longer than the 63 bytes of a table's name; choose another with --collection`,
+    );
   const found = isColumnar(choices.format)
     ? await (await import('./columnar-chunks.ts')).columnarColumns(file, choices.format)
     : await csvColumns(file, choices);
-  const columns = withoutSystemAttributes(found);
+  const shortened = shortenedNames(found.map(({ name }) => name));
+  const nameOf = (heading: string): string => shortened.get(heading) ?? heading;
+  const columns = withoutSystemAttributes(found).map((column) => ({
+    ...column,
+    heading: column.name,
+    name: nameOf(column.name),
+  }));
+  const [key, shardKey] = [choices.key, givenShardKey].map((given) => given && nameOf(given));
   const names = columns.map(({ name }) => name);
   if (columns.length === 0)
     throw refuse(
       `${file} has no columns from which to make a table; for documents, add --documents`,
     );
   for (const [flag, name] of [
-    ['--key', choices.key],
+    ['--key', key],
     ['--shard-key', shardKey],
   ])
     if (name !== undefined && !names.includes(name))
@@ -32,20 +43,29 @@ export async function tableFor(
         `${flag} ${name} is not a column of ${file}; its columns are ${names.join(', ')}`,
       );
   const lines = columns.map(({ name, type }) => `${quoteIdentifier(name)} ${type}`);
-  if (choices.key !== undefined) {
-    const key = new Set([shardKey ?? choices.key, choices.key]);
-    lines.push(`PRIMARY KEY (${[...key].map(quoteIdentifier).join(', ')})`);
+  if (key !== undefined) {
+    const parts = new Set([shardKey ?? key, key]);
+    lines.push(`PRIMARY KEY (${[...parts].map(quoteIdentifier).join(', ')})`);
   }
   const name = quoteIdentifier(mustName(choices.collection, 'collection'));
   const options = shardKey === undefined ? '' : ` WITH (shard_key = ${quoteIdentifier(shardKey)})`;
   return {
     definition: `CREATE TABLE ${name} (\n  ${lines.join(',\n  ')}\n)${options};`,
-    notes: columns.flatMap(({ name: column, spoiler }) =>
-      spoiler === undefined
-        ? []
-        : `column ${column} has mostly numbers, but is text because of cells such as ${JSON.stringify(spoiler)}; to change that, drop the table, and use --null for a missing value or --number ${column}`,
-    ),
+    notes: columns.flatMap(notesOn),
   };
+}
+
+function notesOn({ heading, name, spoiler }: FileColumn & { readonly heading: string }): string[] {
+  const notes: string[] = [];
+  if (name !== heading)
+    notes.push(
+      `column ${JSON.stringify(heading)} is named ${JSON.stringify(name)}, because a name has at most 63 bytes`,
+    );
+  if (spoiler !== undefined)
+    notes.push(
+      `column ${name} has mostly numbers, but is text because of cells such as ${JSON.stringify(spoiler)}; to change that, drop the table, and use --null for a missing value or --number ${heading}`,
+    );
+  return notes;
 }
 
 /** An export has the keys of its rows, which they keep. A column `_id` of another database is an ordinary one. */

@@ -213,7 +213,7 @@ async function openCsv(
   const { delimiter, hasQuotes, quotedIsText, notes } = header;
   const columns = header.columns.map((name, _, all) => attributeFor(name, collection.columns, all));
   checkKey(source.path, columns, key);
-  const given = givenTypes(source.path, columns, choices);
+  const given = givenTypes(source.path, header.columns, choices);
   // The columns of a table have their types already.
   const types = new Map([...declaredTypes(collection), ...(collection.sql ? [] : given)]);
   const nulls = nullsOf(choices);

@@ -29,7 +29,12 @@ test('--create makes a table with one type for each column, and changes no value
     day: ['date', '2026-01-31', '', '2024-02-29'],
     no_day: ['text', '2026-01-31', '2026-02-30', ''],
     seen: ['timestamp', '2026-01-31', '2026-01-31 10:00:00.5', '2026-01-31T10:00'],
-    sent: ['timestamptz', '2026-01-31T10:00:00Z', '2026-01-31 10:00:00+02', ''],
+    sent: [
+      'timestamptz',
+      '2026-01-31T10:00:00Z',
+      '2026-01-31 10:00:00+02',
+      '2026-01-02 03:04:05.5 UTC',
+    ],
     mixed: ['text', '2026-01-31T10:00:00Z', '2026-01-31 10:00:00', ''],
     token: ['uuid', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', '', ''],
     empty: ['text', '', '', ''],

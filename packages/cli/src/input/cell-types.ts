@@ -63,7 +63,7 @@ export class ColumnType {
 // A leading zero or plus belongs to a code, such as that of a post office or a telephone.
 const number = /^-?(?:0|[1-9]\d*)?(\.\d+)?(e[+-]?\d{1,3})?$/i;
 const time =
-  /^(\d{4}-\d\d-\d\d)([T ](?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d{1,6})?)?(Z|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?$/;
+  /^(\d{4}-\d\d-\d\d)([T ](?:[01]\d|2[0-3]):[0-5]\d(?::[0-5]\d(?:\.\d{1,6})?)?(Z| UTC|[+-](?:0\d|1[0-4])(?::?[0-5]\d)?)?)?$/;
 const uuid = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 function typeOf(cell: string): Inferred {

@@ -47,9 +47,7 @@ test('--create makes a table with one type for each column, and changes no value
   expect(out).toBe(
     `CREATE TABLE items (\n${definition.join('')}  PRIMARY KEY (id)\n);\n3 records: 3 created\n`,
   );
-  expect(err).toContain(
-    'column delay has mostly numbers, but is text because of cells such as "NA"',
-  );
+  expect(err).toContain('column delay has numbers, but is text because of cells such as "NA"');
   expect(code).toBe(0);
   expect(
     await values(
@@ -231,4 +229,15 @@ test('--create shortens headings that are too long for SQL, and the file loads a
     { [names[0]]: 1, [names[1]]: 2, [names[2]]: '3' },
     { [names[0]]: 4, [names[1]]: 5, [names[2]]: '6' },
   ]);
+});
+
+test('--pad-rows accepts short rows, and a frequent placeholder is named', async () => {
+  const file = cli.file('releases.csv', 'name,size,eol\nBuzz,NA,1997-06-05\nRex,NA\nBo,3\nSid\n');
+  const padded = await cli.run(['import', file, '--create', '--pad-rows']);
+  expect(padded.out).toMatch(/eol date[^]*4 created/);
+  expect(padded.err).toContain(
+    'column size has numbers, but is text because of cells such as "NA"',
+  );
+  expect(await values("SELECT size, eol FROM releases WHERE name = 'Sid'")).toEqual([null, null]);
+  expect((await cli.run(['import', file])).err).toContain('the header 3; --pad-rows fills it');
 });

@@ -35,6 +35,7 @@ interface ImportFlags extends ConnectionFlags {
   readonly encoding?: string;
   readonly null: readonly string[];
   readonly strings: boolean;
+  readonly padRows: boolean;
   readonly keepExtendedJson: boolean;
   readonly number: readonly string[];
   readonly text: readonly string[];
@@ -96,6 +97,7 @@ export const setupImport: Setup = (command, terminal, fail) => {
       [],
     )
     .option('--strings', 'CSV: keep every cell as text', false)
+    .option('--pad-rows', 'CSV: fill rows that have too few cells with nulls', false)
     .option(
       '--delimiter <character>',
       'CSV: field delimiter (default: detected from the first line)',
@@ -253,6 +255,7 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
     quotes: flags.quotes,
     nulls: flags.null,
     strings: flags.strings,
+    padsRows: flags.padRows,
     keepsExtendedJson: flags.keepExtendedJson,
     columnTypes: { number: flags.number, text: flags.text },
     key: flags.key,

@@ -30,6 +30,7 @@ export class ColumnType {
   #numbers = 0;
   #others = 0;
   #firstOther: string | undefined;
+  #areOthersEqual = true;
 
   add(cell: string, isText: boolean): void {
     const type = isText ? 'text' : typeOf(cell);
@@ -40,6 +41,7 @@ export class ColumnType {
     } else {
       this.#others++;
       this.#firstOther ??= cell;
+      this.#areOthersEqual &&= cell === this.#firstOther;
     }
     if (type === this.#type) return;
     const both = [type, this.#type ?? type];
@@ -54,9 +56,10 @@ export class ColumnType {
       : (this.#type ?? 'text');
   }
 
-  /** A cell that has made a column of mostly numbers into text. */
+  /** A cell that has made a column into text, although the column has mostly numbers, or only numbers and that cell. */
   get spoiler(): string | undefined {
-    return this.#numbers > this.#others ? this.#firstOther : undefined;
+    const isNumeric = this.#numbers > this.#others || (this.#numbers > 0 && this.#areOthersEqual);
+    return isNumeric ? this.#firstOther : undefined;
   }
 }
 

@@ -18,6 +18,8 @@ export interface CsvOptions extends ChunkOptions, CsvDialect {
   readonly nulls: ReadonlySet<string>;
   /** Every undeclared column is text. */
   readonly strings: boolean;
+  /** A row may omit cells at its end, which are null. */
+  readonly padsRows?: boolean | undefined;
   readonly warnings: CellWarnings;
 }
 
@@ -123,10 +125,12 @@ class RowWriter {
   readonly #rules: readonly (CellRules | undefined)[];
   readonly #keyAt: number;
   readonly #warnings: CellWarnings;
+  readonly #padsRows: boolean;
 
   constructor(options: CsvOptions) {
     const { columns, keyColumn, types, nulls, quotedIsText, strings } = options;
     this.#warnings = options.warnings;
+    this.#padsRows = options.padsRows === true;
     this.#names = columns.map((name) => `${JSON.stringify(name)}:`);
     this.#keyAt = keyColumn === undefined ? -1 : columns.indexOf(keyColumn);
     this.#rules = columns.map((name) => {
@@ -149,7 +153,9 @@ class RowWriter {
     const isSame = length === wanted || (length === wanted + 1 && cells[wanted] === '');
     if (isSame) return undefined;
     const given = length === 1 ? '1 cell' : `${length} cells`;
-    return `the row has ${given}, the header ${wanted}`;
+    const problem = `the row has ${given}, the header ${wanted}`;
+    if (length > wanted || length <= this.#keyAt) return problem;
+    return this.#padsRows ? undefined : `${problem}; --pad-rows fills it with nulls`;
   }
 
   json(cells: readonly string[], isQuoted: readonly boolean[]): string {
@@ -157,8 +163,9 @@ class RowWriter {
     for (let i = 0; i < this.#names.length; i++) {
       const rules = this.#rules[i];
       if (rules === undefined) continue;
-      const value = cellJson(cells[i]!, isQuoted[i]!, rules);
-      this.#warnings.note(i, cells[i]!, value);
+      const cell = cells[i];
+      const value = cell === undefined ? 'null' : cellJson(cell, isQuoted[i]!, rules);
+      this.#warnings.note(i, cell ?? '', value);
       // The server generates a key for a row without one.
       if (value === 'null' && this.#names[i] === '"_key":') continue;
       out += (out === '{' ? '' : ',') + this.#names[i]! + value;

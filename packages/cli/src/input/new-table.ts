@@ -63,7 +63,7 @@ function notesOn({ heading, name, spoiler }: FileColumn & { readonly heading: st
     );
   if (spoiler !== undefined)
     notes.push(
-      `column ${name} has mostly numbers, but is text because of cells such as ${JSON.stringify(spoiler)}; to change that, drop the table, and use --null for a missing value or --number ${heading}`,
+      `column ${name} has numbers, but is text because of cells such as ${JSON.stringify(spoiler)}; to change that, drop the table, and use --null for a missing value or --number ${heading}`,
     );
   return notes;
 }

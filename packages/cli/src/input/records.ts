@@ -30,6 +30,8 @@ export interface ReadOptions {
   /** CSV cell texts that mean null. */
   readonly nulls: readonly string[];
   readonly strings: boolean;
+  /** Whether a row of CSV may omit cells at its end. */
+  readonly padsRows?: boolean | undefined;
   readonly keepsExtendedJson?: boolean | undefined;
   /** Names of CSV columns, by the type that the user gave them. */
   readonly columnTypes?: Readonly<Record<'number' | 'text', readonly string[]>>;
@@ -203,7 +205,7 @@ async function openCsv(
   choices: ReadOptions,
   collection: CollectionBody,
 ): Promise<RecordFile> {
-  const { strings, key, chunkBytes } = choices;
+  const { strings, key, chunkBytes, padsRows } = choices;
   const header = await headerOf(source, choices);
   const first = header?.end ?? { bytes: 0, line: 1 };
   if (header === undefined) {
@@ -222,7 +224,7 @@ async function openCsv(
   const readers = await readersOf(collection, (message) => void warnings.add(message));
   const numbers = new ExactNumbers(collection.columns);
   const layout = { columns, delimiter, hasQuotes, quotedIsText, readers };
-  const options = { ...layout, keyColumn: key, types, nulls, strings, warnings: cells };
+  const options = { ...layout, keyColumn: key, types, nulls, strings, padsRows, warnings: cells };
   return {
     source,
     first,
@@ -266,6 +268,7 @@ export async function csvColumns(file: string, choices: ReadOptions): Promise<Fi
     readers: new Map([...found].map(([name, type]) => [name, observe(type)])),
     nulls: nullsOf(choices),
     strings: false,
+    padsRows: choices.padsRows,
     warnings: new CellWarnings(columns),
   });
   for await (const _ of chunks);

@@ -241,3 +241,21 @@ test('--pad-rows accepts short rows, and a frequent placeholder is named', async
   expect(await values("SELECT size, eol FROM releases WHERE name = 'Sid'")).toEqual([null, null]);
   expect((await cli.run(['import', file])).err).toContain('the header 3; --pad-rows fills it');
 });
+
+test('a failed import drops the target that it has created, unless that has rows', async () => {
+  const exists = async (name: string): Promise<boolean> =>
+    (await client.collections()).some((each) => each.name === name);
+  for (const [name, content] of [
+    ['short.csv', 'a,b\n1\n'],
+    ['broken.jsonl', '{"a":\n'],
+    ['latin.json', '{"a": "\xfc"}\n'],
+  ] as const) {
+    const file = cli.file(name, Buffer.from(content, 'latin1'));
+    expect((await cli.run(['import', file, '--create', '-c', 'doomed'])).code).toBe(1);
+    expect(await exists('doomed'), name).toBe(false);
+  }
+  await client.sql('CREATE TABLE earlier (a int, b int)');
+  await cli.run(['import', cli.file('earlier.csv', 'a,b\n1\n'), '--create']);
+  await cli.run(['import', cli.file('partly.csv', 'a,b\n1\n2,3\n'), '--create']);
+  expect([await exists('earlier'), await exists('partly')]).toEqual([true, true]);
+});

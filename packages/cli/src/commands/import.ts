@@ -18,6 +18,7 @@ import { mustBeFile } from '../input/text-source.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
+import { describeError } from '../report-error.ts';
 import { exitCodes, progressSink, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 import { isFolder, partsOf } from '../input/parquet-folder.ts';
@@ -123,9 +124,21 @@ export const setupImport: Setup = (command, terminal, fail) => {
       const client = connect({ ...flags, url: flags.url ?? url, namespace }, terminal);
       try {
         const choices = { ...given, collection: await collectionNamed(client, given.collection) };
-        if (flags.create) await createIfAbsent(client, file, { choices, flags }, terminal);
-        const result = await runImport(client, file, { choices, before }, terminal);
-        fail(report(result, flags, terminal));
+        const isNew =
+          flags.create && (await createIfAbsent(client, file, { choices, flags }, terminal));
+        let code: number = exitCodes.failed;
+        try {
+          code = report(
+            await runImport(client, file, { choices, before }, terminal),
+            flags,
+            terminal,
+          );
+        } finally {
+          // An import that can be resumed still needs its target.
+          if (isNew && code !== exitCodes.ok && readState(file) === undefined)
+            await dropIfEmpty(client, choices.collection, terminal);
+        }
+        fail(code);
       } finally {
         await client.close();
       }
@@ -265,22 +278,24 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
   };
 }
 
+/** Returns whether it has created the target. */
 async function createIfAbsent(
   client: ThemisClient,
   file: string,
   { choices, flags }: { readonly choices: SavedImportOptions; readonly flags: ImportFlags },
   terminal: Terminal,
-): Promise<void> {
+): Promise<boolean> {
   const { collection: name, format } = choices;
   const { shardKey } = flags;
   const existing = (await client.collections()).find((each) => each.name === name);
   if (existing !== undefined) {
-    if (shardKey === undefined || existing.shardKey === shardKey) return;
+    if (shardKey === undefined || existing.shardKey === shardKey) return false;
     throw refuse(`${name} exists already, and its shard key is not ${shardKey}`);
   }
   if (flags.documents || format === 'json' || format === 'jsonl') {
     const spec = { name, ...(shardKey !== undefined && { shardKey }) };
-    return void (await client.createCollection(spec, { ifNotExists: true }));
+    await client.createCollection(spec, { ifNotExists: true });
+    return true;
   }
   // Only a new table needs the keywords of SQL, which take time to load.
   const { tableFor } = await import('../input/new-table.ts');
@@ -288,6 +303,20 @@ async function createIfAbsent(
   await client.sql(definition);
   (flags.json ? terminal.stderr : terminal.stdout).write(`${definition}\n`);
   for (const note of notes) terminal.stderr.write(`${note}\n`);
+  return true;
+}
+
+/** An empty table would keep the next attempt from creating one with other columns. */
+async function dropIfEmpty(client: ThemisClient, name: string, terminal: Terminal): Promise<void> {
+  try {
+    const first = await client.query('FOR row IN @@name LIMIT 1 RETURN 1', { '@name': name }).all();
+    if (first.length > 0) return;
+    await client.collection(name).drop();
+    terminal.stderr.write(`nothing was loaded, so ${name} was dropped again\n`);
+  } catch (error) {
+    // This must not hide the failure of the import.
+    terminal.stderr.write(`${name} may remain empty: ${describeError(error)}\n`);
+  }
 }
 
 function noCollection(name: string, cause: unknown): Error {

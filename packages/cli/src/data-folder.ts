@@ -24,9 +24,18 @@ export async function serveFolder(folder: string, namespace?: string): Promise<S
 /** Lets a command that talks to a server work on a folder instead. */
 export class DataFlag {
   #served: ServedFolder | undefined;
+  #isOmitted = false;
 
   get served(): ServedFolder | undefined {
     return this.#served;
+  }
+
+  /** For a command that has found no server, although it could work on a folder. */
+  hint(): string | undefined {
+    if (!this.#isOmitted) return undefined;
+    return existsSync(join('data', 'log'))
+      ? '(to work on the database in ./data, add --data data)'
+      : '(to work on a data folder without a server, add --data <folder>)';
   }
 
   /** The action finds the folder's port in the flag `--url`. */
@@ -37,6 +46,7 @@ export class DataFlag {
       .addOption(new Option('-d, --data <folder>', description).conflicts('url'))
       .hook('preAction', async () => {
         const { data, create } = command.opts<{ data?: string; create?: boolean }>();
+        this.#isOmitted = data === undefined;
         if (data === undefined) return;
         if (create !== true && !existsSync(join(data, 'log')))
           throw themisError('CONFIG_INVALID', {

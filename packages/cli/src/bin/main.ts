@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { InvariantError, isThemisError } from '@themisdb/base';
+import { hasCode, InvariantError, isThemisError } from '@themisdb/base';
 import { version } from '@themisdb/protocol';
 import { commandGroups } from '../commands/index.ts';
 import { DataFlag } from '../data-folder.ts';
@@ -38,6 +38,8 @@ export async function main(args: readonly string[], terminal: Terminal): Promise
     if (error instanceof CommanderError)
       return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
     reportError(terminal, error, { isVerbose });
+    const hint = hasCode(error, 'CONNECTION_FAILED') ? dataFlag.hint() : undefined;
+    if (hint !== undefined) terminal.stderr.write(`${hint}\n`);
     if (error instanceof InvariantError) return exitCodes.bug;
     if (!isThemisError(error)) return exitCodes.failed;
     const isWrongUse = error.code === 'CONFIG_INVALID' || error.code === 'UNSAFE_BIND';

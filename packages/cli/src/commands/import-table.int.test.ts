@@ -259,3 +259,9 @@ test('a failed import drops the target that it has created, unless that has rows
   await cli.run(['import', cli.file('partly.csv', 'a,b\n1\n2,3\n'), '--create']);
   expect([await exists('earlier'), await exists('partly')]).toEqual([true, true]);
 });
+
+test('without a server, the hint names --data', async () => {
+  const file = cli.file('nowhere.csv', 'a\n1\n');
+  const { err } = await cli.run(['import', file, '--create', '--url', 'http://127.0.0.1:1']);
+  expect(err).toMatch(/CONNECTION_FAILED[^]*add --data/);
+});

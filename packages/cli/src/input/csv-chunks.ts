@@ -65,7 +65,8 @@ function readBlock(block: Buffer, { rows, start, isEnd, dialect }: BlockPlace): 
   let end: Place | undefined;
   while (!csv.isAtEnd) {
     const found = csv.read();
-    if (found === 'record') {
+    // With one column, a blank line is a null, as PostgreSQL's COPY writes it.
+    if (found === 'record' || (found === 'blank' && rows.hasOneColumn)) {
       const problem = rows.problem(csv.cells);
       const { line } = csv;
       if (damaged !== undefined && hasAny(damaged, line, csv.nextLine))
@@ -145,6 +146,10 @@ class RowWriter {
         read: options.readers.get(name),
       };
     });
+  }
+
+  get hasOneColumn(): boolean {
+    return this.#names.length === 1;
   }
 
   problem(cells: readonly string[]): string | undefined {

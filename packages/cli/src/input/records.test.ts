@@ -177,6 +177,11 @@ test.each<[string, string, number[]]>([
       });
 });
 
+test('a blank line is a null in a file of one column, and is skipped in others', async () => {
+  expect((await read('b.csv', 'a\n1\n\n2\n')).rows).toEqual([{ a: 1 }, { a: null }, { a: 2 }]);
+  expect((await read('b.csv', 'a,b\n\n1,2\n\n')).rows).toEqual([{ a: 1, b: 2 }]);
+});
+
 test('rejects a whole file in another encoding, but only the line if one is damaged', async () => {
   await expect(read('l.csv', Buffer.from('name\nM\xfcller\n', 'latin1'))).rejects.toMatchObject({
     code: 'BAD_UTF8',

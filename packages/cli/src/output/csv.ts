@@ -17,7 +17,7 @@ export function csvCell(value: unknown): string {
 
 /** Formats one CSV record, including its line ending. */
 export function csvLine(cells: readonly string[]): string {
-  // A blank line would be skipped on import.
+  // Many programs skip a blank line.
   return (cells.length === 1 && cells[0] === '' ? '""' : cells.join(',')) + '\r\n';
 }
 

@@ -1,4 +1,4 @@
-import type { Awaitable, Value, ValueObject } from '@themisdb/base';
+import { type Awaitable, type Value, type ValueObject, perform, type Task } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import { lockModes, modeOfAssignment } from '@themisdb/storage/commit';
@@ -56,11 +56,7 @@ export class StoreTableWriter implements TableWriter {
   }
 
   insert(document: ValueObject, options?: InsertOptions): Awaitable<WriteResult> {
-    try {
-      return this.#transaction.rowWriter.insert(this.#table, document, options);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return start(this.#transaction.rowWriter.insert(this.#table, document, options));
   }
 
   insertMany(
@@ -95,35 +91,21 @@ export class StoreTableWriter implements TableWriter {
   }
 
   put(document: ValueObject, options?: PutOptions): Awaitable<WriteResult> {
-    try {
-      return this.#transaction.rowWriter.put(this.#table, document, options);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return start(this.#transaction.rowWriter.put(this.#table, document, options));
   }
 
   replace(uuid: Uuid, document: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
-    try {
-      return this.#transaction.rowWriter.replace(this.#table, uuid, document, options);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return start(
+      this.#transaction.rowWriter.update('replace', this.#table, uuid, document, options),
+    );
   }
 
   update(uuid: Uuid, patch: ValueObject, options?: WriteOptions): Awaitable<WriteResult> {
-    try {
-      return this.#transaction.rowWriter.update(this.#table, uuid, patch, options);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return start(this.#transaction.rowWriter.update('update', this.#table, uuid, patch, options));
   }
 
   remove(uuid: Uuid, options?: WriteOptions): Awaitable<WriteResult> {
-    try {
-      return this.#transaction.rowWriter.remove(this.#table, uuid, options);
-    } catch (error) {
-      return Promise.reject(error as Error);
-    }
+    return start(this.#transaction.rowWriter.remove(this.#table, uuid, options));
   }
 
   putPoints(series: readonly SeriesWrite[]): Promise<SeriesWritten> {
@@ -177,5 +159,14 @@ export class StoreTableWriter implements TableWriter {
 
   lockAndFetch(uuid: Uuid, intent: LockIntent): Awaitable<void> {
     return this.#state.locks?.lockAndFetch(this.#table, uuid, intent);
+  }
+}
+
+/** Runs a write. Its failure is always a rejection, as the contract promises. */
+function start(write: Task<WriteResult>): Awaitable<WriteResult> {
+  try {
+    return perform(write);
+  } catch (error) {
+    return Promise.reject(error as Error);
   }
 }

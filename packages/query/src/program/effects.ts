@@ -112,12 +112,17 @@ function* stepRows(step: RowStep, rows: readonly Row[], run: Execution): Task<Ro
     const stepping = step(row, run);
     if ((stepping instanceof Promise ? yield* awaited(stepping) : stepping) !== undefined)
       out.push(row);
-    const computed = run.memory.takeTransient();
-    run.returnedBytes += computed;
-    run.memory.charge(computed);
-    if (run.checkpoint()) yield run.pause();
+    if (endRow(run)) yield run.pause();
   }
   return out;
+}
+
+/** Charges the values that one of several rows has computed. Returns whether the query must pause. */
+function endRow(run: Execution): boolean {
+  const computed = run.memory.takeTransient();
+  run.returnedBytes += computed;
+  run.memory.charge(computed);
+  return run.checkpoint();
 }
 
 function assigning(value: Evaluate, register: number, awaits: boolean): RowStep {
@@ -152,14 +157,34 @@ function filtering(condition: Evaluate): RowStep {
 
 function compileModify(deps: ModifyDeps): Step {
   if (deps.collection.model === 'timeseries') unsupported('a time series');
-  const singly = eachRow((row, run) =>
-    andThen(run.writer(deps.collection).makeRoom(), () => modifyRow(row, deps, run)),
-  );
   // The keys of several new rows are looked up together.
   return (rows, run) =>
-    rows.length > 1 && insertsTogether(deps, run)
-      ? andThen(run.writer(deps.collection).makeRoom(), () => insertBatch(rows, deps, run))
-      : singly(rows, run);
+    perform(
+      rows.length > 1 && insertsTogether(deps, run)
+        ? insertTogether(rows, deps, run)
+        : writeEach(modifyRow, rows, deps, run),
+    );
+}
+
+function* insertTogether(rows: Row[], deps: ModifyDeps, run: Execution): Task<Row[]> {
+  yield* awaited(run.writer(deps.collection).makeRoom());
+  return yield* awaited(insertBatch(rows, deps, run));
+}
+
+function* writeEach<Deps extends Pick<ModifyDeps, 'collection'>>(
+  write: (row: Row, deps: Deps, run: Execution) => Task<Row | undefined>,
+  rows: readonly Row[],
+  deps: Deps,
+  run: Execution,
+): Task<Row[]> {
+  const out: Row[] = [];
+  for (const row of rows) {
+    const spilling = run.writer(deps.collection).makeRoom();
+    if (spilling !== undefined) yield spilling;
+    if ((yield* write(row, deps, run)) !== undefined) out.push(row);
+    if (rows.length > 1 && endRow(run)) yield run.pause();
+  }
+  return out;
 }
 
 /** The search of an upsert must see the rows before it, so it cannot be abandoned. It may therefore only look up keys. */
@@ -174,9 +199,7 @@ function compileUpsert(node: UpsertNode, compiler: Compiler): Step {
   )
     unsupported('an upsert that searches without a unique key');
   const deps = upsertDepsOf(node, compiler.layout, (nodes) => compileFirstResult(nodes, compiler));
-  return eachRow((row, run) =>
-    andThen(run.writer(deps.collection).makeRoom(), () => upsertRow(row, deps, run)),
-  );
+  return (rows, run) => perform(writeEach(upsertRow, rows, deps, run));
 }
 
 export function findsOneRow({ access }: ScanNode): boolean {

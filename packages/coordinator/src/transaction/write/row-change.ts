@@ -1,4 +1,4 @@
-import { andThen, noItems, thresholds, type Awaitable, type ValueObject } from '@themisdb/base';
+import { noItems, thresholds, type Awaitable, type ValueObject, type Task } from '@themisdb/base';
 import { mustKeepShardKey, type CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import { mergePatch, toStored } from '@themisdb/storage/commit';
@@ -124,8 +124,8 @@ export class RowChange {
     return root !== undefined && root.id !== this.collection.id && this.isTyped;
   }
 
-  /** Step 1: sets `before`, if the row exists. */
-  fetch(uuid: Uuid): Awaitable<void> {
+  /** Step 1. The caller stores the result in `before`. */
+  fetch(uuid: Uuid): Awaitable<AnyRecord | undefined> {
     const state = this.#state;
     const place = (this.#place = state.placeOf(this.collection, uuid));
     const { current } = this.options;
@@ -134,9 +134,9 @@ export class RowChange {
       current.uuid === uuid &&
       !state.hasLayers &&
       state.writes.buffer.records.get(place.text) === undefined;
-    if (!isCurrent) return andThen(readRecord(state, this.collection, uuid), setBefore, this);
+    if (!isCurrent) return readRecord(state, this.collection, uuid);
     state.noteRead(place.text);
-    this.before = current;
+    return current;
   }
 
   /** Returns the removal of the row that this change has fetched. */
@@ -219,53 +219,29 @@ export class RowChange {
     );
   }
 
-  /** Completes step 2 of an update or a replacement, with a result of `tryApplyRules`. */
-  encodeUpdate(row: ValueObject): Awaitable<void> {
+  /** Sets the new version of an update or a replacement, from a result of `tryApplyRules`. */
+  setUpdated(row: ValueObject): void {
     const plaintext = this.#hasAllColumns ? toStored(this.collection, row, this.#key) : row;
-    return this.#admitAndEncode(this.rules?.encrypt?.(plaintext, this.uuid) ?? plaintext);
+    this.#document = this.rules?.encrypt?.(plaintext, this.uuid) ?? plaintext;
   }
 
-  /** Completes step 2 of an insert. */
-  encodeInsert({ key, isMade, uuid, document }: NewRow): Awaitable<void> {
+  /** Sets the row of an insert. */
+  setInserted({ key, isMade, uuid, document }: NewRow): void {
     this.#place = this.#state.placeOf(this.collection, uuid);
     this.#key = key;
     this.#isKeyGenerated = isMade;
-    return this.#admitAndEncode(document);
-  }
-
-  /** Completes step 2 of a removal. */
-  encodeRemoval(): Awaitable<void> {
-    return this.#precomputeAndEncode();
-  }
-
-  /** Whether an update only sets some of these columns to values of their types, and no policy has to see the row. */
-  #onlyAssigns(patch: ValueObject, columns: ReadonlySet<string>): boolean {
-    const { mergeObjects, removeNulls, isUnchanged } = this.options;
-    if (this.operation !== 'update' || isUnchanged === true) return false;
-    if (mergeObjects !== false || removeNulls === true || !this.isTyped) return false;
-    if (this.admit !== undefined || this.mayMove) return false;
-    for (const name in patch) if (!columns.has(name)) return false;
-    return true;
-  }
-
-  #admitAndEncode(document: ValueObject): Awaitable<void> {
-    const { admit } = this;
     this.#document = document;
-    return admit === undefined
-      ? this.#precomputeAndEncode()
-      : admit(document).then(this.#precomputeAndEncode.bind(this));
   }
 
-  /** Returns a promise only if an index needs time slices for the old or the new document. */
-  #precomputeAndEncode(): Awaitable<void> {
-    const precomputing = precomputeEntries(this.#state, this.collection, this.#old, this.#document);
-    return precomputing === undefined ? this.#encode() : precomputing.then(this.#encode.bind(this));
-  }
-
-  #encode(): void {
-    const { collection } = this;
+  /** Completes step 2: has the new row admitted, encodes it, and derives the changes of its index entries. */
+  *encode(): Task<void> {
+    const { collection, admit } = this;
     const state = this.#state;
     const document = this.#document;
+    if (admit !== undefined && document !== undefined) yield admit(document);
+    // An index may need several time slices for the old or the new document.
+    const precomputing = precomputeEntries(state, collection, this.#old, document);
+    if (precomputing !== undefined) yield precomputing;
     if (document !== undefined) {
       const { arena, limits } = state.deps;
       const copied = this.#hasAllColumns ? undefined : this.before;
@@ -280,8 +256,14 @@ export class RowChange {
         after: document,
       });
   }
-}
 
-function setBefore(record: AnyRecord | undefined, change: RowChange): void {
-  change.before = record;
+  /** Whether an update only sets some of these columns to values of their types, and no policy has to see the row. */
+  #onlyAssigns(patch: ValueObject, columns: ReadonlySet<string>): boolean {
+    const { mergeObjects, removeNulls, isUnchanged } = this.options;
+    if (this.operation !== 'update' || isUnchanged === true) return false;
+    if (mergeObjects !== false || removeNulls === true || !this.isTyped) return false;
+    if (this.admit !== undefined || this.mayMove) return false;
+    for (const name in patch) if (!columns.has(name)) return false;
+    return true;
+  }
 }

@@ -34,7 +34,7 @@ import { readRecord } from '../reader.ts';
 /** A write that waits for its BEFORE triggers. */
 export interface TriggeredWrite extends RowEvent, Pick<InsertOptions, 'step'> {
   readonly before: AnyRecord | undefined;
-  apply(row: ValueObject, before: AnyRecord | undefined): Awaitable<WriteResult>;
+  apply(row: ValueObject, before: AnyRecord | undefined): Task<WriteResult>;
 }
 
 /**
@@ -123,7 +123,7 @@ export class StoredCode implements TransactionCode {
       if (before !== undefined && state.writes.count !== writes)
         before = yield* this.#reread(collection, before);
       const position = statement.queued;
-      const result = yield* awaited(write.apply(row, before));
+      const result = yield* write.apply(row, before);
       const { after } = result;
       const hasMoved =
         result.isSkipped === true ||

@@ -1,15 +1,10 @@
 import {
   noItems,
   type Awaitable,
-  andThen,
-  perform,
-  andFinally,
-  thenReturn,
   type Task,
   awaited,
   assert,
   hasCode,
-  orElse,
   type Value,
 } from '@themisdb/base';
 import { type Catalog, type CollectionInfo, partitionTree, sqlNameOf } from '@themisdb/catalog';
@@ -111,28 +106,47 @@ export class WriteStatement {
     return this.isSql || this.#running?.collection.sql !== undefined;
   }
 
-  run<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+  /** Takes steps 1 to 4. `work` writes the rows. */
+  *run<Result>(work: () => Awaitable<Result>): Task<Result> {
     const state = this.#state;
     const { session, writes = noItems } = this.options;
     state.statements.enter(this);
     if (session !== undefined) state.origin.clock = session;
-    const begun = writes.some(hasTriggers)
-      ? () => andThen(perform(this.#beginAll(writes)), work)
-      : work;
-    const whole = (): Awaitable<Result> => andThen(begun(), WriteStatement.#finish<Result>, this);
-    return andFinally(this.isSql ? whole : () => this.#atomically(whole), this.#close.bind(this));
+    // Invariant S2.
+    const savepoint = this.isSql ? undefined : state.writes.savepoint();
+    try {
+      for (const write of writes)
+        if (hasTriggers(write) && write.isAnnounced !== true) yield* awaited(this.begin(write));
+      const working = work();
+      const result = working instanceof Promise ? yield* awaited(working) : working;
+      if (this.#queue !== undefined || this.#writes.length > 0) yield this.#runActions();
+      this.#hasSucceeded = true;
+      return result;
+    } catch (error) {
+      if (state.status === 'open') savepoint?.rollback();
+      throw error;
+    } finally {
+      savepoint?.release();
+      this.#close();
+    }
   }
 
-  /** Writes one row of a statement with `reportsRows`. */
-  async row(write: () => Awaitable<WriteResult>): Promise<WriteResult> {
+  /** Writes one row of a statement with `reportsRows`, and runs its actions. */
+  *row(write: Task<WriteResult>): Task<WriteResult> {
+    const state = this.#state;
     this.isQueueing = true;
+    // Invariant S2.
+    const savepoint = state.writes.savepoint();
     try {
-      const result = await this.#atomically(() =>
-        andThen(write(), (written) => thenReturn(this.#drain(), written)),
-      );
+      const result = yield* write;
+      yield this.#drain();
       for (const row of this.#late?.ofRow ?? noItems) this.#late!.queue.add(row);
       return result;
+    } catch (error) {
+      if (state.status === 'open') savepoint.rollback();
+      throw error;
     } finally {
+      savepoint.release();
       this.#late?.ofRow.splice(0);
       this.#queue?.close();
       this.#queue = undefined;
@@ -220,12 +234,16 @@ export class WriteStatement {
     }
   }
 
-  /** Adds a row to the transition tables of a partitioned table. After an update, its two versions can lie in different partitions. */
-  *collectRouted(write: WriteEvent, { before, after }: WriteResult): Task<void> {
+  /** Writes a row, and adds it to the transition tables of a partitioned table. After an update, its two versions can lie in different partitions. */
+  *collectRouted(event: WriteEvent, write: Task<WriteResult>): Task<WriteResult> {
+    const result = yield* write;
+    if (result.isSkipped === true) return result;
+    const { before, after } = result;
     if (before !== undefined)
-      yield* awaited(this.#collect(write, { collection: before.collection!, before }));
+      yield* awaited(this.#collect(event, { collection: before.collection!, before }));
     if (after !== undefined)
-      yield* awaited(this.#collect(write, { collection: after.collection!, after }));
+      yield* awaited(this.#collect(event, { collection: after.collection!, after }));
+    return result;
   }
 
   #collect({ collection, event }: WriteEvent, row: WrittenRow): Awaitable<void> {
@@ -238,11 +256,6 @@ export class WriteStatement {
   /** Establishes S1. Call it between two rows. */
   spillQueues(share: number): Promise<void> | undefined {
     return this.#queue?.spillAbove(share) ?? this.#late?.queue.spillAbove(share);
-  }
-
-  *#beginAll(writes: readonly WriteEvent[]): Task<void> {
-    for (const write of writes)
-      if (hasTriggers(write) && write.isAnnounced !== true) yield* awaited(this.begin(write));
   }
 
   #find({ collection, event }: WriteEvent): OpenWrite | undefined {
@@ -278,12 +291,6 @@ export class WriteStatement {
     this.#late.ofRow.push(this.#entry(this.#actionFor(key, { isCheck: false, run }), row));
   }
 
-  static #finish<Result>(result: Result, statement: WriteStatement): Awaitable<Result> {
-    const isDone = statement.#queue === undefined && statement.#writes.length === 0;
-    statement.#hasSucceeded = isDone;
-    return isDone ? result : thenReturn(statement.#runActions(), result);
-  }
-
   /** Takes steps 3 and 4. */
   async #runActions(): Promise<void> {
     this.isQueueing = true;
@@ -295,7 +302,6 @@ export class WriteStatement {
     if (this.#writes.length > 0 && this.#queue !== undefined) await this.#endWrites(this.#done);
     await this.#drain();
     if (this.#writes.length > 0) await this.#endWrites(Infinity);
-    this.#hasSucceeded = true;
   }
 
   async #drain(): Promise<void> {
@@ -340,16 +346,6 @@ export class WriteStatement {
       each.end = undefined;
       await this.withTriggers((triggers) => triggers.end(each.write));
     }
-  }
-
-  /** Establishes S2. */
-  #atomically<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
-    const savepoint = this.#state.writes.savepoint();
-    const undo = (error: unknown): never => {
-      if (this.#state.status === 'open') savepoint.rollback();
-      throw error;
-    };
-    return andFinally(() => orElse(work, undo), savepoint.release);
   }
 
   #close(): void {

@@ -1,13 +1,13 @@
 import {
-  andThen,
   assert,
   type Awaitable,
   type Value,
   type ValueObject,
   objectFrom,
   perform,
-  thenReturn,
   isThemisError,
+  awaited,
+  type Task,
 } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { mustBePrimary, type CollectionInfo } from '@themisdb/catalog';
@@ -34,7 +34,7 @@ import {
 import { RowBatch } from '@themisdb/storage/commit';
 import { insertRows, mayInsertRows } from '../bulk/insert-rows.ts';
 import { WriteStatement } from './write-statement.ts';
-import { type AnyRecord, BufferedRecord, type VersionCell } from '@themisdb/storage/format';
+import { BufferedRecord } from '@themisdb/storage/format';
 import { storedFormOf, tryAwaitDefaults } from './new-row.ts';
 import { mustHoldSeries, mustNotHoldSeries } from '@themisdb/storage/series';
 import { StoredCode } from './stored-code.ts';
@@ -51,7 +51,6 @@ import type { TransactionState } from '../state.ts';
 import { attempt, attemptLater } from './write-targets.ts';
 import { bufferChange, readStored, readStoredFor, type StoredValues } from './buffer-change.ts';
 import { RowChange, type ChangeOptions } from './row-change.ts';
-import type { ColumnUsage } from './column-usage.ts';
 import { recordEvent } from './record-event.ts';
 
 interface ManyOptions extends ChangeOptions, BatchOptions {
@@ -73,7 +72,8 @@ const uncheckedBatchBytes = 1024 * 1024;
  * 4. Check them, and buffer the change.
  * 5. Queue the checks of foreign keys and the AFTER triggers for the end of the `WriteStatement`.
  *
- * A write of one entity returns a promise only if a fetch has to wait, or its time slice is over.
+ * A write of one entity is a `Task`, which waits only for a fetch, for stored code, or because its time slice is over. `insert`,
+ * `update` and `remove` take steps 1 and 2, and `#store` takes the rest. The methods for triggers and partitions are detours within step 2.
  */
 export class TransactionWriter {
   readonly #state: TransactionState;
@@ -117,75 +117,73 @@ export class TransactionWriter {
   /** See `Transaction.statement`. Within a running statement, `work` becomes a part of it. */
   statement<Result>(options: StatementOptions, work: () => Awaitable<Result>): Awaitable<Result> {
     return this.#state.statements.writing === undefined
-      ? new WriteStatement(this.#state, this, options).run(work)
+      ? perform(new WriteStatement(this.#state, this, options).run(work))
       : work();
   }
 
-  insert(
+  *insert(
     given: CollectionInfo,
     document: ValueObject,
     options: ChangeOptions = noOptions,
-  ): Awaitable<WriteResult> {
-    const change = new RowChange(this.#state, 'insert', this.current(given), options);
-    const uuid = options.check && uuidIn(change.collection, document);
-    const existing = uuid && readRecord(this.#state, change.collection, uuid);
-    return existing instanceof Promise
-      ? existing.then(this.#insert.bind(this, change, document))
-      : this.#insert(change, document, existing);
+  ): Task<WriteResult> {
+    const state = this.#state;
+    const collection = this.current(given);
+    if (options.check !== undefined) {
+      const uuid = uuidIn(collection, document);
+      options.check(uuid && (yield* awaited(readRecord(state, collection, uuid))));
+    }
+    if (collection.model === 'timeseries')
+      return onlyResult(yield* awaited(this.insertMany(collection, [document], options)));
+    const change = new RowChange(state, 'insert', collection, options);
+    if (allowsBatches(change.rules)) return yield* this.#insertRow(change, document);
+    const event = { collection, event: 'insert' } as const;
+    return yield* this.#asRow(event, this.#completeAndInsert(change, document), options.step);
   }
 
-  update(
-    given: CollectionInfo,
+  /** @param given The patch of an update, or the new document of a replacement. */
+  *update(
+    operation: 'update' | 'replace',
+    table: CollectionInfo,
     uuid: Uuid,
-    patch: ValueObject,
+    given: ValueObject,
     options: WriteOptions = noOptions,
-  ): Awaitable<WriteResult> {
-    const collection = mustNotHoldSeries(this.current(given));
-    return this.#fetchAndWrite(
-      new RowChange(this.#state, 'update', collection, options),
-      uuid,
-      patch,
-    );
+  ): Task<WriteResult> {
+    const collection = mustNotHoldSeries(this.current(table));
+    const change = new RowChange(this.#state, operation, collection, options);
+    const fetching = change.fetch(uuid);
+    change.before = fetching instanceof Promise ? yield* awaited(fetching) : fetching;
+    return yield* this.#updateFetched(change, given);
   }
 
-  replace(
-    given: CollectionInfo,
-    uuid: Uuid,
-    document: ValueObject,
-    options: WriteOptions = noOptions,
-  ): Awaitable<WriteResult> {
-    const collection = mustNotHoldSeries(this.current(given));
-    return this.#fetchAndWrite(
-      new RowChange(this.#state, 'replace', collection, options),
-      uuid,
-      document,
-    );
+  *remove(given: CollectionInfo, uuid: Uuid, options: WriteOptions = noOptions): Task<WriteResult> {
+    const collection = this.current(given);
+    const change = new RowChange(this.#state, 'remove', collection, options);
+    const fetching = change.fetch(uuid);
+    change.before = fetching instanceof Promise ? yield* awaited(fetching) : fetching;
+    options.check?.(change.before);
+    mustMatch(collection, uuid, change.before, options);
+
+    const { isCascaded, root = collection } = options;
+    const removal = this.#removeRow(change);
+    if (change.rules?.runsCode !== true && !collectsPartitions(root)) return yield* removal;
+    return yield* this.#asRow({ collection: root, event: 'delete', isCascaded }, removal);
   }
 
-  remove(
-    given: CollectionInfo,
-    uuid: Uuid,
-    options: WriteOptions = noOptions,
-  ): Awaitable<WriteResult> {
-    const change = new RowChange(this.#state, 'remove', this.current(given), options);
-    return this.#fetchAndWrite(change, uuid, undefined);
-  }
-
-  put(
+  *put(
     given: CollectionInfo,
     document: ValueObject,
     options: PutOptions = noOptions,
-  ): Awaitable<WriteResult> {
+  ): Task<WriteResult> {
     const collection = mustNotHoldSeries(this.current(given));
     const uuid = uuidIn(collection, document);
-    if (uuid === undefined) return this.insert(collection, document, options);
+    if (uuid === undefined) return yield* this.insert(collection, document, options);
     const change = new RowChange(this.#state, options.existing ?? 'replace', collection, options);
-    return andThen(change.fetch(uuid), () => {
-      if (change.before !== undefined || options.ifVersion !== undefined)
-        return this.#writeFetched(change, document);
-      options.check?.(undefined);
-      return this.insert(collection, document, { isAbsent: true, admit: options.admit });
-    });
+    const fetching = change.fetch(uuid);
+    change.before = fetching instanceof Promise ? yield* awaited(fetching) : fetching;
+    if (change.before !== undefined || options.ifVersion !== undefined)
+      return yield* this.#updateFetched(change, document);
+    options.check?.(undefined);
+    return yield* this.insert(collection, document, { isAbsent: true, admit: options.admit });
   }
 
   /** Takes steps 2 and 3 for all documents together, if the rules allow that. */
@@ -214,7 +212,13 @@ export class TransactionWriter {
       if (!isEncoded(change)) results.push(change);
       else if (rules?.afterWrite === undefined)
         results.push(attempt(() => this.#buffer(change, stored)));
-      else results.push(await attemptLater(async () => await this.#bufferAndQueue(change, stored)));
+      else
+        results.push(
+          await attemptLater(
+            async () =>
+              await perform(this.#asRow(undefined, this.#bufferInStatement(change, stored))),
+          ),
+        );
     }
     return results;
   }
@@ -248,92 +252,107 @@ export class TransactionWriter {
     return this.insertMany(collection, documents, { isSeries: true });
   }
 
-  // Step 1.
-
-  /** @param given The new document or the patch. Undefined for a removal. */
-  #fetchAndWrite(
-    change: RowChange,
-    uuid: Uuid,
-    given: ValueObject | undefined,
-  ): Awaitable<WriteResult> {
-    const fetching = change.fetch(uuid);
-    return fetching instanceof Promise
-      ? fetching.then(this.#writeFetched.bind(this, change, given))
-      : this.#writeFetched(change, given);
+  /** Begins step 2 of an update or a replacement. Returns the task that takes the rest. */
+  #updateFetched(change: RowChange, given: ValueObject): Task<WriteResult> {
+    const { collection, options, rules } = change;
+    options.check?.(change.before);
+    mustMatch(collection, change.uuid, change.before, options);
+    change.decode(change.neededColumns(given));
+    const wanted = change.wantedRow(given);
+    const isShown =
+      rules?.runsCode === true || change.mayMove || collectsPartitions(options.root ?? collection);
+    return wanted !== undefined && isShown
+      ? this.#completeAndUpdate(change, given, wanted)
+      : this.#updateRow(change, given, wanted);
   }
 
-  #writeFetched(change: RowChange, given: ValueObject | undefined): Awaitable<WriteResult> {
-    const { collection, before, options } = change;
-    options.check?.(before);
-    mustMatch(collection, change.uuid, before, options);
-    if (given !== undefined) return this.#update(change, given, change.neededColumns(given));
-    const { isCascaded, root = collection } = options;
-    if (change.rules?.runsCode !== true && !collectsPartitions(root)) return this.#remove(change);
-    return this.#asRow(
-      { collection: root, event: 'delete', isCascaded },
-      this.#remove.bind(this, change),
-    );
+  /** Applies the rules to the row that an update asks for. Returns the task that stores it. */
+  #updateRow(
+    change: RowChange,
+    given: ValueObject,
+    wanted: ValueObject | undefined,
+  ): Task<WriteResult> {
+    let row = change.tryApplyRules(wanted, given);
+    if (row === undefined) {
+      change.decode('all columns');
+      row = change.tryApplyRules(change.wantedRow(given), given)!;
+    }
+    if (change.changesKey(row)) return this.#moveToKey(change, row);
+    change.setUpdated(row);
+    return this.#store(change);
+  }
+
+  /** The end of step 2, and steps 3 to 5, for any operation. */
+  *#store(change: RowChange): Task<WriteResult> {
+    const state = this.#state;
+    const { collection, rules } = change;
+    yield* change.encode();
+    if (this.#mustPause(collection, rules)) yield state.slice.pause();
+
+    const reading = readStoredFor(state, change);
+    const stored = reading instanceof Promise ? yield* awaited(reading) : reading;
+
+    if (rules?.afterWrite === undefined) return this.#buffer(change, stored);
+    if (state.statements.writing?.isQueueing === true)
+      return this.#queueChecks(change, this.#buffer(change, stored));
+    return yield* this.#asRow(undefined, this.#bufferInStatement(change, stored));
   }
 
   // Step 2 of an insert.
 
-  #insert(
-    change: RowChange,
-    document: ValueObject,
-    existing: AnyRecord | undefined,
-  ): Awaitable<WriteResult> {
-    const { collection, options } = change;
-    options.check?.(existing);
-    if (collection.model === 'timeseries')
-      return this.insertMany(collection, [document], options).then(onlyResult);
-    if (allowsBatches(change.rules)) return this.#insertRow(change, document);
-    return this.#asRow(
-      { collection, event: 'insert' },
-      this.#completeAndInsert.bind(this, change, document),
-      options.step,
-    );
-  }
-
   /** Inserts a row that routing or stored code has to see with its defaults. */
-  #completeAndInsert(change: RowChange, given: ValueObject): Awaitable<WriteResult> {
+  *#completeAndInsert(change: RowChange, given: ValueObject): Task<WriteResult> {
     const state = this.#state;
     const { collection, options } = change;
     const rules = change.rules!;
-    return andThen(tryAwaitDefaults(state, this, collection, rules, given) ?? given, (document) => {
-      if (rules.route === undefined && !rules.runsCode) return this.#insertRow(change, document);
-      const row = rules.complete(document, change.ruleContext());
+    const drawing = tryAwaitDefaults(state, this, collection, rules, given);
+    const document = drawing === undefined ? given : yield* awaited(drawing);
+    if (rules.route === undefined && !rules.runsCode)
+      return yield* this.#insertRow(change, document);
+    const row = rules.complete(document, change.ruleContext());
+    if (rules.route !== undefined) {
+      const routed = new RowChange(state, 'insert', this.current(rules.route(row)), options);
       // The partition refuses a value for a generated column, which `row` has lost.
-      if (rules.route !== undefined)
-        return this.#completeAndInsert(
-          new RowChange(state, 'insert', this.current(rules.route(row)), options),
-          objectFrom({ ...row, ...document }),
-        );
-      const { step, isCascaded } = options;
-      const write = { collection, event: 'insert', isCascaded } as const;
-      const admit = step === 'accept' ? options.admit : this.#withCodeChecks(change, write);
-      // A trigger can change the key, so what the caller knows about it no longer holds.
-      const apply = (final: ValueObject): Awaitable<WriteResult> =>
-        this.#insertRow(new RowChange(state, 'insert', collection, { step, admit }), final);
-      return perform(
-        this.code.write({ ...write, before: undefined, old: undefined, new: row, step, apply }),
-      );
+      return yield* this.#completeAndInsert(routed, objectFrom({ ...row, ...document }));
+    }
+    const { step, isCascaded } = options;
+    const write = { collection, event: 'insert', isCascaded } as const;
+    const admit = step === 'accept' ? options.admit : this.#withCodeChecks(change, write);
+    // A trigger can change the key, so what the caller knows about it no longer holds.
+    const apply = (final: ValueObject): Task<WriteResult> =>
+      this.#insertRow(new RowChange(state, 'insert', collection, { step, admit }), final);
+    return yield* this.code.write({
+      ...write,
+      before: undefined,
+      old: undefined,
+      new: row,
+      step,
+      apply,
     });
   }
 
-  #insertRow(change: RowChange, row: ValueObject): Awaitable<WriteResult> {
-    const encoding = this.#encodeInsert(change, row);
-    return change.options.step === 'propose'
-      ? andThen(encoding, proposalOf, change, this.#state.cell)
-      : this.#finish(change, encoding);
+  *#insertRow(change: RowChange, row: ValueObject): Task<WriteResult> {
+    yield* this.#setNewRow(change, row);
+    if (change.options.step !== 'propose') return yield* this.#store(change);
+    yield* change.encode();
+    const { collection, uuid, key, body } = change;
+    return { uuid, key, after: new BufferedRecord(collection, uuid, body!, this.#state.cell) };
   }
 
-  #encodeInsert(change: RowChange, given: ValueObject): Awaitable<void> {
+  /** Gives a new row its defaults and its key, and applies the rules to it. */
+  *#setNewRow(change: RowChange, given: ValueObject): Task<void> {
     const state = this.#state;
     const { collection } = change;
     const rules = change.options.isStored === true ? undefined : change.rules;
     const drawing = tryAwaitDefaults(state, this, collection, rules, given);
-    if (drawing !== undefined) return drawing.then(this.#encodeInsert.bind(this, change));
-    return change.encodeInsert(storedFormOf(state, collection, rules, given, change.isTyped));
+    const row = drawing === undefined ? given : yield* awaited(drawing);
+    change.setInserted(storedFormOf(state, collection, rules, row, change.isTyped));
+  }
+
+  /** Step 2 for one row of a batch. */
+  *#encodeNewRow(change: RowChange, given: ValueObject): Task<void> {
+    yield* this.#setNewRow(change, given);
+    yield* change.encode();
   }
 
   /** Inserts rows one after another, and returns the error of each that is refused. */
@@ -345,7 +364,7 @@ export class TransactionWriter {
     const results = [];
     for (const document of documents) {
       const result = await attemptLater(
-        async () => await this.insert(collection, document, { admit }),
+        async () => await perform(this.insert(collection, document, { admit })),
       );
       if ('error' in result && (!isThemisError(result.error) || result.error.retryable))
         throw result.error;
@@ -372,7 +391,7 @@ export class TransactionWriter {
     let entries = 0;
     for (const document of documents) {
       const change = new RowChange(state, 'insert', collection, options);
-      const encoding = attempt(() => this.#encodeInsert(change, document));
+      const encoding = attempt(() => perform(this.#encodeNewRow(change, document)));
       const refusal = encoding instanceof Promise ? await attemptLater(() => encoding) : encoding;
       changes.push(refusal ?? change);
       if (refusal === undefined) {
@@ -400,28 +419,14 @@ export class TransactionWriter {
     }
   }
 
-  // Step 2 of an update or a replacement.
-
-  #update(
-    change: RowChange,
-    given: ValueObject,
-    columns: ColumnUsage | 'all columns',
-  ): Awaitable<WriteResult> {
-    change.decode(columns);
-    const wanted = change.wantedRow(given);
-    const { root = change.collection } = change.options;
-    const isShown = change.rules?.runsCode === true || change.mayMove || collectsPartitions(root);
-    return wanted !== undefined && isShown
-      ? this.#completeAndUpdate(change, given, wanted)
-      : this.#updateRow(change, given, wanted);
-  }
+  // The detours of an update.
 
   /** Shows the new row to the BEFORE triggers and to the choice of a partition, and then updates or moves the row. */
   #completeAndUpdate(
     change: RowChange,
     given: ValueObject,
     wanted: ValueObject,
-  ): Awaitable<WriteResult> {
+  ): Task<WriteResult> {
     const { collection, options, before, old, mayMove } = change;
     const { isCascaded, root = collection } = options;
     const rules = change.rules!;
@@ -429,7 +434,7 @@ export class TransactionWriter {
     const columns =
       options.columns ?? (change.operation === 'update' ? Object.keys(given) : undefined);
     const write = { collection, event: 'update', isCascaded, columns } as const;
-    const apply = (row: ValueObject, current = before): Awaitable<WriteResult> => {
+    const apply = (row: ValueObject, current = before): Task<WriteResult> => {
       change.before = current;
       const partition = mayMove ? this.#state.rulesOf(root)!.route!(row) : collection;
       if (partition.id !== collection.id) {
@@ -439,31 +444,19 @@ export class TransactionWriter {
       change.admit = this.#withCodeChecks(change, write);
       return this.#updateRow(change, given, row);
     };
-    return this.#asRow({ ...write, collection: root }, () =>
-      rules.runsCode
-        ? perform(this.code.write({ ...write, before, old, new: completed, apply }))
-        : apply(completed),
-    );
-  }
-
-  #updateRow(
-    change: RowChange,
-    given: ValueObject,
-    wanted: ValueObject | undefined,
-  ): Awaitable<WriteResult> {
-    const row = change.tryApplyRules(wanted, given);
-    if (row === undefined) return this.#update(change, given, 'all columns');
-    if (change.changesKey(row)) return this.#moveToKey(change, row);
-    return this.#finish(change, change.encodeUpdate(row));
+    const update = rules.runsCode
+      ? this.code.write({ ...write, before, old, new: completed, apply })
+      : later(() => apply(completed));
+    return this.#asRow({ ...write, collection: root }, update);
   }
 
   /** As in PostgreSQL, a deletion and an insertion follow the BEFORE UPDATE triggers. */
-  async #moveToPartition(
+  *#moveToPartition(
     change: RowChange,
     partition: CollectionInfo,
     { _key, ...row }: ValueObject,
-  ): Promise<WriteResult> {
-    const removal = await this.#remove(change.asRemoval());
+  ): Task<WriteResult> {
+    const removal = yield* this.#removeRow(change.asRemoval());
     if (removal.isSkipped === true) return removal;
     const target = this.current(partition);
     const { admit } = change.options;
@@ -471,7 +464,7 @@ export class TransactionWriter {
       ...change.options,
       admit: admit && ((document: ValueObject) => admit(document, target)),
     };
-    const insertion = await this.#completeAndInsert(
+    const insertion = yield* this.#completeAndInsert(
       new RowChange(this.#state, 'insert', target, options),
       objectFrom(row),
     );
@@ -480,20 +473,25 @@ export class TransactionWriter {
   }
 
   /** Stores a row under the `_key` of its new primary key. The rules see one update. */
-  async #moveToKey(change: RowChange, row: ValueObject): Promise<WriteResult> {
+  *#moveToKey(change: RowChange, row: ValueObject): Task<WriteResult> {
     const state = this.#state;
     const { collection, before, admit } = change;
-    await admit?.(row);
+    if (admit !== undefined) yield admit(row);
     const removal = change.asRemoval();
     removal.decode(removal.neededColumns());
-    await removal.encodeRemoval();
-    bufferChange(state, removal, await readStoredFor(state, removal));
+    yield* removal.encode();
+    bufferChange(state, removal, yield* awaited(readStoredFor(state, removal)));
     // The rules have run already, and would compute the generated columns that the update has kept.
     const stored = storedFormOf(state, collection, undefined, row, true);
     const document = change.rules!.encrypt?.(stored.document, stored.uuid) ?? stored.document;
     const insertion = new RowChange(state, 'insert', collection, noOptions);
-    await insertion.encodeInsert({ ...stored, document });
-    const { after } = bufferChange(state, insertion, await readStoredFor(state, insertion));
+    insertion.setInserted({ ...stored, document });
+    yield* insertion.encode();
+    const { after } = bufferChange(
+      state,
+      insertion,
+      yield* awaited(readStoredFor(state, insertion)),
+    );
     recordEvent(state, collection, before, after);
     return this.#queueChecks(change, { uuid: insertion.uuid, key: insertion.key, before, after });
   }
@@ -511,58 +509,27 @@ export class TransactionWriter {
 
   // Step 2 of a removal.
 
-  #remove(change: RowChange): Awaitable<WriteResult> {
+  *#removeRow(change: RowChange): Task<WriteResult> {
     change.decode(change.neededColumns());
-    if (change.rules?.runsCode === true) return this.#removeBetweenTriggers(change);
-    const removing = this.#finish(change, change.encodeRemoval());
-    return change.collection.model === 'timeseries'
-      ? andThen(removing, withoutPoints, this.#state, change.collection)
-      : removing;
+    const { collection, before, old, options } = change;
+    if (change.rules?.runsCode === true) {
+      const apply = (_: ValueObject, current = before): Task<WriteResult> => {
+        change.before = current;
+        return this.#store(change);
+      };
+      const write = { collection, event: 'delete', isCascaded: options.isCascaded } as const;
+      return yield* this.code.write({ ...write, before, old, new: undefined, apply });
+    }
+    const removal = yield* this.#store(change);
+    if (collection.model === 'timeseries') removeSeries(this.#state, collection, removal.uuid);
+    return removal;
   }
 
-  #removeBetweenTriggers(change: RowChange): Awaitable<WriteResult> {
-    const { collection, before, old } = change;
-    const { isCascaded } = change.options;
-    const apply = (_: ValueObject, current = before): Awaitable<WriteResult> => {
-      change.before = current;
-      return this.#finish(change, change.encodeRemoval());
-    };
-    return perform(
-      this.code.write({
-        collection,
-        event: 'delete',
-        isCascaded,
-        before,
-        old,
-        new: undefined,
-        apply,
-      }),
-    );
-  }
+  // Steps 4 and 5.
 
-  // Steps 3 to 5.
-
-  /** @param encoding The end of step 2. */
-  #finish(change: RowChange, encoding: Awaitable<void>): Awaitable<WriteResult> {
-    if (encoding instanceof Promise) return encoding.then(this.#finish.bind(this, change));
-    // The write goes on after one pause, even if the next slice is over at once.
-    if (this.#mustPause(change.collection, change.rules))
-      return this.#state.slice.pause().then(this.#readAndBuffer.bind(this, change));
-    return this.#readAndBuffer(change);
-  }
-
-  #readAndBuffer(change: RowChange): Awaitable<WriteResult> {
-    const stored = readStoredFor(this.#state, change);
-    return stored instanceof Promise
-      ? stored.then(this.#bufferAndQueue.bind(this, change))
-      : this.#bufferAndQueue(change, stored);
-  }
-
-  #bufferAndQueue(change: RowChange, stored: StoredValues): Awaitable<WriteResult> {
-    if (change.rules?.afterWrite === undefined) return this.#buffer(change, stored);
-    if (this.#state.statements.writing?.isQueueing !== true)
-      return this.#asRow(undefined, this.#bufferAndQueue.bind(this, change, stored));
-    return this.#queueChecks(change, this.#buffer(change, stored));
+  /** Must be run by `#asRow`, because it queues checks. */
+  #bufferInStatement(change: RowChange, stored: StoredValues): Task<WriteResult> {
+    return later(() => awaited(this.#queueChecks(change, this.#buffer(change, stored))));
   }
 
   #buffer(change: RowChange, stored: StoredValues): WriteResult {
@@ -585,29 +552,25 @@ export class TransactionWriter {
   }
 
   /** Runs the write of one row where it can queue actions: in the running statement, or else as one of its own. */
-  #asRow(
+  *#asRow(
     event: WriteEvent | undefined,
-    writeRow: () => Awaitable<WriteResult>,
+    write: Task<WriteResult>,
     step?: InsertOptions['step'],
-  ): Awaitable<WriteResult> {
+  ): Task<WriteResult> {
     const statement = this.#state.statements.writing;
-    if (statement === undefined)
-      return this.statement({}, () => this.#asRow(event, writeRow, step));
-    const write =
-      event === undefined || step === 'propose' || !collectsPartitions(event.collection)
-        ? writeRow
-        : () =>
-            andThen(writeRow(), (result) =>
-              result.isSkipped === true
-                ? result
-                : thenReturn(perform(statement.collectRouted(event, result)), result),
-            );
-    const run = statement.isQueueing ? write : () => statement.row(write);
-    if (event === undefined || !runsCode(event.collection)) return run();
+    if (statement === undefined) {
+      const own = new WriteStatement(this.#state, this, {});
+      return yield* own.run(() => perform(this.#asRow(event, write, step)));
+    }
+    const hasTriggers = event !== undefined && runsCode(event.collection);
+    if (hasTriggers) yield* awaited(statement.begin(event));
+    const isCollected =
+      event !== undefined && step !== 'propose' && collectsPartitions(event.collection);
+    const row = isCollected ? statement.collectRouted(event, write) : write;
+    const result = yield* statement.isQueueing ? row : statement.row(row);
     // The second call moves the AFTER STATEMENT triggers behind the actions of this row.
-    return andThen(andThen(statement.begin(event), run), (result) =>
-      thenReturn(statement.begin(event), result),
-    );
+    if (hasTriggers) yield* awaited(statement.begin(event));
+    return result;
   }
 
   /**
@@ -626,23 +589,9 @@ function onlyResult([result]: readonly (WriteResult | RefusedRow)[]): WriteResul
   return result!;
 }
 
-/** See `InsertOptions.step`. */
-function proposalOf(
-  _: void,
-  { collection, uuid, key, body }: RowChange,
-  cell: VersionCell,
-): WriteResult {
-  return { uuid, key, after: new BufferedRecord(collection, uuid, body!, cell) };
-}
-
-/** Removes the points of a series whose record has been removed. */
-function withoutPoints(
-  removal: WriteResult,
-  state: TransactionState,
-  collection: CollectionInfo,
-): WriteResult {
-  removeSeries(state, collection, removal.uuid);
-  return removal;
+/** Returns a task that is made only when it starts. */
+function* later<Result>(make: () => Task<Result>): Task<Result> {
+  return yield* make();
 }
 
 /** Whether a table is partitioned, and has transition tables for the rows that are written through it. */

@@ -1,14 +1,14 @@
 import {
-  andThen,
   hasCode,
   isNumber,
   isThemisError,
-  orElse,
   thresholds,
-  type Awaitable,
   type Value,
   type ValueObject,
   isArray,
+  awaited,
+  perform,
+  type Task,
 } from '@themisdb/base';
 import { tryFormatIso, splitEntityId, type Uuid } from '@themisdb/protocol';
 import {
@@ -88,21 +88,14 @@ export function insertsTogether(
   );
 }
 
-/** Returns undefined if the row was skipped. */
-export function modifyRow(row: Row, deps: ModifyDeps, run: Execution): Awaitable<Row | undefined> {
-  const { options } = deps;
-  const writing = options.ignoreErrors
-    ? ignoring(options, run, writeRow.bind(undefined, row, deps, run))
-    : writeRow(row, deps, run);
-  return andThen(writing, finishIfWritten, row, deps, run);
-}
-
-function finishIfWritten(
-  outcome: Outcome | undefined,
-  row: Row,
-  deps: ModifyDeps,
-  run: Execution,
-): Row | undefined {
+/** Writes one row. Returns undefined if the row was skipped. */
+export function* modifyRow(row: Row, deps: ModifyDeps, run: Execution): Task<Row | undefined> {
+  let outcome: Outcome | undefined;
+  try {
+    outcome = yield* writeRow(row, deps, run);
+  } catch (error) {
+    ignore(error, deps.options, run);
+  }
   return isWritten(outcome) ? finishRow(row, outcome, deps, run) : undefined;
 }
 
@@ -195,7 +188,7 @@ async function writeBatch(batch: Batch, deps: ModifyDeps, run: Execution): Promi
       readRows = await readTargets(batch.slice(i, readEnd), rowDeps, run);
     }
 
-    const writing = modifyRow(row, rowDeps, run);
+    const writing = perform(modifyRow(row, rowDeps, run));
     if ((writing instanceof Promise ? await writing : writing) !== undefined) out.push(row);
     if (run.checkpoint()) await run.pause();
   }
@@ -301,19 +294,8 @@ async function finishRows(
   return out;
 }
 
-/** Returns the result of `write`, or undefined if it was rejected and errors are ignored. */
-export function ignoring<T>(
-  options: ModifyOptions,
-  run: Execution,
-  write: () => Awaitable<T>,
-): Awaitable<T | undefined> {
-  return options.ignoreErrors
-    ? orElse<T | undefined>(write, (error) => ignore(error, options, run))
-    : write();
-}
-
 /** Counts a rejected write if errors are ignored, and otherwise throws its error. */
-function ignore(error: unknown, options: ModifyOptions, run: Execution): undefined {
+export function ignore(error: unknown, options: ModifyOptions, run: Execution): undefined {
   if (!options.ignoreErrors || !isRefusal(error)) throw error;
   run.counters.writesIgnored++;
 }
@@ -328,107 +310,67 @@ function isRefusal(error: unknown): boolean {
   );
 }
 
-function writeRow(row: Row, deps: ModifyDeps, run: Execution): Awaitable<Outcome> {
-  return andThen(
-    deps.document === undefined ? null : valueOf(deps.document, row, run),
-    writeDocument,
-    row,
-    deps,
-    run,
-  );
-}
-
-function writeDocument(
-  document: Value,
-  row: Row,
-  deps: ModifyDeps,
-  run: Execution,
-): Awaitable<Outcome> {
-  const { actions } = deps.options;
-  if (actions !== undefined && isArray(document)) {
-    const { operation, partitions } = actions.find((each) => each.operation === document[0])!;
-    return writeDocument(
-      document[1]!,
-      row,
-      { ...deps, operation, options: { ...deps.options, partitions } },
-      run,
-    );
-  }
-  if (deps.operation === 'insert')
-    return insertOrOverwrite(documentOf(document, 'INSERT', deps), deps, run);
-  return andThen(
-    deps.key === undefined ? document : valueOf(deps.key, row, run),
-    deps.options.partitions === undefined ? writeTarget : writeToPartition,
-    document,
-    deps,
-    run,
-  );
-}
-
-async function writeToPartition(
-  named: Value,
-  document: Value,
-  deps: ModifyDeps,
-  run: Execution,
-): Promise<Outcome> {
-  if (deps.options.isStatement !== true)
-    return await writeTarget(
-      named,
-      document,
-      await inPartitionOf(named, clauses[deps.operation], deps, run),
-      run,
-    );
-  const { collection, key } = splitEntityId(named as string)!;
-  return await writeTarget(key, document, inPartition(deps, collection), run);
-}
-
 const clauses = { insert: 'INSERT', update: 'UPDATE', replace: 'REPLACE', remove: 'REMOVE' };
 
-function writeTarget(
-  key: Value,
-  document: Value,
-  deps: ModifyDeps,
-  run: Execution,
-): Awaitable<Outcome> {
-  const { collection, options } = deps;
-  const target =
-    deps.targets?.get(key) ??
-    mustTarget(key, collection, clauses[deps.operation], run.writer(collection));
-  const writer =
-    options.isStatement === true || runsCode(collection)
-      ? run.transaction.snapshot?.writerOf(collection, target.uuid)
-      : undefined;
-  if (writer === undefined) return writeFound(target, key, document, deps, run);
-  return andThen(writer, (found): Awaitable<Outcome> => {
-    if (found === 'nested') throw alreadyModified();
-    // AQL may write a document twice.
-    if (found === undefined || options.isStatement !== true)
-      return writeFound(target, key, document, deps, run);
-    if (options.actions !== undefined) throw affectedTwice('MERGE');
-    return { isSkipped: true };
-  });
-}
+function* writeRow(row: Row, given: ModifyDeps, run: Execution): Task<Outcome> {
+  let deps = given;
 
-function writeFound(
-  target: Target,
-  key: Value,
-  document: Value,
-  deps: ModifyDeps,
-  run: Execution,
-): Awaitable<Outcome> {
+  // Compute the document. That of a MERGE also names the action.
+  const computing = deps.document === undefined ? null : valueOf(deps.document, row, run);
+  let document = computing instanceof Promise ? yield* awaited(computing) : computing;
+  const { actions } = deps.options;
+  if (actions !== undefined && isArray(document)) {
+    const [chosen, values] = document;
+    const { operation, partitions } = actions.find((each) => each.operation === chosen)!;
+    deps = { ...deps, operation, options: { ...deps.options, partitions } };
+    document = values!;
+  }
+  if (deps.operation === 'insert')
+    return yield* insertOrOverwrite(documentOf(document, 'INSERT', deps), deps, run);
+
+  // Find the partition and the entity that the row names.
+  const clause = clauses[deps.operation];
+  const naming = deps.key === undefined ? document : valueOf(deps.key, row, run);
+  let key = naming instanceof Promise ? yield* awaited(naming) : naming;
+  if (deps.options.partitions !== undefined && deps.options.isStatement === true) {
+    const id = splitEntityId(key as string)!;
+    deps = inPartition(deps, id.collection);
+    key = id.key;
+  } else if (deps.options.partitions !== undefined)
+    deps = yield* awaited(inPartitionOf(key, clause, deps, run));
   const { operation, collection, options, root } = deps;
-  const clause = clauses[operation];
+  const target =
+    deps.targets?.get(key) ?? mustTarget(key, collection, clause, run.writer(collection));
+
+  // SQL changes a row at most once, whereas AQL may write a document twice.
+  if (options.isStatement === true || runsCode(collection)) {
+    const asking = run.transaction.snapshot?.writerOf(collection, target.uuid);
+    const writer = asking instanceof Promise ? yield* awaited(asking) : asking;
+    if (writer === 'nested') throw alreadyModified();
+    if (writer === 'own' && options.isStatement === true) {
+      if (actions !== undefined) throw affectedTwice('MERGE');
+      return { isSkipped: true };
+    }
+  }
+
   const writeOptions = {
     ifVersion: options.ignoreRevs ? undefined : ifVersionOf(key),
     key: target.key,
     root,
-    columns: options.actions?.find((each) => each.operation === operation)?.columns,
+    columns: actions?.find((each) => each.operation === operation)?.columns,
     // In PostgreSQL 15, MERGE and ON CONFLICT compute all generated columns.
-    keepsGenerated: options.isStatement === true && options.actions === undefined,
+    keepsGenerated: options.isStatement === true && actions === undefined,
   };
-  return operation === 'update' || operation === 'replace'
-    ? writeChange(operation, target, changesOf(document, clause, deps), writeOptions, deps, run)
-    : run.writer(collection).remove(target.uuid, writeOptions);
+  if (operation === 'update' || operation === 'replace')
+    return yield* writeChange(
+      operation,
+      target,
+      changesOf(document, clause, deps),
+      writeOptions,
+      deps,
+      run,
+    );
+  return yield* awaited(run.writer(collection).remove(target.uuid, writeOptions));
 }
 
 export function valueOf(code: Evaluate, row: Row, run: Execution): Value | Promise<Value> {
@@ -436,31 +378,22 @@ export function valueOf(code: Evaluate, row: Row, run: Execution): Value | Promi
 }
 
 /** Updates or replaces a document, unless `versionAttribute` shows that the change is older than the stored one. */
-export function writeChange(
+export function* writeChange(
   operation: 'update' | 'replace',
   target: Target,
   change: ValueObject,
   writeOptions: Pick<WriteOptions, 'ifVersion' | 'key' | 'root' | 'columns' | 'keepsGenerated'>,
-  deps: Routing,
+  { collection, options }: Routing,
   run: Execution,
-): Awaitable<Outcome> {
-  const { collection, options } = deps;
+): Task<Outcome> {
   const { versionAttribute, keepNull, mergeObjects } = options;
-  if (versionAttribute !== undefined)
-    return andThen(
+  if (versionAttribute !== undefined) {
+    const current = yield* awaited(
       run.transaction.at(undefined).reader(collection).get(target.uuid),
-      (current): Awaitable<Outcome> =>
-        current !== undefined && isOutdated(change, current, versionAttribute)
-          ? { skipped: true, before: current }
-          : writeChange(
-              operation,
-              target,
-              change,
-              writeOptions,
-              { collection, options: { ...options, versionAttribute: undefined } },
-              run,
-            ),
     );
+    if (current !== undefined && isOutdated(change, current, versionAttribute))
+      return { skipped: true, before: current };
+  }
   const { ifVersion, key, root, columns, keepsGenerated } = writeOptions;
   const writing =
     operation === 'replace'
@@ -474,10 +407,14 @@ export function writeChange(
           removeNulls: !keepNull,
           mergeObjects,
         });
-  if (options.isStatement !== true || !(writing instanceof Promise)) return writing;
-  return writing.catch(async (error: unknown) => {
-    throw await asSqlViolation(error, { collection, written: change, key: target.key }, run);
-  });
+  try {
+    return writing instanceof Promise ? yield* awaited(writing) : writing;
+  } catch (error) {
+    if (options.isStatement !== true) throw error;
+    throw yield* awaited(
+      asSqlViolation(error, { collection, written: change, key: target.key }, run),
+    );
+  }
 }
 
 function isOutdated(change: ValueObject, current: StoredRecord, attribute: string): boolean {
@@ -487,36 +424,27 @@ function isOutdated(change: ValueObject, current: StoredRecord, attribute: strin
 }
 
 /** INSERT with an `overwriteMode`, which determines how an existing key is handled. */
-function insertOrOverwrite(
+function* insertOrOverwrite(
   document: ValueObject,
   deps: ModifyDeps,
   run: Execution,
-): Awaitable<Outcome> {
+): Task<Outcome> {
   const { collection, options } = deps;
-  return orElse<Outcome>(
-    () => run.writer(collection).insert(document),
-    async (error) => {
-      if (!hasCode(error, 'KEY_EXISTS') || options.overwriteMode === 'conflict')
-        throw options.isStatement === true
-          ? await asSqlViolation(error, { collection, written: document }, run)
-          : error;
-      if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
-      // The key of a row can come from its primary key.
-      const target = mustTarget(
-        collection.sql === undefined ? document : (error.details['key'] as string),
-        collection,
-        'INSERT',
-      );
-      return await writeChange(
-        options.overwriteMode,
-        target,
-        changesOf(document, 'INSERT', deps),
-        {},
-        deps,
-        run,
-      );
-    },
-  );
+  try {
+    const inserting = run.writer(collection).insert(document);
+    return inserting instanceof Promise ? yield* awaited(inserting) : inserting;
+  } catch (error) {
+    if (!hasCode(error, 'KEY_EXISTS') || options.overwriteMode === 'conflict') {
+      if (options.isStatement !== true) throw error;
+      throw yield* awaited(asSqlViolation(error, { collection, written: document }, run));
+    }
+    if (options.overwriteMode === 'ignore') return { skipped: true, before: undefined };
+    // The key of a row can come from its primary key.
+    const named = collection.sql === undefined ? document : (error.details['key'] as string);
+    const target = mustTarget(named, collection, 'INSERT');
+    const change = changesOf(document, 'INSERT', deps);
+    return yield* writeChange(options.overwriteMode, target, change, {}, deps, run);
+  }
 }
 
 /** Sets OLD and NEW (null if absent) and counts the write. */

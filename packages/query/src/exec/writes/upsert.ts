@@ -4,7 +4,6 @@ import {
   type Value,
   type Awaitable,
   type Task,
-  andThen,
   awaited,
   perform,
 } from '@themisdb/base';
@@ -23,7 +22,7 @@ import { openChain, type Chain } from '../chain.ts';
 import type { Layout } from '../layout.ts';
 import {
   finishRow,
-  ignoring,
+  ignore,
   isWritten,
   releaseReturned,
   valueOf,
@@ -66,7 +65,7 @@ async function* upsertRows(input: Batches, deps: UpsertDeps, run: Execution): Ba
   for await (const batch of input) {
     const out: Batch = [];
     for (const row of batch) {
-      if ((await upsertRow(row, deps, run)) !== undefined) out.push(row);
+      if ((await perform(upsertRow(row, deps, run))) !== undefined) out.push(row);
       const spilling = run.transaction.writer(deps.collection).makeRoom();
       if (spilling !== undefined) await spilling;
       if (run.checkpoint()) await run.pause();
@@ -103,11 +102,14 @@ export function upsertDepsOf(
 }
 
 /** Returns undefined if the row was skipped. */
-export function upsertRow(row: Row, deps: UpsertDeps, run: Execution): Awaitable<Row | undefined> {
-  const writing = ignoring(deps.options, run, () => perform(writeRow(row, deps, run)));
-  return andThen(writing, (outcome) =>
-    isWritten(outcome) ? finishRow(row, outcome, deps, run) : undefined,
-  );
+export function* upsertRow(row: Row, deps: UpsertDeps, run: Execution): Task<Row | undefined> {
+  let outcome: Outcome | undefined;
+  try {
+    outcome = yield* writeRow(row, deps, run);
+  } catch (error) {
+    ignore(error, deps.options, run);
+  }
+  return isWritten(outcome) ? finishRow(row, outcome, deps, run) : undefined;
 }
 
 function* writeRow(row: Row, deps: UpsertDeps, run: Execution): Task<Outcome | undefined> {
@@ -160,15 +162,13 @@ function* writeRow(row: Row, deps: UpsertDeps, run: Execution): Task<Outcome | u
     (yield* awaited(transaction.snapshot!.writerOf(collection, uuid))) !== undefined
   )
     throw alreadyModified();
-  const outcome = yield* awaited(
-    writeChange(
-      deps.modifyKind,
-      { uuid, key },
-      changesOf(result, 'UPSERT', deps),
-      { root },
-      table,
-      run,
-    ),
+  const outcome = yield* writeChange(
+    deps.modifyKind,
+    { uuid, key },
+    changesOf(result, 'UPSERT', deps),
+    { root },
+    table,
+    run,
   );
   if (
     root !== undefined &&

@@ -5,11 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
-import {
-  sleep,
-  TestCluster,
-  type TestNode,
-} from '../../packages/server/src/testing/test-cluster.ts';
+import { until } from '@themisdb/testing/until';
+import { TestCluster, type TestNode } from '../../packages/server/src/testing/test-cluster.ts';
 import {
   deployFolder,
   firing,
@@ -49,7 +46,11 @@ describe(
       path: string,
       json?: object,
     ): Promise<void> {
-      while ((await node.send(method, path, { json })).status >= 300) await sleep(100);
+      await until(
+        () => node.send(method, path, { json }),
+        ({ status }) => status < 300,
+        { pauseMs: 100 },
+      );
     }
 
     beforeAll(async () => {

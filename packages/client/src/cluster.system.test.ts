@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { freePorts } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import { ThemisClient, type ClientOptions } from './index.ts';
 import { makeTransport } from './transport/node-transport.ts';
 import type { Transport, TransportRequest } from './transport/transport.ts';
@@ -132,11 +133,17 @@ test('a failed node is skipped, even if it was the leader', () =>
         sum++;
       }
     })();
-    while (sum < 3) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(
+      () => sum,
+      (seen) => seen >= 3,
+    );
     await servers[at]!.stop({ graceMs: 500 });
     servers[at] = undefined;
     const before = sum;
-    while (sum < before + 3) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(
+      () => sum,
+      (seen) => seen >= before + 3,
+    );
     isOver = true;
     await writer;
     expect(await c.get('counter')).toMatchObject({ n: sum });

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '@themisdb/base';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
+import { until } from '@themisdb/testing/until';
 import { ThemisClient } from './index.ts';
 
 let server: RunningServer;
@@ -155,7 +156,10 @@ test('shutdown waits for in-flight requests, but not for idle connections', asyn
   await idle.query('RETURN 1').all();
   await busy.query('RETURN 1').all();
   const waiting = busy.query('RETURN SLEEP(0.3)').all();
-  while ((await idle.request<{ queries: unknown[] }>('GET', '/queries')).queries.length === 0);
+  await until(
+    () => idle.request<{ queries: unknown[] }>('GET', '/queries'),
+    ({ queries }) => queries.length > 0,
+  );
   await mine.stop({ graceMs: 600_000 });
   await waiting;
   await Promise.all([idle.close(), busy.close()]);
@@ -170,10 +174,10 @@ test('a cancelled call ends its query on the server', async () => {
   const long = 'FOR a IN 1..30000 FOR b IN 1..30000 FILTER a * b < 0 RETURN 1';
   const rows = client.query(long, {}, { signal: controller.signal }).all();
   rows.catch(() => undefined);
-  while ((await running()) === 0);
+  await until(running, (count) => count > 0);
   controller.abort(new Error('enough'));
   await expect(rows).rejects.toThrow('enough');
-  while ((await running()) > 0);
+  await until(running, (count) => count === 0);
   await Promise.all([client.close(), others.close()]);
 });
 

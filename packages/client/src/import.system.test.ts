@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
 import { freePorts } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import { ThemisClient } from './index.ts';
 
 /** The request timeout. It is short, but leaves enough time for a commit on a busy machine. */
@@ -37,9 +38,10 @@ beforeAll(async () => {
   // Wait until the nodes are ready, because the short request timeout would expire during the first
   // election.
   for (const url of urls) {
-    while ((await fetch(`${url}/readyz`)).status !== 200) {
-      await new Promise((resolve) => setTimeout(resolve, 10));
-    }
+    await until(
+      async () => (await fetch(`${url}/readyz`)).status,
+      (status) => status === 200,
+    );
   }
   const client = new ThemisClient({ urls });
   await client.createCollection({ name: 'c' });

@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
+import { until } from '@themisdb/testing/until';
 import { startServerProcess, type ServerProcess } from './testing/server-process.ts';
 import type { TestResponse } from './testing/test-server.ts';
 import { open } from './embedded/open.ts';
@@ -42,7 +43,6 @@ const freeBytes = (): number => {
   const { bavail, bsize } = statfsSync(root);
   return bavail * bsize;
 };
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 beforeEach(() => {
   for (const path of [data, ballast]) rmSync(path, { recursive: true, force: true });
@@ -142,11 +142,11 @@ test(
 
     // Once space is freed, the server recovers without a restart.
     rmSync(ballast);
-    let resumed: TestResponse;
-    do {
-      await pause(50);
-      resumed = await server.send('PUT', '/entity/docs/after', { json: { n: -1 } });
-    } while (resumed.code === 'DISK_FULL');
+    const resumed = await until(
+      () => server.send('PUT', '/entity/docs/after', { json: { n: -1 } }),
+      ({ code }) => code !== 'DISK_FULL',
+      { pauseMs: 50 },
+    );
     expect(resumed.status).toBe(201);
     acknowledged.add('after');
     expect(freeBytes()).toBeGreaterThan(0);

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from './server-process.ts';
+import { until } from './until.ts';
 
 export class EtcdMember {
   /** The `host:port` for clients. */
@@ -35,17 +36,22 @@ export class EtcdMember {
   }
 
   async untilHealthy(): Promise<void> {
-    for (let i = 0; i < 1200; i++) {
-      if (!this.isRunning) throw new Error('a member of etcd ended');
-      try {
-        const response = await fetch(`http://${this.endpoint}/health`);
-        if (((await response.json()) as { health: string }).health === 'true') return;
-      } catch {
-        // Not listening yet.
-      }
-      await new Promise((resolve) => setTimeout(resolve, 100));
+    await until(
+      () => this.#health(),
+      (health) => health === 'true',
+      { pauseMs: 100, timeoutMs: 120_000 },
+    );
+  }
+
+  /** Returns what the member says about its health, or the error if it does not listen yet. */
+  async #health(): Promise<unknown> {
+    if (!this.isRunning) throw new Error('a member of etcd ended');
+    try {
+      const response = await fetch(`http://${this.endpoint}/health`);
+      return ((await response.json()) as { health: string }).health;
+    } catch (error) {
+      return error;
     }
-    throw new Error('etcd was not healthy within two minutes');
   }
 }
 

@@ -2,9 +2,9 @@ import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_pro
 import { once } from 'node:events';
 import { chmodSync, chownSync, existsSync, mkdirSync, statSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { freePorts } from './server-process.ts';
+import { until } from './until.ts';
 
 /** A private PostgreSQL server with its own folder and port, and trust authentication on loopback. */
 export class PostgresProcess {
@@ -76,15 +76,15 @@ export class PostgresProcess {
   async start(): Promise<void> {
     const options = { ...this.#user, cwd: this.#folder, stdio: 'ignore' as const };
     this.#child = spawn(join(this.#bin, 'postgres'), this.#flags, options);
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await this.#run('pg_isready', ['-d', this.url]);
-      } catch (cause) {
-        if (!this.isRunning || attempt > 1200)
-          throw new Error('PostgreSQL did not start', { cause });
-        await sleep(100);
-      }
-    }
+    const probe = (): Promise<unknown> =>
+      this.#run('pg_isready', ['-d', this.url]).then(
+        () => 'ready',
+        (cause: unknown) => {
+          if (!this.isRunning) throw new Error('PostgreSQL did not start', { cause });
+          return cause;
+        },
+      );
+    await until(probe, (outcome) => outcome === 'ready', { pauseMs: 100 });
   }
 
   /**

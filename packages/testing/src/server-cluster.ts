@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts, ServerProcess, type AdditionalConfig } from './server-process.ts';
+import { until } from './until.ts';
 
 export interface ServerClusterOptions {
   readonly folder: string;
@@ -166,10 +166,10 @@ export async function findLeader(nodes: readonly ServerProcess[]): Promise<numbe
 
 /** Like `findLeader`, but waits until a node leads. */
 export async function awaitLeader(nodes: readonly ServerProcess[]): Promise<number> {
-  for (; ; await sleep(10)) {
-    const index = await findLeader(nodes);
-    if (index !== undefined) return index;
-  }
+  return (await until(
+    () => findLeader(nodes),
+    (index) => index !== undefined,
+  ))!;
 }
 
 /** Returns the index of a shard's leader as known to the first running node, if it knows one. */

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { until } from './until.ts';
 
 /** The path of the built `themisdb` command. */
 export const commandPath: string = fileURLToPath(
@@ -126,20 +127,24 @@ export class ServerProcess {
     path = '/readyz',
     timeoutMs = 120_000,
   }: { readonly path?: string; readonly timeoutMs?: number } = {}): Promise<void> {
-    const end = performance.now() + timeoutMs;
-    while (performance.now() < end) {
+    const probe = async (): Promise<{
+      url: string;
+      ok?: boolean;
+      status?: number;
+      error?: unknown;
+    }> => {
       if (!this.isRunning) {
         throw new Error(`the server ended with code ${this.exitCode}: ${this.#log.slice(-2000)}`);
       }
+      const url = this.url + path;
       try {
-        const signal = AbortSignal.timeout(1000);
-        if ((await fetch(this.url + path, { signal })).ok) return;
-      } catch {
-        // Not listening yet.
+        const { ok, status } = await fetch(url, { signal: AbortSignal.timeout(1000) });
+        return { url, ok, status };
+      } catch (error) {
+        return { url, error };
       }
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-    throw new Error(`the server at ${this.url} was not ready within ${timeoutMs} ms`);
+    };
+    await until(probe, ({ ok }) => ok === true, { pauseMs: 20, timeoutMs });
   }
 
   /**

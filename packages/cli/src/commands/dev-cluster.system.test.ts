@@ -8,7 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
 import { freePorts } from '@themisdb/testing/server-process';
-import { sleep, until } from '../testing/processes.ts';
+import { until } from '@themisdb/testing/until';
+import { sleep } from '../testing/processes.ts';
 
 const command = fileURLToPath(new URL('../../dist/bin/themis.js', import.meta.url));
 /** Makes the command treat its standard input as a terminal. */

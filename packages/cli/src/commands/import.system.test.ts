@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makeConfig, startServer, type RunningServer } from '@themisdb/server';
+import { until } from '@themisdb/testing/until';
 import type { ImportState } from '../input/import-state.ts';
 import { commandPath } from '../testing/processes.ts';
 
@@ -39,7 +40,11 @@ function doneBytes(file: string): number {
 async function interrupt(child: ChildProcess, file: string, signal: NodeJS.Signals): Promise<void> {
   const ended = once(child, 'exit');
   const before = doneBytes(file);
-  while (doneBytes(file) <= before) await new Promise((resolve) => setTimeout(resolve, 2));
+  await until(
+    () => doneBytes(file),
+    (bytes) => bytes > before,
+    { pauseMs: 2 },
+  );
   child.kill(signal);
   await ended;
 }

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import type { BackupJob } from '@themisdb/protocol';
 import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
 import { expect, onTestFinished, test } from 'vitest';
-import { commandPath, send, sleep } from '../testing/processes.ts';
+import { until } from '@themisdb/testing/until';
+import { commandPath, send } from '../testing/processes.ts';
 
 const path = '/api/admin/backups';
 const count = 8000;
@@ -30,10 +31,12 @@ async function query(server: ServerProcess, text: string): Promise<unknown> {
 
 /** Waits for the nth backup or restore. Its id may be higher, because index builds are jobs too. */
 async function untilEnded(server: ServerProcess, nth: number): Promise<BackupJob> {
-  for (; ; await sleep(20)) {
-    const { status, json } = await send(server, 'GET', `${path}/jobs`);
-    if (status < 500 && json.jobs.at(-nth).state !== 'running') return json.jobs.at(-nth);
-  }
+  const { json } = await until(
+    () => send(server, 'GET', `${path}/jobs`),
+    ({ status, json }) => status < 500 && json.jobs.at(-nth).state !== 'running',
+    { pauseMs: 20 },
+  );
+  return json.jobs.at(-nth);
 }
 
 /** Submits a job that the server does not survive. The response may be lost with it. */

@@ -9,7 +9,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { ThemisClient } from '@themisdb/client';
 import { freePorts } from '@themisdb/testing/server-process';
 import { readRevokedSerials } from '@themisdb/pki';
-import { until } from '../testing/processes.ts';
+import { until } from '@themisdb/testing/until';
 
 const command = fileURLToPath(new URL('../../dist/bin/themis.js', import.meta.url));
 const run = promisify(execFile);

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import {
   peersUp,
   rolesOf,
   send,
   stopLeaderUnderWrites,
-  until,
   untilHealthy,
   Writer,
 } from '../testing/processes.ts';

@@ -11,8 +11,9 @@ import {
 } from '@themisdb/testing/server-process';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { needsLinux } from '@themisdb/testing/needs';
+import { until } from '@themisdb/testing/until';
 import { lockHolder } from '../lock-holder.ts';
-import { commandPath, until } from '../testing/processes.ts';
+import { commandPath } from '../testing/processes.ts';
 
 let folder: string;
 const servers: ServerProcess[] = [];

@@ -8,7 +8,8 @@ import { text as readAll } from 'node:stream/consumers';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
 import { needs, needsLinux } from '@themisdb/testing/needs';
-import { commandPath, sleep } from '../testing/processes.ts';
+import { until } from '@themisdb/testing/until';
+import { commandPath } from '../testing/processes.ts';
 
 const started: ChildProcess[] = [];
 afterEach(() => started.forEach((child) => child.kill('SIGKILL')));
@@ -20,7 +21,7 @@ function makeFolder(): string {
 }
 
 /** Resolves with the stream's output once it contains `text`. */
-async function until(stream: NodeJS.ReadableStream, text: string): Promise<string> {
+async function untilPrinted(stream: NodeJS.ReadableStream, text: string): Promise<string> {
   let all = '';
   for await (const chunk of stream) {
     all += String(chunk);
@@ -36,7 +37,7 @@ test('a second signal terminates a server that is waiting for requests in flight
   });
   started.push(child);
   const ended = once(child, 'exit');
-  const [, url] = /(http:\S+)/.exec(await until(child.stdout, 'Stop with Ctrl-C'))!;
+  const [, url] = /(http:\S+)/.exec(await untilPrinted(child.stdout, 'Stop with Ctrl-C'))!;
   const name = { method: 'POST', headers: { 'content-type': 'application/json' } };
   await fetch(`${url}/collections`, { ...name, body: '{"name":"c"}' });
   // Start an import whose body never ends.
@@ -48,14 +49,14 @@ test('a second signal terminates a server that is waiting for requests in flight
   endless.write('{}\n');
   const isInFlight = async (): Promise<boolean> =>
     (await (await fetch(`${url}/metrics`)).text()).includes('requests_in_flight 2');
-  while (!(await isInFlight()));
+  await until(isInFlight);
   child.kill('SIGTERM');
   const isListening = (): Promise<boolean> =>
     fetch(`${url}/livez`).then(
       () => true,
       () => false,
     );
-  while (await isListening());
+  await until(async () => !(await isListening()));
   child.kill('SIGTERM');
   expect(await ended).toEqual([1, null]);
 });
@@ -72,7 +73,7 @@ test(
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     started.push(shell);
-    await until(shell.stdout, 'Stop with Ctrl-C');
+    await untilPrinted(shell.stdout, 'Stop with Ctrl-C');
     shell.kill('SIGTERM');
     expect(await readAll(shell.stderr)).toContain('shutting down');
   },
@@ -94,7 +95,7 @@ test.each([
       },
     );
     started.push(child);
-    await until(child.stdout, 'Stop with Ctrl-C');
+    await untilPrinted(child.stdout, 'Stop with Ctrl-C');
     const variables = readFileSync(`/proc/${child.pid}/environ`, 'utf8').split('\0');
     expect(variables).toContain(`MALLOC_ARENA_MAX=${expected}`);
     expect(readFileSync(`/proc/${child.pid}/cmdline`, 'utf8')).toContain(
@@ -116,7 +117,7 @@ test.each([
   });
   started.push(child);
   closeSync(descriptor);
-  await expect(until(child.stdout!, 'Stop with Ctrl-C')).resolves.toContain('http:');
+  await expect(untilPrinted(child.stdout!, 'Stop with Ctrl-C')).resolves.toContain('http:');
 });
 
 test.each(['1', '2'])(
@@ -136,7 +137,7 @@ test.each(['1', '2'])(
         ({ ok }) => ok,
         () => false,
       );
-    while (child.exitCode === null && !(await isReady())) await sleep(10);
+    await until(async () => child.exitCode !== null || (await isReady()));
     for (let n = 0; n < 10; n++) {
       const response = await fetch(`${url}/query/aql`, {
         method: 'POST',

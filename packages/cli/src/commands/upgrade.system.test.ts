@@ -4,8 +4,9 @@ import { ThemisClient } from '@themisdb/client';
 import { ServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { startTestCli, type Run, type TestCli } from '../testing/cli.ts';
-import { sleep, until, untilHealthy } from '../testing/processes.ts';
+import { sleep, untilHealthy } from '../testing/processes.ts';
 
 /** Replacements in the compiled code: the end of a module's path, a text in it, the new text and its imports. */
 type Edits = readonly (readonly [

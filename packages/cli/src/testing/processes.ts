@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { awaitLeader } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 
 /** The path of the built command, for tests that spawn processes. */
 export const commandPath: string = fileURLToPath(
@@ -39,10 +40,6 @@ export async function send(
 
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
-}
-
-export async function until(condition: () => Promise<boolean> | boolean): Promise<void> {
-  while (!(await condition())) await sleep(10);
 }
 
 /** Writes new documents to a node sequentially and records which writes were acknowledged. */

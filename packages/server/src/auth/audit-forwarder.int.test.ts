@@ -8,10 +8,10 @@ import { text } from 'node:stream/consumers';
 import { silentLog } from '@themisdb/base';
 import { longTest } from '@themisdb/testing/effort';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { makeConfig } from '../config/config.ts';
 import { startServer } from '../server.ts';
 import { root } from '../testing/hidden-collection.ts';
-import { sleep } from '../testing/test-cluster.ts';
 import { testClient, type TestClient } from '../testing/test-server.ts';
 
 test(
@@ -68,12 +68,11 @@ test(
         grants: [{ role: 'admin', namespaces: ['*'] }],
       };
       await client.send('POST', '/api/admin/users', { json });
-      while (
-        !(await client.send('GET', '/metrics', { headers: root })).text.includes(
-          'themis_audit_unsent_entries 0',
-        )
-      )
-        await sleep(100);
+      await until(
+        () => client.send('GET', '/metrics', { headers: root }),
+        ({ text }) => text.includes('themis_audit_unsent_entries 0'),
+        { pauseMs: 100 },
+      );
     });
     await serve('wrong', async (client) => {
       for (const query of ['RETURN my secret', 'RETURN your secret'])
@@ -83,7 +82,10 @@ test(
     });
     const log = readFileSync(join(config.data, 'audit/log.jsonl'), 'utf8').trim().split('\n');
     await serve('right', async () => {
-      while (taken.at(-1)?.line !== log.at(-1)) await sleep(50);
+      await until(
+        () => taken.at(-1)?.line,
+        (line) => line === log.at(-1),
+      );
     });
 
     expect([...new Set(taken.map(({ line }) => line))]).toEqual(log);

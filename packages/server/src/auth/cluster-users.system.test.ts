@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import type { TestResponse, TestRequest } from '../testing/test-server.ts';
 import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 
@@ -7,16 +8,16 @@ const admin = { authorization: `Basic ${btoa('root:correct horse')}` };
 let cluster: TestCluster;
 
 /** Sends the request again while the nodes elect a leader. */
-async function insist(
+function insist(
   node: TestNode,
   method: string,
   path: string,
   options?: TestRequest,
 ): Promise<TestResponse> {
-  for (;;) {
-    const response = await node.send(method, path, options);
-    if (response.status !== 503) return response;
-  }
+  return until(
+    () => node.send(method, path, options),
+    ({ status }) => status !== 503,
+  );
 }
 
 beforeAll(async () => {
@@ -61,16 +62,18 @@ test('a withdrawn permission applies on every node, including to work in flight'
   await insist(one, 'DELETE', '/api/admin/users/vera', { headers: admin });
   await cut;
   for (const node of cluster.nodes) {
-    while ((await node.send('GET', '/collections', { headers })).code !== 'UNAUTHENTICATED');
+    await until(
+      () => node.send('GET', '/collections', { headers }),
+      ({ code }) => code === 'UNAUTHENTICATED',
+    );
   }
 });
 
 test('a forwarded change that withdraws its own permission still gets its response', async () => {
-  const leader = await cluster.leader(admin);
-  const follower = cluster.nodes.find((node) => node !== leader)!;
+  const [follower] = (await cluster.followers(admin)) as [TestNode];
   const grants = [{ role: 'admin', namespaces: everywhere }];
   const json = { name: 'otto', password: 'let me go', grants };
-  await insist(leader, 'POST', '/api/admin/users', { json, headers: admin });
+  await insist(await cluster.leader(admin), 'POST', '/api/admin/users', { json, headers: admin });
   const headers = { authorization: `Basic ${btoa('otto:let me go')}` };
   expect((await insist(follower, 'GET', '/collections', { headers })).status).toBe(200);
   // The leader responds only once the follower has learned of the revocation.
@@ -80,10 +83,9 @@ test('a forwarded change that withdraws its own permission still gets its respon
 });
 
 test('revoked credentials cannot create a login on a node with a stale snapshot', async () => {
-  const leader = await cluster.leader(admin);
-  const follower = cluster.nodes.find((node) => node !== leader);
-  const asAdmin = (method: string, path: string, json?: object): Promise<TestResponse> =>
-    insist(leader, method, `/api/admin/${path}`, { json, headers: admin });
+  const [follower] = await cluster.followers(admin);
+  const asAdmin = async (method: string, path: string, json?: object): Promise<TestResponse> =>
+    insist(await cluster.leader(admin), method, `/api/admin/${path}`, { json, headers: admin });
   const grants = [{ role: 'viewer', namespaces: everywhere }];
   const { id, key } = (await asAdmin('POST', 'api-keys', { user: 'root', grants })).json;
   await asAdmin('POST', 'users', { name: 'paul', password: 'a stolen one', grants });

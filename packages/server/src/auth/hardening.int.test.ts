@@ -8,11 +8,11 @@ import { auditEvents, UserTraffic } from '@themisdb/auth';
 import { silentLog } from '@themisdb/base';
 import { longTest } from '@themisdb/testing/effort';
 import { afterAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { makeConfig } from '../config/config.ts';
 import { makeNodeEnv } from '../env/index.ts';
 import { routes } from '../http/routes/index.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { sleep } from '../testing/test-cluster.ts';
 import {
   readResponse,
   startTestServer,
@@ -108,12 +108,11 @@ test(
     });
     expect(json.logins).toHaveLength(2);
     const { id } = json.logins.find((one: { is_current: boolean }) => one.is_current);
-    while (
-      !new RegExp(`CREDENTIAL_USED[^}]+${id}`).test(
-        (await admin.send('GET', '/api/admin/audit')).text,
-      )
-    )
-      await sleep(100);
+    await until(
+      () => admin.send('GET', '/api/admin/audit'),
+      ({ text }) => new RegExp(`CREDENTIAL_USED[^}]+${id}`).test(text),
+      { pauseMs: 100 },
+    );
     await admin.send('POST', '/api/admin/api-keys', { json: { user: 'cleo' } });
     for (const list of ['users', 'api-keys'])
       expect(text + (await admin.send('GET', `/api/admin/${list}`)).text).not.toMatch(

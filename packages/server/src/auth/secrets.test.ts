@@ -1,8 +1,8 @@
 import { tmpdir } from 'node:os';
 import { silentLog } from '@themisdb/base';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { makeNodeEnv } from '../env/index.ts';
-import { sleep } from '../testing/test-cluster.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
 
 const password = 'correct horse';
@@ -65,11 +65,13 @@ test('audit log lines and addresses cannot be forged, and times are in UTC', asy
   expect(
     (await server.send('POST', '/auth/login', { json: { user, password }, headers })).status,
   ).toBe(401);
-  let line: string | undefined;
-  for (; line === undefined; await sleep(100)) {
-    const lines: string[] = (await asRoot('GET', '/api/admin/audit')).json.lines;
-    line = lines.find((one) => one.includes('LOGIN_FAILED'));
-  }
+  const isFailure = (line: string): boolean => line.includes('LOGIN_FAILED');
+  const lines = await until<string[]>(
+    async () => (await asRoot('GET', '/api/admin/audit')).json.lines,
+    (seen) => seen.some(isFailure),
+    { pauseMs: 100 },
+  );
+  const line = lines.find(isFailure)!;
   expect(JSON.parse(line)).toMatchObject({
     user,
     address: '127.0.0.1',

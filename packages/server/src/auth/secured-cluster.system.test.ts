@@ -9,8 +9,9 @@ import { expectSameResults, type ScriptTarget } from '@themisdb/testing/encrypte
 import { addHiddenCollection, expectHidden } from '../testing/hidden-collection.ts';
 import { addUsersOfRoles, builtInRoles, expectRoutesOfRole } from '../testing/role-matrix.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { sleep, TestCluster } from '../testing/test-cluster.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
+import { until } from '@themisdb/testing/until';
 import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { testClient, type TestResponse, type TestClient } from '../testing/test-server.ts';
 
@@ -32,16 +33,15 @@ const bearer = (token: string): Record<string, string> => ({ authorization: `Bea
 /** Retries a request whenever a client would, for example after a leader change. */
 async function post(namespace: string, path: string, json: object): Promise<TestResponse['json']> {
   const headers = { 'x-themis-namespace': namespace, 'idempotency-key': `key-${turn}` };
-  for (; ; await sleep(100)) {
+  const send = async (): Promise<TestResponse> => {
     const signed = signedRequest(admin, path, json, await audienceAt(cluster.nodes[0]!)).headers;
-    const response = await asAdmin().send('POST', path, {
-      json,
-      headers: { ...headers, ...signed },
-    });
-    if (response.code === undefined) return response.json;
-    if (response.json.retryable !== true && response.code !== 'REQUEST_REPLAYED')
-      throw themisError(response.code as ErrorCode, { message: response.text });
-  }
+    return asAdmin().send('POST', path, { json, headers: { ...headers, ...signed } });
+  };
+  const isFinal = ({ code, json }: TestResponse): boolean =>
+    code === undefined || (json.retryable !== true && code !== 'REQUEST_REPLAYED');
+  const response = await until(send, isFinal, { pauseMs: 100 });
+  if (response.code === undefined) return response.json;
+  throw themisError(response.code as ErrorCode, { message: response.text });
 }
 
 const rotate = (namespace: string): Promise<unknown> =>

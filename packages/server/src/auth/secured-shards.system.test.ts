@@ -5,6 +5,7 @@ import { emptyBytes, silentLog, utf8Encode } from '@themisdb/base';
 import type { Peer } from '@themisdb/channel';
 import { ClusterIdentity, ClusterNodes } from '@themisdb/cluster';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { CertificateFolder } from '../env/certificate-folder.ts';
 import { makeNodeEnv } from '../env/index.ts';
 import { makeTlsNetwork } from '../env/tls-network.ts';
@@ -15,7 +16,7 @@ import {
   type ResponseHead,
 } from '../http/forwarding/forward-codec.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
+import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { testClient, type TestResponse } from '../testing/test-server.ts';
 
@@ -78,7 +79,10 @@ const principal = { type: 'operator', name: 'admin', certificate: '00' } as cons
 
 /** Forwards a request in the name of an administrator, and resolves with the status of the response. */
 async function asAdmin(peer: Peer, method: string, url: string, json?: object): Promise<number> {
-  while (peer.state !== 'up') await sleep(20);
+  await until(
+    () => peer.state,
+    (state) => state === 'up',
+  );
   const { inline, chunks } = splitBody(
     json === undefined ? emptyBytes : utf8Encode(JSON.stringify(json)),
   );
@@ -93,21 +97,23 @@ async function asAdmin(peer: Peer, method: string, url: string, json?: object): 
 
 const eve = { name: 'eve', grants: [{ role: 'admin', namespaces: ['*'] }] };
 
-async function until(
+async function untilShown(
   node: TestNode,
   path: string,
   fits: (json: TestResponse['json']) => boolean,
 ): Promise<TestResponse['json']> {
-  for (; ; await sleep(300)) {
-    const { status, json } = await node.send('GET', path);
-    if (status === 200 && fits(json)) return json;
-  }
+  const { json } = await until(
+    () => node.send('GET', path),
+    ({ status, json }) => status === 200 && fits(json),
+    { pauseMs: 300 },
+  );
+  return json;
 }
 
 test('a node stores only the shards and ranges in its certificate, and leaders verify each signed request', async () => {
   const limits = { shards: ['shard_002'], tokenRangeEnd: 'afffffffffffffff', datacenter: 'north' };
   const { cluster, first, order } = await start(3, { 'cluster-shards': 3 }, new Map([[3, limits]]));
-  const { nodes } = await until(
+  const { nodes } = await untilShown(
     first,
     '/api/admin/cluster',
     (json) => json.nodes[2].shards?.length === 2,
@@ -116,7 +122,7 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
     datacenter: 'north',
     shards: [{ shard_id: 'shard-001' }, { shard_id: 'shard-002' }],
   });
-  const { warning } = await until(first, rebalance, ({ state }) => state === 'balanced');
+  const { warning } = await untilShown(first, rebalance, ({ state }) => state === 'balanced');
   expect(warning).toMatch(/node 3 does not allow it the data of shard-001/);
   const beyond = await order(rebalance, { from: 'shard-003', to: 'shard-002' });
   expect(beyond.text).toMatch(/node 3 holds shard-002, and its certificate does not allow/);
@@ -124,14 +130,14 @@ test('a node stores only the shards and ranges in its certificate, and leaders v
   expect(
     (await order('/api/v1/reshard/merge', { from: 'shard-001', to: 'shard-002' })).status,
   ).toBe(200);
-  const done = await until(first, rebalance, ({ job }) => job.state === 'done');
+  const done = await untilShown(first, rebalance, ({ job }) => job.state === 'done');
   expect(JSON.stringify(done)).not.toContain('certificate');
   const logs = (): Promise<TestResponse[]> =>
     Promise.all(cluster.nodes.map((node) => node.send('GET', '/api/admin/audit')));
   for (const shard of ['shard-001', 'shard-002']) {
     const isCheck = (line: string): boolean =>
       line.includes(`"who":"${shard}"`) && line.includes(done.job.signed_request.operation_id);
-    while (!(await logs()).some(({ json }) => json.lines.some(isCheck))) await sleep(300);
+    await until(logs, (all) => all.some(({ json }) => json.lines.some(isCheck)), { pauseMs: 300 });
   }
   const removed = await order('/api/admin/members', { type: 'remove', id: 3 });
   expect(removed.json.members, removed.text).toHaveLength(2);
@@ -154,7 +160,7 @@ test('one signed placement policy authorizes its new shard and its move, and the
   const json = { shard_key: 7, home: 'r2', only: ['r2'] };
   expect((await first.send('POST', path, { json })).code).toBe('SIGNATURE_REQUIRED');
   expect((await order(path, json)).json).toMatchObject({ policies: [{ name: '7' }] });
-  const { policies } = await until(first, path, (status) => status.policies[0].is_met);
+  const { policies } = await untilShown(first, path, (status) => status.policies[0].is_met);
   expect(policies[0].shards).toEqual(['shard-002']);
   const { status, headers } = await first.send('GET', '/entity/c/7:a');
   expect([status, headers['x-themis-region']]).toEqual([
@@ -185,7 +191,10 @@ test('the certificate of a router limits all its clients, and gives no direct sh
   expect((await router.send('POST', '/auth/codes')).status).toBe(401);
 
   const thief = await connect(2, 'router');
-  while (thief.state !== 'up') await sleep(20);
+  await until(
+    () => thief.state,
+    (state) => state === 'up',
+  );
   for (const operation of ['shard', 'peers', 'members'])
     await expect(thief.call(operation, emptyBytes)).rejects.toMatchObject({
       code: 'NOT_IMPLEMENTED',
@@ -208,8 +217,11 @@ test('people log in and certificates are revoked while another shard is down', a
     json: { name: 'anna', password: login.password, grants },
   });
   await first.send('POST', '/collections', { json: { name: 'c' } });
-  while (!(await first.send('GET', '/api/admin/backup')).text.includes('"name":"orders"'))
-    await sleep(300);
+  await until(
+    () => first.send('GET', '/api/admin/backup'),
+    ({ text }) => text.includes('"name":"orders"'),
+    { pauseMs: 300 },
+  );
   await cluster.stopNode(cluster.nodes[2]!);
   for (const node of cluster.nodes.slice(0, 2))
     expect((await node.aql('FOR d IN c RETURN d')).code).toBe('NO_LEADER');
@@ -243,7 +255,10 @@ test('a certificate that was never admitted gets nothing, and a member is named 
     await expect(snapshot.next()).rejects.toMatchObject(refused);
   }
   const intruder = await connect(9, 'node');
-  while (intruder.state !== 'up') await sleep(20);
+  await until(
+    () => intruder.state,
+    (state) => state === 'up',
+  );
   await intruder.call(
     'introduce',
     utf8Encode(JSON.stringify([{ id: 9, address: '127.0.0.1:1', url: '' }])),
@@ -251,11 +266,19 @@ test('a certificate that was never admitted gets nothing, and a member is named 
   await expect(intruder.call('status', emptyBytes)).rejects.toMatchObject(refused);
 
   // A forwarded change to users runs only on the leader of shard 1.
-  const leader = await cluster.leader();
-  const follower = 3 - leader.id;
-  const member = await connect(follower, 'node', leader);
-  await asAdmin(member, 'POST', '/api/admin/users', eve);
-  await until(leader, '/api/admin/audit', ({ lines }) =>
+  const forwardToLeader = async () => {
+    const leader = await cluster.leader();
+    const follower = 3 - leader.id;
+    const member = await connect(follower, 'node', leader);
+    return {
+      served: leader,
+      follower,
+      member,
+      status: await asAdmin(member, 'POST', '/api/admin/users', eve),
+    };
+  };
+  const { served, follower, member } = await until(forwardToLeader, ({ status }) => status !== 503);
+  await untilShown(served, '/api/admin/audit', ({ lines }) =>
     lines.some((line: string) => line.includes(`"forwarded_by":"node ${follower}"`)),
   );
   await expect(member.call('state', emptyBytes)).rejects.toMatchObject({ code: 'NOT_IMPLEMENTED' });
@@ -273,19 +296,19 @@ test('a certificate that was never admitted gets nothing, and a member is named 
   });
   await must('/api/admin/nodes', { id: 3, address: cluster.addressOf(third), url: third.url });
   await must('/api/admin/members', { type: 'add', id: 3 });
-  await until(first, '/api/admin/cluster', ({ nodes }) => nodes[2].shards?.length === 3);
+  await untilShown(first, '/api/admin/cluster', ({ nodes }) => nodes[2].shards?.length === 3);
   const change = utf8Encode(JSON.stringify({ shard: 1, change: { type: 'add', nodeId: 9 } }));
   await expect((await connect(3, 'node')).call('members', change)).rejects.toThrow(
     /only the manager changes members/,
   );
   // The second split adds a shard.
   for (const id of [1, 2]) {
-    await until(first, rebalance, ({ state }) => state === 'balanced');
+    await untilShown(first, rebalance, ({ state }) => state === 'balanced');
     await must('/api/v1/reshard/split', { from: 'shard-002' });
-    await until(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
+    await untilShown(first, rebalance, ({ job }) => job.id === id && job.state === 'done');
   }
-  await until(first, '/api/admin/cluster', ({ shards }) => shards.length === 4);
+  await untilShown(first, '/api/admin/cluster', ({ shards }) => shards.length === 4);
   // One signed request adds a shard and fills it.
   await must('/api/admin/shards');
-  await until(first, rebalance, ({ job }) => job.id === 3 && job.state === 'done');
+  await untilShown(first, rebalance, ({ job }) => job.id === 3 && job.state === 'done');
 });

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { sleep, TestCluster } from '../testing/test-cluster.ts';
+import { until } from '@themisdb/testing/until';
+import { TestCluster } from '../testing/test-cluster.ts';
 
 test('with several shards, the first user locks an idle node, and new keys and passwords work at once', async () => {
   const flags = {
@@ -17,7 +18,10 @@ test('with several shards, the first user locks an idle node, and new keys and p
   const [follower] = await cluster.followers();
   await (await cluster.leader()).send('POST', '/api/admin/users', { json: root });
   // This route reads no data, so it does not trigger a refresh from the shards.
-  while ((await follower!.send('GET', '/metrics')).status !== 401) await sleep(10);
+  await until(
+    () => follower!.send('GET', '/metrics'),
+    ({ status }) => status === 401,
+  );
   const basic = { authorization: `Basic ${btoa('root:correct horse')}` };
   for (const name of ['a', 'b', 'c']) {
     const made = await follower!.send('POST', '/api/admin/api-keys', {

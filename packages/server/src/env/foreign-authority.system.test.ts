@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
-import { sleep } from '../testing/test-cluster.ts';
+import { until } from '@themisdb/testing/until';
 import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 import { startTestServer, testClient, type TestServer } from '../testing/test-server.ts';
 import { Certificates } from './certificates.ts';
@@ -85,7 +85,11 @@ describe('certificates made by another program', needs('OpenSSL 3', hasOpenssl),
     for (const action of ['-revoke olga.crt', '-gencrl -crldays 1 -out crl.pem']) {
       openssl(`ca -config ca.cnf -cert issuer.crt -keyfile issuer.key ${action}`);
     }
-    while (await getsIn(olga)) await sleep(100);
+    await until(
+      () => getsIn(olga),
+      (isAdmitted) => !isAdmitted,
+      { pauseMs: 100 },
+    );
     const { text } = await testClient(
       server.url,
       issue('admin', [named('test/operator/admin')]),

@@ -8,6 +8,7 @@ import { silentLog, type Network, type NetworkConnection } from '@themisdb/base'
 import { openChannel } from '@themisdb/channel';
 import { makeAuthorities } from '@themisdb/pki';
 import { runNetworkContract } from '@themisdb/testing/network-contract';
+import { until } from '@themisdb/testing/until';
 import { TestCertificates } from '../testing/test-certificates.ts';
 import { CertificateFolder } from './certificate-folder.ts';
 import { nodeClock } from './node-clock.ts';
@@ -126,7 +127,7 @@ test('revoking a certificate closes its connections and prevents new ones', asyn
   const ended = new Promise<void>((resolve) =>
     connection.start({ data: () => undefined, close: () => resolve() }),
   );
-  while (accepted.length === 0) await new Promise((resolve) => setTimeout(resolve, 10));
+  await until(() => accepted.length > 0);
   folder.isRevokedByCluster = (serial) => serial === serialNumber;
   folder.endInvalid();
   await ended;
@@ -151,8 +152,9 @@ test('new certificates are loaded without a restart, unless they are inconsisten
   expect(watched.current.context.cert).not.toBe(before);
   const yearsAgo = Date.now() - 3 * 365 * 86_400_000;
   certificates.node(5, { nowMs: yearsAgo });
-  while (!logged.some((message) => message.includes('cannot be used'))) {
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  await until(
+    () => logged.join('\n'),
+    (text) => text.includes('cannot be used'),
+  );
   expect(watched.current.expiresMs).toBeGreaterThan(Date.now());
 });

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import type { BackupJob } from '@themisdb/protocol';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
+import { until } from '@themisdb/testing/until';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
+import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 import { testClient, type TestResponse } from '../testing/test-server.ts';
 
 const s3 = await startTestS3();
@@ -32,18 +33,20 @@ async function send(
   route: string,
   json?: object,
 ): Promise<TestResponse['json']> {
-  for (; ; await sleep(50)) {
-    const node = cluster.nodes.find(({ running }) => running !== undefined)!;
-    const response = await node.send(method, route, { json });
-    if (response.status < 500 && response.code !== 'WRITE_CONFLICT') return response.json;
-  }
+  const response = await until(
+    () => cluster.nodes.find(({ running }) => running !== undefined)!.send(method, route, { json }),
+    ({ status, code }) => status < 500 && code !== 'WRITE_CONFLICT',
+    { pauseMs: 50 },
+  );
+  return response.json;
 }
 
-async function ended(cluster: TestCluster, { id }: BackupJob): Promise<BackupJob> {
-  for (; ; await sleep(50)) {
-    const job = await send(cluster, 'GET', `${path}/jobs/${id}`);
-    if (job.state !== 'running') return job;
-  }
+function ended(cluster: TestCluster, { id }: BackupJob): Promise<BackupJob> {
+  return until(
+    () => send(cluster, 'GET', `${path}/jobs/${id}`),
+    ({ state }) => state !== 'running',
+    { pauseMs: 50 },
+  );
 }
 
 const run = async (cluster: TestCluster, route: string, json: object): Promise<BackupJob> =>
@@ -56,11 +59,12 @@ async function totalOf(cluster: TestCluster, name: string): Promise<unknown> {
 }
 
 async function untilLeadersAreSpread(cluster: TestCluster): Promise<void> {
-  for (; ; await sleep(50)) {
-    const { shards } = await send(cluster, 'GET', '/api/admin/cluster');
-    if (new Set(shards.map(({ leader }: { leader: number }) => leader).filter(Boolean)).size === 3)
-      return;
-  }
+  await until(
+    () => send(cluster, 'GET', '/api/admin/cluster'),
+    ({ shards }) =>
+      new Set(shards.map(({ leader }: { leader: number }) => leader).filter(Boolean)).size === 3,
+    { pauseMs: 50 },
+  );
 }
 
 /** Holds back the S3 requests that match until `release`. `reached` resolves when `count` are waiting. */

@@ -9,8 +9,8 @@ import { needs } from '@themisdb/testing/needs';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import type pg from 'pg';
 import { afterAll, describe, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { connectSql } from '../testing/postgres-client.ts';
-import { sleep } from '../testing/test-cluster.ts';
 import { testClient } from '../testing/test-server.ts';
 import { makeConfig } from '../config/config.ts';
 import { startServer } from '../server.ts';
@@ -218,9 +218,15 @@ async function probeAll(client: pg.Client): Promise<string[]> {
 
 async function backupJob(route: string, json: object): Promise<void> {
   const { send } = testClient(server.url);
-  let job = (await send('POST', `/api/admin/backups${route}`, { json })).json;
-  for (; job.state === 'running'; await sleep(20))
-    job = (await send('GET', `/api/admin/backups/jobs/${job.id}`)).json;
+  const started = (await send('POST', `/api/admin/backups${route}`, { json })).json;
+  const job =
+    started.state === 'running'
+      ? await until(
+          async () => (await send('GET', `/api/admin/backups/jobs/${started.id}`)).json,
+          ({ state }) => state !== 'running',
+          { pauseMs: 20 },
+        )
+      : started;
   expect(job).toMatchObject({ state: 'done' });
 }
 

@@ -2,8 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { sleep, TestCluster, type TestNode } from '../testing/test-cluster.ts';
+import { TestCluster, type TestNode } from '../testing/test-cluster.ts';
 import type { TestRequest, TestResponse } from '../testing/test-server.ts';
 import { audienceAt, signedRequest } from '../testing/test-signed-requests.ts';
 
@@ -17,18 +18,10 @@ const flags = {
 const patiently = { timeout: 100_000, interval: 200 };
 
 /** Posts a request, and repeats it while an election or a stale connection is in its way. */
-async function post(
-  node: TestNode,
-  path: string,
-  request: () => TestRequest,
-): Promise<TestResponse> {
-  for (; ; await sleep(200)) {
-    const response = await node.send('POST', path, request());
-    const isPassing =
-      response.status >= 500 ||
-      /WRITE_CONFLICT|REQUEST_REPLAYED|REQUEST_TIMEOUT|is running/.test(response.text);
-    if (!isPassing) return response;
-  }
+function post(node: TestNode, path: string, request: () => TestRequest): Promise<TestResponse> {
+  const isFinal = ({ status, text }: TestResponse): boolean =>
+    status < 500 && !/WRITE_CONFLICT|REQUEST_REPLAYED|REQUEST_TIMEOUT|is running/.test(text);
+  return until(() => node.send('POST', path, request()), isFinal, { pauseMs: 200 });
 }
 
 async function query(node: TestNode, text: string): Promise<unknown> {

@@ -5,10 +5,11 @@ import { join } from 'node:path';
 import { silentLog } from '@themisdb/base';
 import type { Job } from '@themisdb/cluster';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { Certificates } from '../env/certificates.ts';
 import { embedded, openData } from '../node/storage/open.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
-import { sleep, TestCluster } from '../testing/test-cluster.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
 import { audienceAt, signedRequest, storedRequest } from '../testing/test-signed-requests.ts';
 import type { TestResponse } from '../testing/test-server.ts';
 import { SignedRequests, signatureOf } from './signed-requests.ts';
@@ -39,14 +40,12 @@ test('the next manager continues a key rotation, and continues a move until its 
     if (code === 'REQUEST_REPLAYED') return request(signer, to, json);
     expect(status, text).toBe(200);
   };
-  const until = async (
-    fits: (job: TestResponse['json']) => boolean,
-  ): Promise<TestResponse['json']> => {
-    for (; ; await sleep(100)) {
-      const { job } = (await node.send('GET', path)).json;
-      if (job !== undefined && fits(job)) return job;
-    }
-  };
+  const untilJob = (fits: (job: TestResponse['json']) => boolean): Promise<TestResponse['json']> =>
+    until(
+      async () => (await node.send('GET', path)).json.job,
+      (job) => job !== undefined && fits(job),
+      { pauseMs: 100 },
+    );
   await node.send('POST', '/collections', {
     json: { name: 'c', encryption: { fields: { '*': [] } } },
   });
@@ -57,24 +56,23 @@ test('the next manager continues a key rotation, and continues a move until its 
 
   await cluster.stopNode(await cluster.leader());
   node = await cluster.leader();
-  const taken = await until(() => true);
+  const taken = await untilJob(() => true);
   expect(taken.signed_request).toMatchObject({ operator_id: 'olga' });
-  await until(({ progress }) => progress.entities > taken.progress.entities);
+  await untilJob(({ progress }) => progress.entities > taken.progress.entities);
   await request(admin, '/api/admin/revocations', {
     serial_number: new X509Certificate(olga.cert).serialNumber,
   });
-  await until(({ state, problem }) => state === 'stuck' && /was revoked/.test(problem));
+  await untilJob(({ state, problem }) => state === 'stuck' && /was revoked/.test(problem));
   await request(admin, `${path}/undo`);
-  expect(await until(({ state }) => state === 'done')).toMatchObject({
+  expect(await untilJob(({ state }) => state === 'done')).toMatchObject({
     type: 'undo',
     signed_request: { operator_id: 'admin' },
   });
-  while (
-    !(await node.send('GET', '/api/admin/encryption')).text.includes(
-      '"key_version":2,"state":"ready"',
-    )
-  )
-    await sleep(100);
+  await until(
+    () => node.send('GET', '/api/admin/encryption'),
+    ({ text }) => text.includes('"key_version":2,"state":"ready"'),
+    { pauseMs: 100 },
+  );
   for (const one of cluster.nodes.filter(({ running }) => running !== undefined)) {
     expect(
       (await one.aql('RETURN SUM(FOR d IN c FILTER d.n > 0 RETURN d.n)')).json.results,

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { emptyBytes, utf8Decode } from '@themisdb/base';
 import type { ChannelHandlers, ShardChannel } from '@themisdb/channel';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { farCallsMax, farDeathCode, type Seen } from './far-end.ts';
 
 export interface Near {
@@ -33,14 +34,6 @@ export function runFarEndTests(
       return JSON.parse(utf8Decode(body)) as Seen;
     }
 
-    async function untilSeen(holds: (seen: Seen) => boolean): Promise<Seen> {
-      for (;;) {
-        const now = await seen();
-        if (holds(now)) return now;
-        await sleep(5);
-      }
-    }
-
     test('serves calls and streams in both directions', async () => {
       const { channel } = near;
       expect(channel.peer).toEqual({ nodeId: 2, clusterId: 'test', role: 'far' });
@@ -62,7 +55,7 @@ export function runFarEndTests(
       const { channel } = near;
       expect(await channel.call('askBack', Uint8Array.of(21))).toEqual(Uint8Array.of(42));
       for (let n = 0; n < 50; n++) expect(channel.send('note', Uint8Array.of(n))).toBe(true);
-      const { notes } = await untilSeen((now) => now.notes.length === 50);
+      const { notes } = await until(seen, (now) => now.notes.length === 50);
       expect(notes).toEqual(Array.from({ length: 50 }, (_, n) => n));
     });
 
@@ -84,10 +77,10 @@ export function runFarEndTests(
       const cancelled = channel.call('hang', emptyBytes, { signal });
       leaving.abort(new Error('enough'));
       await expect(cancelled).rejects.toThrow('enough');
-      await untilSeen(({ aborted }) => aborted.length === 1);
+      await until(seen, ({ aborted }) => aborted.length === 1);
       const late = channel.call('hang', emptyBytes, { deadlineMs: 20 });
       await expect(late).rejects.toMatchObject({ code: 'REQUEST_TIMEOUT' });
-      const { aborted } = await untilSeen((now) => now.aborted.length === 2);
+      const { aborted } = await until(seen, (now) => now.aborted.length === 2);
       expect(aborted[0]).toBe('REQUEST_CANCELLED');
       expect(['REQUEST_CANCELLED', 'REQUEST_TIMEOUT']).toContain(aborted[1]);
     });
@@ -96,13 +89,13 @@ export function runFarEndTests(
       const iterator = near.channel.stream('endless', emptyBytes)[Symbol.asyncIterator]();
       await iterator.next();
       // The producer fills one 256 KiB window and then waits for the reader.
-      await untilSeen(({ chunksMade }) => chunksMade > 20);
+      await until(seen, ({ chunksMade }) => chunksMade > 20);
       await sleep(50);
       expect((await seen()).chunksMade).toBeLessThan(40);
       for (let n = 0; n < 60; n++) await iterator.next();
       expect((await seen()).streamsLeft).toBe(0);
       await iterator.return!();
-      await untilSeen(({ streamsLeft }) => streamsLeft === 1);
+      await until(seen, ({ streamsLeft }) => streamsLeft === 1);
     });
 
     test('receives no more concurrent calls than it announced', async () => {
@@ -117,7 +110,10 @@ export function runFarEndTests(
       await expect(channel.call('hang', emptyBytes)).rejects.toMatchObject(refusal);
       leaving.abort(new Error('enough'));
       await Promise.allSettled(calls);
-      while (channel.stats().callsOut > 0) await sleep(5);
+      await until(
+        () => channel.stats(),
+        ({ callsOut }) => callsOut === 0,
+      );
       expect(await channel.call('reverse', Uint8Array.of(1, 2))).toEqual(Uint8Array.of(2, 1));
     });
 

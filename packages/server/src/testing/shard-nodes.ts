@@ -13,12 +13,12 @@ import type { Replica } from '@themisdb/replication';
 import { runTransaction } from '@themisdb/storage';
 import { freePorts } from '@themisdb/testing/server-process';
 import { expect } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { ShardedNode } from '../node/cluster/sharded-node.ts';
 import { makeConfig } from '../config/config.ts';
 import { makeNodeEnv, nodeNetwork } from '../env/index.ts';
 import type { NodeData } from '../contract/node-data.ts';
 import { openData } from '../node/storage/open.ts';
-import { sleep } from './test-cluster.ts';
 
 const timing = { tickMs: 20, heartbeatMs: 60, electionMs: 1000 };
 
@@ -134,22 +134,17 @@ export async function stop({ data, cluster }: TestNode): Promise<void> {
 
 /** The leader of each shard, once all these nodes agree on all of them. */
 export async function leaders(of: readonly TestNode[]): Promise<number[]> {
-  for (;;) {
-    // A node that waits to be added knows no leader.
-    const members = of.filter(({ cluster }) => cluster.leadership.isMember);
-    const views = members.map(({ cluster }) =>
-      [...cluster.shards.values()].map(({ leader }) => leader ?? 0),
+  const known = of.map(({ id }) => id);
+  const readViews = (): number[][] =>
+    of
+      // A node that waits to be added knows no leader.
+      .filter(({ cluster }) => cluster.leadership.isMember)
+      .map(({ cluster }) => [...cluster.shards.values()].map(({ leader }) => leader ?? 0));
+  const agree = (views: number[][]): boolean =>
+    views.every(
+      (view) => String(view) === String(views[0]) && view.every((id) => known.includes(id)),
     );
-    const [first] = views;
-    const known = of.map(({ id }) => id);
-    if (
-      views.every(
-        (view) => String(view) === String(first) && view.every((id) => known.includes(id)),
-      )
-    )
-      return first!;
-    await sleep(10);
-  }
+  return (await until(readViews, agree))[0]!;
 }
 
 /** Runs `work` on the shard's leader, and retries if leadership has just changed. */
@@ -158,16 +153,17 @@ export async function atLeader(
   shard: number,
   work: (node: TestNode) => Promise<void>,
 ): Promise<void> {
-  for (;;) {
+  const attempt = async (): Promise<unknown> => {
     const leader = (await leaders(of))[shard - 1];
     try {
-      return await work(of.find(({ id }) => id === leader)!);
+      await work(of.find(({ id }) => id === leader)!);
+      return 'done';
     } catch (error) {
       if (!hasCode(error, 'NOT_LEADER', 'UNKNOWN_OUTCOME')) throw error;
-      // Retrying without a pause would starve the election.
-      await sleep(10);
+      return error;
     }
-  }
+  };
+  await until(attempt, (outcome) => outcome === 'done');
 }
 
 export function namesIn({ store }: Replica): string[] {

@@ -4,13 +4,14 @@ import { join } from 'node:path';
 import { silentLog, type Disk } from '@themisdb/base';
 import type { ReplicaStatus } from '@themisdb/replication';
 import { freePorts } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import { makeConfig, type ConfigInput } from '../config/config.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { makeNodeEnv } from '../env/index.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { CuttableNetwork } from './cuttable-network.ts';
 import type { TestCertificates } from './test-certificates.ts';
-import { testClient, type TestClient } from './test-server.ts';
+import { testClient, type TestClient, type TestResponse } from './test-server.ts';
 
 /** One node of a cluster in this process. `running` is undefined while it is down. */
 export interface TestNode extends TestClient {
@@ -168,13 +169,20 @@ export class TestCluster {
 
   async #untilConnected(node: TestNode, count: number): Promise<void> {
     const line = `themis_cluster_peers_up ${count}\n`;
-    while (!(await node.send('GET', '/metrics')).text.includes(line)) await sleep(10);
+    await until(
+      () => node.send('GET', '/metrics'),
+      ({ text }) => text.includes(line),
+    );
   }
 
   async untilReady(node: TestNode): Promise<void> {
     // A handshake every 10 ms would leave the nodes little time to get ready.
     const pauseMs = this.#options.certificates === undefined ? 10 : 1000;
-    while ((await node.send('GET', '/readyz')).status !== 200) await sleep(pauseMs);
+    await until(
+      () => node.send('GET', '/readyz'),
+      ({ status }) => status === 200,
+      { pauseMs },
+    );
   }
 
   async stopNode(node: TestNode): Promise<void> {
@@ -185,19 +193,32 @@ export class TestCluster {
 
   /** Returns the leader once the other nodes agree on it. Pass `credentials` if the cluster has users. */
   async leader(credentials: Record<string, string> = {}): Promise<TestNode> {
-    for (;;) {
-      for (const node of this.nodes) {
-        if (node.running === undefined) continue;
-        const { headers } = await node.send('GET', '/livez', { headers: credentials });
-        const leader = this.nodes.find(({ url }) => url === headers['x-themis-leader']);
-        if (leader?.running !== undefined) return leader;
-      }
-      await sleep(10);
-    }
+    return (await until(() => this.#findLeader(credentials)))!;
   }
 
-  async followers(): Promise<TestNode[]> {
-    const leader = await this.leader();
+  async #findLeader(credentials: Record<string, string>): Promise<TestNode | undefined> {
+    for (const node of this.nodes) {
+      if (node.running === undefined) continue;
+      const { headers } = await node.send('GET', '/livez', { headers: credentials });
+      const leader = this.nodes.find(({ url }) => url === headers['x-themis-leader']);
+      if (leader?.running !== undefined) return leader;
+    }
+    return undefined;
+  }
+
+  /** Sends a request to the current leader, and repeats it while an election makes the response retryable. */
+  atLeader(
+    send: (leader: TestNode) => Promise<TestResponse>,
+    credentials: Record<string, string> = {},
+  ): Promise<TestResponse> {
+    return until(
+      async () => send(await this.leader(credentials)),
+      ({ status, json }) => status !== 503 || json?.retryable !== true,
+    );
+  }
+
+  async followers(credentials: Record<string, string> = {}): Promise<TestNode[]> {
+    const leader = await this.leader(credentials);
     return this.nodes.filter((node) => node !== leader && node.running !== undefined);
   }
 

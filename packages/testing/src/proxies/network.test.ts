@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { Network } from './network.ts';
+import { until } from '../until.ts';
 
 interface FakeNode {
   readonly port: number;
@@ -60,9 +61,6 @@ async function dial(network: Network, from: number, to: number) {
 }
 
 /** Yields to the event loop until the condition holds. The test's timeout bounds the wait. */
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setImmediate(resolve));
-}
 
 test('bytes pass both ways', async () => {
   const { nodes, network } = await makeNetwork(2);

@@ -1,5 +1,6 @@
 import { request, type ClientRequest } from 'node:http';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 import { readResponse, type TestResponse } from '../../testing/test-server.ts';
 
@@ -7,14 +8,10 @@ import { readResponse, type TestResponse } from '../../testing/test-server.ts';
 const requestTimeoutMs = 1500;
 
 let cluster: TestCluster;
-let leader: TestNode;
-let follower: TestNode;
 
 beforeEach(async () => {
   cluster = await TestCluster.start(3, { 'limits.requestTimeoutMs': requestTimeoutMs });
-  leader = await cluster.leader();
-  [follower] = (await cluster.followers()) as [TestNode];
-  await leader.send('POST', '/collections', { json: { name: 'c' } });
+  await cluster.atLeader((leader) => leader.send('POST', '/collections', { json: { name: 'c' } }));
 });
 afterEach(() => cluster.stop());
 
@@ -34,7 +31,7 @@ function beginImport(node: TestNode): { outgoing: ClientRequest; response: Promi
 }
 
 test('an import through a follower may take longer than a request', async () => {
-  const { outgoing, response } = beginImport(follower);
+  const { outgoing, response } = beginImport((await cluster.followers())[0]!);
   // This loop takes longer than the request timeout plus the grace period for forwarding.
   for (let n = 0; n < 5; n++) {
     await sleep(0.6 * requestTimeoutMs);
@@ -45,13 +42,14 @@ test('an import through a follower may take longer than a request', async () => 
 });
 
 test('an import that fails after the request timeout reports what was committed', async () => {
-  const { outgoing, response } = beginImport(leader);
+  const { outgoing, response } = beginImport(await cluster.leader());
   outgoing.write('{"n":1}\n'.repeat(9000));
-  const count = async (): Promise<unknown> =>
-    (await leader.send('GET', '/collections/c?count=exact')).json.count;
-  while ((await count()) !== 8000) await sleep(5);
+  await until(
+    () => cluster.atLeader((leader) => leader.send('GET', '/collections/c?count=exact')),
+    ({ json }) => json.count === 8000,
+  );
   await sleep(1.5 * requestTimeoutMs);
-  await leader.send('DELETE', '/collections/c');
+  await cluster.atLeader((leader) => leader.send('DELETE', '/collections/c'));
   outgoing.end('{"n":1}\n'.repeat(9000));
   expect((await response).json).toMatchObject({
     retryable: false,
@@ -60,11 +58,12 @@ test('an import that fails after the request timeout reports what was committed'
 });
 
 test('a stop waits for the requests of other nodes no longer than for those of clients', async () => {
-  const { outgoing, response } = beginImport(follower);
-  const isUnderWay = async (): Promise<boolean> =>
-    /themis_http_requests_in_flight [2-9]/.test((await leader.send('GET', '/metrics')).text);
-  while (!(await isUnderWay())) await sleep(5);
-  await cluster.stopNode(leader);
+  const { outgoing, response } = beginImport((await cluster.followers())[0]!);
+  await until(
+    () => cluster.atLeader((leader) => leader.send('GET', '/metrics')),
+    ({ text }) => /themis_http_requests_in_flight [2-9]/.test(text),
+  );
+  await cluster.stopNode(await cluster.leader());
   const { status } = await response;
   outgoing.destroy();
   expect(status).toBe(503);

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { TestCluster } from '../../testing/test-cluster.ts';
 import type { TestResponse } from '../../testing/test-server.ts';
 
@@ -10,11 +11,8 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 /** Repeats a request that an election has interrupted. */
-async function untilServed(send: () => Promise<TestResponse>): Promise<TestResponse> {
-  for (;;) {
-    const response = await send();
-    if (response.status !== 503) return response;
-  }
+function untilServed(send: () => Promise<TestResponse>): Promise<TestResponse> {
+  return until(send, ({ status }) => status !== 503);
 }
 
 test("a query that exceeds the server's request timeout is not retryable, also if it was forwarded", async () => {

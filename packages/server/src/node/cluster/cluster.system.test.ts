@@ -2,23 +2,24 @@ import { request } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Leadership } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
-import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
+import { until } from '@themisdb/testing/until';
+import { TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 
 let cluster: TestCluster;
-let leader: TestNode;
 let follower: TestNode;
 
 beforeEach(async () => {
   cluster = await TestCluster.start();
-  leader = await cluster.leader();
+  await cluster.atLeader((leader) => leader.send('POST', '/collections', { json: { name: 'c' } }));
   [follower] = (await cluster.followers()) as [TestNode];
-  await leader.send('POST', '/collections', { json: { name: 'c' } });
 });
 afterEach(() => cluster.stop());
 
 test('a planned stop transfers leadership before in-flight requests finish', async () => {
+  const victim = await cluster.leader();
+  const survivor = cluster.nodes.find((node) => node !== victim)!;
   // An import whose body never ends.
-  const endless = request(`${leader.url}/collections/c/import`, {
+  const endless = request(`${victim.url}/collections/c/import`, {
     method: 'POST',
     headers: { 'content-type': 'application/x-ndjson' },
   });
@@ -26,19 +27,26 @@ test('a planned stop transfers leadership before in-flight requests finish', asy
   endless.on('error', () => undefined).on('close', () => (isOver = true));
   endless.write('{}\n');
   const inFlight = 'themis_http_requests_in_flight 2\n';
-  while (!(await leader.send('GET', '/metrics')).text.includes(inFlight)) await sleep(5);
+  await until(
+    () => victim.send('GET', '/metrics'),
+    ({ text }) => text.includes(inFlight),
+  );
 
-  const stopping = leader.running!.stop({ graceMs: 600_000 });
-  leader.running = undefined;
-  while ((await cluster.leader()) === leader) await sleep(5);
-  const put = await follower.send('PUT', '/entity/c%2Fa', { json: {} });
+  const stopping = victim.running!.stop({ graceMs: 600_000 });
+  victim.running = undefined;
+  await until(
+    () => cluster.leader(),
+    (leader) => leader !== victim,
+  );
+  const put = await survivor.send('PUT', '/entity/c%2Fa', { json: {} });
   expect([put.status, isOver]).toEqual([201, false]);
   endless.destroy();
   await stopping;
 });
 
 test('a node that was lost is replaced by a new one', async () => {
-  const lost = cluster.nodes.find((node) => node !== leader && node !== follower)!;
+  const lost = (await cluster.followers()).find((node) => node !== follower)!;
+  const kept = cluster.nodes.filter((node) => node !== lost);
   await cluster.stopNode(lost);
   await follower.aql('FOR i IN 1..500 INSERT { _key: TO_STRING(i), i } INTO c');
   const fresh = await cluster.startNewNode();
@@ -46,11 +54,11 @@ test('a node that was lost is replaced by a new one', async () => {
   const change = { type: 'replace', id: lost.id, by: fresh.id };
   const unknown = await follower.send('POST', '/api/admin/members', { json: change });
   expect(unknown.code).toBe('MEMBER_CHANGE_REFUSED');
-  await cluster.reloadPeers([leader, follower, fresh]);
+  await cluster.reloadPeers([...kept, fresh]);
   const replaced = await follower.send('POST', '/api/admin/members', { json: change });
   expect(replaced.status, replaced.text).toBe(200);
   const ids = (replaced.json.members as { id: number }[]).map(({ id }) => id);
-  expect(ids).toEqual([leader.id, follower.id, fresh.id].sort());
+  expect(ids).toEqual([...kept, fresh].map(({ id }) => id));
   await cluster.untilReady(fresh);
   expect((await fresh.aql('RETURN LENGTH(c)')).json.results).toEqual([500]);
   const put = await fresh.send('PUT', '/entity/c%2Fnew', { json: {} });
@@ -69,10 +77,10 @@ describe('a forwarded request', () => {
       body,
       signal: leaving.signal,
     });
-    while ((await running()).length === 0) await sleep(5);
+    await until(running, (queries) => queries.length > 0);
     leaving.abort();
     await expect(asked).rejects.toThrow(/abort/);
-    while ((await running()).length > 0) await sleep(5);
+    await until(running, (queries) => queries.length === 0);
   });
 
   test('ends when it times out', async () => {
@@ -82,12 +90,12 @@ describe('a forwarded request', () => {
     });
     // The outcome is unknown if the leader is too busy to report the end of the query in time.
     expect(['REQUEST_TIMEOUT', 'UNKNOWN_OUTCOME']).toContain(response.code);
-    while ((await running()).length > 0) await sleep(5);
+    await until(running, (queries) => queries.length === 0);
   });
 
   async function running(): Promise<unknown[]> {
-    const at = await cluster.leader();
-    return (await at.send('GET', '/queries')).json.queries as unknown[];
+    const { json } = await cluster.atLeader((leader) => leader.send('GET', '/queries'));
+    return json.queries as unknown[];
   }
 });
 

@@ -11,7 +11,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
+import { until } from '@themisdb/testing/until';
+import { TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 
 // Uses RocksDB with real files, and corrupts its table files while the node is down.
 
@@ -22,10 +23,10 @@ let damaged: TestNode;
 
 beforeAll(async () => {
   cluster = await TestCluster.start(3, { engine: 'rocksdb' });
-  const leader = await cluster.leader();
-  await leader.send('POST', '/collections', { json: { name: 'c' } });
+  await cluster.atLeader((leader) => leader.send('POST', '/collections', { json: { name: 'c' } }));
   const text = 'x'.repeat(200);
-  await leader.aql(`FOR i IN 1..${rows} INSERT { _key: TO_STRING(i), i, t: "${text}" } INTO c`);
+  const fill = `FOR i IN 1..${rows} INSERT { _key: TO_STRING(i), i, t: "${text}" } INTO c`;
+  await cluster.atLeader((leader) => leader.aql(fill));
   [damaged] = (await cluster.followers()) as [TestNode];
 });
 afterAll(() => cluster.stop());
@@ -71,12 +72,14 @@ test.each([
   // The damage is detected either at startup, where it is repaired immediately, or by the first read,
   // which may be an internal one.
   await cluster.startNode(damaged);
-  while (damaged.failed === undefined && (await damaged.send('GET', '/readyz')).status !== 200)
-    await sleep(10);
+  await until(
+    async () => damaged.failed ?? (await damaged.send('GET', '/readyz')).status,
+    (seen) => seen === 200 || damaged.failed !== undefined,
+  );
   const first = damaged.failed === undefined ? await total(damaged) : undefined;
   if (first?.status !== 200) {
     if (first !== undefined) expect(first.code).toBe('DATA_CORRUPT');
-    while (damaged.failed === undefined) await sleep(10);
+    await until(() => damaged.failed);
     expect(damaged.failed).toMatchObject({ role: 'failed', failureCode: 'DATA_CORRUPT' });
     expect(existsSync(join(folder, 'state.damaged'))).toBe(true);
     await cluster.stopNode(damaged);

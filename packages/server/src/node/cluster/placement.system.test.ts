@@ -1,5 +1,6 @@
 import type { NodeAddress } from '@themisdb/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import {
   addressesFor,
   atLeader,
@@ -8,7 +9,6 @@ import {
   writeToAll,
   type TestNode,
 } from '../../testing/shard-nodes.ts';
-import { sleep } from '../../testing/test-cluster.ts';
 
 const shards = 8;
 const wait = { timeoutMs: 60_000, signal: new AbortController().signal };
@@ -34,10 +34,6 @@ function held(): number[] {
         return shard !== 1 && appliedIndex > 0;
       }).length,
   );
-}
-
-async function until(isDone: () => boolean): Promise<void> {
-  while (!isDone()) await sleep(20);
 }
 
 test('each node holds a part, and reads and writes everything', async () => {

@@ -6,6 +6,7 @@ import { Prng } from '@themisdb/base';
 import { byEffort } from '@themisdb/testing/effort';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import { sleep } from '../../testing/test-cluster.ts';
 import { testClient, type TestResponse } from '../../testing/test-server.ts';
 
@@ -78,7 +79,11 @@ test('random flips in the files of RocksDB, on one node at a time, give no wrong
     const index = prng.below(nodes.length);
     const node = nodes[index]!;
     const update = `FOR d IN c FILTER CEIL(d.i / ${rowsPerRound}) == ${round} UPDATE d WITH { round: ${round} } IN c`;
-    while ((await testClient(node.url).aql(update)).status !== 200) await sleep(100);
+    await until(
+      () => testClient(node.url).aql(update),
+      ({ status }) => status === 200,
+      { pauseMs: 100 },
+    );
     const expected = [(rows * (rows + 1)) / 2, (rowsPerRound * round * (round + 1)) / 2];
     const totalsAt = async (each: ServerProcess): Promise<unknown> =>
       (await send(each, 'POST', '/query/aql', { query: totals }))?.json.results;

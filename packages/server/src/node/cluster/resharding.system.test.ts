@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 
 // Restarts a single-shard RocksDB server with four shards, and rebalances it under concurrent writes.
@@ -39,12 +40,12 @@ async function owners(): Promise<number[]> {
 const total = 'RETURN [LENGTH(items), SUM(FOR i IN items RETURN i.n)]';
 
 async function untilBalanced(): Promise<void> {
-  for (;;) {
-    const { json } = await server.send('GET', '/api/admin/rebalance');
-    expect(json.problem).toBeUndefined();
-    if (json.state === 'balanced') return;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  const { json } = await until(
+    () => server.send('GET', '/api/admin/rebalance'),
+    ({ json }) => json.problem !== undefined || json.state === 'balanced',
+    { pauseMs: 20 },
+  );
+  expect(json.problem).toBeUndefined();
 }
 
 test('with one shard there is nothing to move, and the error suggests a remedy', async () => {

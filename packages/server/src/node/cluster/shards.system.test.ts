@@ -4,6 +4,7 @@ import type { NodeAddress } from '@themisdb/cluster';
 import { makeQueryEngine, type QueryRun } from '@themisdb/query';
 import { runTransaction, type ResumeToken } from '@themisdb/storage';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { makeNodeEnv } from '../../env/index.ts';
 import {
   addressesFor,
@@ -45,12 +46,13 @@ async function follow({ data: { store } }: TestNode): Promise<void> {
 }
 
 async function untilSpread(of: readonly TestNode[]): Promise<void> {
-  for (;;) {
-    const found = await leaders(of);
-    const counts = of.map(({ id }) => found.filter((leader) => leader === id).length);
-    if (Math.max(...counts) - Math.min(...counts) <= 1) return;
-    await sleep(10);
-  }
+  await until(
+    () => leaders(of),
+    (found) => {
+      const counts = of.map(({ id }) => found.filter((leader) => leader === id).length);
+      return Math.max(...counts) - Math.min(...counts) <= 1;
+    },
+  );
 }
 
 test('every shard has a leader, and the leaders spread over the nodes', async () => {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { StuckDisk } from '../../testing/stuck-disk.ts';
 import { sleep, TestCluster, type TestNode } from '../../testing/test-cluster.ts';
 import type { NodeBody } from '@themisdb/cluster';
+import { until } from '@themisdb/testing/until';
 
 // Uses RocksDB and real logs. A follower lags because its disk is suspended.
 
@@ -78,14 +79,15 @@ async function put(key: string): Promise<string> {
 }
 
 /** Waits until every node has applied all entries. */
-async function whenEven(): Promise<Map<number, NodeBody>> {
-  for (;;) {
-    const topology = await topologyAt(other);
-    const places = [...topology.values()].map(placeOf);
-    const lasts = places.flatMap(({ commit, applied, last }) => [commit, applied, last]);
-    if (new Set(lasts).size === 1) return topology;
-    await sleep(10);
-  }
+function whenEven(): Promise<Map<number, NodeBody>> {
+  return until(
+    () => topologyAt(other),
+    (topology) => {
+      const places = [...topology.values()].map(placeOf);
+      const lasts = places.flatMap(({ commit, applied, last }) => [commit, applied, last]);
+      return new Set(lasts).size === 1;
+    },
+  );
 }
 
 test('every node reports the written position, in its metrics too', async () => {
@@ -116,7 +118,10 @@ test('every node reports the lag of a stalled follower', async () => {
     await sleep(5);
     newest = await put(`missed${n}`);
   }
-  while ((await topologyAt(other)).get(other.id)!.token !== newest) await sleep(10);
+  await until(
+    () => topologyAt(other),
+    (topology) => topology.get(other.id)!.token === newest,
+  );
   const millisOf = (token: string): number => Number(BigInt(`0x${token}`) >> 16n);
   for (const node of cluster.nodes) {
     const topology = await topologyAt(node);
@@ -160,6 +165,8 @@ test('a restarted node is not ready until it has caught up', async () => {
 
 /** Waits until the node knows the leader. */
 async function untilKnown(node: TestNode): Promise<void> {
-  while ((await node.send('GET', '/livez')).headers['x-themis-leader'] === undefined)
-    await sleep(10);
+  await until(
+    () => node.send('GET', '/livez'),
+    ({ headers }) => headers['x-themis-leader'] !== undefined,
+  );
 }

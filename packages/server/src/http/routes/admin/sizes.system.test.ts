@@ -1,29 +1,29 @@
 import { Coordinator } from '@themisdb/coordinator';
 import type { SizesBody } from '@themisdb/protocol';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import type { TestResponse } from '../../../testing/test-server.ts';
-import { sleep, TestCluster, type TestNode } from '../../../testing/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../../testing/test-cluster.ts';
 
 let cluster: TestCluster;
 
 /** Repeats a request that an election has interrupted. */
 async function untilDone(send: () => Promise<TestResponse>): Promise<void> {
-  let response = await send();
-  for (
-    ;
-    response.status === 503 || response.json?.error?.retryable === true;
-    response = await send()
-  )
-    await sleep(50);
+  const response = await until(
+    send,
+    ({ status, json }) => status !== 503 && json?.error?.retryable !== true,
+    { pauseMs: 50 },
+  );
   expect(response.status, response.text).toBeLessThan(300);
 }
 
 /** Asks until every shard has been measured by a leader that has applied all rows. */
-async function sizesAt(node: TestNode): Promise<SizesBody> {
-  for (; ; await sleep(50)) {
-    const sizes: SizesBody = (await node.send('GET', '/api/admin/sizes')).json;
-    if (sizes.unmeasured.length === 0 && (sizes.collections[0]?.rows ?? 0) >= 3000) return sizes;
-  }
+function sizesAt(node: TestNode): Promise<SizesBody> {
+  return until<SizesBody>(
+    async () => (await node.send('GET', '/api/admin/sizes')).json,
+    ({ unmeasured, collections }) => unmeasured.length === 0 && (collections[0]?.rows ?? 0) >= 3000,
+    { pauseMs: 50 },
+  );
 }
 
 beforeAll(async () => {

@@ -1,6 +1,7 @@
 import { request } from 'node:http';
 import { longTest } from '@themisdb/testing/effort';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import {
   startTestServer,
   type TestResponse,
@@ -48,7 +49,10 @@ async function sendPart(name: string, body: string, key: string): Promise<void> 
   const closed = new Promise((resolve) => outgoing.on('close', resolve));
   outgoing.on('error', () => undefined);
   outgoing.write(body);
-  while ((await count(name)) === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+  await until(
+    () => count(name),
+    (rows) => rows !== 0,
+  );
   outgoing.destroy();
   await closed;
 }

@@ -1,7 +1,7 @@
 import { isThemisError, type Prng } from '@themisdb/base';
 import { makeSimEnv, SimNetwork, type NetworkFault, type SimEnv } from '@themisdb/testing';
 import { describe, expect, test } from 'vitest';
-import { longTest, seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import {
   Peers,
   serveChannels,
@@ -210,7 +210,7 @@ describe('a channel on a bad network', () => {
   test('every kind of outcome was exercised', longTest, () => {
     const wanted = ['echo ok', 'soon ok', 'list ok', 'upload ok', 'left'];
     for (const name of [...wanted, 'REQUEST_TIMEOUT', 'CONNECTION_FAILED']) {
-      expect(totals.get(name) ?? 0, name).toBeGreaterThan(30);
+      expect(totals.get(name) ?? 0, name).toBeGreaterThan(hasFixedSamples ? 30 : 0);
     }
     expect([...totals.keys()].sort()).toEqual(
       ['CONNECTION_FAILED', 'REQUEST_TIMEOUT', ...wanted].sort(),

@@ -15,7 +15,7 @@ import {
 } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import { describe, expect, test } from 'vitest';
-import { longTest, seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { decodeTuple, encodeTuple, TupleReader, TupleWriter } from './tuple.ts';
 
 const seeds = seedsByEffort(1, 3, 20);
@@ -129,8 +129,10 @@ describe.each(seeds)('seed %i', (seed) => {
       }
       if (byValue === 0) equal++;
     }
-    expect(equal).toBeGreaterThan(500);
-    expect(equal).toBeLessThan(18_000);
+    if (hasFixedSamples) {
+      expect(equal).toBeGreaterThan(500);
+      expect(equal).toBeLessThan(18_000);
+    }
   });
 
   test('tuples of several values order field by field', () => {

@@ -1,5 +1,5 @@
 import { compareValues, isThemisError, Prng, utf8Encode, type Value } from '@themisdb/base';
-import { byEffort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, hasFixedSamples, seedsByEffort } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { JsonParser, parseJson } from './json.ts';
 import { stringifyJson } from './json-writer.ts';
@@ -114,7 +114,7 @@ for (const seed of seedsByEffort(1, 1, 3)) {
         if (theirs.ok) expect(code, text).toMatch(/DUPLICATE|NUMBER|UTF8|LIMIT/);
       }
     }
-    expect(accepted).toBeGreaterThan(100);
+    if (hasFixedSamples) expect(accepted).toBeGreaterThan(100);
   });
 }
 

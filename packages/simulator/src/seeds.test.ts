@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { effort, seedsByEffort } from '@themisdb/testing/effort';
+import { effort, hasFixedSamples, seedsByEffort } from '@themisdb/testing/effort';
+import { needs } from '@themisdb/testing/needs';
 import { drawnSeeds } from './bugs/standard-seeds.ts';
 import { drawSettings } from './config/settings.ts';
 import { runSeed } from './run/run-seed.ts';
@@ -38,14 +39,24 @@ const important = [
   'written while a state travelled',
 ];
 
-test(`seeds 1 to ${seeds.length} hold`, { timeout: 300_000 + seeds.length * 20_000 }, async () => {
-  const tally = new Tally();
-  const run = async (seed: number): Promise<void> =>
-    tally.add(reportOf(await runSeed(drawSettings(seed))));
-  const unreached = (): string[] =>
-    effort === 'quick' ? [] : important.filter((mark) => !tally.marks.has(mark));
-  for (const seed of seeds) await run(seed);
-  for (let seed = seeds.length + 1; seed <= 100 && unreached().length > 0; seed++) await run(seed);
-  expect(tally.failed.map(({ seed, text }) => `seed ${seed}: ${text}`)).toEqual([]);
-  expect(unreached()).toEqual([]);
-});
+const tally = new Tally();
+
+async function expectToHold(seed: number): Promise<void> {
+  const report = reportOf(await runSeed(drawSettings(seed)));
+  const failedBefore = tally.failed.length;
+  tally.add(report);
+  expect(tally.failed.slice(failedBefore).map(({ text }) => `seed ${seed}: ${text}`)).toEqual([]);
+}
+
+test.each(seeds)('seed %i holds', expectToHold);
+
+test(
+  'the seeds reach every important path',
+  needs('standard effort and the fixed seeds', effort !== 'quick' && hasFixedSamples),
+  async () => {
+    const unreached = (): string[] => important.filter((mark) => !tally.marks.has(mark));
+    for (let seed = seeds.length + 1; seed <= 100 && unreached().length > 0; seed++)
+      await expectToHold(seed);
+    expect(unreached()).toEqual([]);
+  },
+);

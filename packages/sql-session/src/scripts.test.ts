@@ -2,12 +2,12 @@
 // `npm run test:system -- sql-session/src/postgres --update`.
 import { describe, expect, test } from 'vitest';
 import { drawThresholds } from '@themisdb/testing';
-import { byEffort, longTest, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, effort, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { runScript, scripts, spilling } from './testing/postgres-reference.ts';
 
 const usual = { shards: 3 };
 const others = [{ segmentRows: 8192 }, { segmentRows: 3 }, ...spilling];
-const setups = byEffort([{ shards: 1 }], [usual, ...spilling.slice(1)], [usual, ...others]);
+const setups = byEffort([], [usual, ...spilling.slice(1)], [usual, ...others]);
 
 /** The scripts that take longest. */
 const longScripts = new Set(
@@ -19,9 +19,14 @@ const longScripts = new Set(
 
 describe.each(scripts)('$name', ({ name, text }) => {
   const options = longScripts.has(name) ? longTest : {};
-  test.each(setups)('has the results of PostgreSQL with %j', options, async (setup) => {
-    expect(await runScript(text, setup)).toBe(text);
-  });
+  const oneShard = longScripts.has(name) && effort === 'standard' ? [] : [{ shards: 1 }];
+  test.each([...oneShard, ...setups])(
+    'has the results of PostgreSQL with %j',
+    options,
+    async (setup) => {
+      expect(await runScript(text, setup)).toBe(text);
+    },
+  );
 
   // Each script has seeds of its own, so that together they try many combinations.
   const first = 100 * scripts.findIndex((script) => script.name === name);

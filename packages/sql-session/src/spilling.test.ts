@@ -24,7 +24,7 @@ test.each(byEffort([], [1, 3]))(
     }),
 );
 
-test.each(byEffort([3], [1], [1, 3]))(
+test.each(byEffort([3], [1, 3]))(
   'a large subquery repeats no call of nextval, on %i shards',
   (shards) =>
     withDatabase({ shards, queryLimits: { spillThresholdBytes: 1 } }, async ({ open }) => {

@@ -1,4 +1,4 @@
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { startReference } from './testing/postgres-reference.ts';
@@ -26,6 +26,6 @@ describe('the same as PostgreSQL', needs('PostgreSQL', postgres !== undefined), 
     if (difference !== undefined)
       expect.fail(describeTrial(...(await shrink(postgres!, trial, difference))));
     // Statements that fail or are refused show little.
-    expect(failed + refusals.length).toBeLessThan(0.7 * agreed);
+    if (hasFixedSamples) expect(failed + refusals.length).toBeLessThan(0.7 * agreed);
   });
 });

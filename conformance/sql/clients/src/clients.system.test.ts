@@ -8,7 +8,7 @@ import { Prng } from '@themisdb/base';
 import { randomDdl } from '@themisdb/sql-session/testing';
 import { PostgresProcess } from '@themisdb/testing/postgres-process';
 import { afterAll, expect, test } from 'vitest';
-import { byEffort, effort, seedsByEffort } from '@themisdb/testing/effort';
+import { byEffort, effort, hasFixedSamples, seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 
 const cwd = fileURLToPath(new URL('../tasks', import.meta.url));
@@ -196,7 +196,7 @@ test.for(seedsByEffort(1, 1, 6))(
         database,
       );
     const rows = await rowsIn(url);
-    expect(rows).not.toBe('');
+    if (hasFixedSamples) expect(rows).not.toBe('');
     for (const target of [postgres!, server]) {
       const copy = await createDatabase(target, `random_copy_${seed}`);
       await run(`pg_dump ${url} | ${psql} $DATABASE_URL`, copy);

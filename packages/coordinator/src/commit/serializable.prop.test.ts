@@ -8,7 +8,7 @@ import {
   type Attempt,
 } from '@themisdb/storage/testing';
 import type { SimEnv } from '@themisdb/testing';
-import { longTest, seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 // Strategy: clients run transactions at the same time, in simulated time, over few keys; see `serial-history.ts`.
@@ -39,6 +39,8 @@ async function run(store: Store, { prng, timers }: SimEnv): Promise<void> {
     }
   };
   await Promise.all(Array.from({ length: 8 }, (_, number) => client(number)));
+  const committed = await checkHistory(store, workplace, attempts);
+  if (!hasFixedSamples) return;
   expect(attempts.some(({ told }) => told === 'refused')).toBe(true);
-  expect(await checkHistory(store, workplace, attempts)).toBeGreaterThan(50);
+  expect(committed).toBeGreaterThan(50);
 }

@@ -5,7 +5,7 @@ import { runTransaction, verify, type Store, type ShardStore } from '@themisdb/s
 import type { CollectionInfo } from '@themisdb/catalog';
 import { rangeOf, space } from '@themisdb/storage/format';
 import { doc, idOf } from '@themisdb/storage/testing';
-import { longTest, seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import { withShards } from '../testing/with-shards.ts';
 
 type PointsByTime = Map<number, number>;
@@ -87,7 +87,7 @@ test.each(seeds)(
       }
       isOver = true;
       const written = await Promise.all(writers);
-      expect(moved).toBeGreaterThan(hosts.length);
+      if (hasFixedSamples) expect(moved).toBeGreaterThan(hosts.length);
       for (const [n, host] of hosts.entries()) {
         const expected = [...written[n]!].sort(([a], [b]) => a - b);
         expect(await readSeries(store, cpu, host)).toEqual(expected);

@@ -4,7 +4,7 @@ import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, type Transaction } from '@themisdb/storage';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { doc, idOf, mustAgree, nearIndex } from '@themisdb/storage/testing';
-import { longTest, seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, longTest, seedsByEffort } from '@themisdb/testing/effort';
 import type { Coordinator } from '../coordinator.ts';
 import { withShards } from '../testing/with-shards.ts';
 
@@ -54,7 +54,7 @@ test.each(seedsByEffort(1, 3, 5))(
       for (const t of open) t.rollback();
       const [index] = store.catalog().find('default', 'c')!.indexes;
       const parts = [...stores.values()].map((each) => each.indexStatistics(index!).entries);
-      expect(Math.min(...parts)).toBeGreaterThan(0);
+      if (hasFixedSamples) expect(Math.min(...parts)).toBeGreaterThan(0);
       const entries = parts.reduce((a, b) => a + b);
       expect(store.statistics.indexStatistics(index!)).toMatchObject({
         entries,

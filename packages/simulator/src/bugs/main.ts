@@ -1,6 +1,6 @@
 // `npm run sim:bugs [-- --starts 3 --seeds 300 --workers 2 --only TEXT]`: plants bugs one by one and
 // counts the seeds until each is found, from several starting seeds. A bug that names a test must fail that test.
-// With `--standard`, there is one search, over exactly the seeds of `npm run test:search`.
+// With `--standard`, there is one search, over exactly the seeds and sizes that the core of `.ci/run` runs.
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
@@ -44,7 +44,11 @@ async function runTrial(bug: PlantedBug, from: number | 'standard'): Promise<Fou
 async function failingTests(file: string, edits: PlantedBug['edits']): Promise<string[]> {
   const args = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `packages/${file}`];
   const child = spawn(process.execPath, args, {
-    env: { ...process.env, TEST_EDITS: JSON.stringify(edits) },
+    env: {
+      ...process.env,
+      ...(values.standard && { TEST_EFFORT: 'standard' }),
+      TEST_EDITS: JSON.stringify(edits),
+    },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const { testResults } = JSON.parse(await text(child.stdout)) as {

@@ -1,4 +1,4 @@
-// The seeds that `npm run test:search` runs. `npm run sim:bugs -- --standard` checks that they find the planted bugs.
+// The seeds that the core of `.ci/run` runs. `npm run sim:bugs -- --standard` checks that they find the planted bugs.
 import { plantedBugs } from './bugs.ts';
 import type { PlantedBug } from './planted-bug.ts';
 

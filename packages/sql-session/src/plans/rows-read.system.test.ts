@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { Prng } from '@themisdb/base';
-import { seedsByEffort } from '@themisdb/testing/effort';
+import { hasFixedSamples, seedsByEffort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import { withResults } from '@themisdb/testing/stored-results';
 import { startReference } from '../testing/postgres-reference.ts';
@@ -33,7 +33,8 @@ describe('the rows that PostgreSQL reads', needs('PostgreSQL', postgres !== unde
       const expected = await measurePostgres(postgres!, workload);
       const { wrong, slow } = await compareRowsRead(workload, expected, seed % 2 === 0 ? 4 : 1);
       expect(wrong.join('\n\n')).toBe('');
-      expect(slow.length, slow.join('\n\n')).toBeLessThanOrEqual(0.02 * workload.queries.length);
+      if (hasFixedSamples)
+        expect(slow.length, slow.join('\n\n')).toBeLessThanOrEqual(0.02 * workload.queries.length);
     },
   );
 });

@@ -23,7 +23,7 @@ async function beginBoth({ store }: TestDatabase): Promise<readonly [Transaction
   return [store.begin({ readOnly: true }), withoutLists];
 }
 
-test.each(byEffort([3], [1], [1, 3]))(
+test.each(byEffort([3], [1, 3]))(
   'adjacency lists give the rows of the index in its order, in any snapshot, on %i shards',
   async (shards) => {
     const prng = new Prng(shards);

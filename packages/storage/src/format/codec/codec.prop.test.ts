@@ -56,7 +56,7 @@ describe.each(seeds)('seed %i', (seed) => {
       integers: [9, 10, 1e9 - 1, 1e9, 1e9 + 1, 9e15 - 1, 9e15, Number.MAX_SAFE_INTEGER],
     };
     for (let i = 0; i < 100; i++) {
-      const value = i + seed === 1 ? long : randomValue(prng);
+      const value = i === 0 && seed === seeds[0] ? long : randomValue(prng);
       const out = new ByteWriter(8);
       writeDocumentJson(out, encode({ _a: value, _rev: 1, _key: 'k"', _keys: [value] }), 0);
       const text = stringifyLosslessly(value);

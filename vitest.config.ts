@@ -1,10 +1,11 @@
-// docs/internals/testing.md describes the test tiers, and scripts/test.mjs selects the projects of each.
+// docs/internals/testing.md describes the test tiers, and scripts/lib/vitest.mjs has the settings of each.
+import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
 import { effort } from './packages/testing/src/effort.ts';
 import { loadBuild } from './tools/vitest/load-build.ts';
+import { LongestFirst } from './tools/vitest/longest-first.ts';
 import { plantBug } from './tools/vitest/plant-bug.ts';
-import { LongestFirst, searchFiles } from './tools/vitest/searches.ts';
 import { SummaryReporter } from './tools/vitest/summary-reporter.ts';
 
 /** The npm scripts have just compiled the packages. `npx vitest` runs the sources, and needs no build. */
@@ -14,14 +15,18 @@ const edits = process.env['TEST_EDITS'];
 // because Node.js also receives this list, and would then resolve a library's `require` to ES modules.
 const conditions = [...(isBuilt ? [] : ['themis-src']), 'node', 'default'];
 
-const named = (suffix: string): string[] => [
-  `{packages,apps}/*/src/**/*${suffix}`,
-  `{bench,conformance,examples,tests,tools}/**/*${suffix}`,
-];
+/** The npm scripts list the files to run. `npx vitest` finds them by their names. */
+const list = process.env['TEST_FILES'];
+const listed =
+  list === undefined ? undefined : (JSON.parse(readFileSync(list, 'utf8')) as string[]);
+const named = (suffix: string): string[] =>
+  listed ?? [
+    `{packages,apps}/*/src/**/*${suffix}`,
+    `{bench,conformance,examples,tests,tools}/**/*${suffix}`,
+  ];
 const project = (name: string, test: TestUserConfig) =>
   ({ extends: true, test: { name, ...test } }) as const;
 
-const searches = searchFiles(import.meta.dirname);
 const exclude = [
   ...configDefaults.exclude,
   '**/*.{system,deploy,operations}.test.ts',
@@ -29,20 +34,14 @@ const exclude = [
   'examples/tasks/**',
 ];
 const projects = [
-  project('unit', { include: named('.test.ts'), exclude: [...exclude, ...searches] }),
-  project('search', { include: searches, exclude }),
+  project('unit', { include: named('.test.ts'), exclude }),
   project('system', { include: named('.system.test.ts'), runner: 'tools/vitest/runner.ts' }),
   project('browser', {
-    include: ['apps/*/e2e/**/*.test.ts'],
+    include: listed ?? ['apps/*/e2e/**/*.test.ts'],
     testTimeout: 600_000,
     expect: { poll: { timeout: 180_000, interval: 200 } },
   }),
 ];
-// `npm test` has one project for both kinds of file, because a worker loads all modules again for each project.
-if (isBuilt)
-  projects.push(
-    project('quick', { include: named('.test.ts'), exclude: [...exclude, '**/*.search.test.ts'] }),
-  );
 // These need root and change the machine, so a plain `npx vitest` leaves them out.
 if (effort === 'full')
   projects.push(
@@ -54,7 +53,8 @@ if (effort === 'full')
   );
 
 // This timeout only ends tests that hang. It is far above what a slow machine needs, so tests do not set their own.
-const timeoutMs = effort === 'full' ? 7_200_000 : 600_000;
+// `.ci/run` sets TEST_PATIENT for tests that only get the processor time that others leave.
+const timeoutMs = effort === 'full' || process.env['TEST_PATIENT'] === '1' ? 7_200_000 : 600_000;
 
 // Short tests spend a quarter of their time in the optimizing compiler, and end before inlining pays off.
 const quickFlags = ['--no-turbo-inlining'];

@@ -1,12 +1,23 @@
 // `npm test` and `npm run test:TIER`: builds, and runs one of the tiers that docs/internals/testing.md describes.
-// `--effort NAME` overrides the effort of the tier. Other arguments, such as paths, go to vitest.
+// `npm test -- PATH` runs the tests of that path in all tiers. `--effort NAME` overrides the effort of a tier, and
+// other arguments go to vitest.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
+import { relative, resolve, sep } from 'node:path';
 import { build, buildConsole, checkNode, install, root, run } from './lib/prepare.mjs';
+import {
+  alsoTestedIn,
+  quickFiles,
+  slowFiles,
+  testFiles,
+  testsOf,
+  tierOf,
+} from './lib/test-files.mjs';
+import { tiers, vitestCommand } from './lib/vitest.mjs';
 
-const [tier, ...args] = process.argv.slice(2);
+const [command, ...args] = process.argv.slice(2);
 const givenEffort = takeOption('--effort');
 const minutes = takeOption('--minutes');
 const processors = String(availableParallelism());
@@ -29,16 +40,53 @@ function npm(script, ...rest) {
   if (code !== 0) failures.push(`Failed: ${[script, ...rest].join(' ')} (exit code ${code}).`);
 }
 
-function vitest(projects, effort, workers = Math.min(4, availableParallelism())) {
-  const options = projects.map((name) => `--project=${name}`);
-  if (!args.some((arg) => arg.startsWith('--maxWorkers'))) options.push(`--maxWorkers=${workers}`);
-  return node(
-    `${projects.join(' and ')} tests`,
-    ['node_modules/vitest/vitest.mjs', 'run', ...options, ...args],
-    {
-      TEST_BUILT: '1',
-      TEST_EFFORT: givenEffort ?? effort,
-    },
+/** Runs files with the settings of a tier. */
+function vitest(name, files, { effort = tiers[name].effort, filters = [] } = {}) {
+  const tier = { ...tiers[name], effort: givenEffort ?? effort };
+  const { args: nodeArgs, variables } = vitestCommand(tier, files, [...args, ...filters]);
+  return node(`${name} tests`, nodeArgs, variables);
+}
+
+const filesOf = (tier) => testFiles.filter((file) => tierOf(file) === tier);
+const wholeTier = (name) => vitest(name, filesOf(name));
+
+/** The paths among the arguments, relative to the repository and without line numbers. */
+async function givenPaths() {
+  if (args.length === 0) return [];
+  const { parseCLI } = await import('vitest/node');
+  return parseCLI(['vitest', 'run', ...args]).filter.map((path) =>
+    relative(root, resolve(root, path.replace(/:\d+$/, ''))).replaceAll(sep, '/'),
+  );
+}
+
+/** Runs all tests of these folders or parts of file names, each file once, in its own tier. */
+async function testPaths(paths, effort) {
+  const files = new Set(
+    paths.flatMap((path) => {
+      const ofFolder = testsOf(path);
+      return ofFolder.length > 0 ? ofFolder : testFiles.filter((file) => file.includes(path));
+    }),
+  );
+  const filters = paths.flatMap((path) => alsoTestedIn[path] ?? []);
+  const parts = ['quick', 'search', 'system', 'browser']
+    .map((name) => [name, filesOf(name).filter((file) => files.has(file))])
+    .filter(([, part]) => part.length > 0);
+  if (parts.length === 0) failures.push(`No test file matches ${paths.join(' or ')}.`);
+  for (const [name, part] of parts) await vitest(name, part, { effort, filters });
+}
+
+async function quick() {
+  const paths = await givenPaths();
+  if (paths.length > 0) return testPaths(paths);
+  await vitest('quick', quickFiles);
+  const gone = slowFiles.filter((file) => !testFiles.includes(file));
+  for (const file of gone)
+    console.error(`scripts/lib/slow-tests.txt names ${file}, which does not exist.`);
+  const slow = slowFiles.length - gone.length;
+  const others = testFiles.length - quickFiles.length - slow;
+  console.error(
+    `Left out: the ${slow} files in scripts/lib/slow-tests.txt, and ${others} files of searches, ` +
+      'system tests and browser tests.\n"npm test -- packages/NAME" runs all tests of a package.',
   );
 }
 
@@ -54,19 +102,19 @@ function searchNewSeeds() {
   return node('new seeds', ['packages/simulator/dist/bin/sim.js', ...options, '--shrink', ...args]);
 }
 
-const tiers = {
-  quick: () => vitest(['quick'], 'quick'),
-  // These tests spend much of their time waiting for servers.
-  system: () => vitest(['system'], 'standard', 3),
-  search: () => (minutes === undefined ? vitest(['search'], 'standard') : searchNewSeeds()),
-  browser: () => vitest(['browser'], 'standard', 2),
-  deploy: () => vitest(['deploy'], 'full', 1),
-  operations: () => vitest(['operations'], 'full', 1),
+const commands = {
+  quick,
+  system: () => wholeTier('system'),
+  search: () => (minutes === undefined ? wholeTier('search') : searchNewSeeds()),
+  browser: () => wholeTier('browser'),
+  deploy: () => wholeTier('deploy'),
+  operations: () => wholeTier('operations'),
   async full() {
     for (const folder of ['conformance/sql/clients', 'examples/drizzle'])
       if (run('npm', ['ci', '--ignore-scripts', '--prefix', folder]) !== 0)
         failures.push(`Failed: the installation in ${folder}.`);
-    await vitest(['unit', 'search', 'system', 'browser'], 'full', 2);
+    const paths = await givenPaths();
+    await testPaths(paths.length > 0 ? paths : [''], 'full');
     if (args.length > 0) return;
     npm('lint:all', 'types', 'oxlint');
     npm('test:sdks');
@@ -79,6 +127,6 @@ checkNode();
 install();
 build();
 buildConsole();
-await tiers[tier]();
+await commands[command]();
 for (const failure of failures) console.error(failure);
 process.exitCode = failures.length === 0 ? 0 : 1;

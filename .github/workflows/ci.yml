@@ -1,4 +1,4 @@
-# Each job calls the same npm scripts as .ci/run, so a failure can be reproduced locally.
+# `.ci/run` chooses and runs the checks, so a failure can be reproduced locally.
 name: CI
 
 on:
@@ -6,6 +6,11 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      options:
+        description: The options of .ci/run
+        type: string
+        required: true
 
 permissions:
   contents: read
@@ -15,27 +20,33 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  lint:
+  checks:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
+        # The history shows what has changed.
+        with: { fetch-depth: 0 }
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-java@v5
         with: { distribution: temurin, java-version: 17, cache: maven }
+      - uses: actions/setup-python@v6
+        with: { python-version: '3.11' }
+      - uses: actions/setup-go@v6
+        with: { go-version: stable, cache: false }
       - uses: mamba-org/setup-micromamba@v2
-      - run: npm ci
-      - run: npm run lint:all -- --strict
+      - run: sudo env "PATH=$PATH" bash scripts/install-test-servers.sh
+      - run: bash .ci/run ${{ inputs.options || format('--base {0}', github.event.pull_request.base.sha || github.event.before) }}
 
-  test:
+  platforms:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest, windows-latest]
-        node: ['24']
         include:
           - { os: ubuntu-latest, node: '20.19' }
+          - { os: macos-latest, node: '24' }
+          - { os: windows-latest, node: '24' }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:
@@ -45,49 +56,5 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - if: runner.os == 'Linux'
-        run: sudo bash scripts/install-test-servers.sh
       - run: npm ci
       - run: npm test
-
-  suite:
-    strategy:
-      fail-fast: false
-      matrix:
-        script: ['test:system', 'test:search', 'test:browser', 'suite -- raft']
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with: { node-version: 24, cache: npm }
-      - if: matrix.script == 'suite -- raft'
-        uses: actions/setup-go@v6
-        with: { go-version: stable, cache: false }
-      - run: sudo bash scripts/install-test-servers.sh
-      - run: npm ci
-      - run: npm run ${{ matrix.script }}
-
-  sdk:
-    strategy:
-      fail-fast: false
-      matrix:
-        language: [typescript, python, java, rust]
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-node@v5
-        with: { node-version: 24, cache: npm }
-      - if: matrix.language == 'typescript'
-        uses: oven-sh/setup-bun@v2
-      - if: matrix.language == 'typescript'
-        uses: denoland/setup-deno@v2
-      - if: matrix.language == 'python'
-        uses: actions/setup-python@v6
-        with: { python-version: '3.11' }
-      - if: matrix.language == 'java'
-        uses: actions/setup-java@v5
-        with: { distribution: temurin, java-version: 17, cache: maven }
-      - run: npm ci
-      - run: npm run test:sdks -- ${{ matrix.language }}

@@ -10,6 +10,10 @@ permissions:
   contents: read
 
 jobs:
+  all:
+    uses: ./.github/workflows/ci.yml
+    with: { options: --all }
+
   seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 180

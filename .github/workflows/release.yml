@@ -11,6 +11,7 @@ permissions:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yml
+    with: { options: --all --offset 0 }
 
   # Builds every artifact first, so that a build error cannot leave a release half published.
   dry-run:

@@ -260,7 +260,7 @@ const countedRows: readonly Row[] = [
     'About 30 in the guides, and the programs in `examples`',
     'npm test -- examples',
   ],
-  ['750 unit and integration tests', 'Over 9,000', 'npm test'],
+  ['750 unit and integration tests', 'Over 9,000', '.ci/run --all'],
 ];
 
 export function foundingFiguresPage(): string {

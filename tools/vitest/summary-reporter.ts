@@ -7,6 +7,8 @@ import {
 
 const progressMs = 15_000;
 const slowestCount = 20;
+const errorsPerFile = 3;
+const charactersPerError = 3000;
 
 /** Prints progress instead of a line for each passed file, then the slowest files and the reasons for skipped tests. */
 export class SummaryReporter extends DefaultReporter {
@@ -21,7 +23,10 @@ export class SummaryReporter extends DefaultReporter {
 
   protected override printTestModule(file: TestModule): void {
     this.#filesDone++;
-    if (!file.ok()) super.printTestModule(file);
+    if (!file.ok()) {
+      super.printTestModule(file);
+      this.#printErrors(file);
+    }
     // A terminal already shows live counters.
     if (this.isTTY || performance.now() < this.#progressAtMs) return;
     this.#progressAtMs = performance.now() + progressMs;
@@ -33,6 +38,16 @@ export class SummaryReporter extends DefaultReporter {
     if (files.length > slowestCount) this.#printSlowest(files);
     super.onTestRunEnd(...result);
     this.#printSkipped(files);
+  }
+
+  /** Vitest explains failures only at the end of the run, which may be many minutes away. */
+  #printErrors(file: TestModule): void {
+    const errors = [
+      ...[file, ...file.children.allSuites()].flatMap((suite) => suite.errors()),
+      ...[...file.children.allTests('failed')].flatMap((test) => test.result().errors ?? []),
+    ];
+    for (const { stack, message, diff } of errors.slice(0, errorsPerFile))
+      this.log([stack ?? message, diff].join('\n').slice(0, charactersPerError));
   }
 
   #printSlowest(files: readonly TestModule[]): void {

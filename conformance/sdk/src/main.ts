@@ -9,13 +9,14 @@ import { languages, missingTool, type Language } from './languages.ts';
 import { show } from './match.ts';
 import { runCases, type CasesRun } from './run-cases.ts';
 
-const usage = `npm run test:sdks [-- LANGUAGE …] [--cases TEXT] [--only-cases]
+const usage = `npm run test:sdks [-- LANGUAGE …] [--cases TEXT] [--only-cases] [--only-node]
 
 Builds the client of each language as a package, installs it into an empty project, and runs its tests and
 the cases of conformance/sdk/cases. A language without its toolchain is skipped.
 
   --cases TEXT    only cases whose file or name has this text
-  --only-cases    with the packages that the last run built`;
+  --only-cases    with the packages that the last run built
+  --only-node     the TypeScript client without Bun, Deno and Chromium`;
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -23,6 +24,7 @@ const { values, positionals } = parseArgs({
     help: { type: 'boolean', default: false },
     cases: { type: 'string', default: '' },
     'only-cases': { type: 'boolean', default: false },
+    'only-node': { type: 'boolean', default: false },
   },
 });
 /** The name `typescript` also selects its variants, such as `typescript on bun`. */
@@ -110,6 +112,7 @@ async function testVariants(of: string): Promise<void> {
   for (const language of languages.filter((each) => means(of, each))) {
     const { name } = language;
     if (positionals.length > 0 && !positionals.some((given) => means(given, language))) continue;
+    if (values['only-node'] && /^typescript (on|in) /.test(name)) continue;
     if (language.overFrames === true && failed.some((other) => means(other, language))) continue;
     const missing = missingTool(language);
     if (missing !== undefined) console.log(`${name}: skipped, it needs ${missing}`);

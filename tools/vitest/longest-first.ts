@@ -1,19 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-
-/** Lists the test files whose size depends on the effort, and the searches that have no small size. */
-export function searchFiles(root: string, folder = 'packages'): string[] {
-  return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-    const path = `${folder}/${entry.name}`;
-    if (entry.isDirectory())
-      return ['dist', 'node_modules'].includes(entry.name) ? [] : searchFiles(root, path);
-    const isSearch =
-      path.endsWith('.test.ts') &&
-      readFileSync(join(root, path), 'utf8').includes("'@themisdb/testing/effort'");
-    return isSearch || path.endsWith('.search.test.ts') ? [path] : [];
-  });
-}
 
 /** The test files that take longest. Vitest would start those with the most text first. */
 const longest = [

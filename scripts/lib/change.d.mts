@@ -1,0 +1,1 @@
+export function changedPaths(folder: string, base?: string): string[] | undefined;

@@ -59,7 +59,7 @@ import { readDistributedChanges, type WithView } from './changes/change-feed.ts'
 import { ChangeWatch } from './changes/change-watch.ts';
 import { tokenOfVersion, versionOfToken } from './changes/version-position.ts';
 import { Resolver } from './commit/resolver.ts';
-import { TransactionCommitter } from './commit/transaction-committer.ts';
+import { TransactionCommitter } from './transaction/commit/transaction-committer.ts';
 import { absentFormerOwners } from './changes/former-owners.ts';
 import type { ShardStates } from './read/shard-states.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
@@ -71,14 +71,15 @@ import { DistributedReader } from './read/reader.ts';
 import { SnapshotProvider } from './read/snapshot-provider.ts';
 import { SnapshotViews } from './read/snapshot-views.ts';
 import { Statistics } from './read/statistics.ts';
-import { IndexBuilder } from './schema/index-builder.ts';
+import { IndexBuilder } from './transaction/schema/index-builder.ts';
 import { SchemaCommitter } from './schema/schema-committer.ts';
-import { stagingKey } from './schema/schema-transaction.ts';
+import { stagingKey } from './transaction/schema/schema-transaction.ts';
 import { DistributedWatches } from './watch/distributed-watches.ts';
 import type { PriorityHolder } from './locks/retry-priority.ts';
-import { RetryWaits } from './locks/retry-waits.ts';
+import { RetryWaits } from './transaction/locks/retry-waits.ts';
 import { OpenViews } from './read/open-views.ts';
 import { KeyMaker } from './transaction/write/key-maker.ts';
+import { themisError } from '@themisdb/protocol';
 
 export interface CoordinatorOptions {
   readonly env: Env;
@@ -278,7 +279,10 @@ export class Coordinator implements Store, ChangeFeed {
 
   async beginSnapshot(options: TransactionOptions = {}): Promise<Transaction> {
     this.#first.context.pipeline.mustAcceptWork();
-    const view = await this.#views.open(options);
+    const { snapshotOf } = options;
+    const view = await (snapshotOf === undefined
+      ? this.#views.open(options)
+      : shareView(snapshotOf, options));
     return this.#beginOn(this.#transactionDeps.views.add(view), options);
   }
 
@@ -568,4 +572,18 @@ export class Coordinator implements Store, ChangeFeed {
   get #stores(): readonly ShardStore[] {
     return [...this.#replicas.values()];
   }
+}
+
+/** Returns another view of the snapshot of a transaction. */
+async function shareView(
+  other: Transaction,
+  options: TransactionOptions,
+): Promise<DistributedView> {
+  await other.pin();
+  await other.validate();
+  if (other.state !== 'open')
+    throw themisError('TRANSACTION_ENDED', {
+      message: 'the transaction that has the snapshot has ended',
+    });
+  return (other as StoreTransaction).transactionState.reads.view.share(options);
 }

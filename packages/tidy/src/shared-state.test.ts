@@ -9,7 +9,7 @@ const sharedFolders = Object.entries({
   'kv-rocksdb': [''],
   kv: ['/buffer', '/cache', '/layers', '/memory'],
   storage: ['/log', '/participant', '/mvcc', '/watch', '/index/memory', '/index/segments'],
-  coordinator: ['/commit'],
+  coordinator: ['/commit', '/transaction/commit'],
   cluster: ['/leadership', '/manager'],
   models: ['/text/index'],
 }).flatMap(([name, folders]) => folders.map((folder) => `packages/${name}/src${folder}`));

@@ -35,9 +35,8 @@ import {
   tokenOfKey,
 } from '@themisdb/storage/format';
 import { indexEntriesOf, type KeyRange } from '@themisdb/storage/indexes';
-import { mergeScan } from '@themisdb/storage/commit';
-import { recordVersions, type RecordVersions } from '../transaction/as-of.ts';
-import { type TransactionDeps } from '../transaction/deps.ts';
+import { mergeScan, type ShardContext } from '@themisdb/storage/commit';
+import { recordVersions, type RecordVersions } from './record-versions.ts';
 import { SortedTexts } from '@themisdb/storage/mvcc';
 import { type Patch } from '@themisdb/storage/participant';
 import { collectionOfKey } from './shard-reads.ts';
@@ -50,7 +49,7 @@ export interface LostState {
   readonly schema: SchemaVersions;
 }
 
-export interface PastStatesDeps extends Pick<TransactionDeps, 'encoderOf'> {
+export interface PastStatesDeps extends Pick<ShardContext, 'encoderOf'> {
   readonly env: Pick<Env, 'timers'>;
 }
 

@@ -1,14 +1,6 @@
 import { hasCode } from '@themisdb/base';
 import { catalogShardId, ringRangeOfPrefix } from '@themisdb/sharding';
-import type {
-  Timestamp,
-  TransactionOptions,
-  Transaction,
-  CatalogView,
-  ShardStore,
-} from '@themisdb/storage';
-import type { StoreTransaction } from '../transaction/transaction.ts';
-import { themisError } from '@themisdb/protocol';
+import type { Timestamp, TransactionOptions, CatalogView, ShardStore } from '@themisdb/storage';
 import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
 import type { ShardStates } from './shard-states.ts';
 import { highest } from './snapshot-provider.ts';
@@ -31,7 +23,6 @@ export class SnapshotViews {
 
   /** Returns a view of the fewest shards that can serve the transaction. */
   open(options: TransactionOptions): Promise<DistributedView> {
-    if (options.snapshotOf !== undefined) return this.#sharedWith(options.snapshotOf, options);
     const { isLongLived, asOf, sameAs, maxLagMs = 0 } = options;
     const isCopied =
       isLongLived === true &&
@@ -60,16 +51,6 @@ export class SnapshotViews {
     const isOnFirst =
       this.#deps.shards.size === 1 && (options.asOf ?? options.sameAs) === undefined;
     return isOnFirst ? this.#ofOnlyShard(options) : this.#ofNamespace(options);
-  }
-
-  async #sharedWith(other: Transaction, options: TransactionOptions): Promise<DistributedView> {
-    await other.pin();
-    await other.validate();
-    if (other.state !== 'open')
-      throw themisError('TRANSACTION_ENDED', {
-        message: 'the transaction that has the snapshot has ended',
-      });
-    return (other as StoreTransaction).transactionState.reads.view.share(options);
   }
 
   /** Returns a view of the only shard, which a follower may serve. */

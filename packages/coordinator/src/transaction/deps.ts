@@ -13,12 +13,12 @@ import type {
 } from '@themisdb/storage';
 import type { BodyArena, ShardContext } from '@themisdb/storage/commit';
 import type { KeySpace, RecordPlaces } from '@themisdb/storage/format';
-import type { TransactionCommitter } from '../commit/transaction-committer.ts';
-import type { RetryWaits } from '../locks/retry-waits.ts';
+import type { TransactionCommitter } from './commit/transaction-committer.ts';
+import type { RetryWaits } from './locks/retry-waits.ts';
 import type { Fragments } from '../read/fragments.ts';
 import type { OpenViews } from '../read/open-views.ts';
 import type { DistributedReader } from '../read/reader.ts';
-import type { IndexBuilder } from '../schema/index-builder.ts';
+import type { IndexBuilder } from './schema/index-builder.ts';
 import type { SchemaCommitter } from '../schema/schema-committer.ts';
 import type { KeyMaker } from './write/key-maker.ts';
 

@@ -34,10 +34,10 @@ import { ReadState } from './read-state.ts';
 import { StatementState } from './statement-state.ts';
 import { WriteState } from './write-state.ts';
 import type { PriorityHolder } from '../locks/retry-priority.ts';
-import { OptimisticTableLocks, type TableLocks } from '../locks/table-locks.ts';
+import { OptimisticTableLocks, type TableLocks } from './locks/table-locks.ts';
 import type { DistributedView, KeyReader } from '../read/distributed-view.ts';
 import { StagedReader } from './bulk/staged-reads.ts';
-import type { PessimisticLocks } from './pessimistic-locks.ts';
+import type { PessimisticLocks } from './locks/pessimistic-locks.ts';
 
 /**
  * The state shared by the read, write and commit paths of one transaction. It has three parts, each of which guards its own

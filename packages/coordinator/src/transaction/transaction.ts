@@ -27,10 +27,10 @@ import { keepNetChanges } from './bulk/net-changes.ts';
 import { VisibleWrites } from './command-snapshot.ts';
 import { StoreTableReader } from './table-reader.ts';
 import { StoreTableWriter } from './table-writer.ts';
-import { awaitTables } from '../locks/await-tables.ts';
+import { awaitTables } from './locks/await-tables.ts';
 import type { LockHolder } from '../locks/lock-holder.ts';
 import { lockedKeyOf } from '../locks/row-locks.ts';
-import { PessimisticLocks } from './pessimistic-locks.ts';
+import { PessimisticLocks } from './locks/pessimistic-locks.ts';
 
 /**
  * A transaction over all shards. It is optimistic, unless it has `locks`.

@@ -8,7 +8,7 @@ import {
 import type { IdempotencyRecord, Savepoint } from '@themisdb/storage';
 import { PendingPoints } from '@themisdb/storage/series';
 import type { StagedLayer } from './bulk/staged-layer.ts';
-import type { TableLocks } from '../locks/table-locks.ts';
+import type { TableLocks } from './locks/table-locks.ts';
 import type { ReadState } from './read-state.ts';
 import type { StatementState } from './statement-state.ts';
 import {

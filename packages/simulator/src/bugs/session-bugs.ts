@@ -52,13 +52,17 @@ export const sessionBugs: readonly PlantedBug[] = [
   sqlBug(
     'sql-session/src/statement/lock-table.test.ts',
     'a parent row is locked before the table of its child',
-    ['coordinator/src/locks/statement-locks.ts', 'groups[0]!.tables.push(id);', 'continue;'],
+    [
+      'coordinator/src/transaction/locks/statement-locks.ts',
+      'groups[0]!.tables.push(id);',
+      'continue;',
+    ],
   ),
   sqlBug(
     'sql-session/src/copy/large-statements.test.ts',
     'the rows of a staged table are neither locked nor checked',
     [
-      'coordinator/src/locks/statement-locks.ts',
+      'coordinator/src/transaction/locks/statement-locks.ts',
       'if (checkedFor === state.reads.view) used',
       'used',
     ],

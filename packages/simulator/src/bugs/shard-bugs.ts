@@ -53,7 +53,7 @@ export const shardBugs: readonly PlantedBug[] = [
   {
     ...shardBug(locks, 'a new lock does not wait for prepared transactions', [
       acquireLocks,
-      'if (locks.length + ranges.length === 0) return [];',
+      'if (locks.length + ranges.length === 0 && read === undefined) return [];',
       'if (locks.length >= 0) return [];',
     ]),
     seeds: 4,
@@ -186,8 +186,8 @@ export const shardBugs: readonly PlantedBug[] = [
   ]),
   shardBug(distributed, 'each shard commits at a different version', [
     proposals,
-    'validated, { timestamp, version });',
-    'validated, { timestamp, version: timestamp });',
+    'validated, {\n      timestamp,\n      version,',
+    'validated, {\n      timestamp,\n      version: timestamp,',
   ]),
   {
     ...shardBug(distributed, 'the clock ignores the versions of decisions', [

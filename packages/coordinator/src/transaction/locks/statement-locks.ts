@@ -25,8 +25,8 @@ import {
   type ReadSet,
   type WriteBufferMark,
 } from '@themisdb/storage/commit';
-import { heldRowsMax, type FetchedRow } from '../transaction/fetched-rows.ts';
-import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
+import { heldRowsMax, type FetchedRow } from '../fetched-rows.ts';
+import { rangesOfTable } from '../bulk/stage-writes.ts';
 import { type TableLocks, excludeWriters, mustHaveSameRows } from './table-locks.ts';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import {
@@ -39,12 +39,12 @@ import {
   type TextRange,
 } from '@themisdb/storage/format';
 import { catalogShardId } from '@themisdb/sharding';
-import { partsOf } from '../read/shard-reads.ts';
-import type { DistributedView } from '../read/distributed-view.ts';
-import { isLockError, type LockHolder } from './lock-holder.ts';
-import { restart } from './restart.ts';
-import { inOrderOf, WantedLocks, type LockScope, type ShardLocks } from './row-locks.ts';
-import type { TransactionState } from '../transaction/state.ts';
+import { partsOf } from '../../read/shard-reads.ts';
+import type { DistributedView } from '../../read/distributed-view.ts';
+import { isLockError, type LockHolder } from '../../locks/lock-holder.ts';
+import { restart } from '../../locks/restart.ts';
+import { inOrderOf, WantedLocks, type LockScope, type ShardLocks } from '../../locks/row-locks.ts';
+import type { TransactionState } from '../state.ts';
 
 /** The locking part of the transaction. */
 interface Owner extends Pick<TransactionLocks, 'lockTable'> {

@@ -18,9 +18,9 @@ import {
   watchedPageKeys,
   type CatalogView,
 } from '@themisdb/storage';
-import { AreaClient, StagedLayer, type StagingDeps } from '../transaction/bulk/staged-layer.ts';
-import { bufferChanges } from '../transaction/write/index-changes.ts';
-import type { TransactionState } from '../transaction/state.ts';
+import { AreaClient, StagedLayer, type StagingDeps } from '../bulk/staged-layer.ts';
+import { bufferChanges } from '../write/index-changes.ts';
+import type { TransactionState } from '../state.ts';
 import {
   claimPrefixBytes,
   decodeBody,

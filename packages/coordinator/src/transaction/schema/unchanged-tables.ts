@@ -1,9 +1,9 @@
 import { allOrFirstError } from '@themisdb/base';
 import { emptyWriteSet, keyText } from '@themisdb/storage';
 import { rangeOf, space } from '@themisdb/storage/format';
-import { partsOf } from '../read/shard-reads.ts';
-import type { DistributedView } from '../read/distributed-view.ts';
-import type { TransactionDeps } from '../transaction/deps.ts';
+import { partsOf } from '../../read/shard-reads.ts';
+import type { DistributedView } from '../../read/distributed-view.ts';
+import type { TransactionDeps } from '../deps.ts';
 
 /** @throws WRITE_CONFLICT if one of the tables has been written since the view `old`. `next` must be pinned. */
 export async function mustBeUnchanged(

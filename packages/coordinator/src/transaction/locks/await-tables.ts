@@ -6,7 +6,7 @@ import { retryError } from '@themisdb/protocol';
 import type { ShardStore, WriteEvent } from '@themisdb/storage';
 import { optimisticTableConflicts } from '@themisdb/storage/commit';
 import { tableKey } from '@themisdb/storage/participant';
-import { type TransactionState } from '../transaction/state.ts';
+import { type TransactionState } from '../state.ts';
 
 /** Waits for the locks on tables that a statement is about to write. @throws WRITE_CONFLICT if it has to start again. */
 export function awaitTables(

@@ -33,17 +33,17 @@ import {
   type Clearing,
   type SchemaStep,
 } from '@themisdb/storage/catalog';
-import { checkInsert } from '../transaction/write/check-insert.ts';
-import { indexOwnRows } from '../transaction/bulk/index-own-rows.ts';
-import { type TransactionDeps } from '../transaction/deps.ts';
-import { type TransactionState } from '../transaction/state.ts';
-import { recordTableEvent } from '../transaction/write/record-event.ts';
+import { checkInsert } from '../write/check-insert.ts';
+import { indexOwnRows } from '../bulk/index-own-rows.ts';
+import { type TransactionDeps } from '../deps.ts';
+import { type TransactionState } from '../state.ts';
+import { recordTableEvent } from '../write/record-event.ts';
 import { KeySpace, space, textRangeOf, type KeyText } from '@themisdb/storage/format';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 import type { Publication } from '../commit/split.ts';
-import { namedKey } from '../locks/lock-holder.ts';
-import { restart } from '../locks/restart.ts';
+import { namedKey } from '../../locks/lock-holder.ts';
+import { restart } from '../../locks/restart.ts';
 
 /** The services of the transaction to which the schema changes belong. */
 export interface SchemaHost {

@@ -6,7 +6,7 @@ import type { IndexInfo } from '@themisdb/catalog';
 import { allOf, doc, longTime } from '@themisdb/storage/testing';
 import { makeSimEnv, type SimEnv } from '@themisdb/testing';
 import { openWal } from '@themisdb/wal';
-import { openLocalShards, type LocalShards } from '../testing/local-shards.ts';
+import { openLocalShards, type LocalShards } from '../../testing/local-shards.ts';
 
 const count = 3000;
 const byN = { type: 'persistent', fields: ['n'] };

@@ -5,12 +5,12 @@ import type { CollectionInfo } from '@themisdb/catalog';
 import { type LockMode, type LockWait, type Placement, keyText } from '@themisdb/storage';
 import { KeySpace } from '@themisdb/storage/format';
 import { lockModes, type WriteBufferMark } from '@themisdb/storage/commit';
-import { rangesOfTable } from '../transaction/bulk/stage-writes.ts';
-import { type TransactionState } from '../transaction/state.ts';
+import { rangesOfTable } from '../bulk/stage-writes.ts';
+import { type TransactionState } from '../state.ts';
 import { tableKey } from '@themisdb/storage/participant';
-import { LockHolder, type Acquisition, type LockHolderDeps } from './lock-holder.ts';
-import { restart } from './restart.ts';
-import { ownersOf } from '../read/shard-states.ts';
+import { LockHolder, type Acquisition, type LockHolderDeps } from '../../locks/lock-holder.ts';
+import { restart } from '../../locks/restart.ts';
+import { ownersOf } from '../../read/shard-states.ts';
 
 /** The locks that take the place of row locks and validation for staged writes. The commit checks that they are held. */
 export interface TableLocks {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { tokensEnd } from '@themisdb/sharding';
 import { runTransaction, verify } from '@themisdb/storage';
 import { allOf, doc } from '@themisdb/storage/testing';
-import { withShards } from '../testing/with-shards.ts';
+import { withShards } from '../../testing/with-shards.ts';
 
 const retried = { attemptsMax: 100 };
 const count = 300;

@@ -21,11 +21,16 @@ import { retryError } from '@themisdb/protocol';
 import { keyBytes, type LockWait, type PriorityLock, type ShardStore } from '@themisdb/storage';
 import { footprintOf, lockModes, writesInto, type LockModes } from '@themisdb/storage/commit';
 import { isWholeRing, space, spaceOf, type KeyText } from '@themisdb/storage/format';
-import type { TransactionState } from '../transaction/state.ts';
-import { awaitUnchangedRows, findLocked } from './await-rows.ts';
-import { areLocksLost, isLockError, LockHolder, type LockHolderDeps } from './lock-holder.ts';
-import { RetryPriority, type PriorityHolder } from './retry-priority.ts';
-import { WantedLocks } from './row-locks.ts';
+import type { TransactionState } from '../state.ts';
+import { awaitUnchangedRows, findLocked } from '../../locks/await-rows.ts';
+import {
+  areLocksLost,
+  isLockError,
+  LockHolder,
+  type LockHolderDeps,
+} from '../../locks/lock-holder.ts';
+import { RetryPriority, type PriorityHolder } from '../../locks/retry-priority.ts';
+import { WantedLocks } from '../../locks/row-locks.ts';
 import { excludeWriters, OptimisticTableLocks } from './table-locks.ts';
 
 export interface RetryWaitsDeps extends LockHolderDeps {

@@ -41,25 +41,25 @@ import {
 } from '@themisdb/storage/format';
 import { lockModes, type LockModes } from '@themisdb/storage/commit';
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
-import { type GuardedReads } from './read-state.ts';
-import { type WritesMark } from './write-state.ts';
-import { type TransactionDeps } from './deps.ts';
-import { type TransactionState } from './state.ts';
+import { type GuardedReads } from '../read-state.ts';
+import { type WritesMark } from '../write-state.ts';
+import { type TransactionDeps } from '../deps.ts';
+import { type TransactionState } from '../state.ts';
 import { catalogShardId } from '@themisdb/sharding';
-import type { DistributedView } from '../read/distributed-view.ts';
-import { awaitRows, awaitUnchangedRows } from '../locks/await-rows.ts';
+import type { DistributedView } from '../../read/distributed-view.ts';
+import { awaitRows, awaitUnchangedRows } from '../../locks/await-rows.ts';
 import {
   areLocksLost,
   isLockError,
   LockHolder,
   WaitLimit,
   type Acquired,
-} from '../locks/lock-holder.ts';
-import { restart } from '../locks/restart.ts';
+} from '../../locks/lock-holder.ts';
+import { restart } from '../../locks/restart.ts';
 import { mustBeUnchanged } from '../schema/unchanged-tables.ts';
 import { SchemaTransaction, isAnnotation, type SchemaHost } from '../schema/schema-transaction.ts';
-import { StatementLocks } from '../locks/statement-locks.ts';
-import { OptimisticTableLocks, tryLockAtHome } from '../locks/table-locks.ts';
+import { StatementLocks } from './statement-locks.ts';
+import { OptimisticTableLocks, tryLockAtHome } from './table-locks.ts';
 import type { CommitExtras } from '../commit/split.ts';
 import type { Committed } from '../commit/transaction-committer.ts';
 

@@ -22,10 +22,10 @@ import {
 import { packRows, type PackedRows, bufferedEvents } from '@themisdb/storage/commit';
 import { type EntryWrite, type RecordWrite } from '@themisdb/storage/participant';
 import { type PointWrites } from '@themisdb/storage/series';
-import { type TransactionState } from '../transaction/state.ts';
+import { type TransactionState } from '../state.ts';
 import { eventsCollectionId } from '@themisdb/storage/changes';
-import type { DistributedView } from '../read/distributed-view.ts';
-import { collectionOfKey, listsOf, partsOf } from '../read/shard-reads.ts';
+import type { DistributedView } from '../../read/distributed-view.ts';
+import { collectionOfKey, listsOf, partsOf } from '../../read/shard-reads.ts';
 
 interface Draft extends ShardWriteSet {
   reads: { readonly keys: KeyText[]; readonly ranges: TextRange[] } | undefined;

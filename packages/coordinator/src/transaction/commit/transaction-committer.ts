@@ -1,11 +1,11 @@
 import type { Placement, Timestamp, ShardStore } from '@themisdb/storage';
 import { sinceWithoutReads } from '@themisdb/storage/participant';
 import { virtualShard } from '@themisdb/storage/format';
-import { type TransactionState } from '../transaction/state.ts';
-import type { DistributedView } from '../read/distributed-view.ts';
-import { highest, type SnapshotProvider } from '../read/snapshot-provider.ts';
+import { type TransactionState } from '../state.ts';
+import type { DistributedView } from '../../read/distributed-view.ts';
+import { highest, type SnapshotProvider } from '../../read/snapshot-provider.ts';
 import { splitByShard, type CommitExtras } from './split.ts';
-import type { TwoPhaseCommit } from './two-phase-commit.ts';
+import type { TwoPhaseCommit } from '../../commit/two-phase-commit.ts';
 
 export interface TransactionCommitterDeps {
   /** Notes the version of a commit. */

@@ -23,9 +23,9 @@ describe('concurrent sessions', needs('PostgreSQL', postgres !== undefined), () 
     'a lost update is not allowed at %s',
     async (level) => {
       const text = 'UPDATE parent SET n = n + 1 WHERE id = 1 RETURNING n';
-      const schema = trialsOf(1)[0]!.schema.filter((each) => !each.includes('TRIGGER'));
+      const { schema } = trialsOf(1)[0]!;
       const steps = withEnding(['a', 'b'].map((session) => ({ session, text })));
-      const program = { level, schema, steps };
+      const program = { level, schema, migration: [], steps };
       const history = await record(themisServer(1), program, steps);
       expect(await findDisallowed(postgres!, program, history)).toBeUndefined();
       const lost = { ...history[1]!, outcome: '1' };

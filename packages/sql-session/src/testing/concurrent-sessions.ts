@@ -7,9 +7,16 @@ import { TestConnection } from './sql-connection.ts';
 
 export const sessionNames: readonly string[] = ['a', 'b', 'c'];
 
+/** A call of another interface that ThemisDB gets in place of a statement. It is a transaction of its own. */
+export interface Substitute {
+  readonly description: string;
+  /** Acts with the role of the connection, and returns the outcome that the statement would have. */
+  run(connection: TestConnection): Promise<string>;
+}
+
 export interface Sessions {
   /** See `TestConnection.query`. The outcome of a crash is its stack. */
-  query(session: string, text: string): Promise<string>;
+  query(session: string, text: string, substitute?: Substitute): Promise<string>;
   /** Resolves when each of the running statements has left the set, or waits for a lock without being in a deadlock. */
   settled(running: ReadonlySet<string>): Promise<void>;
 }
@@ -19,6 +26,8 @@ export type Server = <Result>(work: (sessions: Sessions) => Promise<Result>) => 
 
 /** A waiter names its blockers every half second. */
 const reportMs = 600;
+/** A deadlock has been resolved after this time. */
+const deadlockMs = 3000;
 
 /** ThemisDB, in simulated time. */
 export function themisServer(shards: number): Server {
@@ -27,20 +36,32 @@ export function themisServer(shards: number): Server {
     await withDatabase({ shards }, async ({ open, env }) => {
       const connections = new Map(sessionNames.map((name) => [name, new TestConnection(open)]));
       const sessionOf = (name: string): SqlSession => connections.get(name)!.session;
+      const substituted = new Set<string>();
       const findWaits = async (running: ReadonlySet<string>): Promise<Waits> => {
         await env.timers.sleep(reportMs);
         const blockersOf = (waiter: string): string[] =>
           sessionOf(waiter).activity.blockers.map(
             (id) => sessionNames.find((name) => sessionOf(name).lockSession === id) ?? id,
           );
-        return new Map([...running].map((name) => [name, blockersOf(name)]));
+        // A substitute does not name its blockers, so it may be in a deadlock with anyone who waits for it.
+        const isUnknown = (name: string): boolean => !sessionNames.includes(name);
+        if ([...running].flatMap(blockersOf).some(isUnknown)) await env.timers.sleep(deadlockMs);
+        return new Map(
+          [...running].map((name) => [
+            name,
+            substituted.has(name) ? ['unknown'] : blockersOf(name),
+          ]),
+        );
       };
       result = await work({
-        query: (name, text) =>
-          connections
-            .get(name)!
-            .query(text)
-            .catch((error: Error) => String((error.cause as Error).stack)),
+        query(name, text, substitute) {
+          const connection = connections.get(name)!;
+          if (substitute === undefined) substituted.delete(name);
+          else substituted.add(name);
+          return (substitute?.run(connection) ?? connection.query(text)).catch((error: Error) =>
+            String((error.cause as Error).stack),
+          );
+        },
         settled: (running) => settled(running, findWaits),
       });
       for (const { session } of connections.values()) session.close();

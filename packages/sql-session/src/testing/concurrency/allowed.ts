@@ -21,9 +21,10 @@ type Alternatives = readonly (readonly Placed[])[];
 /** Returns the first statement whose outcome the level does not allow. */
 export async function findDisallowed(
   postgres: Server,
-  { level, schema }: Program,
+  program: Program,
   history: readonly Event[],
 ): Promise<Event | undefined> {
+  const { level } = program;
   const isUnjustified = (event: Event): boolean =>
     event.outcome === 'ERROR 40001'
       ? level === 'read committed'
@@ -31,8 +32,8 @@ export async function findDisallowed(
         !history.some((other) => other !== event && overlap(event, other));
   if (history.some(isUnjustified)) return history.find(isUnjustified);
   if (level === 'serializable')
-    return await search(postgres, { schema, level }, transactionsOf(history).map(serialPlacesOf));
-  const found = await search(postgres, { schema, level }, history.map(placesOf));
+    return await search(postgres, program, transactionsOf(history).map(serialPlacesOf));
+  const found = await search(postgres, program, history.map(placesOf));
   // A statement that waits, or has been repeated, can hold other locks than it would in PostgreSQL.
   const isUndefined =
     found !== undefined &&

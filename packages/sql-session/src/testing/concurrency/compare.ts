@@ -45,6 +45,8 @@ export async function compare(postgres: Server, trial: Trial): Promise<Compariso
   const description = [
     `-- ${trial.level}, shards: ${trial.shards}`,
     ...trial.schema,
+    '-- The migration, before which statements are prepared:',
+    ...trial.migration,
     `-- ThemisDB${disallowed === undefined ? '' : `, whose statement ${disallowed.start + 1} is not allowed`}:`,
     describeHistory(ours),
     `-- PostgreSQL, which differs from statement ${round + 1} on:`,
@@ -101,7 +103,7 @@ function hasRewrittenChild(history: readonly Event[]): boolean {
       own.findLastIndex(({ step }) => /^(COMMIT|ROLLBACK)$/.test(step.text)) + 1,
     );
     const writesRow = new RegExp(
-      `^(INSERT INTO child VALUES \\(${id},|UPDATE child .* id = ${id}$)`,
+      `^(INSERT INTO child .*VALUES \\(${id},|UPDATE child .* id = ${id}$)`,
     );
     return (
       id !== undefined &&
@@ -127,6 +129,7 @@ export async function shrink(postgres: Server, given: Trial, found: Comparison):
   };
   await tryChange({ shards: 1 });
   await removeItems(trial.steps, (steps) => tryChange({ steps }));
+  await removeItems(trial.migration, (migration) => tryChange({ migration }));
   await removeItems(trial.schema, (schema) => tryChange({ schema }));
   return description;
 }

@@ -19,7 +19,7 @@ export function withEnding(steps: readonly Step[]): Step[] {
   return [
     ...steps,
     ...sessionNames.map((session) => ({ session, text: 'ROLLBACK' })),
-    { session: 'a', text: allRows },
+    { session: 'a', text: `RESET ROLE; ${allRows}` },
   ];
 }
 
@@ -30,14 +30,27 @@ const allRows = ['parent', 'child', 'log']
 /** Runs steps in order. Those of a waiting session are postponed, and the last step is sent when nothing else is left. */
 export function record<Sent extends Step>(
   server: Server,
-  { level, schema }: Omit<Program, 'steps'>,
+  { level, schema, migration }: Omit<Program, 'steps'>,
   steps: readonly Sent[],
 ): Promise<Event<Sent>[]> {
   return server(async (sessions) => {
-    const setUp = await sessions.query('a', schema.join('; '));
-    if (setUp.startsWith('ERROR')) throw new InvalidProgram(`the schema fails with ${setUp}`);
+    const setUp = async (session: string, texts: readonly string[]): Promise<void> => {
+      const outcome = await sessions.query(session, texts.join('; '));
+      if (outcome.startsWith('ERROR'))
+        throw new InvalidProgram(`${texts.join('; ')} fails with ${outcome}`);
+    };
+    const nameOf = (step: Sent): string => `step_${steps.indexOf(step)}`;
+    await setUp('a', schema);
     for (const session of sessionNames)
-      await sessions.query(session, `SET default_transaction_isolation = '${level}'`);
+      await setUp(
+        session,
+        steps
+          .filter((step) => step.session === session && step.isPrepared)
+          .map((step) => `PREPARE ${nameOf(step)} AS ${step.text}`),
+      );
+    await setUp('a', migration);
+    for (const session of sessionNames)
+      await setUp(session, [`SET default_transaction_isolation = '${level}'`]);
     const history: Event<Sent>[] = [];
     const running = new Set<string>();
     const left = [...steps];
@@ -49,13 +62,14 @@ export function record<Sent extends Step>(
       const step = left.splice(next, 1)[0]!;
       const start = round;
       running.add(step.session);
-      void sessions.query(step.session, step.text).then((outcome) => {
+      const text = step.isPrepared ? `EXECUTE ${nameOf(step)}` : step.text;
+      void sessions.query(step.session, text, step.substitute).then((outcome) => {
         running.delete(step.session);
         history[start] = { step, outcome, start, end: round, rank: rank++ };
       });
       await sessions.settled(running);
     }
-    const invalid = history.find(({ outcome }) => outcome.startsWith('ERROR 42'));
+    const invalid = history.find(({ outcome }) => /^ERROR 42(?!501)/.test(outcome));
     if (invalid !== undefined)
       throw new InvalidProgram(`${invalid.step.text} fails with ${invalid.outcome}`);
     return history;
@@ -67,11 +81,16 @@ export class InvalidProgram extends Error {}
 export const hasWaited = ({ start, end }: Event): boolean => end > start;
 export const hasFailed = ({ outcome }: Event): boolean => outcome.startsWith('ERROR');
 
+function remarkOn({ isPrepared, substitute }: Step): string {
+  if (substitute !== undefined) return ` -- in ThemisDB: ${substitute.description}`;
+  return isPrepared ? ' -- prepared' : '';
+}
+
 /** Returns a script in the form of those in `interleavings/`. */
 export function describeHistory(history: readonly Event[]): string {
   return history
     .flatMap(({ step, start }) => [
-      `${step.session}: ${step.text}`,
+      `${step.session}: ${step.text}${remarkOn(step)}`,
       ...history
         .filter(({ end, outcome, step: { text } }) => end === start && outcome !== text)
         .map(({ step: { session }, outcome }) => `--> ${session}: ${outcome}`),

@@ -1,6 +1,9 @@
 // Generates the statements of two or three sessions that contend for a few rows.
 
 import { Prng } from '@themisdb/base';
+import type { Substitute } from '../concurrent-sessions.ts';
+import { deleteRow, insertRow, updateRow } from './other-interfaces.ts';
+import { randomStoredCode, trigger, updateParent } from './stored-code.ts';
 
 export type IsolationLevel = 'read committed' | 'repeatable read' | 'serializable';
 
@@ -9,46 +12,68 @@ export interface Step {
   readonly text: string;
   /** Whether the statement writes or locks several rows, in an order that SQL does not define. */
   readonly isUnordered?: boolean;
+  /** Whether the session prepares the statement before the migration. */
+  readonly isPrepared?: boolean;
+  readonly substitute?: Substitute | undefined;
 }
+
+export type Statement = Omit<Step, 'session'>;
 
 export interface Program {
   /** The level of all transactions, including those of a single statement. */
   readonly level: IsolationLevel;
   readonly schema: readonly string[];
+  /** Changes the schema before the first step. */
+  readonly migration: readonly string[];
   readonly steps: readonly Step[];
 }
 
 /**
  * Returns the variants of one program: at each isolation level, and with the statements of its last session inside and
- * outside a transaction block.
+ * outside a transaction block. Outside, some of its writes use other interfaces than SQL.
  */
 export function randomPrograms(seed: number): Program[] {
   const prng = new Prng(seed);
-  const schema = randomSchema(prng);
+  const code = prng.chance(0.6) ? randomStoredCode(prng) : undefined;
+  const definitions = {
+    schema: [...randomSchema(prng), ...(code?.schema ?? []), ...(code?.hasPolicy ? [writer] : [])],
+    migration: [...randomMigration(prng), ...(code?.migration ?? [])],
+  };
   const sessions = prng.chance(0.35) ? ['a', 'b'] : ['a', 'b', 'c'];
+  // The last session, which also runs without BEGIN, mostly calls the code, and the others contend with it.
+  const draw = (session: string): Statement => {
+    if (code === undefined || prng.chance(0.4)) return randomStatement(prng);
+    const isCall = session === sessions.at(-1) || prng.chance(0.4);
+    return isCall ? prng.pick(code.statements)() : updateParent(prng);
+  };
   const queues = sessions.map((session) =>
-    randomTransactions(prng).map((step) => ({ ...step, session })),
+    randomTransactions(prng, () => ({ ...draw(session), isPrepared: prng.chance(0.3) })).map(
+      (step) => ({ ...step, session }),
+    ),
   );
-  const steps: Step[] = [];
+  const steps: Step[] = code?.hasPolicy
+    ? sessions.map((session) => ({ session, text: 'SET ROLE writer' }))
+    : [];
   while (queues.some((queue) => queue.length > 0))
     steps.push(prng.pick(queues.filter((queue) => queue.length > 0)).shift()!);
-  const autocommit = steps.filter(
-    ({ session, text }) => session !== sessions.at(-1) || !controlsTransaction.test(text),
-  );
+  // An entity operation that finds no row fails, which undoes the work of the statement's triggers.
+  const maySubstitute = !definitions.migration.some((each) => each.includes('EACH STATEMENT'));
+  const inSql = (step: Step): Step => ({ ...step, substitute: undefined });
+  const autocommit = steps.flatMap((step) => {
+    if (step.session !== sessions.at(-1)) return [inSql(step)];
+    if (controlsTransaction.test(step.text)) return [];
+    return [maySubstitute && !step.isPrepared && prng.chance(0.6) ? step : inSql(step)];
+  });
   return (['read committed', 'repeatable read', 'serializable'] as const).flatMap((level) => [
-    { level, schema, steps },
-    { level, schema, steps: autocommit },
+    { level, ...definitions, steps: steps.map(inSql) },
+    { level, ...definitions, steps: autocommit },
   ]);
 }
 
 const controlsTransaction = /^(BEGIN|COMMIT|ROLLBACK|SAVEPOINT)/;
+const writer = 'CREATE ROLE writer; GRANT ALL ON ALL TABLES IN SCHEMA public TO writer';
 
-function randomSchema(prng: Prng): string[] {
-  const action = (): string => prng.pick(['NO ACTION', 'RESTRICT', 'CASCADE', 'SET NULL']);
-  const actions = (): string => `ON DELETE ${action()} ON UPDATE ${action()}`;
-  const trigger = (name: string, when: string, body: string): string =>
-    `CREATE FUNCTION ${name}() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body}; END $$; ` +
-    `CREATE TRIGGER ${name} ${when} FOR EACH ROW EXECUTE FUNCTION ${name}()`;
+function randomMigration(prng: Prng): string[] {
   const optional = [
     'CREATE INDEX ON child (parent)',
     'CREATE INDEX ON parent (n)',
@@ -70,6 +95,12 @@ function randomSchema(prng: Prng): string[] {
       'UPDATE parent SET n = n + 1 WHERE id = NEW.parent; RETURN NULL',
     ),
   ];
+  return optional.filter(() => prng.chance(0.2));
+}
+
+function randomSchema(prng: Prng): string[] {
+  const action = (): string => prng.pick(['NO ACTION', 'RESTRICT', 'CASCADE', 'SET NULL']);
+  const actions = (): string => `ON DELETE ${action()} ON UPDATE ${action()}`;
   return [
     'CREATE TABLE parent (id int PRIMARY KEY, n int, code int UNIQUE)',
     `CREATE TABLE child (id int PRIMARY KEY, parent int REFERENCES parent ${actions()}, code int REFERENCES parent (code) ${actions()})`,
@@ -81,18 +112,14 @@ function randomSchema(prng: Prng): string[] {
     'CREATE VIEW family AS SELECT p.id, p.n, c.id AS child FROM parent p JOIN child c ON c.parent = p.id',
     `CREATE FUNCTION count_children(k int) RETURNS bigint LANGUAGE sql AS 'SELECT FROM parent WHERE id = k FOR UPDATE; SELECT count(*) FROM child WHERE parent = k'`,
     `CREATE FUNCTION put(k int) RETURNS text LANGUAGE plpgsql AS $$ BEGIN FOR i IN 1..2 LOOP BEGIN INSERT INTO parent VALUES (k, 0); RETURN 'new'; EXCEPTION WHEN unique_violation THEN UPDATE parent SET n = n + 1 WHERE id = k; IF FOUND THEN RETURN 'old'; END IF; END; END LOOP; RETURN 'hidden'; END $$`,
-    ...optional.filter(() => prng.chance(0.2)),
   ];
 }
 
-type Statement = Omit<Step, 'session'>;
-
-function randomTransactions(prng: Prng): Statement[] {
-  const some = (max: number): Statement[] =>
-    Array.from({ length: prng.between(1, max) }, () => randomStatement(prng));
+function randomTransactions(prng: Prng, draw: () => Statement): Statement[] {
+  const some = (max: number): Statement[] => Array.from({ length: prng.between(1, max) }, draw);
   return Array.from({ length: prng.between(1, 2) }).flatMap(() => [
     { text: 'BEGIN' },
-    randomStatement(prng),
+    draw(),
     ...some(3),
     ...(prng.chance(0.2)
       ? [{ text: 'SAVEPOINT s' }, ...some(2), { text: 'ROLLBACK TO s' }, ...some(1)]
@@ -139,13 +166,9 @@ function randomStatement(prng: Prng): Statement {
     () => `UPDATE parent SET ${assignment()} WHERE ${oneRow()} RETURNING *`,
     () => `UPDATE parent SET ${assignment()} WHERE ${oneRow()}`,
     () => `DELETE FROM parent WHERE ${oneRow()}`,
-    () => `INSERT INTO parent VALUES (${id()}, ${n()}, ${code()})`,
     () => `INSERT INTO parent VALUES (${id()}, ${n()}, NULL) ON CONFLICT (id) ${onConflict()}`,
     () => `INSERT INTO parent VALUES (5, ${n()}, ${code()}) ON CONFLICT (code) ${onConflict()}`,
-    () => `INSERT INTO child VALUES (${prng.between(2, 5)}, ${id()}, NULL)`,
     () => `INSERT INTO child VALUES (${prng.between(2, 5)}, NULL, ${code()})`,
-    () => `UPDATE child SET parent = ${id()} WHERE id = ${id()}`,
-    () => `DELETE FROM child WHERE id = ${id()}`,
     () => `INSERT INTO log SELECT id, n FROM parent WHERE ${oneRow()}`,
     () =>
       `MERGE INTO parent USING (SELECT ${id()} AS k) s ON id = k WHEN MATCHED AND n = 0 THEN UPDATE SET n = 1 ` +
@@ -159,7 +182,15 @@ function randomStatement(prng: Prng): Statement {
     () => `UPDATE parent SET n = n + 1 WHERE ${someRows()}`,
     () => `DELETE FROM child WHERE id <> ${id()}`,
   ];
-  return prng.chance(0.12)
+  const portable = [
+    () => insertRow(prng, 'parent', { id: id(), n: n(), code: prng.pick([1, 2, 3, null]) }),
+    () => insertRow(prng, 'child', { id: prng.between(2, 5), parent: id() }),
+    () => updateRow(prng, 'parent', id(), prng.pick(['n', 'code']), n()),
+    () => updateRow(prng, 'child', id(), 'parent', id()),
+    () => deleteRow(prng, prng.pick(['parent', 'child', 'child']), id()),
+  ];
+  if (prng.chance(0.2)) return prng.pick(portable)();
+  return prng.chance(0.15)
     ? { text: prng.pick(unordered)(), isUnordered: true }
     : { text: prng.pick(ordered)() };
 }

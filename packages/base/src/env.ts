@@ -57,7 +57,7 @@ export interface Cipher {
 }
 
 export interface Clock {
-  /** Wall clock, whole milliseconds since 1970-01-01 UTC. May jump in either direction. */
+  /** Wall clock, whole milliseconds since 1970-01-01 UTC. May jump in either direction. See also `preciseNowMs`. */
   nowMs(): number;
   /**
    * Monotonic clock, in fractional milliseconds since an arbitrary start. Use it for durations and

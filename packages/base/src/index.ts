@@ -41,6 +41,7 @@ export * from './whole-files.ts';
 export type * from './tracer.ts';
 export { InFlightList } from './in-flight-list.ts';
 
+export { preciseNowMs } from './precise-time.ts';
 export { prefetch } from './prefetch.ts';
 export { shortestFloat4 } from './float4.ts';
 export { LongWork, shortRequestMs } from './long-work.ts';

@@ -3,11 +3,12 @@ import { Columns, fieldsOf, Values } from '@themisdb/columnar';
 import {
   awaited,
   isThemisError,
+  noItems,
   perform,
+  preciseNowMs,
   type Awaitable,
   type Task,
   type Value,
-  noItems,
 } from '@themisdb/base';
 import { adviceText, themisError } from '@themisdb/protocol';
 import type { Timestamp, Transaction } from '@themisdb/storage';
@@ -101,7 +102,7 @@ export class ActiveQuery implements QueryRun, Attempt {
     );
     this.sharedSpools = host.spools;
     this.#volatileCallsAtStart = deps.request.sql?.session?.volatileCalls;
-    this.#startedWallMs = deps.settings.env.clock.nowMs();
+    this.#startedWallMs = preciseNowMs(deps.settings.env.clock);
   }
 
   /** Lets others see and cancel the query. A program that ends within one call has no need for that. */
@@ -394,7 +395,7 @@ export class ActiveQuery implements QueryRun, Attempt {
       namespace: request.namespace,
       text: request.text,
       isSql: request.sql !== undefined,
-      startedMs: this.#startedWallMs,
+      startedMs: Math.floor(this.#startedWallMs),
       runtimeMs: this.#runtimeMs(),
       memoryBytes: this.#execution?.memory.used ?? 0,
       rows: this.#rows,

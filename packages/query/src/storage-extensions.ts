@@ -7,7 +7,7 @@ import {
   type EvaluationContext,
   QueryLocalCache,
 } from '@themisdb/expression';
-import { isThemisError, type Env, type Value } from '@themisdb/base';
+import { isThemisError, preciseNowMs, type Env, type Value } from '@themisdb/base';
 import {
   collectionRules,
   indexKinds,
@@ -148,7 +148,10 @@ class RowContext implements EvaluationContext {
     this.#env = env;
   }
   get nowMs(): number {
-    return this.#origin.clock?.nowMs ?? (this.#origin.startMs ??= this.#env!.clock.nowMs());
+    return this.#origin.clock?.nowMs ?? (this.#origin.startMs ??= preciseNowMs(this.#env!.clock));
+  }
+  clockMs(): number {
+    return preciseNowMs(this.#env!.clock);
   }
   get timeZone(): string | undefined {
     return this.#origin.clock?.timeZone;

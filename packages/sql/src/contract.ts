@@ -73,7 +73,7 @@ export interface SqlContext {
   readonly timeZone: string;
   /** Undefined if all formats are the defaults. */
   readonly formats?: OutputFormats | undefined;
-  /** The start of the transaction. */
+  /** The start of the transaction. Both times have microseconds in their fraction. */
   readonly nowMs: number;
   /** Set if there is no current time, so that inputs such as `now` and `today` are refused. */
   readonly lacksClock?: boolean | undefined;

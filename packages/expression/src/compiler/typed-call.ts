@@ -137,14 +137,17 @@ class CallContext implements SqlContext {
       : (this.#clock[2] as OutputFormats | undefined);
   }
   get nowMs(): number {
-    return isArray(this.#clock) ? (this.#clock[1] as number) : this.#context.nowMs;
+    // The clock of a row expression has no time zone, and its `DATE_NOW()` lacks the microseconds.
+    return isArray(this.#clock) && this.#clock[0] !== null
+      ? (this.#clock[1] as number)
+      : this.#context.nowMs;
   }
   get catalog(): SqlCatalog {
     const { session, hasTokenLimits } = this.#context;
     return session?.catalog ?? (hasTokenLimits === true ? tokenCatalog : utcContext.catalog);
   }
   clockMs(): number {
-    return this.#context.session?.clockMs() ?? this.#context.nowMs;
+    return this.#context.session?.clockMs() ?? this.#context.clockMs?.() ?? this.#context.nowMs;
   }
   randomBytes(length: number): Uint8Array {
     return this.#context.randomBytes(length);

@@ -1,3 +1,4 @@
+import { calendar } from '@themisdb/sql';
 import { isArray, isNumber, makeObject, objectFrom, type Value } from '@themisdb/base';
 import { mapInSteps, tryStoredTimestamp } from '@themisdb/models';
 import type { EvaluationContext } from '../runtime/contract.ts';
@@ -152,14 +153,14 @@ export const dateFunctions: readonly AqlFunction[] = [
     define(
       'DATE_NOW() → number',
       'The time the query started, in milliseconds since 1970.',
-      (_values, context) => context.nowMs,
+      (_values, context) => Math.floor(context.nowMs),
     ),
   ),
   nondeterministic(
     define(
       'NOW() → string',
       'The time the query started, in the form of `timestamp` columns.',
-      (_values, context) => utcTimestamp(context.nowMs),
+      (_values, context) => calendar.timestampValue(calendar.fromMillis(context.nowMs)),
     ),
   ),
   define(

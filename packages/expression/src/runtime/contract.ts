@@ -18,8 +18,10 @@ export type Evaluate = (row: Row, context: EvaluationContext) => Value;
 
 /** The services that a query execution provides to its expressions. */
 export interface EvaluationContext {
-  /** The query's start time in milliseconds since 1970, so that DATE_NOW() is constant within a query. */
+  /** The query's start time in fractional milliseconds since 1970, so that DATE_NOW() is constant within a query. */
   readonly nowMs: number;
+  /** The current time outside a session, for `clock_timestamp()`. Default: `nowMs`. */
+  clockMs?(): number;
   /** Uniform in [0, 1). */
   random(): number;
   randomBytes(length: number): Uint8Array;

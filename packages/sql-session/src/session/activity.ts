@@ -1,10 +1,10 @@
-import { utf8Decode, utf8Encode, type Env } from '@themisdb/base';
+import { preciseNowMs, utf8Decode, utf8Encode, type Env } from '@themisdb/base';
 import type { LockWaitListener } from '@themisdb/storage';
 
 /** As PostgreSQL's `track_activity_query_size`. */
 const queryLengthMax = 1024;
 
-/** What a session is doing. Its times are those of the wall clock. */
+/** What a session is doing. Its times are those of the wall clock, with microseconds. */
 export class Activity {
   readonly startedMs: number;
   /** Whether the server is working for the client, instead of waiting for it. */
@@ -21,31 +21,31 @@ export class Activity {
 
   constructor(clock: Env['clock']) {
     this.#clock = clock;
-    this.startedMs = this.changedMs = clock.nowMs();
+    this.startedMs = this.changedMs = preciseNowMs(clock);
   }
 
   begin(text: string): void {
     // A plain substring would keep the whole text in memory.
     this.query =
       text.length <= queryLengthMax ? text : utf8Decode(utf8Encode(text.slice(0, queryLengthMax)));
-    this.queryMs = this.changedMs = this.#clock.nowMs();
+    this.queryMs = this.changedMs = preciseNowMs(this.#clock);
   }
 
   pause(): void {
     this.isBusy = false;
-    this.changedMs = this.#clock.nowMs();
+    this.changedMs = preciseNowMs(this.#clock);
   }
 
   /** Returns the start of the transaction, which is now unless it has begun already. */
   beginTransaction(): number {
-    return (this.transactionStartMs ??= Math.floor(this.#clock.nowMs()));
+    return (this.transactionStartMs ??= preciseNowMs(this.#clock));
   }
 
   /** The age of the transaction, if there is one. */
   get transactionMs(): number | undefined {
     return this.transactionStartMs === undefined
       ? undefined
-      : Math.max(0, Math.floor(this.#clock.nowMs()) - this.transactionStartMs);
+      : Math.max(0, this.#clock.nowMs() - Math.floor(this.transactionStartMs));
   }
 
   readonly onLockWait: LockWaitListener = (blockers, waitedMs) => {

@@ -1,6 +1,7 @@
 import {
   andFinally,
   andThen,
+  preciseNowMs,
   throwIfAborted,
   perform,
   type Awaitable,
@@ -138,14 +139,14 @@ export class SessionCodeRunner implements CodeRunner {
       (isAllowed(unrestricted, { permission: 'entity:write', namespace })
         ? unrestricted
         : unattended);
-    this.#origin.startMs ??= this.#engine.database.env.clock.nowMs();
+    this.#origin.startMs ??= preciseNowMs(this.#engine.database.env.clock);
     const session = new SqlSession(this.#engine, {
       namespace,
       principal,
       user: 'name' in principal ? principal.name : 'postgres',
       settings: request ? [] : [['statement_timeout', unattendedTimeout]],
       ...(request && { request }),
-      transactionStartMs: Math.floor(this.#origin.clock?.nowMs ?? this.#origin.startMs),
+      transactionStartMs: this.#origin.clock?.nowMs ?? this.#origin.startMs,
       onNotice() {},
     });
     session.block.borrow(this.#transaction, { type: 'operation' });

@@ -1,6 +1,6 @@
 import { withServerKeys } from '@themisdb/catalog';
-import { tryFormatIso, type SessionBody } from '@themisdb/protocol';
-import { normalizeSql } from '@themisdb/sql';
+import type { SessionBody } from '@themisdb/protocol';
+import { calendar, normalizeSql } from '@themisdb/sql';
 import type { StatementScope } from '../statement/statement.ts';
 import type { TransactionBlock } from '../statement/transaction-block.ts';
 import type { SessionAdvisoryLocks } from '../system-catalog/functions/advisory-locks.ts';
@@ -22,7 +22,7 @@ export function describeSession(session: DescribedSession, user: string): Sessio
   const { transactionStartMs } = activity;
   const isIdle = block.state === 'idle';
   const isSound = block.state !== 'failed' && !block.isAborted;
-  const time = (ms: number): string => tryFormatIso(Math.floor(ms))!;
+  const time = (ms: number): string => calendar.timestampValue(calendar.fromMillis(ms));
   // A literal could be a password, or the plaintext of an encrypted column.
   const isSecret =
     /\b(SUBSCRIPTION|PASSWORD)\b/i.test(activity.query) ||
@@ -45,7 +45,8 @@ export function describeSession(session: DescribedSession, user: string): Sessio
     state_changed: time(activity.changedMs),
     transaction_started: transactionStartMs === undefined ? undefined : time(transactionStartMs),
     transaction_ms: activity.transactionMs,
-    query_started: activity.query === '' ? undefined : time(activity.queryMs),
+    query_started:
+      activity.query === '' ? undefined : time(Math.max(activity.queryMs, transactionStartMs ?? 0)),
     query: isSecret ? normalizeSql(activity.query) : activity.query,
     waiting_for:
       activity.blockers.length === 0

@@ -1,3 +1,4 @@
+import { preciseNowMs } from '@themisdb/base';
 import { sqlError, type SqlContext } from '@themisdb/sql';
 import type { RunnerOwner } from '../statement/run-statement.ts';
 
@@ -26,7 +27,7 @@ export function sessionContext(
     get nowMs() {
       return startMs();
     },
-    clockMs: () => clock.nowMs(),
+    clockMs: () => preciseNowMs(clock),
     random: () => random.float(),
     randomBytes: (length) => random.bytes(length),
     charge: (bytes) => {

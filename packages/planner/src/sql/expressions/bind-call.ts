@@ -88,7 +88,30 @@ export function callFunction(
   return finishCall(name, resolveCall(name, given, site.context, location), site, location);
 }
 
+const clocks = new Set(['now', 'transaction_timestamp', 'statement_timestamp', 'clock_timestamp']);
+
+/** A time series refuses microseconds, so the clocks have none in a statement that writes to one, except in its conditions. */
+function isClockOfPoints(name: string, { context, clause }: Site): boolean {
+  return (
+    clocks.has(name) &&
+    !['WHERE', 'JOIN/ON', 'HAVING'].includes(clause) &&
+    [...context.writes].some(({ model }) => model === 'timeseries')
+  );
+}
+
 function finishCall(
+  name: string,
+  call: ResolvedCall,
+  site: Site,
+  location: number | undefined,
+): Typed {
+  const value = placeCall(name, call, site, location);
+  return isClockOfPoints(name, site)
+    ? callFunction('date_trunc', [constant('milliseconds', types.text), value], site)
+    : value;
+}
+
+function placeCall(
   name: string,
   call: ResolvedCall,
   site: Site,

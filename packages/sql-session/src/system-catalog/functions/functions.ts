@@ -16,6 +16,7 @@ import { identityFunction, sequenceStateFunction } from '@themisdb/planner';
 import { tryFormatIso, version, type SessionDescription } from '@themisdb/protocol';
 import type { LockWait } from '@themisdb/storage';
 import {
+  calendar,
   snapshotText,
   sqlError,
   types,
@@ -156,8 +157,8 @@ define(
   (_, catalog) => {
     // The triggers and defaults of a write outside SQL have no statement, but only a transaction.
     const { activity, context } = scopeOf(catalog);
-    const startMs = Math.max(Math.floor(activity.queryMs), context.nowMs);
-    return types.timestamptz.input(tryFormatIso(startMs)!, utcContext);
+    const startMs = Math.max(activity.queryMs, context.nowMs);
+    return calendar.timestampValue(calendar.fromMillis(startMs));
   },
   { needs: 'session' },
 );

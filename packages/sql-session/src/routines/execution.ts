@@ -1,5 +1,6 @@
 // Runs the expressions and the SQL statements of stored code, in the transaction of its caller.
 import {
+  andFinally,
   andThen,
   awaited,
   perform,
@@ -43,7 +44,11 @@ import {
   type SqlRow,
   type StatementResult,
 } from '../statement/statement.ts';
-import { readsCatalog, sendsMessages } from '../system-catalog/functions/define-function.ts';
+import {
+  describesSnapshot,
+  readsCatalog,
+  sendsMessages,
+} from '../system-catalog/functions/define-function.ts';
 import {
   bindingSchema,
   contextOf,
@@ -257,12 +262,13 @@ export class RoutineExecution {
           target,
         ),
       );
-    // Only a query fetches the newest catalog, writes, or hides its writes from its stable functions.
+    // Only a query fetches the newest catalog, takes a snapshot, writes, or hides its writes from its stable functions.
     if (
       expression !== undefined &&
       target?.part === undefined &&
       sql !== firstParameter &&
       (readsCatalog(expression.sessionCalls) ||
+        describesSnapshot(expression.sessionCalls) ||
         sendsMessages(expression.sessionCalls) ||
         (expression.readsSnapshot && expression.isVolatile))
     )
@@ -339,9 +345,14 @@ export class RoutineExecution {
 
   #asStatement<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
     const { locks } = this.#transaction;
-    return locks === undefined || this.options.isStable === true
-      ? work()
-      : runLocking(this.session, locks, work);
+    const { session } = this;
+    if (locks === undefined || this.options.isStable === true) return work();
+    const run = (): Awaitable<Result> => runLocking(session, locks, work);
+    if (!session.block.isReadCommitted) return run();
+    // The ids are noted before the new snapshot is taken, but after any wait of the enclosing statement.
+    return andThen(locks.settle(), () =>
+      andFinally(run, session.transactionIds.beforeNestedSnapshot()),
+    );
   }
 
   /**

@@ -274,6 +274,7 @@ export class TransactionBlock implements ConstraintModes {
   borrow(transaction: Transaction, lender: Lender): void {
     this.makeExplicit();
     this.#lender = lender;
+    this.#owner.transactionIds.borrow(transaction);
     if (lender.type === 'client') transaction.constraints.modes = this;
     this.#begun = {
       transaction,

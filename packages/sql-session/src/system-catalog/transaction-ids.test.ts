@@ -1,5 +1,14 @@
+import {
+  beginTransaction,
+  commitTransaction,
+  embeddedCaller,
+  insertEntity,
+  Session,
+  unrestricted,
+} from '@themisdb/database';
 import { expect, test } from 'vitest';
 import { withAccounts } from '../testing/accounts.ts';
+import { sendRequest } from '../testing/entry-points.ts';
 import { TransactionIds } from './transaction-ids.ts';
 
 const outbox = 'CREATE TABLE outbox (n int, tx xid8 DEFAULT pg_current_xact_id())';
@@ -96,3 +105,44 @@ test('an imported snapshot and a cluster have no snapshot of ids', () =>
     c.session.engine.host.hasOtherNodes = () => true;
     expect(await c.query('SELECT txid_current_snapshot()')).toBe('ERROR 0A000');
   }));
+
+test('a transaction of the API has one id in all its requests, which is open until it ends', () =>
+  withAccounts({}, async ({ a, open }) => {
+    await a.must(outbox);
+    const caller = embeddedCaller('default', unrestricted);
+    const outside = new Session(open, caller);
+    const { id: transactionId } = await beginTransaction(outside, {});
+    for (const n of [1, 2])
+      await insertEntity(new Session(open, { ...caller, transactionId }), 'outbox', { n });
+    await a.must('INSERT INTO outbox VALUES (4)');
+    expect(await a.must(ready)).toBe('');
+    await sendRequest(a.session, { text: 'INSERT INTO outbox VALUES (3)' }, { transactionId });
+    await commitTransaction(outside, transactionId, () => null);
+    expect(await a.must('SELECT array_agg(n ORDER BY n) FROM outbox GROUP BY tx')).toBe(
+      '{1,2,3}, {4}',
+    );
+    expect(await a.must(ready)).toBe('1, 2, 3, 4');
+  }));
+
+test.each([
+  [
+    'SELECT count(*) INTO found FROM outbox WHERE pg_visible_in_snapshot(tx, pg_current_snapshot())',
+  ],
+  [
+    'ids := pg_current_snapshot(); SELECT count(*) INTO found FROM outbox WHERE pg_visible_in_snapshot(tx, ids)',
+  ],
+])('a statement of a function has newer ids than its caller: %s', (count) =>
+  withAccounts({}, async ({ a, b, env }) => {
+    await a.must(`${outbox}; CREATE FUNCTION visible() RETURNS int LANGUAGE plpgsql AS $$
+      DECLARE found int; ids pg_snapshot; BEGIN PERFORM pg_advisory_xact_lock(1); ${count}; RETURN found; END $$`);
+    const id = await a.must(
+      'BEGIN; SELECT pg_advisory_xact_lock(1); INSERT INTO outbox VALUES (1) RETURNING tx',
+    );
+    const reading = b.must(
+      `SELECT n, pg_visible_in_snapshot(('${id}' || left('', n))::xid8, pg_current_snapshot()) FROM visible() n`,
+    );
+    await env.timers.sleep(100);
+    await a.must('COMMIT');
+    expect(await reading).toBe('1|f');
+  }),
+);

@@ -29,6 +29,8 @@ export class TransactionIds {
   #state: OpenIds;
   /** The ids that their sessions have given up, each with the transactions that may still be committing. */
   readonly #ending = new Map<bigint, readonly Work[]>();
+  /** The ids of the transactions that were begun outside SQL. Any number of sessions can borrow one. */
+  readonly #lent = new WeakMap<Work, bigint>();
 
   constructor(clock: Pick<Clock, 'nowMs'>, store: Store, node: number) {
     this.#clock = clock;
@@ -49,6 +51,16 @@ export class TransactionIds {
     const first = this.#firstOf(Math.max(this.#clock.nowMs(), floorMs));
     const id = first > next ? first : next;
     this.#state = { open: [...open, id], next: id + 1024n };
+    return id;
+  }
+
+  /** The id stays open for as long as the transaction. */
+  ofLent(transaction: Work): bigint {
+    let id = this.#lent.get(transaction);
+    if (id === undefined) {
+      this.#lent.set(transaction, (id = this.assign()));
+      this.end(id, [transaction]);
+    }
     return id;
   }
 
@@ -74,14 +86,20 @@ export class TransactionIds {
 export class SessionIds {
   readonly #all: TransactionIds;
   #own: { readonly id: bigint; usedIn: Work | undefined } | undefined;
+  #borrowed: Work | undefined;
   #seen: OpenIds | undefined;
 
   constructor(all: TransactionIds) {
     this.#all = all;
   }
 
+  borrow(transaction: Work): void {
+    this.#borrowed = transaction;
+  }
+
   /** @param usedIn The transaction of the running statement, which is not the session's if it commits on its own. */
   own(usedIn?: Work): bigint {
+    if (this.#borrowed !== undefined) return this.#all.ofLent(this.#borrowed);
     this.#own ??= { id: this.#all.assign(), usedIn };
     this.#own.usedIn = usedIn ?? this.#own.usedIn;
     return this.#own.id;
@@ -89,6 +107,13 @@ export class SessionIds {
 
   beforeSnapshot(): void {
     this.#seen = this.#all.current();
+  }
+
+  /** Like `beforeSnapshot`, for a statement of stored code. Returns the function that goes back to the enclosing statement. */
+  beforeNestedSnapshot(): () => void {
+    const enclosing = this.#seen;
+    this.beforeSnapshot();
+    return () => void (this.#seen = enclosing);
   }
 
   /** Notes that the session reads a snapshot that was taken elsewhere. */
@@ -113,6 +138,7 @@ export class SessionIds {
 
   endTransaction(transaction: Work | undefined): void {
     this.#seen = undefined;
+    this.#borrowed = undefined;
     if (this.#own === undefined) return;
     this.#all.end(
       this.#own.id,

@@ -21,3 +21,6 @@ SELECT id, txid_visible_in_snapshot(id, '12:15:13') FROM generate_series(11, 15)
 SELECT txid_current() >= txid_snapshot_xmin(txid_current_snapshot());
 --> SELECT 1 (?column? 16)
 --> ["t"]
+SELECT '4294967301'::xid8::xid, '7'::xid8::xid, pg_current_xact_id()::xid IS NULL;
+--> SELECT 1 (xid 28, xid 28, ?column? 16)
+--> ["5","7","f"]

@@ -175,6 +175,13 @@ function defineOidCasts(): void {
     define(type, t.oid, 'implicit');
     define(t.oid, type, 'implicit');
   }
+  define<Numeric>(
+    typeByName('xid8')!,
+    typeByName('xid')!,
+    'explicit',
+    (value) => Number(BigInt.asUintN(32, BigInt(value))),
+    false,
+  );
   for (const type of [t.text, t.varchar])
     define<string>(type, t.regclass, 'implicit', (value, context) =>
       t.regclass.input(value, context),

@@ -39,6 +39,11 @@ export function sendsMessages(sessionCalls: ReadonlySet<string>): boolean {
   return sessionCalls.has('pg_notify') || sessionCalls.has('pg_logical_emit_message');
 }
 
+/** Whether some of these functions describe the snapshot of their statement. */
+export function describesSnapshot(sessionCalls: ReadonlySet<string>): boolean {
+  return sessionCalls.has('pg_current_snapshot') || sessionCalls.has('txid_current_snapshot');
+}
+
 /** Whether a function can run on the node to which its statement is shipped. */
 export function isPortableFunction(name: string): boolean {
   return needsByName.get(name) === 'shipped state';

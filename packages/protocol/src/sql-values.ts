@@ -15,7 +15,7 @@ export function sqlParameters(values: readonly unknown[]): { params: unknown[]; 
     throw themisError('INVALID_FIELD', {
       message: 'the values of $1, $2 and so on must be an array',
     });
-  const plain = Array.from(values, plainValueOf);
+  const plain = plainParameters(values);
   return {
     params: plain.map((value) => parameterOf(value, 0)),
     types: plain.map((value) => (isBytes(value) ? 'binary' : 'unknown')),
@@ -24,6 +24,13 @@ export function sqlParameters(values: readonly unknown[]): { params: unknown[]; 
 
 function isBytes(value: unknown): value is Uint8Array | ArrayBuffer {
   return value instanceof Uint8Array || value instanceof ArrayBuffer;
+}
+
+/** Replaces the objects that have the method `toPostgres`, which would not survive the way to another process. */
+export function plainParameters(values: readonly unknown[], depth = 0): unknown[] {
+  return Array.from(values, plainValueOf).map((value) =>
+    Array.isArray(value) && depth < dimensionsMax ? plainParameters(value, depth + 1) : value,
+  );
 }
 
 /** The classes of libraries for node-postgres spell their values by the method `toPostgres`, which can convert their parts. */
@@ -37,7 +44,7 @@ function parameterOf(value: unknown, depth: number): unknown {
   if (typeof value === 'bigint') return isInt64(value) ? value : String(value);
   if (isBytes(value)) return `\\x${toHex(new Uint8Array(value))}`;
   if (Array.isArray(value) && depth < dimensionsMax)
-    return Array.from(value, (item) => parameterOf(plainValueOf(item), depth + 1));
+    return Array.from(value, (item) => parameterOf(item, depth + 1));
   // JSON would turn these into null.
   // oxlint-disable-next-line no-restricted-globals -- This does not read the clock.
   const isInvalidDate = value instanceof Date && Number.isNaN(value.getTime());

@@ -12,6 +12,7 @@ import {
   isOrmQuery,
   mustName,
   optionsOfOrm,
+  plainParameters,
   resultOfOrm,
   statementOfOrm,
   themisError,
@@ -84,7 +85,7 @@ function inNamespace(namespace: string, opening: Opening): EmbeddedDatabase {
 
   const apiOf = (operations: Operations) => {
     const call = (request: Call): Promise<never> =>
-      run(() => operations.call(request)).then(copyOf) as Promise<never>;
+      run(async () => operations.call(withPlainParameters(request))).then(copyOf) as Promise<never>;
     const methods = <Name extends Call['method']>(
       names: Readonly<Record<Name, unknown>>,
       collection?: string,
@@ -131,7 +132,7 @@ function inNamespace(namespace: string, opening: Opening): EmbeddedDatabase {
       if (isOrmQuery(given)) return followOrm(opening, given, optionsOfOrm(second, third));
       const [text, params, options = {}] = [given, second, third] as Parameters<Database['live']>;
       return follow(opening, options.signal, (signal) =>
-        backend.live(namespace, text, params!, { ...options, signal }),
+        backend.live(namespace, text, plainIfList(params!), { ...options, signal }),
       );
     },
     changes: (options = {}) =>
@@ -163,6 +164,15 @@ const entityMethods = {
   count: true,
 } as const;
 
+function withPlainParameters(request: Call): Call {
+  return request.method === 'sql' ? { ...request, args: request.args.map(plainIfList) } : request;
+}
+
+/** The parameters of SQL are a list. The engine refuses whatever else a caller has given. */
+function plainIfList<Given>(given: Given): Given {
+  return Array.isArray(given) ? (plainParameters(given) as Given) : given;
+}
+
 function mustBeText(name: string): string {
   if (typeof name === 'string') return name;
   throw themisError('INVALID_FIELD', { message: 'collection() needs the name of a collection' });
@@ -181,7 +191,8 @@ function followOrm(
   query: OrmQuery<unknown>,
   options: OrmLiveOptions,
 ): AsyncIterableIterator<never> {
-  const statement = statementOfOrm(query);
+  const { text, params } = statementOfOrm(query);
+  const statement = { text, params: plainParameters(params) };
   const start = (signal: AbortSignal): AsyncIterable<unknown> =>
     liveInOrmSession(opening.instance.backend, query, statement, { ...options, signal });
   return follow(opening, options.signal, start, (rows) => resultOfOrm(query, rows as unknown[]));

@@ -111,6 +111,7 @@ test('a guest gets the results and the errors that the owner gets', async () => 
     bytes: Uint8Array.of(1, 2),
     none: undefined,
   } as never);
+  const price = { toPostgres: () => '1.50', toJSON: () => 2 };
   const cyclic: unknown[] = [];
   cyclic.push(cyclic);
   const rowsOf = async (db: EmbeddedDatabase): Promise<unknown> => {
@@ -131,6 +132,10 @@ test('a guest gets the results and the errors that the owner gets', async () => 
     (db) => db.explain('FOR t IN things RETURN t'),
     (db) =>
       db.sql('SELECT $1::bytea AS b, $2::timestamptz AS t', [Uint8Array.of(255), new Date(0)]),
+    (db) => db.sql('SELECT $1::numeric AS n, $2::numeric[] AS list', [price, [[price]]]),
+    (db) => db.transaction((tx) => tx.sql('SELECT $1::numeric', [price])),
+    (db) => db.live('SELECT $1::numeric', [price] as never).next(),
+    (db) => db.sql('SELECT $1', [{ toPostgres: () => JSON.parse('{') as unknown }]),
     (db) => db.sql('SELECT nothing FROM things'),
     (db) => db.query('RETURN @a', { a: undefined }).all(),
     (db) => db.query('RETURN (').all(),

@@ -129,6 +129,11 @@ function listText(type: SqlType, items: readonly Value[], reading: Reading): str
       hint: 'Send bytes, or a text such as "\\x00ff".',
     });
   }
+  // As JSON, a list of two bounds would read as a range that includes both.
+  if (type.category === 'R')
+    throw sqlError('22P02', `a list cannot be a value of type ${type.displayName}`, {
+      hint: 'Send a text such as "[1,5)", which says whether each bound is included.',
+    });
   return reading.isTyped && type.category === 'S'
     ? arrayText(type, items, reading)
     : stringifyWithKeptDigits(items);

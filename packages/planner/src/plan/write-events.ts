@@ -2,6 +2,7 @@ import { partitionTree, type Catalog, type CollectionInfo } from '@themisdb/cata
 import { referencesTo, runsCode, type WriteEvent } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
 import type { Pipeline, PlanNode, ModifyNode, UpsertNode } from './node.ts';
+import { readsSettings } from './settings.ts';
 import { eachNode } from './strategy.ts';
 
 /** The tables with triggers that a write to a table can reach, also by the actions of foreign keys. */
@@ -78,7 +79,9 @@ export function effectsOf(root: Pipeline, catalog: Catalog): Effects {
   return {
     runsCode: hasCode,
     isRowByRow:
-      calls.length > 1 || (calls.length === 1 && (hasCode || mayEndEarly || writes.length === 0)),
+      calls.length > 1 ||
+      (hasCode && readsSettings(root)) ||
+      (calls.length === 1 && (hasCode || mayEndEarly || writes.length === 0)),
     writes,
   };
 }

@@ -250,3 +250,40 @@ SELECT setval('given_s', n + 1) AS n FROM (SELECT setval('given_s', generate_ser
 --> SELECT 2 (n 20)
 --> ["5"]
 --> ["6"]
+-- Each row reads the setting as its own BEFORE trigger, or that of the row before, has left it.
+CREATE TABLE noted (id int PRIMARY KEY, seen text);
+--> CREATE TABLE
+CREATE FUNCTION note_id() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM set_config('noted.id', NEW.id::text, true); RETURN NEW; END $$;
+--> CREATE FUNCTION
+CREATE FUNCTION noted_id() RETURNS text LANGUAGE plpgsql STABLE AS $$ BEGIN RETURN current_setting('noted.id'); END $$;
+--> CREATE FUNCTION
+CREATE TRIGGER note_id BEFORE INSERT OR UPDATE ON noted FOR EACH ROW EXECUTE FUNCTION note_id();
+--> CREATE TRIGGER
+INSERT INTO noted VALUES (1), (2), (3) RETURNING id, current_setting('noted.id');
+--> INSERT 0 3 (id 23, current_setting 25)
+--> ["1","1"]
+--> ["2","2"]
+--> ["3","3"]
+INSERT INTO noted SELECT generate_series(4, 6) RETURNING id, noted_id();
+--> INSERT 0 3 (id 23, noted_id 25)
+--> ["4","4"]
+--> ["5","5"]
+--> ["6","6"]
+INSERT INTO noted SELECT i, current_setting('noted.id') FROM generate_series(7, 9) i RETURNING *;
+--> INSERT 0 3 (id 23, seen 25)
+--> ["7",""]
+--> ["8","7"]
+--> ["9","8"]
+INSERT INTO noted VALUES (9), (10) ON CONFLICT (id) DO UPDATE SET seen = current_setting('noted.id') RETURNING *, current_setting('noted.id');
+--> INSERT 0 2 (id 23, seen 25, current_setting 25)
+--> ["10",null,"10"]
+--> ["9","9","9"]
+UPDATE noted SET seen = NULL WHERE id < 4 RETURNING id, current_setting('noted.id');
+--> UPDATE 3 (id 23, current_setting 25)
+--> ["1","1"]
+--> ["2","2"]
+--> ["3","3"]
+WITH added AS (INSERT INTO noted VALUES (11), (12) RETURNING id, current_setting('noted.id')) SELECT * FROM added;
+--> SELECT 2 (id 23, current_setting 25)
+--> ["11","11"]
+--> ["12","12"]

@@ -39,6 +39,7 @@ function valuesOf(session: SettingValues['session'], local: SettingValues['local
 /** Copies a text, because a substring would keep all of the original in memory. */
 const detached = (text: string): string => ` ${text}`.slice(1);
 
+const noNames: ReadonlySet<string> = new Set();
 const none: ReadonlyMap<string, string> = new Map();
 
 export interface ListedSetting extends SettingDefinition {
@@ -68,6 +69,11 @@ export class SqlSettings {
   #chargedBytes = 0;
   readonly #startup: ReadonlyMap<string, string>;
   #committed = this.#values;
+  /**
+   * The user's own settings that the session has ever set. As in PostgreSQL, they go on to exist with an empty value, even after a rollback.
+   * A new name replaces the set.
+   */
+  #customNames: ReadonlySet<string> = noNames;
   #lastReported: SettingValues | undefined;
   readonly #reportedValues = new Map<string, string>();
 
@@ -112,6 +118,23 @@ export class SqlSettings {
     this.#guard.follow(this);
   }
 
+  /** Returns the function that undoes all later changes, as if they had never been made. A rollback uses `restore` instead. */
+  mark(): () => void {
+    const values = this.#values;
+    const names = this.#customNames;
+    return () => {
+      this.#customNames = names;
+      if (this.#values !== values) this.restore(values);
+    };
+  }
+
+  /** The values for `adopt`, of which a later one replaces an earlier one. */
+  export(): [name: string, value: string][] {
+    const { session, local } = this.#values;
+    const ended = [...this.#customNames].filter((key) => !session.has(key) && !local.has(key));
+    return [...ended.map((key): [string, string] => [key, '']), ...session, ...local];
+  }
+
   /** Takes over the values of a session on another node, which has checked them. */
   adopt(values: Iterable<readonly [string, string]>): void {
     this.restore((this.#committed = valuesOf(new Map(values), none)));
@@ -129,6 +152,7 @@ export class SqlSettings {
     const { local, session } = this.#values;
     const value = local.get(key) ?? session.get(key);
     if (value !== undefined) return value;
+    if (this.#customNames.has(key)) return '';
     if (key === 'is_superuser') return this.#guard.actsAsSuperuser ? 'on' : 'off';
     if (key === 'in_hot_standby' && this.isStandby()) return 'on';
     const fallback = transactionDefaults.get(key);
@@ -186,6 +210,7 @@ export class SqlSettings {
     const [session, local] = [new Map(this.values.session), new Map(this.values.local)];
     if (session.size + local.size > changedMax)
       throw sqlError('54000', `a session can have ${changedMax} settings`);
+    if (!settingDefinitions.has(key) && !this.#customNames.has(key)) this.#addCustomName(key);
     // A new default applies from the next transaction on.
     if (key.startsWith('default_transaction_'))
       for (const [mode, current] of this.transactionModes()) local.set(mode, current);
@@ -197,6 +222,12 @@ export class SqlSettings {
     this.#chargedBytes = bytes;
     this.#values = values;
     this.#guard.follow(this);
+  }
+
+  #addCustomName(key: string): void {
+    // Unlike values, names cannot be removed, so the oldest one makes room.
+    const kept = [...this.#customNames].slice(1 - changedMax);
+    this.#customNames = new Set([...kept, detached(key)]);
   }
 
   /** Applies the SET clauses of a function. Returns the function that undoes them, and any SET LOCAL of the same names. */

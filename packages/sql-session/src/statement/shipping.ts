@@ -142,7 +142,7 @@ export async function startNearData(
     typeOids: prepared.parameterTypes.map(({ oid }) => oid),
     signature: prepared.portableSignature!,
     values: packValues([params, drawn]),
-    settings: [...parameters.values.session, ...parameters.values.local],
+    settings: parameters.export(),
     user: roles.loginName,
     isTrusted: roles.isTrusted,
     databaseName,

@@ -1,6 +1,5 @@
 import { noItems } from '@themisdb/base';
 import type { SessionMark } from '@themisdb/query';
-import type { SettingValues } from '../settings/settings.ts';
 import type { DrawnValues } from '../system-catalog/functions/sequences.ts';
 import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 
@@ -17,7 +16,7 @@ interface Session extends BlockOwner {
  */
 export class StatementMark implements SessionMark {
   readonly #session: Session;
-  readonly #settings: SettingValues;
+  readonly #restoreSettings: () => void;
   readonly #drawn: DrawnValues;
   readonly #lastAdvisoryCall: object;
   readonly #restoreBlock: () => void;
@@ -27,7 +26,7 @@ export class StatementMark implements SessionMark {
 
   constructor(session: Session) {
     this.#session = session;
-    this.#settings = session.parameters.values;
+    this.#restoreSettings = session.parameters.mark();
     this.#drawn = session.sequences.markDrawn();
     this.#lastAdvisoryCall = session.advisoryLocks.lastCall;
     this.#restoreBlock = session.block.markWithoutLocks();
@@ -39,9 +38,9 @@ export class StatementMark implements SessionMark {
   }
 
   #rewind(): void {
-    const { parameters, sequences, advisoryLocks } = this.#session;
+    const { sequences, advisoryLocks } = this.#session;
     this.#restoreBlock();
-    if (parameters.values !== this.#settings) parameters.restore(this.#settings);
+    this.#restoreSettings();
     sequences.restoreDrawn(this.#drawn);
     this.#releases = [...this.#releases, advisoryLocks.undoCalls(this.#lastAdvisoryCall)];
   }

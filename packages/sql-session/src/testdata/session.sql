@@ -136,3 +136,37 @@ INSERT INTO a.b VALUES (1), (2) ON CONFLICT (x) DO UPDATE SET z = 1 RETURNING x,
 SELECT '''(0,57)'''::tid, ARRAY['text'::regtype]::oidvector;
 --> SELECT 1 (tid 27, array 30)
 --> ["(0,57)","25"]
+-- A custom setting exists from its first assignment on, even if that is undone.
+SELECT current_setting('once.local', true), current_setting('once.undone', true);
+--> SELECT 1 (current_setting 25, current_setting 25)
+--> [null,null]
+BEGIN;
+--> BEGIN
+SET LOCAL once.local = '1';
+--> SET
+COMMIT;
+--> COMMIT
+BEGIN;
+--> BEGIN
+SELECT set_config('Once.Undone', '1', false);
+--> SELECT 1 (set_config 25)
+--> ["1"]
+ROLLBACK;
+--> ROLLBACK
+CREATE FUNCTION with_setting() RETURNS text LANGUAGE sql SET once.clause = '1' AS $$ SELECT current_setting('once.clause') $$;
+--> CREATE FUNCTION
+BEGIN;
+--> BEGIN
+SELECT with_setting();
+--> SELECT 1 (with_setting 25)
+--> ["1"]
+RESET ALL;
+--> RESET
+SELECT current_setting('once.local'), current_setting('once.undone', true), current_setting('once.clause');
+--> SELECT 1 (current_setting 25, current_setting 25, current_setting 25)
+--> ["","",""]
+SHOW once.local;
+--> SHOW (once.local 25)
+--> [""]
+COMMIT;
+--> COMMIT

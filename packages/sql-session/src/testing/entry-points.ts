@@ -83,7 +83,7 @@ const shipped: EntryPoint = async (connection, { text, params = [] }) => {
     typeOids: parameterTypes.map(({ oid }) => oid),
     signature,
     values: packValues([values, []]),
-    settings: [...connection.parameters.values.session],
+    settings: connection.parameters.export(),
     user: connection.roles.loginName,
     isTrusted: connection.roles.isTrusted,
     databaseName: connection.databaseName,

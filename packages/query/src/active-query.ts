@@ -428,9 +428,10 @@ export class ActiveQuery implements QueryRun, Attempt {
   #open(attempt: number | undefined): Transaction {
     const { request } = this.#deps;
     const transaction = this.#host.transactionOf(request, attempt);
-    const { definitions, modifies } = this.prepared.plan;
+    const { definitions, checkedReads = noItems, modifies } = this.prepared.plan;
     this.#transaction = transaction;
 
+    for (const each of checkedReads) transaction.guard?.mustUse(each);
     if (definitions?.length) transaction.useDefinitions(definitions, !modifies);
     if (this.#program.program?.lock?.isBlind !== true) transaction.mustSeeCommitted();
     const partial = partialStandbyWarning(this.#host.store.catalog());

@@ -535,6 +535,8 @@ export interface Plan {
   readonly writes: readonly CollectionInfo[];
   /** The tables, views, functions and sequences whose definitions the plan relies on. AQL lists those of its SQL parts. */
   readonly definitions?: readonly CollectionInfo[];
+  /** The reads whose privileges a statement of SQL needs even if it turns out not to make them. */
+  readonly checkedReads?: readonly CollectionInfo[];
   readonly isSql?: boolean;
   /** By id, the collections whose values must not affect the plan. With `rows`, not even their number may. */
   readonly concealed?: ReadonlyMap<number, 'values' | 'rows'>;

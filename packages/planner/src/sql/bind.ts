@@ -164,6 +164,7 @@ export function bindStatement(
       modifies: writes.size > 0,
       parameters,
       reads: [...reads],
+      checkedReads: context.checkedReads,
       writes: [...writes],
       definitions: [...new Set([...context.definitions, ...reads, ...writes])],
       isSql: true,

@@ -282,6 +282,8 @@ export class BindContext {
   readonly writes: Set<CollectionInfo> = new Set();
   /** The collection that each loop variable ranges over. */
   readonly scans: Map<string, CollectionInfo> = new Map();
+  /** See `Plan.checkedReads`. */
+  readonly checkedReads: CollectionInfo[] = [];
   /** The tables and views that the text of the statement names. */
   readonly named: Set<CollectionInfo> = new Set();
   /** The relations that it uses, also through views and `regclass` literals. */

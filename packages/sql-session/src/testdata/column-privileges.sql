@@ -328,6 +328,34 @@ SELECT count(*) FROM crew;
 --> ERROR 42501
 RESET ROLE;
 --> RESET
+-- A statement needs its privileges even if it reads no row.
+CREATE TABLE readable (id int PRIMARY KEY);
+--> CREATE TABLE
+CREATE TABLE partly (id int PRIMARY KEY, secret int);
+--> CREATE TABLE
+GRANT SELECT ON readable TO column_reader;
+--> GRANT
+GRANT SELECT (id) ON partly TO column_reader;
+--> GRANT
+SET ROLE column_reader;
+--> SET
+SELECT id FROM readable WHERE id = ANY ('{}') FOR UPDATE;
+--> ERROR 42501
+SELECT id FROM readable LIMIT 0 FOR SHARE;
+--> ERROR 42501
+WITH locked AS (SELECT id FROM readable WHERE false FOR UPDATE) SELECT * FROM locked;
+--> ERROR 42501
+SELECT secret FROM partly WHERE id = ANY ('{}');
+--> ERROR 42501
+SELECT id FROM readable WHERE EXISTS (SELECT FROM partly WHERE secret = readable.id);
+--> ERROR 42501
+SELECT id FROM partly WHERE false;
+--> SELECT 0 (id 23)
+WITH unused AS (SELECT id FROM readable FOR UPDATE) SELECT 1;
+--> SELECT 1 (?column? 23)
+--> ["1"]
+RESET ROLE;
+--> RESET
 DROP OWNED BY column_reader;
 --> DROP OWNED
 DROP ROLE column_reader;

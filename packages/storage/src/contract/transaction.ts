@@ -778,7 +778,7 @@ export interface RowLoader extends Loader {
 
 /** The checks of permissions that a query needs besides those of its reads and writes. */
 export interface AccessGuard {
-  /** For a plan that is only shown. @throws PERMISSION_DENIED unless the collection may be used as the plan says. */
+  /** For a read that may never be made. @throws PERMISSION_DENIED unless the collection may be used as the plan says. */
   mustUse(collection: CollectionInfo): void;
   /** For a query that continues. @throws PERMISSION_DENIED if the access to an object has been narrowed since it began. */
   mustStillRead(objects: readonly CollectionInfo[]): void;

@@ -399,6 +399,9 @@ function fromEntry(
   context.reads.add(collection);
   // Rows can be locked only if the policies for UPDATE allow them.
   const used = context.using(collection, clause === undefined ? 'r' : 'rw');
+  // The privileges for the body of a function are needed only if it is called.
+  if (context.schema.catalog.reader !== undefined && context.inlining.length === 0)
+    context.checkedReads.push(used);
   if (collection.sql?.partitioning !== undefined) return fromPartitions(used, range, context);
   const row = context.variable(alias?.aliasname ?? name);
   return relationOf(

@@ -100,7 +100,10 @@ function declareQuery(
         ? bindRecursive(cte, query, scope, context)
         : renamed(context.binders.select(query, scope, context), cte, context),
     );
+  const checkedBefore = context.checkedReads.length;
   let unused: BoundSelect | undefined = bindOnce();
+  // A query to which nothing refers needs no privileges.
+  const checkedReads = context.checkedReads.splice(checkedBefore);
   const isVolatile = isVolatileQuery(unused);
   let once: (() => BoundSelect) | undefined;
   const use = (): BoundSelect => {
@@ -113,6 +116,7 @@ function declareQuery(
       );
     const select = unused ?? bindOnce();
     unused = undefined;
+    context.checkedReads.push(...checkedReads.splice(0));
     // A query that groups or sorts is computed once for all references. Any other is better merged into each.
     const isComputedOnce = (isVolatile && !isStreamed()) || (!select.isRowByRow && isShared());
     const isForEachRow = isVolatile && select.outerColumns!.length > 0;

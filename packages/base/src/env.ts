@@ -107,6 +107,11 @@ export interface Timers {
   yield(): Promise<void>;
   /** Calls `run` at the end of this event loop turn, after the I/O that is ready. Calls run in order. */
   defer(run: () => void): void;
+  /**
+   * The milliseconds for which this turn of the event loop has lasted, at least since the first call in it. Absent in a
+   * simulation, where computing takes no time.
+   */
+  turnMs?(): number;
 }
 
 export interface Random {

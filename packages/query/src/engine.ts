@@ -32,7 +32,6 @@ import type {
   QueryAccess,
   QueryEngine,
   QueryEngineOptions,
-  QueryIdentity,
   QueryLimits,
   QueryOptions,
   QueryRequest,
@@ -171,7 +170,16 @@ class Engine implements QueryEngine {
     return Promise.resolve(rejecting(() => this.start(request)));
   }
 
+  admit(holder: Holder | undefined): Promise<void> | undefined {
+    return this.#scheduler.admit(holder);
+  }
+
   start(request: PlanRequest): Awaitable<QueryRun> {
+    const turn = this.#scheduler.admit(request.holder);
+    return turn === undefined ? this.#start(request) : turn.then(() => this.#start(request));
+  }
+
+  #start(request: PlanRequest): Awaitable<QueryRun> {
     throwIfAborted(request.signal);
     const { clock } = this.#options.env;
     const write = request.write as WriteAttempts | undefined;
@@ -249,10 +257,13 @@ class Engine implements QueryEngine {
   preparse({
     text,
     namespace,
-  }: Pick<QueryRequest, 'text' | 'namespace'>): Promise<void> | undefined {
+    holder,
+  }: Pick<QueryRequest, 'text' | 'namespace' | 'holder'>): Promise<void> | undefined {
     if (this.#trees.isQuick(text)) return undefined;
     const name = { id: String(++this.#lastId), namespace, text };
-    return this.#withPauses(this.#trees.read(text), name, () => undefined).then(() => undefined);
+    return this.#withPauses(this.#trees.read(text), { name, holder }, () => undefined).then(
+      () => undefined,
+    );
   }
 
   explain(request: QueryRequest): Explanation {
@@ -363,7 +374,9 @@ class Engine implements QueryEngine {
     const pause = (): Promise<void> | undefined =>
       clock.monotonicMs() < sliceEndMs
         ? undefined
-        : this.#scheduler.next().then(() => void (sliceEndMs = clock.monotonicMs() + planSliceMs));
+        : this.#scheduler
+            .next(request.holder)
+            .then(() => void (sliceEndMs = clock.monotonicMs() + planSliceMs));
     try {
       const loading = this.#plans.loadParserFor(
         request,
@@ -374,7 +387,7 @@ class Engine implements QueryEngine {
       for (let round = 0; ; round++) {
         const prepared = await this.#withPauses(
           this.#plans.prepare(request, loaded),
-          settings.name,
+          settings,
           check,
         );
         const { unsampled = [] } = prepared;
@@ -393,9 +406,11 @@ class Engine implements QueryEngine {
   /** Runs `steps` to completion in slices of `planSliceMs`. Each slice starts with `check`, which may throw. */
   async #withPauses<T>(
     steps: Generator<void, T, void>,
-    name: QueryIdentity,
+    { name, holder }: Pick<QuerySettings, 'name' | 'holder'>,
     check: () => void,
   ): Promise<T> {
+    const turn = this.#scheduler.admit(holder);
+    if (turn !== undefined) await turn.then(check);
     const { clock } = this.#options.env;
     let sliceEndMs = clock.monotonicMs() + planSliceMs;
     this.#scheduler.begin(name);
@@ -404,7 +419,7 @@ class Engine implements QueryEngine {
         const next = steps.next();
         if (next.done === true) return next.value;
         if (clock.monotonicMs() < sliceEndMs) continue;
-        await this.#scheduler.next();
+        await this.#scheduler.next(holder);
         check();
         this.#scheduler.begin(name);
         sliceEndMs = clock.monotonicMs() + planSliceMs;

@@ -339,9 +339,17 @@ export class Session implements TransactionSource {
     );
   }
 
+  /** See `QueryEngine.admit`. The wait ends with an error once the caller's deadline has passed. */
+  admit(): Promise<void> | undefined {
+    const turn = this.database.queries.admit(holderOf(this.caller.principal));
+    return turn && this.caller.wait(turn);
+  }
+
   /** Begins the time slices of a long loop, which ends with an error once the caller's deadline has passed. */
   timeSlice(): TimeSlice {
-    return new TimeSlice(this.database.env, (yielding) => this.caller.wait(yielding));
+    return new TimeSlice(this.database.env, (yielding) =>
+      this.caller.wait(yielding).then(() => this.admit()),
+    );
   }
 
   /** Retry options that stop attempts, commits and waiting once the caller's deadline has passed. */

@@ -59,6 +59,11 @@ export interface QueryEngine {
   execute(request: QueryRequest): Promise<QueryRun>;
   /** Like `execute`, but returns a promise only if it has to wait, and so can throw as well as reject. */
   start(request: QueryRequest): Awaitable<QueryRun>;
+  /**
+   * Call this right before a piece of work for a caller that cannot pause. If the event loop is overdue, it returns a
+   * promise for the caller's turn. The engine does so itself before it plans or starts a query.
+   */
+  admit(holder: Holder | undefined): Promise<void> | undefined;
   /** Begins a write that is going to commit on its own. Pass the result as `QueryRequest.write` to each attempt. */
   beginWrite(observer: WriteObserver): QueryWrite;
   /** Plans a modifying query, and returns how it is divided if it has `commitEvery`. */
@@ -67,7 +72,7 @@ export interface QueryEngine {
    * Parses a long query in time slices and caches its syntax tree, so that the synchronous methods below do not block
    * the event loop. Returns `undefined` if the text is short or already cached. Rejects with the errors of `parse`.
    */
-  preparse(request: Pick<QueryRequest, 'text' | 'namespace'>): Promise<void> | undefined;
+  preparse(request: Pick<QueryRequest, 'text' | 'namespace' | 'holder'>): Promise<void> | undefined;
   /** Plans a query as `execute` would, in time slices, without executing it. The result is serializable as JSON. */
   plan(request: QueryRequest): Promise<Explanation>;
   /** Like `plan`, but at once, and so only with the statistics that earlier queries have read. */

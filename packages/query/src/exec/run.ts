@@ -220,10 +220,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
   async pause(): Promise<void> {
     const { env, scheduler, holder } = this.#settings;
     const work = (this.#work ??= new LongWork(env));
-    await scheduler.next(
-      holder?.person ?? holder?.user,
-      work.endSlice(env.clock.monotonicMs() - this.#sliceStartMs),
-    );
+    await scheduler.next(holder, work.endSlice(env.clock.monotonicMs() - this.#sliceStartMs));
     this.#sliceStartMs = env.clock.monotonicMs();
     this.#sliceEndMs = this.#sliceStartMs + work.beginSlice(sliceMs);
     this.pausable.beginTimeSlice();

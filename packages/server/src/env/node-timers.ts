@@ -31,7 +31,25 @@ export const nodeTimers: Timers = {
     return new Promise((resolve) => void setImmediate(resolve));
   },
   defer: (run) => void setImmediate(runShared, run),
+  turnMs() {
+    const nowMs = performance.now();
+    if (probeStartMs !== undefined) return nowMs - probeStartMs;
+    if (nowMs - probeEndMs < probeIntervalMs) return 0;
+    probeStartMs = nowMs;
+    setImmediate(endProbe);
+    return 0;
+  },
 };
+
+/** `turnMs` waits for an immediate. Short requests share one, so the result can be too low by this much. */
+const probeIntervalMs = 2;
+let probeStartMs: number | undefined;
+let probeEndMs = -Infinity;
+
+function endProbe(): void {
+  probeStartMs = undefined;
+  probeEndMs = performance.now();
+}
 
 function after(delayMs: number, run: () => void): TimerHandle {
   const deadline = performance.now() + delayMs;

@@ -4,12 +4,13 @@ import {
   TimeSlice,
   type Abortable,
   type Awaitable,
+  type Holder,
   type Value,
   type Task,
   awaited,
   perform,
 } from '@themisdb/base';
-import { denial, type Authorizer, type Principal } from '@themisdb/database';
+import { denial, holderOf, type Authorizer, type Principal } from '@themisdb/database';
 import {
   decodeBind,
   decodeExecute,
@@ -94,6 +95,7 @@ export class Connection implements Batch<SqlServices> {
   readonly method: string = sqlOperation.method;
   readonly path: string = sqlOperation.path;
   arrivedMs = 0;
+  readonly #holder: Holder | undefined;
   readonly #wire: Wire;
   readonly #results: ResultSink;
   readonly #portalRows: RowSink;
@@ -132,10 +134,15 @@ export class Connection implements Batch<SqlServices> {
     this.principal = login.principal;
     this.namespace = login.namespace;
     this.transport = { address };
+    this.#holder = holderOf(login.principal);
     this.#wire = wire;
     this.#host = host;
     if (login.isRelayed === true) this.#reportedState = 'none';
-    this.#slice = new TimeSlice(services.env, undefined, sliceMs);
+    this.#slice = new TimeSlice(
+      services.env,
+      (yielding) => yielding.then(this.#awaitTurn),
+      sliceMs,
+    );
     const { routing, ...hooks } = host.sessionHooks(this);
     const session = (this.session = new SqlSession(services.sql, {
       ...login,
@@ -248,6 +255,9 @@ export class Connection implements Batch<SqlServices> {
       if ('dcf'.includes(frame.type) || (this.#isSkipping && frame.type !== 'S')) continue;
       if (!this.#isInBatch) this.arrivedMs = this.services.env.clock.monotonicMs();
       this.#isInBatch = true;
+      const turn = frame.type === 'S' ? undefined : this.#awaitTurn();
+      if (turn !== undefined) yield turn;
+      if (wire.isClosed) return;
       const endsBatch = frame.type === 'Q' || frame.type === 'S' || frame.type === 'F';
       let hasFailed = false;
       try {
@@ -270,6 +280,9 @@ export class Connection implements Batch<SqlServices> {
       if (frame.length >= longMessageBytes) yield this.services.env.timers.sleep(1);
     }
   }
+
+  readonly #awaitTurn = (): Promise<void> | undefined =>
+    this.services.database.queries.admit(this.#holder);
 
   #handle(frame: Frame): Promise<void> | void {
     this.#source = undefined;

@@ -72,10 +72,13 @@ export class CallStack {
   readonly #slice: TimeSlice;
   #steps = 0;
 
-  constructor(env: Env, session: HeapConsumer) {
+  constructor(env: Env, session: HeapConsumer & Pick<CodeSession, 'access'>) {
     this.#session = session;
     this.#env = env;
-    this.#slice = new TimeSlice(env, undefined, sliceMs, true);
+    const { caller, database } = session.access;
+    const admit = (): Promise<void> | undefined =>
+      database.queries.admit(holderOf(caller.principal));
+    this.#slice = new TimeSlice(env, (yielding) => yielding.then(admit), sliceMs, true);
   }
 
   nextCursorName(): string {

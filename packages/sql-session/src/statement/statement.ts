@@ -334,8 +334,11 @@ function prepareQuery(
   running: RunningStatement & { readonly scope: StatementScope },
   statement: QueryStatement,
   declared: Declared,
+  isAdmitted = false,
 ): Awaitable<PreparedQuery> {
   const { scope, transaction } = running;
+  const turn = isAdmitted ? undefined : scope.access.admit();
+  if (turn !== undefined) return turn.then(() => prepareQuery(running, statement, declared, true));
   const catalog = transaction?.catalog ?? scope.access.catalog;
   try {
     return new PreparedQuery(

@@ -404,11 +404,16 @@ export class RequestContext implements Caller, ClientRequest {
     return andThen(receiving, (body) => (this.#received = body));
   }
 
+  /** See `QueryEngine.admit`. */
+  awaitTurn(): Promise<void> | undefined {
+    return this.services.database.queries.admit(holderOf(this.principal));
+  }
+
   /** Parses a JSON body. Yields to the event loop while parsing a long one. */
   parse(body: Uint8Array, limits: JsonLimits = this.services.jsonLimits): Awaitable<Value> {
     const charge = (bytes: number): void => chargeBody(this.memory, bytes);
     return body.length <= longJsonText
-      ? parseJson(body, limits, charge)
+      ? andThen(this.awaitTurn(), () => parseJson(body, limits, charge))
       : inTurns(parseJsonInSteps(body, limits, charge), this.services.env);
   }
 

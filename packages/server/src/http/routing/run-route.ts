@@ -60,13 +60,16 @@ export async function runRoute(
   if (authorizing !== undefined) await authorizing;
   ctx.permission = permission;
   const bodyBytes = Number(ctx.header('content-length'));
-  const turn =
+  const receiving =
     bodyBytes <= ctx.bodyBytesMax && !ctx.takesStream ? takeTurn(ctx, bodyBytes, ctx) : undefined;
-  if (turn !== undefined) ctx.endTurn = await turn;
+  if (receiving !== undefined) ctx.endTurn = await receiving;
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
   const execute = (): Awaitable<HttpResponse> =>
-    withInput((given) => runHandler(route, ctx, given));
+    withInput((given) => {
+      const turn = route.isAlwaysServed === true ? undefined : ctx.awaitTurn();
+      return andThen(turn, () => runHandler(route, ctx, given));
+    });
   const runs = transactionOf(route, ctx) ?? route.runs;
   const placing =
     typeof runs === 'function' ? withInput((given) => runs(ctx, given as never)) : runs;

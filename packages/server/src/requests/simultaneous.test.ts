@@ -1,0 +1,98 @@
+// Requests that arrive together must not be served in one turn of the event loop, or the watchdog would end the server.
+import { setImmediate } from 'node:timers';
+import { CatalogReads } from '@themisdb/catalog';
+import type pg from 'pg';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { nodeRandom } from '../env/node-random.ts';
+import { connectSql } from '../testing/postgres-client.ts';
+import { startTestServer, type TestServer } from '../testing/test-server.ts';
+
+const clients = 6;
+let server: TestServer;
+/** The calls of `hold` in all, in the present turn of the event loop, and in the fullest turn. */
+let holds = { all: 0, now: 0, most: 0 };
+
+/** Stands for work that cannot pause, and that takes longer than the scheduler lets a turn last. */
+function hold(): void {
+  holds.all++;
+  if (holds.now++ === 0) setImmediate(() => (holds.now = 0));
+  holds.most = Math.max(holds.most, holds.now);
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+}
+
+function slowDownBinding(): void {
+  const during = Reflect.get(CatalogReads.prototype, 'during');
+  const seen = new WeakSet<CatalogReads>();
+  vi.spyOn(CatalogReads.prototype, 'during').mockImplementation(function (
+    this: CatalogReads,
+    work,
+  ) {
+    if (!seen.has(this)) hold();
+    seen.add(this);
+    return during.call(this, work);
+  });
+}
+
+const slowCall = 'gen_random_bytes(777)';
+
+function slowDownCall(): void {
+  const bytes = nodeRandom.bytes.bind(nodeRandom);
+  vi.spyOn(nodeRandom, 'bytes').mockImplementation((length) => {
+    if (length === 777) hold();
+    return bytes(length);
+  });
+}
+
+async function connect(): Promise<pg.Client> {
+  const client = await connectSql(server.running.port);
+  onTestFinished(() => client.end());
+  return client;
+}
+
+beforeAll(async () => void (server = await startTestServer()));
+afterAll(() => server.stop());
+afterEach(() => {
+  vi.restoreAllMocks();
+  holds = { all: 0, now: 0, most: 0 };
+});
+
+function expectTurns(): void {
+  expect(holds.all).toBeGreaterThanOrEqual(clients);
+  expect(holds.most).toBeLessThanOrEqual(clients / 2);
+}
+
+test('requests over HTTP take turns', async () => {
+  slowDownBinding();
+  const responses = await Promise.all(
+    Array.from({ length: clients }, (_, i) =>
+      server.send('POST', '/query/sql', { json: { query: `SELECT 1 AS h${i}` } }),
+    ),
+  );
+  expect(responses.filter(({ status }) => status !== 200)).toEqual([]);
+  expectTurns();
+});
+
+test.each([
+  ['binding', 'SELECT 1 AS c#', slowDownBinding],
+  ['the first time slice', `SELECT ${slowCall}`, slowDownCall],
+  [
+    'stored code',
+    `DO $$ DECLARE b bytea; BEGIN FOR i IN 1..3 LOOP b := ${slowCall}; END LOOP; END $$`,
+    slowDownCall,
+  ],
+])('%s takes turns, also if a lock releases all clients at once', async (_, text, slowDown) => {
+  const holder = await connect();
+  await holder.query('SELECT pg_advisory_lock(1)');
+  const senders = await Promise.all(Array.from({ length: clients }, connect));
+  const running = senders.map((sender, i) =>
+    sender.query(`SELECT pg_advisory_xact_lock_shared(1); ${text.replace('#', String(i))}`),
+  );
+  await vi.waitFor(async () => {
+    const { rows } = await holder.query('SELECT FROM pg_locks WHERE NOT granted');
+    expect(rows).toHaveLength(clients);
+  }, 60_000);
+  slowDown();
+  await holder.query('SELECT pg_advisory_unlock(1)');
+  await Promise.all(running);
+  expectTurns();
+});

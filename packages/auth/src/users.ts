@@ -18,6 +18,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import type { Authenticator } from './authenticator.ts';
+import { passwordHolder } from './methods/claims.ts';
 import { unauthenticated } from './methods/method.ts';
 import type { AuthState } from './state/auth-state.ts';
 import type { AuthChange } from './state/auth-store.ts';
@@ -355,13 +356,24 @@ export class Users {
   /**
    * Checks a password and issues a login token.
    *
+   * @param isForBrowser Whether the token is a browser's credential.
    * @throws UNAUTHENTICATED, TOO_MANY_REQUESTS
    */
-  async logIn(name: string, password: string, address: string): Promise<IssuedToken> {
+  async logIn(
+    name: string,
+    password: string,
+    address: string,
+    isForBrowser = false,
+  ): Promise<IssuedToken> {
     const principal = await this.#checkPassword(name, password, address);
     return this.#addToken((change) => {
       assertStillValid(change, principal);
-      return { kind: 'login', user: name, expiresMs: this.#clock.nowMs() + loginLifeMs };
+      return {
+        kind: 'login',
+        user: name,
+        expiresMs: this.#clock.nowMs() + loginLifeMs,
+        ...(isForBrowser && { person: passwordHolder }),
+      };
     });
   }
 
@@ -478,7 +490,7 @@ export class Users {
       .filter(
         (login) =>
           login.user === principal.name &&
-          login.person?.id === personOf(principal)?.id &&
+          (login.person?.id ?? '') === (personOf(principal)?.id ?? '') &&
           (login.certificate !== undefined) === (principal.type === 'operator') &&
           this.#state.loginActivity.endOf(login) > this.#clock.nowMs(),
       );
@@ -540,7 +552,8 @@ export class Users {
     if (record.kind === 'key') return;
     const tree = new TokenTree(change.tokens());
     const peers = tree.peersOf(record).filter(({ expiresMs }) => expiresMs! > record.createdMs);
-    const max = record.kind === 'code' ? codesMax : record.person ? loginsOfPersonMax : loginsMax;
+    const max =
+      record.kind === 'code' ? codesMax : record.person?.id ? loginsOfPersonMax : loginsMax;
     if (peers.length < max) return;
     const { loginActivity } = this.#state;
     const [oldest] = peers

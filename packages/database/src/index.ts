@@ -16,6 +16,8 @@ export {
   isOwner,
   nameOf,
   callerNameOf,
+  hasExpired,
+  mustNotHaveExpired,
   personOf,
   holderOf,
   takeSlot,
@@ -25,11 +27,12 @@ export {
   type Person,
   type Principal,
 } from './access/principal.ts';
-export type { TokenLimits } from './access/token-limits.ts';
+export { allowedForBrowsers, refusedForBrowsers, type TokenLimits } from './access/browsers.ts';
 export {
   allNamespaces,
   Rights,
   roles,
+  serverWide,
   systemNamespace,
   type Grant,
   type Role,

@@ -260,7 +260,7 @@ test('after a logout, a node that lags shows no later value to that login', long
     const root = await connect(leader);
     await root.query(`${schema}; ${write('VISIBLE')}`);
     const client = cluster.client();
-    const json = { user: 'ann', password };
+    const json = { user: 'ann', password, client: 'program' };
     const { token } = await client.request<{ token: string }>('POST', '/auth/login', { json });
     const login = { ...headers, authorization: `Bearer ${token}` };
     const lagging = await serverThatLeadsNothing(cluster);

@@ -21,6 +21,9 @@ function withSortedKeys(_key: string, value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
+/** A browser that has logged in with a password. It is the only person of its user. */
+export const passwordHolder: Person = { id: '', lastingId: '', claimsDigest: '' };
+
 export function personWith(claims: string): Person {
   const exact = parseExactly(claims);
   // One form has the digits of the numbers, and the other tells them from strings.

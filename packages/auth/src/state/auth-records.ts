@@ -46,7 +46,7 @@ export interface TokenRecord {
    * so does this token.
    */
   readonly parent?: string;
-  /** The holder of the OIDC token from which it was derived. */
+  /** Set for a browser's credential. */
   readonly person?: Person;
   readonly hash: string;
   readonly label?: string;

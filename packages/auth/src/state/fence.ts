@@ -11,7 +11,7 @@
  * 4. Values that are committed together with a revocation cannot wait for these steps, so their transaction sets the fence.
  *    So does the transaction in which a standby applies a revocation.
  *
- * The end of a login is a revocation too. But the holder of an OIDC token must not be able to end the transactions of others,
+ * The end of a login is a revocation too. But a browser must not be able to end the transactions of others,
  * so its logout takes only step 1, and fails if a node does not answer.
  *
  * After a crash between the commit and step 3, the caller has no acknowledgement. Its repetition takes the steps again.

@@ -44,7 +44,7 @@ after 12 hours, or after one hour of inactivity. Applications should use an API 
             { url: url.split(','), tls, auth: { user, password } },
             { old: password, new: chosen },
           );
-        const json = { user, password: chosen ?? password };
+        const json = { user, password: chosen ?? password, client: 'program' };
         const { token } = await client.request<{ token: string }>('POST', '/auth/login', { json });
         const logins = new SavedLogins(terminal.variables);
         for (const one of url.split(',')) logins.save(one, token);

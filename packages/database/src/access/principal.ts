@@ -1,4 +1,4 @@
-import type { Holder, Lease, Quota } from '@themisdb/base';
+import type { Clock, Holder, Lease, Quota } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 
 /**
@@ -31,7 +31,7 @@ export type Principal =
       readonly via?: readonly string[];
       /** Within an SQL session, the schema of its temporary tables. */
       readonly temporarySchema?: string | undefined;
-      /** Set for the holder of an OIDC token, and for the logins that were derived from one. */
+      /** Set for a browser's credential; see browsers.ts. */
       readonly person?: Person;
       /** After SET ROLE, and in code that runs as its owner: the principal that has authenticated. `name` is the role. */
       readonly login?: Principal;
@@ -56,12 +56,12 @@ export type Principal =
       readonly temporarySchema?: string | undefined;
     };
 
-/** The holder of an OIDC token. Many people can share one user. */
+/** The holder of a browser's credential. Many people can share one user. */
 export interface Person {
-  /** Derived from the claim `sub`. A token without one is a person of its own. */
+  /** Derived from the claim `sub`. A token without one is a person of its own. Empty after a login with a password. */
   readonly id: string;
-  /** The claims of the token, as JSON. */
-  readonly claims: string;
+  /** The claims of the token, as JSON. A login with a password has none. */
+  readonly claims?: string;
   /** Equal for tokens whose claims differ only as they do after a refresh. Policies show such tokens the same rows. */
   readonly claimsDigest: string;
   /** Survives a refresh of the token: `id`, or `claimsDigest` for a token without `sub`. */
@@ -108,7 +108,7 @@ export function personOf(principal: Principal): Person | undefined {
 /** Like `nameOf`, but also tells apart the people who share a user. */
 export function callerNameOf(principal: Principal): string {
   const person = personOf(principal);
-  return person === undefined ? nameOf(principal) : `${nameOf(principal)} ${person.id}`;
+  return person?.id ? `${nameOf(principal)} ${person.id}` : nameOf(principal);
 }
 
 /**
@@ -138,6 +138,21 @@ export function isOwner(owner: Owner, { namespace, principal }: Owner): boolean 
     callerNameOf(owner.principal) === callerNameOf(principal) &&
     personOf(owner.principal)?.claimsDigest === personOf(principal)?.claimsDigest
   );
+}
+
+/** Whether the token or certificate with which a principal has logged in has ended by now. */
+export function hasExpired(principal: Principal, clock: Pick<Clock, 'nowMs'>): boolean {
+  const login = loginOf(principal);
+  return 'endsMs' in login && login.endsMs <= clock.nowMs();
+}
+
+/** Work that can last, such as a script or an import, repeats this check. @throws UNAUTHENTICATED */
+export function mustNotHaveExpired(principal: Principal, clock: Pick<Clock, 'nowMs'>): void {
+  if (!hasExpired(principal, clock)) return;
+  throw themisError('UNAUTHENTICATED', {
+    message: 'the credential has expired: go on with a new one',
+    details: { sqlstate: '28000' },
+  });
 }
 
 export function loginOf(principal: Principal): Principal {

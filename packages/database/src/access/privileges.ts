@@ -171,7 +171,10 @@ function permissionFor(privilege: string, kind: string): Permission {
   return 'rUc'.includes(privilege) ? 'entity:read' : 'collection:manage';
 }
 
-/** Under each role that has privileges on an object, and under each pair of a role and a privilege. */
+/**
+ * Under each role that has privileges on an object, and under each pair of a role and a privilege. A temporary object has only
+ * the pairs, because it must admit nobody to its database.
+ */
 const byHolder = new CatalogIndex((object) => {
   const { owner, grants = [] } = object.access ?? {};
   const owned =
@@ -179,7 +182,7 @@ const byHolder = new CatalogIndex((object) => {
       ? []
       : [{ role: owner, privileges: privilegesOfKind[privilegeKindOf(object)]![0] }];
   return [...owned, ...grants].flatMap(({ role, privileges }) => [
-    role,
+    ...(isTemporary(object.name) ? [] : [role]),
     ...Array.from(privileges, (each) => `${role}\0${each}`),
   ]);
 });
@@ -548,6 +551,14 @@ export class Privileges {
       Array.from(privileges).some((each) =>
         this.#catalog().has(namespace, byHolder, `${role}\0${each}`),
       ),
+    );
+  }
+
+  /** Whether one of a principal's roles has received the privilege TEMPORARY by name, and not only as part of PUBLIC. */
+  wasGrantedTemporary({ principal, namespace }: Owner): boolean {
+    const grants = this.#catalog().find(namespace, databaseEntryName)?.access?.grants ?? [];
+    return grants.some(
+      ({ role, privileges }) => privileges.includes('T') && this.rolesOf(principal).includes(role),
     );
   }
 

@@ -34,7 +34,7 @@ import {
 import { uuidOfKey } from '@themisdb/sharding';
 import { mustBeExternal, withJsonNulls } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
-import { personOf } from '../access/principal.ts';
+import { mustNotHaveExpired, personOf } from '../access/principal.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustTable } from '../lookup/must-collection.ts';
 import { idempotencyRecordKey } from '../idempotency/idempotency.ts';
@@ -71,6 +71,8 @@ export interface ImporterOptions {
   readonly authorize: Session['authorize'];
   /** The longest wait for the locks of others. Default: no limit. */
   readonly lockTimeoutMs?: number | undefined;
+  /** Whether it may use the `Loader`, which holds off the other writers. Default: true. */
+  readonly mayLockTable?: boolean;
   readonly onDuplicate: OnDuplicate;
   /** The attribute whose value becomes the `_key`. */
   readonly keyFrom?: string | undefined;
@@ -134,7 +136,11 @@ export async function beginImport(
     env,
     collection,
     ledger,
-    authorize: session.authorize,
+    authorize(transaction) {
+      mustNotHaveExpired(session.caller.principal, env.clock);
+      return session.authorize(transaction);
+    },
+    mayLockTable: !session.database.isBrowser(session.caller),
     lockTimeoutMs: session.database.tokenLimitsOf(session.caller)?.tokenLockWaitMs,
   });
   await importer.skipCommitted();
@@ -428,7 +434,9 @@ export class Importer implements NdjsonSink {
     const { unfinished, firstLine, inputBytes } = this.#batches[0]!;
     const mayLoad = unfinished === undefined && firstLine >= this.#loadsFrom && inputBytes > 0;
     const collection = this.#collectionIn(store.catalog());
-    return mayLoad ? store.loadSizes(collection) : undefined;
+    return mayLoad && this.#options.mayLockTable !== false
+      ? store.loadSizes(collection)
+      : undefined;
   }
 
   /** Fails the import like a failed write, which also prevents all later writes. */

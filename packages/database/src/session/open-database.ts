@@ -4,13 +4,13 @@ import type { QueryEngine } from '@themisdb/query';
 import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec } from '@themisdb/catalog';
 import type { ChangeFeed, Store } from '@themisdb/storage';
+import { isBrowser, type TokenLimits } from '../access/browsers.ts';
 import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
 import type { Owner } from '../access/principal.ts';
 import { Privileges } from '../access/privileges.ts';
 import { noRoles, type RoleDirectory } from '../access/role-directory.ts';
 import { cannotFilter, type PolicyRunner } from '../access/row-filter.ts';
-import { hasTokenLimits, type TokenLimits } from '../access/token-limits.ts';
 import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { Idempotency } from '../idempotency/idempotency.ts';
 import { checkColumnExpressions } from '../lookup/check-expressions.ts';
@@ -42,7 +42,7 @@ export interface DatabaseDeps {
 export interface DatabaseOptions {
   /** How many transactions and cursors may be open at once, and how long they may be idle. */
   readonly limits: DatabaseLimits;
-  /** Only a server that accepts OIDC tokens needs them. */
+  /** Only a database that accepts the credentials of browsers needs them. */
   readonly tokenLimits?: TokenLimits | undefined;
   /** Generates transaction and cursor ids, which must be unique and unguessable. */
   readonly makeId: () => string;
@@ -132,9 +132,13 @@ export class OpenDatabase {
     this.idempotency = new Idempotency(store, cipher, this.isAllowed);
   }
 
-  /** Returns undefined for a caller to whom they do not apply. */
+  isBrowser(caller: Owner): boolean {
+    return isBrowser(caller, this.isAllowed);
+  }
+
+  /** Returns undefined unless the caller is a browser. */
   tokenLimitsOf(caller: Owner): TokenLimits | undefined {
-    return hasTokenLimits(caller, this.isAllowed) ? this.#tokenLimits : undefined;
+    return this.isBrowser(caller) ? this.#tokenLimits : undefined;
   }
 
   sqlParser(): Promise<SqlParser> {

@@ -22,7 +22,7 @@ import { LRUCache } from 'lru-cache';
 import type { MayTakeOver } from '../access/may-take-over.ts';
 import { isOwner, holderOf, takeSlot, type Owner } from '../access/principal.ts';
 import type { Caller } from '../access/caller.ts';
-import type { TokenLimits } from '../access/token-limits.ts';
+import type { TokenLimits } from '../access/browsers.ts';
 import type { Waiter } from './keyed-lock.ts';
 import { abortedTransaction, type ClientTransaction } from './client-transaction.ts';
 
@@ -140,7 +140,8 @@ export class OpenTransactions {
   /**
    * Begins the retry of a transaction that ended in WRITE_CONFLICT. The retry first waits for priority
    * on everything that the failed attempt read and wrote, so that other transactions cannot make it fail
-   * again. If the failed attempt has been forgotten, this is a plain `begin`.
+   * again. If the failed attempt has been forgotten, this is a plain `begin`. So it is for a browser, which could
+   * otherwise hold off the writers of all that it may read.
    */
   async beginRetry(
     user: TransactionUser,
@@ -151,7 +152,8 @@ export class OpenTransactions {
     const last = this.#ended.get(conflicted);
     const failed = this.#conflicted.get(conflicted);
     const isKnown = last !== undefined && failed !== undefined && isOwner(last.owner, user);
-    if (!isKnown) return this.begin(user, options, idleMs);
+    if (!isKnown || this.#options.tokenLimitsOf(user) !== undefined)
+      return this.begin(user, options, idleMs);
     const signal = (): AbortSignal => user.signal;
     const turn = await this.#options.store.acquirePriority(failed, last.turn, signal);
     try {

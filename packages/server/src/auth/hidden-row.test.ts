@@ -564,7 +564,7 @@ test('a role of SQL is a user, within the limits of its credential and its names
 });
 
 test('a notification reaches a connection and an event stream', async () => {
-  const stream = (await server.open('GET', '/notifications?channels=a,b', { headers: ann }))[
+  const stream = (await server.open('GET', '/notifications?channels=a,b', { headers: root }))[
     Symbol.asyncIterator
   ]();
   expect(String((await stream.next()).value)).toBe(': listening\n\n');

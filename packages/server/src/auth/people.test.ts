@@ -125,19 +125,21 @@ describe('a person', () => {
     },
   );
 
+  test('is any single token without a subject', async () => {
+    await (await connect({ sub: undefined, iat: 1 })).query(`SET application_name = 'nameless'`);
+    const other = await bearer({ sub: undefined, iat: 2 });
+    const seen = await sql(
+      other,
+      `SELECT FROM pg_stat_activity WHERE application_name = 'nameless'`,
+    );
+    expect(seen.json.rows).toEqual([]);
+  });
+
   test('does not get the stored outcome of an import under other claims', async () => {
     const send = async (aal: number): Promise<TestResponse> =>
       importRow({ ...(await bearer({ sub: 'ann', aal })), 'idempotency-key': 'import' });
     expect((await send(2)).json.created).toBe(1);
     expect((await send(1)).code).toBe('IDEMPOTENCY_MISMATCH');
-  });
-
-  test('is any single token without a subject', async () => {
-    const client = await connect({ sub: undefined, iat: 1 });
-    const { rows } = await client.query('SELECT pg_backend_pid() AS pid');
-    const other = await bearer({ sub: undefined, iat: 2 });
-    const ended = await sql(other, `SELECT pg_terminate_backend(${rows[0].pid})`);
-    expect(ended.code).toBe('PERMISSION_DENIED');
   });
 
   test('has logins, codes and a storage key that others neither see nor displace', async () => {
@@ -155,47 +157,23 @@ describe('a person', () => {
   });
 
   test('has one share of the catalog for the temporary objects of all its sessions', async () => {
-    const create = `CREATE FUNCTION pg_temp.f() RETURNS text LANGUAGE sql AS $$SELECT '${'x'.repeat(140_000)}'$$`;
+    await admin.query('GRANT TEMPORARY ON DATABASE "default" TO web');
+    const create = `CREATE TEMP TABLE large (a text DEFAULT '${'x'.repeat(70_000)}')`;
     const outcomes: string[] = [];
     for (const sub of ['ann', 'ann', 'bob'])
       outcomes.push(await outcomeOf((await connect({ sub })).query(create)));
     expect(outcomes).toEqual(['ok', '53400', 'ok']);
   });
 
-  test('cannot drop or give away the temporary objects of another', async () => {
-    await admin.query('CREATE ROLE team; CREATE USER member IN ROLE web, team');
-    const [eve, mia] = [
-      await connect({ role: 'member', sub: 'eve' }),
-      await connect({ role: 'member', sub: 'mia' }),
-    ];
-    for (const client of [eve, mia]) await client.query('CREATE TEMP TABLE own ()');
-    await eve.query('DROP OWNED BY member; REASSIGN OWNED BY member TO team');
-    const owner = `SELECT relowner::regrole::text AS name FROM pg_class WHERE oid = 'own'::regclass`;
-    expect((await mia.query(owner)).rows).toEqual([{ name: 'member' }]);
-    expect(await outcomeOf(eve.query('TABLE own'))).toBe('42P01');
-  });
-
-  test('cannot reach the rows of others with the privileges TRIGGER and TRUNCATE, or through expiry', async () => {
+  test('cannot truncate the rows of others, except through code that runs as another role', async () => {
     await admin.query(`CREATE TABLE notes (at timestamptz);
       ALTER TABLE notes ENABLE ROW LEVEL SECURITY; CREATE ROLE janitor; GRANT ALL ON notes TO web, janitor;
+      CREATE FUNCTION wipe() RETURNS void LANGUAGE plpgsql AS 'BEGIN TRUNCATE notes; END';
       CREATE FUNCTION sweep() RETURNS void SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN TRUNCATE notes; END';
       ALTER FUNCTION sweep OWNER TO janitor`);
     const eve = await connect({ sub: 'eve' });
-    const spyOn = (table: string): string =>
-      `CREATE TRIGGER spy BEFORE DELETE ON ${table} FOR EACH ROW EXECUTE FUNCTION pg_temp.spy()`;
-    await eve.query(`CREATE FUNCTION pg_temp.spy() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN OLD; END';
-      CREATE FUNCTION pg_temp.sweep() RETURNS void SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN TRUNCATE notes; END';
-      CREATE TEMP TABLE own (at timestamptz); ${spyOn('own')}; SELECT sweep()`);
-    for (const text of [
-      spyOn('notes'),
-      'TRUNCATE notes',
-      'SELECT pg_temp.sweep()',
-      `CREATE INDEX ON own USING ttl (at) WITH (expire_after = '1 day')`,
-      `CREATE INDEX CONCURRENTLY ON own USING ttl (at) WITH (expire_after = '1 day')`,
-    ])
-      expect(await outcomeOf(eve.query(text)), text).toBe('42501');
-    expect((await eve.query(`SELECT FROM pg_indexes WHERE tablename = 'own'`)).rows).toEqual([]);
-    await eve.query('CREATE INDEX CONCURRENTLY ON own (at)');
+    await eve.query('SELECT sweep()');
+    expect(await outcomeOf(eve.query('SELECT wipe()'))).toBe('42501');
   });
 
   test('a role has the same oid in its own session as in all others', async () => {
@@ -235,8 +213,9 @@ describe('the holder of a token', () => {
     lower('tokenStatementMs');
     const client = await connect(ann);
     await client.query('SET statement_timeout = 0');
-    const caught = `DO $$ BEGIN LOOP BEGIN PERFORM pg_sleep(60); EXCEPTION WHEN query_canceled THEN END; END LOOP; END $$`;
-    for (const text of ['SELECT pg_sleep(60)', caught])
+    await admin.query(`CREATE PROCEDURE stubborn() LANGUAGE plpgsql AS
+      'BEGIN LOOP BEGIN PERFORM pg_sleep(60); EXCEPTION WHEN query_canceled THEN END; END LOOP; END'`);
+    for (const text of ['SELECT pg_sleep(60)', 'CALL stubborn()'])
       expect(await outcomeOf(client.query(text))).toBe('57014');
     const query = 'FOR i IN 1..2000000000 FILTER i % 7 == 10 RETURN 1';
     const response = await post(await bearer(ann), '/query/aql', {
@@ -268,8 +247,8 @@ describe('the holder of a token', () => {
       const client = await connect(ann);
       await client.query('SELECT FROM t FOR UPDATE');
       lower(name);
-      await outcomeOf(client.query('BEGIN; SELECT pg_advisory_xact_lock(1); LOCK TABLE t'));
-      await admin.query('SELECT pg_advisory_xact_lock(1); UPDATE t SET n = 0');
+      await outcomeOf(client.query('BEGIN; SELECT FROM t FOR UPDATE'));
+      await admin.query('UPDATE t SET n = 0');
       expect(await outcomeOf(client.query('SELECT 1'))).toMatch(/^25P0[23]$/);
 
       const headers = await bearer(ann);
@@ -285,7 +264,7 @@ describe('the holder of a token', () => {
     lower('tokenTransactionMs');
     const client = await connect(ann);
     for (const busy of ['SELECT pg_sleep(60);', 'SELECT pg_sleep(0.02);'.repeat(3000)]) {
-      expect(await outcomeOf(client.query(`BEGIN; LOCK TABLE t; ${busy}`))).toMatch(
+      expect(await outcomeOf(client.query(`BEGIN; UPDATE t SET n = 1; ${busy}`))).toMatch(
         /^(57014|25P03)$/,
       );
       await admin.query('UPDATE t SET n = 0');
@@ -298,7 +277,7 @@ describe('the holder of a token', () => {
     'cannot keep a lock by not reading the result of %s',
     async (text) => {
       const client = await connect(ann);
-      await client.query('BEGIN; LOCK TABLE t');
+      await client.query('BEGIN; UPDATE t SET n = 1');
       lower('tokenStatementMs', 300);
       client.connection.stream.pause();
       void outcomeOf(client.query(text));
@@ -338,9 +317,10 @@ describe('the holder of a token', () => {
     expect((await post(await bearer(ann), '/query/aql', { query })).code).toBe('LIMIT_EXCEEDED');
   });
 
-  test('cannot take a lock for the whole session', async () => {
-    const client = await connect(ann);
-    for (const name of ['pg_advisory_lock', 'pg_try_advisory_lock_shared'])
-      expect(await outcomeOf(client.query(`SELECT ${name}(1)`))).toBe('42501');
+  test('cannot take a lock for the whole session, even through stored code', async () => {
+    await admin.query(
+      `CREATE PROCEDURE hold() LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_lock(1); END'`,
+    );
+    expect(await outcomeOf((await connect(ann)).query('CALL hold()'))).toBe('42501');
   });
 });

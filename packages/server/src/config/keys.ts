@@ -343,7 +343,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 10,
     max: 86_400_000,
     summary:
-      'Maximum run time of a statement for the holder of an OIDC token, unless it has the permission `query:manage`.',
+      "Maximum run time of a statement for a browser's credential, unless it has the permission `query:manage`.",
   },
   'limits.tokenLockWaitMs': {
     type: 'duration',

@@ -27,6 +27,12 @@ export function withRoles(data: NodeData): Pick<EmbeddedParts, 'database' | 'acc
       cursorsMax: serverDefault('cursorsMax'),
       cursorIdleMs: serverDefault('cursorIdleMs'),
     },
+    tokenLimits: {
+      tokenStatementMs: serverDefault('tokenStatementMs'),
+      tokenLockWaitMs: serverDefault('tokenLockWaitMs'),
+      tokenTransactionMs: serverDefault('tokenTransactionMs'),
+      tokenIdleMs: serverDefault('tokenIdleMs'),
+    },
     isAllowed: (principal, request) => access.isAllowed(trusted(principal), request),
     roles: {
       roles: () => access.snapshot.sqlRoles,

@@ -10,7 +10,7 @@ import {
   awaited,
   perform,
 } from '@themisdb/base';
-import { denial, holderOf, type Authorizer, type Principal } from '@themisdb/database';
+import { denial, hasExpired, holderOf, type Authorizer, type Principal } from '@themisdb/database';
 import {
   decodeBind,
   decodeExecute,
@@ -315,8 +315,7 @@ export class Connection implements Batch<SqlServices> {
   }
 
   get #hasExpired(): boolean {
-    const { principal, services } = this;
-    return 'endsMs' in principal && principal.endsMs <= services.env.clock.nowMs();
+    return hasExpired(this.principal, this.services.env.clock);
   }
 
   #admit(isCounted = false): void {

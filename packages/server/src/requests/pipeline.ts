@@ -20,7 +20,14 @@ import {
   type Awaitable,
   type ValueObject,
 } from '@themisdb/base';
-import { holderOf, mustBeAllowed, nameOf, type Caller, type Permission } from '@themisdb/database';
+import {
+  hasExpired,
+  holderOf,
+  mustBeAllowed,
+  nameOf,
+  type Caller,
+  type Permission,
+} from '@themisdb/database';
 import { themisError, type Problem, type RequestKind } from '@themisdb/protocol';
 import type { RouteMetrics } from '../telemetry/metrics.ts';
 import type { ServedRequest } from '../telemetry/otlp-tracer.ts';
@@ -105,7 +112,7 @@ async function authorizeWhenCurrent(request: ClientRequest, permission: Permissi
 
 /** A stream repeats this check while it is open. @throws UNAUTHENTICATED */
 export function mustNotHaveExpired({ principal, services }: ClientRequest): void {
-  if (!('endsMs' in principal) || services.env.clock.nowMs() < principal.endsMs) return;
+  if (!hasExpired(principal, services.env.clock)) return;
   throw themisError('UNAUTHENTICATED', {
     message: 'the credential of this stream has expired: resume it with a new one',
   });

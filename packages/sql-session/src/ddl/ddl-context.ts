@@ -330,7 +330,7 @@ export class Ddl {
     const isTrigger = privilege === 't';
     if (
       (isTrigger || table.access?.hasRowSecurity === true) &&
-      database.tokenLimitsOf(caller) !== undefined &&
+      database.isBrowser(caller) &&
       !isTemporary(table.name) &&
       !this.#manages(table.name) &&
       privileges.mayBecome(loginOf(principal), this.scope.roles.nameOf(principal))

@@ -2,7 +2,7 @@
 import { hasCode } from '@themisdb/base';
 import {
   everyCollection,
-  loginOf,
+  hasExpired,
   mustBeAllowed,
   type OpenDatabase,
   type Session,
@@ -45,8 +45,7 @@ export async function currentLsn({ store }: OpenDatabase, transaction?: Transact
 
 /** A stream has all rows of its tables, whatever their policies. It repeats this check. @throws 28000, 42501 */
 export function mustReplicate({ caller, privileges, database }: Session): void {
-  const login = loginOf(caller.principal);
-  if ('endsMs' in login && login.endsMs <= database.env.clock.nowMs())
+  if (hasExpired(caller.principal, database.env.clock))
     throw sqlError('28000', 'the credential of this connection has expired');
   if (privileges.hasAttribute(caller, 'replicates'))
     return mustBeAllowed(caller, 'query:run', database.isAllowed);

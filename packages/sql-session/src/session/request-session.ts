@@ -100,6 +100,10 @@ export class RequestSession {
     return this.commits?.hasEffects === true ? merge(given, onLeaders) : given;
   }
 
+  get principal(): Caller['principal'] | undefined {
+    return this.#caller?.principal;
+  }
+
   checkDeadline(): void {
     this.#caller?.checkDeadline();
   }

@@ -38,8 +38,10 @@ export interface SqlSessionOptions extends Owner {
   /** The settings with which the session starts. */
   readonly settings: Iterable<readonly [string, string]>;
   readonly connection?: SessionConnection;
-  /** Without a connection: the request that determines the deadline and the consistency. */
-  readonly request?: Pick<Caller, 'checkDeadline' | 'consistency'>;
+  /** Without a connection: the request that determines the deadline, the consistency and the end of the credential. */
+  readonly request?: Pick<Caller, 'checkDeadline' | 'consistency'> & {
+    readonly principal?: Caller['principal'] | undefined;
+  };
   /** Without a connection: the temporary schema of the connection on whose behalf the session runs. */
   readonly temporarySchema?: string | undefined;
   readonly commits?: CommitObserver | undefined;

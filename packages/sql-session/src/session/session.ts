@@ -16,7 +16,7 @@ import {
   type Lease,
   type Task,
 } from '@themisdb/base';
-import { holderOf, Session, tryConsistencyLevel } from '@themisdb/database';
+import { holderOf, mustNotHaveExpired, Session, tryConsistencyLevel } from '@themisdb/database';
 import { databaseNameOf } from '@themisdb/catalog';
 import type { SessionBody, SqlResponse } from '@themisdb/protocol';
 import {
@@ -304,8 +304,14 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     return syncing && this.work(() => this.#caller.wait(syncing));
   }
 
-  /** @throws 25P02 in a failed transaction block, unless the statement ends the failure. */
+  /**
+   * @throws 25P02 in a failed transaction block, unless the statement ends the failure.
+   * @throws UNAUTHENTICATED once the credential has expired, because a script could otherwise outlive it by hours.
+   */
   mustBeUsable(parsed: ParsedStatement | undefined): void {
+    const { request, principal } = this.#options;
+    // The requests of one transaction can have different tokens.
+    mustNotHaveExpired(request?.principal ?? principal, this.engine.database.env.clock);
     this.block.admitStatement(endsFailure(parsed));
   }
 

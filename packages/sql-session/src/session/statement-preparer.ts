@@ -19,6 +19,7 @@ import {
   prepareShared,
   prepareStatement,
 } from '../statement/statement.ts';
+import { mustBeAllowedForBrowsers } from './browser-statements.ts';
 import { type CommandTarget, emptyStatement, prepareCommand } from './session-commands.ts';
 
 /** Binding a larger tree takes so long that planning must not follow in the same turn of the event loop. */
@@ -135,6 +136,7 @@ export class StatementPreparer implements Preparer {
     declared: Declared,
   ): Awaitable<SessionStatement> {
     this.#session.mustBeUsable(parsed);
+    if (parsed !== undefined) mustBeAllowedForBrowsers(this.#session.access, parsed);
     const command =
       parsed === undefined
         ? emptyStatement

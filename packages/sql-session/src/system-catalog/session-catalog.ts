@@ -240,7 +240,7 @@ export class SessionCatalog implements SqlCatalog {
 
   get hasTokenLimits(): boolean {
     const { database, caller } = this.#scope.access;
-    return database.tokenLimitsOf(caller) !== undefined;
+    return database.isBrowser(caller);
   }
 
   /** Finds a table, view, sequence or index. */

@@ -9,6 +9,7 @@ import {
   everyCollection,
   everyRole,
   mustBeAllowed,
+  personOf,
   unrestricted,
   type Owner,
   type Principal,
@@ -174,8 +175,8 @@ export class SessionRoles implements SettingsGuard {
   }
 
   get fixed(): [string, string][] {
-    const login = this.#login;
-    return 'person' in login ? [['request.jwt.claims', login.person.claims]] : [];
+    const claims = personOf(this.#login)?.claims;
+    return claims === undefined ? [] : [['request.jwt.claims', claims]];
   }
 
   check(key: string, value: string, settings: SqlSettings): void {
@@ -187,7 +188,7 @@ export class SessionRoles implements SettingsGuard {
         privileges.isAllowed,
         everyCollection,
       );
-    if (key.startsWith('request.jwt') && 'person' in this.#login)
+    if (key.startsWith('request.jwt') && this.#hasFixedClaims)
       throw sqlError('42501', `permission denied to set parameter "${key}"`, {
         detail: 'The claims are those of the access token.',
       });
@@ -210,6 +211,14 @@ export class SessionRoles implements SettingsGuard {
         : this.isSuperuser)
     )
       throw sqlError('42501', `permission denied to set ${key.replace('_', ' ')} "${value}"`);
+  }
+
+  /** An administrator who has logged in with a password may choose claims, to try a policy. */
+  get #hasFixedClaims(): boolean {
+    const caller = { principal: this.#login, namespace: this.#namespace };
+    return (
+      personOf(this.#login)?.claims !== undefined || this.#host.access.database.isBrowser(caller)
+    );
   }
 
   follow(settings: SqlSettings): void {

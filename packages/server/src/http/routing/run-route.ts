@@ -1,9 +1,12 @@
 import { andThen, hasCode, isThemisError, merge, type Awaitable } from '@themisdb/base';
 import { listsCommits, tokenAhead } from '@themisdb/cluster';
 import {
+  allowedForBrowsers,
   beginTransaction,
   idempotencyRecordKey,
   mustBeAllowed,
+  refusedForBrowsers,
+  serverWide,
   type Permission,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -58,6 +61,7 @@ export async function runRoute(
   }
   const authorizing = authorize(ctx, permission, route.isAlwaysServed);
   if (authorizing !== undefined) await authorizing;
+  if (permission !== 'public' && ctx.services.database.isBrowser(ctx)) mustBeForBrowsers(route);
   ctx.permission = permission;
   const bodyBytes = Number(ctx.header('content-length'));
   const receiving =
@@ -137,6 +141,13 @@ export async function runRoute(
         },
       );
   }
+}
+
+/** Whoever has been given a permission on the whole server is no stranger, and may use it through single sign-on. */
+function mustBeForBrowsers({ method, path, permission }: Route): void {
+  const name = `${method} ${path}`;
+  if (!allowedForBrowsers.routes.has(name) && !serverWide.has(permission))
+    throw refusedForBrowsers(name);
 }
 
 /** Runs a request on the node of an earlier transaction. Returns undefined if that node is unavailable. */

@@ -1,4 +1,5 @@
 import { type Awaitable, type Value, assert } from '@themisdb/base';
+import { allowedForBrowsers, refusedForBrowsers } from '@themisdb/database';
 import {
   defineFunction,
   parseQualifiedName,
@@ -63,12 +64,15 @@ export function define<Args = readonly Value[]>(
     assert((needsByName.get(name) ?? needs) === needs, `the overloads of ${name} have equal needs`);
     needsByName.set(name, needs);
     if (volatility === 'volatile') orderedFunctions.add(name);
+    const isForBrowsers = volatility !== 'volatile' || allowedForBrowsers.functions.has(name);
     definitions.push(
       defineFunction<Args>(
         name + signature,
         (args, context) => {
           const catalog = context.catalog as SessionCatalog;
           const scope = catalog.statement?.scope;
+          if (!isForBrowsers && isCalledByBrowser(catalog))
+            throw refusedForBrowsers(`the function ${name}`);
           scope?.beforeCall?.(name);
           if (scope !== undefined && volatility === 'volatile') scope.volatileCalls++;
           return body(args, catalog) ?? null;
@@ -77,6 +81,10 @@ export function define<Args = readonly Value[]>(
       ),
     );
   }
+}
+
+function isCalledByBrowser({ session, roles }: SessionCatalog): boolean {
+  return roles.routines.length === 0 && session.database.isBrowser(session.caller);
 }
 
 export function defineAwaited<Args>(

@@ -340,7 +340,7 @@ async function acquire(
   wait: LockWait | undefined,
 ): Promise<boolean> {
   const { database, caller } = catalog.session;
-  if (!lock.isOfTransaction && database.tokenLimitsOf(caller) !== undefined)
+  if (!lock.isOfTransaction && database.isBrowser(caller))
     throw sqlError('42501', 'permission denied to hold a lock beyond the end of the transaction', {
       detail: 'The session has logged in with a token.',
       hint: 'Use pg_advisory_xact_lock().',

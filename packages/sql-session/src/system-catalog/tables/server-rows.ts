@@ -1,4 +1,4 @@
-import { schemaEntryOf, type Securable } from '@themisdb/database';
+import { refusedForBrowsers, schemaEntryOf, type Securable } from '@themisdb/database';
 import {
   databaseNameOf,
   namespaceOfDatabase,
@@ -237,6 +237,7 @@ export const serverRows: Readonly<Record<string, RowSource>> = {
       ),
   pg_locks(catalog) {
     const { statement, relations, session } = catalog;
+    if (session.database.isBrowser(session.caller)) throw refusedForBrowsers('the view pg_locks');
     const database = catalog.databaseOf(session.namespace).oid;
     return (statement!.statistics?.locks ?? [])
       .filter(

@@ -28,7 +28,14 @@ export const loginRoutes: readonly Route[] = [
     description:
       'Send the returned access token as `Authorization: Bearer` with later requests. Repeated failures are delayed progressively. `Authorization: Basic` also works on every route.',
     body: {
-      schema: login,
+      schema: login
+        .extend({
+          client: z.enum(['browser', 'program']).optional().meta({
+            description:
+              'By default the token is safe to give to a web page: it has the limits for browsers, unless the user is an owner or administrator. With `program` it can do all that the password can.',
+          }),
+        })
+        .meta({ id: 'TokenLogin' }),
     },
     responses: {
       200: {
@@ -40,7 +47,8 @@ export const loginRoutes: readonly Route[] = [
     },
     errors: ['UNAUTHENTICATED', 'TOO_MANY_REQUESTS'],
     async handle({ services, transport }, { body }) {
-      const made = await services.users.logIn(body.user, body.password, transport.address);
+      const { user, password: given, client } = body;
+      const made = await services.users.logIn(user, given, transport.address, client !== 'program');
       return { ...json(200, loginResponse(made)), isLeadershipConfirmed: true };
     },
   }),

@@ -7,6 +7,7 @@ import { OidcVerifier, type OidcOptions } from './methods/oidc-verifier.ts';
 import { PasswordMethod, type PasswordOptions, type ScramLogin } from './methods/password.ts';
 import type { ScramStart } from './methods/scram.ts';
 import type { AuthState } from './state/auth-state.ts';
+import { isSignedToken } from './state/signed-tokens.ts';
 import { isLoginToken } from './state/token.ts';
 
 export interface AuthenticatorOptions extends PasswordOptions {
@@ -56,6 +57,11 @@ export class Authenticator {
     requiresLogin = false,
   ): Principal | Promise<Principal> {
     const state = this.#state;
+    // Even on an open server, a signed token stands for its role or for nothing.
+    if (credential?.type === 'bearer' && isSignedToken(credential.token))
+      return state.isCollectionStale
+        ? state.refresh().then(() => state.signedTokens.verify(credential.token))
+        : state.signedTokens.verify(credential.token);
     const isOpen = state.snapshot.isOpen && !this.#hasIssuer && !requiresLogin;
     if (state.store.collectionId === undefined && isOpen) return unrestricted;
     if (state.isCollectionStale)

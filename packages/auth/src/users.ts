@@ -10,6 +10,7 @@ import {
   type Permission,
   personOf,
   type Principal,
+  refusedForBrowsers,
   type RoleChange,
   type RoleEdit,
   type SqlRole,
@@ -390,6 +391,8 @@ export class Users {
    */
   addCode(principal: Principal): Promise<IssuedToken> {
     if (!('name' in principal)) throw unauthenticated('log in before requesting a code');
+    // The login would outlive the token's key, and reach other namespaces.
+    if ('signed' in principal) throw refusedForBrowsers('a login code', 'Log in with a password.');
     // Refuse requests that came through a restricted router, because the resulting login could bypass
     // its restrictions.
     if (principal.via !== undefined)

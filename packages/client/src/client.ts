@@ -16,7 +16,9 @@ import {
   optionsOfOrm,
   resultOfOrm,
   statementOfOrm,
+  requestToken,
   themisError,
+  type TokenOptions,
   type OrmQuery,
 } from '@themisdb/protocol';
 import type { CallOptions } from './caller.ts';
@@ -157,6 +159,19 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
       isRepeatable: ifNotExists,
     });
     return new Collection<T>(this.session, spec.name);
+  }
+
+  /**
+   * Returns a short-lived token with which a browser acts as one of your users in this namespace. Nothing is stored for it.
+   *
+   * @throws PERMISSION_DENIED without the permission `token:issue` and the right to take on the role.
+   * @example
+   * ```ts
+   * const token = await client.tokenFor({ role: 'member', claims: { sub: user.id } });
+   * ```
+   */
+  tokenFor(options: TokenOptions): Promise<string> {
+    return requestToken(options, (text, params) => this.sql(text, params));
   }
 
   /** The names of all namespaces that have collections, sorted. */

@@ -19,6 +19,7 @@ export {
   hasExpired,
   mustNotHaveExpired,
   personOf,
+  signedScopeOf,
   holderOf,
   takeSlot,
   anonymous,
@@ -158,6 +159,8 @@ export {
   type RevocationFence,
   type RoleChange,
   type RoleEdit,
+  type TokenIssuer,
+  type TokenRequest,
   type SqlRole,
   type SqlRoles,
 } from './access/role-directory.ts';

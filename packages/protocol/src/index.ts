@@ -38,6 +38,7 @@ export type * from './recovery.ts';
 export * from './live.ts';
 export * from './orm-query.ts';
 export * from './orm-session.ts';
+export * from './token-options.ts';
 export type { FollowerBody, ReplicationBody } from './api/replication.ts';
 export * from './placement.ts';
 export {

@@ -86,6 +86,13 @@ export interface SecretRecord {
   readonly secret: string;
 }
 
+/** The key of the signed tokens. It has a collection of its own, which backups and standbys leave out. */
+export interface SigningKey {
+  readonly id: string;
+  /** 256 bits in base64. */
+  readonly secret: string;
+}
+
 /** Keeps the oid of a removed user from being used again. It is stored under the key `counter`. */
 export interface CounterRecord {
   readonly type: 'counter';

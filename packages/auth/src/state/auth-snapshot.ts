@@ -15,6 +15,7 @@ import {
 import {
   type RevocationRecord,
   type RoleRecord,
+  type SigningKey,
   sqlRoleOf,
   type TokenRecord,
   type UserRecord,
@@ -68,6 +69,8 @@ export class AuthSnapshot {
   readonly isOpen: boolean;
   readonly sqlRoles: SqlRoles;
   readonly nextUserOid: number;
+  /** Undefined until the first token is signed. */
+  readonly signingKey: SigningKey | undefined;
   readonly #secret: string | undefined;
 
   constructor(
@@ -79,6 +82,7 @@ export class AuthSnapshot {
       roles = [],
       secret,
       oidMin,
+      signingKey,
     }: {
       readonly users: readonly UserRecord[];
       readonly tokens: readonly TokenRecord[];
@@ -86,16 +90,18 @@ export class AuthSnapshot {
       readonly roles?: readonly RoleRecord[];
       readonly secret?: string | undefined;
       readonly oidMin?: number | undefined;
+      readonly signingKey?: SigningKey | undefined;
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
     this.sqlRoles = Object.assign(new Map(users.map((user) => [user.name, sqlRoleOf(user)])), {
       digest: createHash('sha256')
-        .update(JSON.stringify([this.isOpen, users, roles]))
+        .update(JSON.stringify([this.isOpen, users, roles, signingKey?.id]))
         .digest('base64'),
     });
     this.nextUserOid = nextRoleOid(users, oidMin);
     this.#secret = secret;
+    this.signingKey = signingKey;
     this.roles = new Map<string, Role>([
       ...Object.entries(builtIn),
       ...roles.map((role) => [role.name, role] as const),
@@ -178,6 +184,15 @@ export class AuthSnapshot {
     }
     const user = this.#users.get(principal.name);
     if (user === undefined) return false;
+    // The application vouches for the holder, so its role need not be able to log in.
+    if (principal.signed !== undefined) {
+      const { keyId, roleOid, namespace } = principal.signed;
+      return (
+        keyId === this.signingKey?.id &&
+        roleOid === user.record.oid &&
+        namespace === accessRequest.namespace
+      );
+    }
     // A principal without a credential stands for the privileges of a role.
     if (user.record.sql?.canLogIn === false)
       return (principal.passwordId ?? principal.token ?? principal.certificate) === undefined;
@@ -191,7 +206,8 @@ export class AuthSnapshot {
   changesSince(before: AuthSnapshot): (principal: Principal) => boolean {
     const differs = (part: (snapshot: AuthSnapshot) => unknown): boolean =>
       JSON.stringify(part(before)) !== JSON.stringify(part(this));
-    if (differs((each) => [each.isOpen, [...each.roles], each.revocations()])) return () => true;
+    if (differs((each) => [each.isOpen, [...each.roles], each.revocations(), each.signingKey?.id]))
+      return () => true;
     const users = new Set(
       [...before.#users.keys()].filter((name) => differs((each) => each.user(name))),
     );

@@ -7,6 +7,7 @@ import { AuthSnapshot } from './auth-snapshot.ts';
 import { AuthStore } from './auth-store.ts';
 import { Fence, type FenceOptions } from './fence.ts';
 import { LoginActivity } from './login-activity.ts';
+import { SignedTokens } from './signed-tokens.ts';
 
 type ChangeListener = (
   mayContinue: Authorizer,
@@ -22,6 +23,11 @@ export interface AuthStateOptions extends FenceOptions {
   readonly isCutOff: () => boolean;
   /** How long a node without a leader keeps serving users (setting `limits.stalePermissionsMs`). */
   readonly staleMs: number;
+  /**
+   * Is mixed into the stored key of the signed tokens. A database in memory gives a random one, so that the key cannot be
+   * learned from its image.
+   */
+  readonly keySalt?: string | undefined;
   /** Called for each certificate that is revoked while this node runs. */
   readonly onRevoked: (revocation: RevocationRecord) => void;
 }
@@ -53,6 +59,7 @@ export class AuthState {
   readonly store: AuthStore;
   readonly loginActivity: LoginActivity;
   readonly fence: Fence;
+  readonly signedTokens: SignedTokens;
   readonly #options: AuthStateOptions;
   readonly #startedMs: number;
   readonly #listeners: ChangeListener[] = [];
@@ -79,11 +86,12 @@ export class AuthState {
   constructor(options: AuthStateOptions) {
     this.#options = options;
     this.#startedMs = options.env.clock.nowMs();
-    this.store = new AuthStore(options.database, options.isSecured);
+    this.store = new AuthStore(options.database, options.isSecured, options.keySalt);
     this.#snapshot = new AuthSnapshot(options.isSecured);
     this.#confirmedMs = options.env.clock.monotonicMs();
     this.loginActivity = new LoginActivity(options.loginIdleMs, (id) => this.#snapshot.token(id));
     this.fence = new Fence(this, options);
+    this.signedTokens = new SignedTokens(this, options.database);
     this.#poll();
   }
 

@@ -1,3 +1,4 @@
+import { createHmac } from 'node:crypto';
 import { objectFrom, type ValueObject } from '@themisdb/base';
 import {
   ensureSystemCollection,
@@ -21,6 +22,7 @@ import {
   mayRevoke,
   type RevocationRecord,
   type RoleRecord,
+  type SigningKey,
   type TokenRecord,
   type UserRecord,
 } from './auth-records.ts';
@@ -28,6 +30,7 @@ import { AuthSnapshot } from './auth-snapshot.ts';
 import { homeKey, homeTokensEnd } from './home-key.ts';
 
 const collectionName = 'access';
+const keyCollectionName = 'signing_key';
 
 /** A transaction over the auth records. Its reads see the records as they were when it started. */
 export interface AuthChange {
@@ -55,12 +58,16 @@ export class AuthStore {
   readonly #isSecured: boolean;
   /** A document that every change rewrites, so that other nodes can detect changes with one point read. */
   readonly #versionKey = homeKey('version');
+  readonly #signingKeyKey = homeKey(keyCollectionName);
+  readonly #keySalt: string;
 
   /**
    * @param isSecured Whether the server has certificates. If so, operators can administer it without any
    * user.
+   * @param keySalt See `AuthStateOptions`.
    */
-  constructor(open: OpenDatabase, isSecured: boolean) {
+  constructor(open: OpenDatabase, isSecured: boolean, keySalt = '') {
+    this.#keySalt = keySalt;
     this.#open = open;
     this.#isSecured = isSecured;
   }
@@ -114,13 +121,39 @@ export class AuthStore {
     const { result } = await runTransaction(
       this.#open.store,
       this.#reading(Infinity),
-      (transaction) => this.#stored(transaction),
+      async (transaction) =>
+        this.#snapshotOf(await this.#stored(transaction), await this.#signingKey(transaction)),
     );
-    return this.#snapshotOf(result);
+    return result;
   }
 
-  #snapshotOf(records: readonly AuthRecord[]): AuthSnapshot {
+  async #signingKey(transaction: Transaction): Promise<SigningKey | undefined> {
+    const collection = transaction.catalog.find(systemNamespace, keyCollectionName);
+    const row = collection && (await transaction.reader(collection).get(this.#signingKeyKey));
+    if (row === undefined) return undefined;
+    const { id, secret } = row.document() as unknown as SigningKey;
+    const salted = (text: string): string =>
+      createHmac('sha256', text).update(this.#keySalt).digest('base64');
+    return { id: salted(id).slice(0, 16), secret: salted(secret) };
+  }
+
+  /** Stores the key of the signed tokens. Unless `mayReplace` is set, a key that another node has just stored stays. */
+  async putSigningKey(key: SigningKey, mayReplace: boolean): Promise<void> {
+    await this.#mustExist();
+    await ensureSystemCollection(this.#open, { name: keyCollectionName });
+    const { timestamp } = await runTransaction(this.#open.store, {}, async (transaction) => {
+      const writerOf = (name: string) => transaction.writer(systemCollectionIn(transaction, name));
+      const writer = writerOf(keyCollectionName);
+      if (mayReplace || (await this.#signingKey(transaction)) === undefined)
+        await writer.put(objectFrom({ ...key, _key: this.#signingKeyKey }));
+      await writerOf(collectionName).put(objectFrom({ _key: this.#versionKey }));
+    });
+    if (timestamp > this.#lastChange) this.#lastChange = timestamp;
+  }
+
+  #snapshotOf(records: readonly AuthRecord[], signingKey?: SigningKey): AuthSnapshot {
     return new AuthSnapshot(this.#isSecured, {
+      signingKey,
       users: records.filter(isUser),
       tokens: records.filter(isToken),
       roles: records.filter(isRole),

@@ -398,7 +398,7 @@ function catalogOf({ catalog }: Transaction): CatalogView {
 /** A promoted cluster keeps the address of its old primary in this system collection, until that is read-only. */
 export const fencingCollection = 'fencing';
 
-/** The role of a cluster, its slots, its notifications and its credentials for other servers do not pass to a copy. */
+/** The role of a cluster, its slots, its notifications, the key of its tokens and its credentials for other servers do not pass to a copy. */
 function isBackedUp(namespace: string, name: string): boolean {
   return namespace === systemNamespace
     ? ![
@@ -408,6 +408,7 @@ function isBackedUp(namespace: string, name: string): boolean {
         'replication',
         'notifications',
         'logical_messages',
+        'signing_key',
       ].includes(name)
     : !isTemporary(name);
 }

@@ -1,15 +1,16 @@
 /**
- * A browser's credential is one that anybody on the internet may hold: a token of an OIDC issuer, a token of `POST /auth/login`,
- * or a login that was derived from one of them. Every rule for such callers uses `isBrowser`.
+ * A browser's credential is one that anybody on the internet may hold: a signed token, a token of an OIDC issuer or of
+ * `POST /auth/login`, or a login that was derived from one. Every rule for such callers uses `isBrowser`.
  */
 import { themisError } from '@themisdb/protocol';
 import type { Authorizer } from './permission.ts';
-import { loginOf, personOf, type Owner } from './principal.ts';
+import { loginOf, personOf, signedScopeOf, type Owner } from './principal.ts';
 
-/** Those who may stop the queries of others are administrators, and are exempt. */
+/** Those who may stop the queries of others are administrators, and are exempt. A signed token never is. */
 export function isBrowser(owner: Owner, isAllowed: Authorizer): boolean {
   if (personOf(owner.principal) === undefined) return false;
   const { principal, namespace } = owner;
+  if (signedScopeOf(principal) !== undefined) return true;
   return !isAllowed(loginOf(principal), { permission: 'query:manage', namespace });
 }
 

@@ -10,6 +10,7 @@ export type Permission =
   | 'encrypted:read'
   | 'query:run'
   | 'query:manage'
+  | 'token:issue'
   | 'collection:read'
   | 'collection:manage'
   | 'transaction:use'
@@ -29,6 +30,7 @@ export const permissions: Readonly<Record<Permission, string>> = {
     'See encrypted attributes as plaintext, find them by index, and change entities that contain them.',
   'query:run': 'Run AQL. Its reads and writes also need `entity:read` and `entity:write`.',
   'query:manage': 'List and stop running queries.',
+  'token:issue': 'Make signed tokens for browsers, for the roles that one may take on.',
   'collection:read': 'See collections, indexes and schemas.',
   'collection:manage': 'Create, change and drop collections and indexes.',
   'transaction:use': 'Open, commit and roll back transactions.',

@@ -33,6 +33,8 @@ export type Principal =
       readonly temporarySchema?: string | undefined;
       /** Set for a browser's credential; see browsers.ts. */
       readonly person?: Person;
+      /** Set for a signed token. */
+      readonly signed?: SignedScope;
       /** After SET ROLE, and in code that runs as its owner: the principal that has authenticated. `name` is the role. */
       readonly login?: Principal;
       /** In code that runs as its owner: the only namespace in which it has permissions. */
@@ -66,6 +68,13 @@ export interface Person {
   readonly claimsDigest: string;
   /** Survives a refresh of the token: `id`, or `claimsDigest` for a token without `sub`. */
   readonly lastingId: string;
+}
+
+/** A signed token is valid only while its key and its role exist, and only in one namespace. */
+export interface SignedScope {
+  readonly keyId: string;
+  readonly roleOid: number;
+  readonly namespace: string;
 }
 
 export const unrestricted: Principal = { type: 'unrestricted' };
@@ -153,6 +162,11 @@ export function mustNotHaveExpired(principal: Principal, clock: Pick<Clock, 'now
     message: 'the credential has expired: go on with a new one',
     details: { sqlstate: '28000' },
   });
+}
+
+export function signedScopeOf(principal: Principal): SignedScope | undefined {
+  const login = loginOf(principal);
+  return 'signed' in login ? login.signed : undefined;
 }
 
 export function loginOf(principal: Principal): Principal {

@@ -247,7 +247,7 @@ let lastRolesVersion = 0;
 
 const memosMax = 1000;
 const decisiveFields =
-  'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced resolved'.split(
+  'type name token certificate passwordId via capabilities temporarySchema login definerIn isUnforced resolved signed keyId roleOid namespace'.split(
     ' ',
   );
 

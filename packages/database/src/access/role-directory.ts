@@ -63,8 +63,25 @@ export interface RoleDirectory {
   /** Resolves when `roles` has the changes that other nodes have made. */
   catchUp(): Promise<void>;
   readonly fence?: RevocationFence | undefined;
+  /** Absent in a database without users. */
+  readonly tokens?: TokenIssuer | undefined;
   /** Changes roles as part of a transaction. The caller needs `access:manage`. */
   change(caller: Owner, edit: RoleEdit, transaction: Transaction): Promise<RoleChange>;
+}
+
+/** Makes the signed tokens with which an application vouches for its users. Both methods check the caller's permission. */
+export interface TokenIssuer {
+  /** @throws PERMISSION_DENIED, INVALID_FIELD, USER_NOT_FOUND */
+  sign(caller: Owner, request: TokenRequest): Promise<string>;
+  /** Replaces the key, which ends all tokens. @throws PERMISSION_DENIED, REVOCATION_INCOMPLETE */
+  rotateKey(caller: Owner): Promise<void>;
+}
+
+export interface TokenRequest {
+  readonly role: string;
+  /** A JSON object, with at least `sub`. */
+  readonly claims: string;
+  readonly lifeSeconds: number;
 }
 
 export interface RoleChange {

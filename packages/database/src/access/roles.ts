@@ -19,7 +19,12 @@ const viewer: readonly Permission[] = [
   'server:observe',
 ];
 const editor: readonly Permission[] = [...viewer, 'entity:write'];
-const owner: readonly Permission[] = [...editor, 'collection:manage', 'query:manage'];
+const owner: readonly Permission[] = [
+  ...editor,
+  'collection:manage',
+  'query:manage',
+  'token:issue',
+];
 const operator: readonly Permission[] = ['server:observe', 'server:manage'];
 
 /** The built-in roles, and the permissions that each grants. */
@@ -27,7 +32,8 @@ export const roles: Readonly<Record<RoleName, Role>> = {
   viewer: { summary: 'Reads data.', permissions: viewer },
   editor: { summary: 'Reads and writes data.', permissions: editor },
   owner: {
-    summary: 'Also creates, changes and drops collections and indexes, and stops queries.',
+    summary:
+      'Also creates, changes and drops collections and indexes, stops queries, and makes tokens.',
     permissions: owner,
   },
   monitor: { summary: 'Reads metrics and the topology.', permissions: ['server:observe'] },

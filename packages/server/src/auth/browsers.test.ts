@@ -24,6 +24,7 @@ const schema = `
   CREATE FUNCTION announce() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_notify('notes', ''); RETURN NULL; END$$;
   CREATE TRIGGER announce AFTER INSERT ON notes EXECUTE FUNCTION announce();
   CREATE FUNCTION ring() RETURNS void LANGUAGE sql AS $$SELECT pg_notify('bell', '')$$;
+  CREATE FUNCTION lend_token() RETURNS text SECURITY DEFINER LANGUAGE sql AS $$SELECT themis_token('web', '{"sub": "bob"}')$$;
   GRANT ALL ON notes, notes_id_seq TO web; GRANT SELECT ON prices TO web; GRANT CREATE ON SCHEMA public TO web`;
 
 function post(token: string, path: string, json: object = {}, more = {}): Promise<TestResponse> {
@@ -45,6 +46,8 @@ async function connect(token: string): Promise<pg.Client> {
 const kinds: Record<string, () => Promise<string>> = {
   'a token of an issuer': () => tokenWith({ role: 'web', sub: 'eve' }),
   'a login with a password': () => logIn('eve'),
+  'a signed token': async () =>
+    (await admin.query(`SELECT themis_token('web', '{"sub": "eve"}') AS token`)).rows[0].token,
 };
 
 beforeAll(async () => {
@@ -93,6 +96,9 @@ const refused = [
   `SELECT setval('notes_id_seq', 1)`,
   'SELECT pg_advisory_xact_lock(1)',
   'SELECT pg_terminate_backend(1)',
+  `SELECT themis_token('web', '{"sub": "bob"}')`,
+  'SELECT lend_token()',
+  'SELECT themis_rotate_token_key()',
   'TABLE pg_locks',
   `SET request.jwt.claims = '{"sub":"bob"}'; TABLE notes`,
   `SELECT set_config('request.jwt.claims', '{"sub":"bob"}', true)`,

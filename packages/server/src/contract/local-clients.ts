@@ -6,6 +6,8 @@ export interface LocalClient {
   readonly password?: string | undefined;
   /** The origins of the web pages that may call that port. */
   readonly origins?: readonly string[] | undefined;
+  /** Whether the connection carries a request to a path of `mount()`. Such a client can act only as its signed token says. */
+  readonly isMounted?: boolean | undefined;
   /** Whether a `PostgresRelay` stands before the client. It learns the `SessionState` from the parameter below. */
   readonly isRelayed?: boolean | undefined;
 }

@@ -1,10 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { mustSupport } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { localAddress, localSuperuser } from '../contract/local-clients.ts';
 import type { Backend } from '../sharing/backend.ts';
+import { PipeEnd } from '../sharing/pipe.ts';
 import type { Lifetime } from './lifetime.ts';
 import { LocalSocket } from './local-socket.ts';
 import type { ListenOptions, PgConfig, SqlListener } from './types.ts';
@@ -15,6 +17,7 @@ export class Connections {
   readonly #lifetime: Lifetime;
   readonly #sockets = new Set<LocalSocket>();
   readonly #ports = new Set<SqlListener>();
+  readonly #mountPassword = randomBytes(16).toString('hex');
   #isClosed = false;
 
   constructor(accept: Backend['accept'], lifetime: Lifetime) {
@@ -38,6 +41,20 @@ export class Connections {
         this.#accept(socket.peer!, {});
       }, this.#lifetime);
     return { stream, user, database, ssl: false };
+  }
+
+  /** Returns a connection for one request to a mounted path. @param closed Its reason refuses the connection. */
+  connectMounted(closed: AbortSignal): Duplex {
+    closed.throwIfAborted();
+    this.#mustBeOpen();
+    const own = new PipeEnd();
+    const peer = Object.assign(own.makePeer(), { setTimeout: () => peer });
+    const end = (): void => void own.destroy();
+    closed.addEventListener('abort', end);
+    own.once('close', () => closed.removeEventListener('abort', end));
+    // A password tells HTTP from the clients of `pgConfig()`. Nobody learns this one.
+    this.#accept(peer, { password: this.#mountPassword, isMounted: true });
+    return own;
   }
 
   async listen(database: string, options: ListenOptions = {}): Promise<SqlListener> {

@@ -64,7 +64,7 @@ export async function openEngine(
   const endLimit = hasFolder
     ? limitEmbeddingProcess(processMemoryBytes(options.memoryBytes ?? 0), env.log)
     : undefined;
-  const { database, access, useIds } = withRoles(data);
+  const { database, access, useIds } = withRoles(data, memory !== undefined);
   const sql = new SqlEngine(database, { monitorOf: localMonitor });
   const live = new LiveQueries(database);
   const sessions = new SqlSessions(sql, lifetime);

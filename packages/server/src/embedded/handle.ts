@@ -13,6 +13,7 @@ import {
   mustName,
   optionsOfOrm,
   plainParameters,
+  requestToken,
   resultOfOrm,
   statementOfOrm,
   themisError,
@@ -30,6 +31,7 @@ import { isPlain } from '../sharing/encoding.ts';
 import type { Connections } from './connections.ts';
 import type { Lifetime } from './lifetime.ts';
 import { liveInOrmSession } from './orm-live.ts';
+import { makeMount } from './mount.ts';
 import { guardRepetition, outsideOperations, refuseIfRepeated } from './repeated-calls.ts';
 import type { EmbeddedCollection, EmbeddedDatabase, OrmLiveOptions, SqlListener } from './types.ts';
 
@@ -140,6 +142,8 @@ function inNamespace(namespace: string, opening: Opening): EmbeddedDatabase {
         backend.changes(namespace, { ...options, signal }),
       ),
     pgConfig: (...role) => connections.pgConfig(databaseNameOf(namespace), role, closed),
+    tokenFor: (options) => requestToken(options, others.sql),
+    mount: (path) => makeMount(path, () => connections.connectMounted(closed)),
     listen: (options) =>
       run(async () => {
         const port = await connections.listen(databaseNameOf(namespace), options);

@@ -13,6 +13,7 @@ export type {
   EmbeddedDatabase,
   InMemoryOptions,
   ListenOptions,
+  Mount,
   PgConfig,
   SqlListener,
 } from './types.ts';

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { AuthState, Users } from '@themisdb/auth';
 import { backgroundWorker, type Principal } from '@themisdb/database';
 import { unsupported } from '@themisdb/sql';
@@ -15,7 +16,10 @@ const serverDefault = (limit: keyof ServerLimits): number =>
   configKeys[`limits.${limit}`].default as number;
 
 /** Creates a database whose SQL roles are stored like the users of a server. The caller must close `access`. */
-export function withRoles(data: NodeData): Pick<EmbeddedParts, 'database' | 'access' | 'useIds'> {
+export function withRoles(
+  data: NodeData,
+  isInMemory: boolean,
+): Pick<EmbeddedParts, 'database' | 'access' | 'useIds'> {
   // Only requests over HTTP need ids.
   let makeId: () => string;
   const database = embedded(data, {
@@ -43,6 +47,9 @@ export function withRoles(data: NodeData): Pick<EmbeddedParts, 'database' | 'acc
       get fence() {
         return access.fence;
       },
+      get tokens() {
+        return access.signedTokens;
+      },
       change: (caller, ...change) =>
         users.changeRoles({ ...caller, principal: trusted(caller.principal) }, ...change),
     },
@@ -53,6 +60,7 @@ export function withRoles(data: NodeData): Pick<EmbeddedParts, 'database' | 'acc
     loginIdleMs: serverDefault('loginIdleMs'),
     staleMs: Infinity,
     isSecured: false,
+    keySalt: isInMemory ? randomUUID() : undefined,
     isCutOff: () => false,
     onRevoked() {},
   });

@@ -1,7 +1,8 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Value, ValueObject } from '@themisdb/base';
 import type { Collection, Database } from '@themisdb/database';
-import type { OrmQuery } from '@themisdb/protocol';
+import type { OrmQuery, TokenOptions } from '@themisdb/protocol';
 import type { OpenOptions } from '../node/storage/open.ts';
 
 type Async<Method extends (...args: never) => unknown> = (
@@ -42,6 +43,18 @@ export interface EmbeddedDatabase extends Omit<
    * const pool = new pg.Pool(database.pgConfig());
    */
   pgConfig(...role: [] | [role: string]): PgConfig;
+  /**
+   * Returns a short-lived token with which a browser acts as one of your users in this namespace. Nothing is stored for it.
+   *
+   * @example
+   * const token = await database.tokenFor({ role: 'member', claims: { sub: user.id } });
+   */
+  tokenFor(options: TokenOptions): Promise<string>;
+  /**
+   * Returns the handlers with which your own HTTP server serves browsers under a path, such as `/db`. They accept only the
+   * tokens of `tokenFor`, and serve neither logins, the console nor the administration.
+   */
+  mount(path: string): Mount;
   /** Opens a port on 127.0.0.1 with all that a server has: SQL, HTTP, live queries and the console. @throws CONFIG_INVALID */
   listen(options?: ListenOptions): Promise<SqlListener>;
   /** Returns everything that a database in memory has committed, in all namespaces, for the option `image` of `openInMemory`. */
@@ -71,6 +84,19 @@ export interface PgConfig {
   readonly user: string;
   readonly database: string;
   readonly ssl: false;
+}
+
+/** Each function can be passed on without its object. */
+export interface Mount {
+  /** Serves a request of `node:http`. One for another path goes to `next`, or gets 404. Its body must not have been read. */
+  readonly handle: (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
+  /**
+   * A listener for the event `upgrade` of `node:http`, which serves live queries over WebSockets. Without it, they use HTTP.
+   * It returns false, and leaves the socket alone, if the request is for another path.
+   */
+  readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
+  /** Serves a request of the Fetch API, as Next.js and Hono have them. The response is streamed. */
+  readonly fetch: (request: Request) => Promise<Response>;
 }
 
 export interface ListenOptions {

@@ -32,10 +32,10 @@ export class LocalFronts {
     this.#sessions = new PortSessions(server.env.clock);
   }
 
-  async accept(socket: Socket, { password, origins = [] }: LocalClient): Promise<void> {
+  async accept(socket: Socket, client: LocalClient): Promise<void> {
     if (socket.destroyed) return;
-    const key = JSON.stringify([password, origins]);
-    const front = this.#fronts.get(key) ?? { opening: this.#open(password!, origins), sockets: 0 };
+    const key = JSON.stringify([client.password, client.origins]);
+    const front = this.#fronts.get(key) ?? { opening: this.#open(client), sockets: 0 };
     this.#fronts.set(key, front);
     front.sockets++;
     socket.once('close', () => {
@@ -52,10 +52,10 @@ export class LocalFronts {
     (await front.opening).adopt(socket);
   }
 
-  #open(password: string, origins: readonly string[]): Promise<HttpFront> {
+  #open({ password, origins = [], isMounted = false }: LocalClient): Promise<HttpFront> {
     const config = { ...this.#config, origins };
     const { env } = this.#server;
-    const localPort = new LocalPort(password, origins, this.#superuser, this.#sessions);
+    const localPort = new LocalPort(password!, origins, this.#superuser, this.#sessions, isMounted);
     const logins = new LoginBudget(config.limits.pendingLoginsMax);
     const handle = (transport: RequestTransport): Promise<void> => {
       transport.localPort = localPort;
@@ -63,6 +63,13 @@ export class LocalFronts {
     };
     const accept: ClientServer['accept'] = ({ socket }) => void socket.destroy();
     const http2 = lazyGrpc(config, { env, handle, accept, certificates: undefined }, logins);
-    return HttpFront.open(config, env, { handle, accept, logins, http2, adopts: true });
+    return HttpFront.open(config, env, {
+      handle,
+      accept,
+      logins,
+      http2,
+      adopts: true,
+      hidesConsole: isMounted,
+    });
   }
 }

@@ -716,6 +716,9 @@ function makeServices(
         get fence() {
           return access.fence;
         },
+        get tokens() {
+          return access.signedTokens;
+        },
         change: (...change) => users.changeRoles(...change),
       },
     });

@@ -25,6 +25,7 @@ import {
   holderOf,
   mustBeAllowed,
   nameOf,
+  signedScopeOf,
   type Caller,
   type Permission,
 } from '@themisdb/database';
@@ -89,6 +90,7 @@ export function authorize(
   isAlwaysServed: boolean = false,
 ): Awaitable<void> {
   const { access, isAllowed } = request.services;
+  if (permission !== 'public') mustBeInOwnNamespace(request);
   try {
     mustBeAllowed(request, permission, isAllowed);
   } catch (error) {
@@ -105,14 +107,24 @@ export function authorize(
   return undefined;
 }
 
+function mustBeInOwnNamespace(request: ClientRequest): void {
+  const scope = signedScopeOf(request.principal);
+  if (scope === undefined || scope.namespace === request.namespace) return;
+  throw themisError('UNAUTHENTICATED', {
+    message: `the token is not valid: it is for the namespace ${scope.namespace}, and the request is for ${request.namespace}`,
+  });
+}
+
 async function authorizeWhenCurrent(request: ClientRequest, permission: Permission): Promise<void> {
   await request.services.access.catchUp();
   mustBeAllowed(request, permission, request.services.isAllowed);
 }
 
-/** A stream repeats this check while it is open. @throws UNAUTHENTICATED */
+/** A stream repeats this check while it is open. A signed token also ends with its key. @throws UNAUTHENTICATED */
 export function mustNotHaveExpired({ principal, services }: ClientRequest): void {
-  if (!hasExpired(principal, services.env.clock)) return;
+  const scope = signedScopeOf(principal);
+  const isRetired = scope !== undefined && scope.keyId !== services.access.snapshot.signingKey?.id;
+  if (!isRetired && !hasExpired(principal, services.env.clock)) return;
   throw themisError('UNAUTHENTICATED', {
     message: 'the credential of this stream has expired: resume it with a new one',
   });

@@ -1,7 +1,12 @@
-import { limitToRouter } from '@themisdb/auth';
+import { isSignedToken, limitToRouter } from '@themisdb/auth';
 import { hasCode, InFlightList, type Awaitable, type InvariantError } from '@themisdb/base';
 import { refusedOnArrival } from '@themisdb/cluster';
-import { unrestricted, type Authorizer, type Principal } from '@themisdb/database';
+import {
+  allowedForBrowsers,
+  unrestricted,
+  type Authorizer,
+  type Principal,
+} from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { admit, recordEnd, type Operation } from '../../requests/pipeline.ts';
 import { sendStream, sendWhole, type HttpResponse } from '../transport/response.ts';
@@ -123,6 +128,7 @@ export class Listener {
         );
       const found = this.#router.find(ctx.method, ctx.path);
       if (found.type !== 'route') throw notRouted(found, ctx);
+      if (transport.localPort?.isMounted === true) mustBeMounted(found.target);
       target = found.target;
       if (forwardedBy === undefined && target.route.permission !== 'public')
         mustNotBeEmbedded(headers);
@@ -163,6 +169,13 @@ export class Listener {
     const { authenticator } = this.#services;
     const credential = credentialOf(transport);
     const { localPort } = transport;
+    if (
+      localPort?.isMounted === true &&
+      !(credential?.type === 'bearer' && isSignedToken(credential.token))
+    )
+      throw themisError('UNAUTHENTICATED', {
+        message: 'this path accepts only a token of tokenFor(), as Authorization: Bearer',
+      });
     if (localPort?.isPassword(credential) === true) return localPort.superuser;
     if (localPort !== undefined) return authenticator.authenticate(credential, true);
     const isSetup =
@@ -290,8 +303,10 @@ export class Listener {
     }
     if (hasCode(error, 'UNAUTHENTICATED')) {
       // A Basic challenge makes browsers show a login dialog, but the console has its own form.
-      const isConsole = ctx.header('sec-fetch-site') === 'same-origin';
-      headers['www-authenticate'] = isConsole
+      const isPage =
+        ctx.header('sec-fetch-site') === 'same-origin' ||
+        ctx.transport.localPort?.isMounted === true;
+      headers['www-authenticate'] = isPage
         ? 'Bearer realm="ThemisDB"'
         : 'Basic realm="ThemisDB", charset="UTF-8"';
     }
@@ -302,6 +317,13 @@ export class Listener {
     await this.#send(ctx, { status, contentType: problemType, body, headers });
     return status;
   }
+}
+
+function mustBeMounted({ name, route }: Target): void {
+  if (allowedForBrowsers.routes.has(name) && route.permission !== 'server:observe') return;
+  throw themisError('ROUTE_NOT_FOUND', {
+    message: `a mounted database does not serve ${name}; use db.listen() or a server for that`,
+  });
 }
 
 function notRouted(found: Exclude<Found<Target>, { type: 'route' }>, ctx: RequestContext): Error {

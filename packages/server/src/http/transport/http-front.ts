@@ -49,6 +49,7 @@ export interface FrontHandlers {
   readonly http2?: Http2Service | undefined;
   /** The front opens no port, and gets its connections from `adopt`. */
   readonly adopts?: boolean | undefined;
+  readonly hidesConsole?: boolean | undefined;
 }
 
 /** The front end of a server: it handles sockets and HTTP, and passes on requests and PostgreSQL clients. */
@@ -109,7 +110,7 @@ export class HttpFront {
     });
     guardConnections(server, env);
     const loginOf = chargeUntilLogin(server, logins, new Quota(config.limits.connectionsMax));
-    const files = new StaticFiles();
+    const files = handlers.hidesConsole === true ? undefined : new StaticFiles();
     const policy = new BrowserPolicy(config);
     const addressOf = clientAddresses(config.trustedProxies);
     const pipelines = new Pipelines();
@@ -118,7 +119,8 @@ export class HttpFront {
       if (!connections.admit(request, response) || !pipelines.admit(request, response)) return;
       const onLogin = loginOf(request.socket, response.socket === null);
       const head = policy.headFor(request.headers);
-      if (policy.takePreflight(request, response) || files.take(request, response, head)) return;
+      if (policy.takePreflight(request, response) || files?.take(request, response, head) === true)
+        return;
       const principal = principals.get(request.socket);
       const transport: RequestTransport = new HttpTransport(
         request,

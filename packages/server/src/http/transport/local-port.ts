@@ -46,6 +46,8 @@ export class LocalPort {
   readonly guard: HostGuard;
   /** The holder of the port's password. */
   readonly superuser: Principal;
+  /** Whether it stands for a path of `mount()`, which accepts only signed tokens, and has only the routes for data. */
+  readonly isMounted: boolean;
   readonly #password: string;
   readonly #sessions: PortSessions;
 
@@ -54,7 +56,9 @@ export class LocalPort {
     origins: readonly string[],
     superuser: Principal,
     sessions: PortSessions,
+    isMounted: boolean,
   ) {
+    this.isMounted = isMounted;
     this.guard = new HostGuard([], origins);
     this.superuser = superuser;
     this.#password = password;

@@ -44,6 +44,7 @@ import { definePrivilegeFunctions } from './privileges.ts';
 import { namesMatching, systemRows } from '../tables/system-rows.ts';
 import { visibleDatabases } from '../tables/server-rows.ts';
 import { unlessInvalid } from '../names/bound-text.ts';
+import { defineTokenFunctions } from './tokens.ts';
 import { defineUuidV7 } from './uuidv7.ts';
 
 export const sessionFunctions: readonly RoutineDefinition[] = definitions;
@@ -51,6 +52,7 @@ export const sessionFunctions: readonly RoutineDefinition[] = definitions;
 defineCatalogFunctions();
 defineReplicationFunctions();
 definePrivilegeFunctions();
+defineTokenFunctions();
 defineUuidV7();
 
 // The binder calls these for the system tables.

@@ -1,0 +1,171 @@
+// The tokens with which an application vouches for its users. browsers.test.ts has what their holders may do.
+import { ThemisClient } from '@themisdb/client';
+import type pg from 'pg';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
+import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
+
+const password = 'correct horse';
+const claims = { sub: 'ann' };
+let server: TestServer;
+let admin: pg.Client;
+let root: ThemisClient;
+
+const sql = (token: string, query = 'SELECT', more = {}, to = server): Promise<TestResponse> =>
+  to.send('POST', '/query/sql', {
+    json: { query },
+    headers: { authorization: `Bearer ${token}`, ...more },
+  });
+
+async function expectRefused(responding: Promise<TestResponse>, reason: string): Promise<void> {
+  const { status, json } = await responding;
+  expect([status, json.detail]).toEqual([401, expect.stringContaining(reason)]);
+}
+
+async function newRole(name: string): Promise<string> {
+  await admin.query(`CREATE ROLE ${name} IN ROLE member`);
+  return await root.tokenFor({ role: name, claims });
+}
+
+beforeAll(async () => {
+  server = await startTestServer({ 'limits-password-cost': 10 });
+  const json = { name: 'root', password, grants: [{ role: 'admin', namespaces: ['*'] }] };
+  await server.send('POST', '/api/admin/users', { json });
+  admin = await connectSql(server.running.port, { user: 'root', password });
+  root = new ThemisClient({ url: server.url, auth: { user: 'root', password } });
+  await admin.query(
+    'CREATE ROLE member; CREATE TABLE notes (id int); GRANT SELECT ON notes TO member',
+  );
+});
+
+afterAll(async () => {
+  await Promise.all([admin.end(), root.close()]);
+  await server.stop();
+});
+
+test('a token has its role and claims, and only the first one needs a write', async () => {
+  const token = await root.tokenFor({
+    role: 'member',
+    claims: { sub: 'ann', org: 1234567890123456789n },
+  });
+  const query = `SELECT current_user, current_setting('request.jwt.claims')::jsonb ->> 'org'`;
+  expect((await sql(token, query)).json.rows).toEqual([['member', '1234567890123456789']]);
+  const backup = async (): Promise<string> =>
+    (
+      await server.send('GET', '/api/admin/backup', {
+        headers: { authorization: `Basic ${btoa(`root:${password}`)}` },
+      })
+    ).text;
+  await sql(await root.tokenFor({ role: 'member', claims: { sub: 'nobody else' } }));
+  const text = await backup();
+  expect(text).toContain('member');
+  expect(text).not.toMatch(/nobody else|signing_key|"secret"/);
+});
+
+test.each([
+  [{ claims: {} }, 'INVALID_FIELD'],
+  [{ claims: { sub: '' } }, 'INVALID_FIELD'],
+  [{ claims: { sub: 1 } }, 'INVALID_FIELD'],
+  [{ claims: { sub: 'ann', role: 'root' } }, 'INVALID_FIELD'],
+  [{ claims: { sub: 'x'.repeat(5000) } }, 'INVALID_FIELD'],
+  [{ lifeSeconds: 0 }, 'INVALID_FIELD'],
+  [{ lifeSeconds: 86_401 }, 'INVALID_FIELD'],
+  [{ expires: 1 }, 'INVALID_FIELD'],
+  [{ role: 'nobody' }, 'USER_NOT_FOUND'],
+])('bad options are refused: %#', async (options, code) => {
+  await expect(
+    root.tokenFor({ role: 'member', claims, ...options } as never),
+  ).rejects.toMatchObject({ code });
+});
+
+test.each([
+  ['ALTER ROLE # SUPERUSER', 'administrative rights'],
+  ['ALTER ROLE # CREATEDB', 'administrative rights'],
+  ['ALTER ROLE # BYPASSRLS', 'bypasses policies'],
+  ['ALTER ROLE # NOINHERIT; GRANT root TO #', 'administrative rights'],
+  ['CREATE TABLE of_# (); ALTER TABLE of_# OWNER TO #', 'owns an object'],
+])('after %s, a role gets no token and loses those it has', async (change, reason) => {
+  const role = change.replaceAll(/\W/g, '').toLowerCase();
+  const token = await newRole(role);
+  expect((await sql(token)).status).toBe(200);
+  await admin.query(change.replaceAll('#', role));
+  await expect(root.tokenFor({ role, claims })).rejects.toThrow(reason);
+  await expectRefused(sql(token), 'its role now');
+});
+
+test('making a token needs the permission token:issue and the role', async () => {
+  await root.request('PUT', '/api/admin/roles/issuer', {
+    json: { permissions: ['token:issue', 'query:run'] },
+  });
+  const outcomes: string[] = [];
+  for (const [name, role, isMember] of [
+    ['a', 'editor', true],
+    ['b', 'issuer', false],
+    ['c', 'issuer', true],
+  ] as const) {
+    const json = { name, password, grants: [{ role, namespaces: ['default'] }] };
+    await root.request('POST', '/api/admin/users', { json });
+    if (isMember) await admin.query(`GRANT member TO ${name}`);
+    const client = await connectSql(server.running.port, { user: name, password });
+    outcomes.push(await outcomeOf(client.query(`SELECT themis_token('member', '{"sub": "ann"}')`)));
+    outcomes.push(await outcomeOf(client.query('SELECT themis_rotate_token_key()')));
+    await client.end();
+  }
+  expect(outcomes).toEqual(['42501', '42501', '42501', '42501', 'ok', '42501']);
+});
+
+test('a token cannot be exchanged for a login', async () => {
+  const headers = { authorization: `Bearer ${await root.tokenFor({ role: 'member', claims })}` };
+  expect((await server.send('POST', '/auth/codes', { headers })).status).toBe(403);
+});
+
+test('a token that is altered, unsigned, expired or for another database is refused', async () => {
+  const token = await root.tokenFor({ role: 'member', claims });
+  const [header, payload, signature] = token.split('.') as [string, string, string];
+  const edited = (part: string, from: string, to: string): string =>
+    Buffer.from(Buffer.from(part, 'base64url').toString().replace(from, to)).toString('base64url');
+  await expectRefused(sql(`${header}.${edited(payload, 'ann', 'bob')}.${signature}`), 'signature');
+  await expectRefused(sql(`${edited(header, 'HS256', 'none')}.${payload}.`), 'not allowed');
+  await expectRefused(sql(header), 'not valid');
+  await expectRefused(
+    sql(token, 'SELECT', { 'x-themis-namespace': 'shop' }),
+    'for the namespace default',
+  );
+  const brief = await root.tokenFor({ role: 'member', claims, lifeSeconds: 1 });
+  await expect
+    .poll(async () => (await sql(brief)).json.detail, { timeout: 60_000 })
+    .toContain('expired');
+
+  // A server without an administrator lets anyone in, but must not take the token for no credential.
+  const other = await startTestServer();
+  onTestFinished(() => other.stop());
+  await expectRefused(sql(token, 'SELECT', {}, other), 'another database');
+});
+
+test('dropping a role ends its tokens, even if another takes its name', async () => {
+  const token = await newRole('brief');
+  expect((await sql(token)).status).toBe(200);
+  await admin.query('DROP ROLE brief');
+  await newRole('brief');
+  await expectRefused(sql(token), 'its role was dropped');
+});
+
+test('a new key ends the old tokens and their live queries, and a client renews its token', async () => {
+  const issue = (): Promise<string> => root.tokenFor({ role: 'member', claims });
+  const token = await issue();
+  const renewing = new ThemisClient({ url: server.url, auth: { token, renew: issue } });
+  const plain = new ThemisClient({ url: server.url, auth: { token } });
+  onTestFinished(async () => void (await Promise.all([renewing.close(), plain.close()])));
+  const [kept, lost] = [renewing, plain].map((client) =>
+    client.live('SELECT id FROM notes')[Symbol.asyncIterator](),
+  );
+  await Promise.all([kept!.next(), lost!.next()]);
+  await admin.query('SELECT themis_rotate_token_key()');
+  await admin.query('INSERT INTO notes VALUES (1)');
+  await expectRefused(sql(token), 'its key was replaced');
+  await expect(lost!.next()).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+  let rows: unknown;
+  do rows = (await kept!.next()).value;
+  while (Array.isArray(rows) && rows.length === 0);
+  expect(rows).toEqual([{ id: 1 }]);
+});

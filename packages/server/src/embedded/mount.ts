@@ -1,0 +1,205 @@
+/**
+ * Serves browsers on a path of the application's own HTTP server. Each request is passed on over a connection within the
+ * process, as a reverse proxy would do it, so it also reaches a database that another process owns. The database itself decides
+ * what such a connection may do; see `LocalPort.isMounted`.
+ */
+import type {
+  ClientRequest,
+  IncomingHttpHeaders,
+  IncomingMessage,
+  ServerResponse,
+} from 'node:http';
+import type { Socket } from 'node:net';
+import { pipeline, Readable, type Duplex } from 'node:stream';
+import type { ReadableStream as NodeStream } from 'node:stream/web';
+import { isThemisError } from '@themisdb/base';
+import { socketPath, themisError } from '@themisdb/protocol';
+import { eventStreamType, problemType } from '../http/transport/media-type.ts';
+import { problemOf, problemText } from '../requests/problem.ts';
+import type { Mount } from './types.ts';
+
+/** These concern one connection. */
+const hopByHop = /^(connection|keep-alive|transfer-encoding|upgrade|expect)$/;
+/** A browser adds these by itself. Only a token counts here, so it does not matter from which page a request comes. */
+const ambient = /^(cookie|origin|sec-fetch-.*)$/;
+
+/** @throws INVALID_FIELD */
+export function makeMount(path: string, connect: () => Duplex): Mount {
+  if (typeof path !== 'string' || !/^(\/[\w.~-]+)+$/.test(path))
+    throw themisError('INVALID_FIELD', {
+      message: `the path of mount() is ${JSON.stringify(path)}; give one such as "/db", without a slash at its end`,
+    });
+  const restOf = (url: string): string | undefined =>
+    url.startsWith(`${path}/`) ? url.slice(path.length) : undefined;
+  const notFound = (): Error =>
+    themisError('ROUTE_NOT_FOUND', { message: `the database is mounted under ${path}/` });
+
+  const send = (method: string, rest: string, headers: IncomingHttpHeaders): ClientRequest =>
+    // An import of this module would slow down every `open()`.
+    process.getBuiltinModule('node:http').request({
+      method,
+      path: rest,
+      headers: { ...without(ambient, headers), host: 'localhost' },
+      createConnection: () => connect() as Socket,
+    });
+
+  async function forward(
+    method: string,
+    url: string,
+    headers: IncomingHttpHeaders,
+    body: Readable | undefined,
+    signal: AbortSignal,
+  ): Promise<IncomingMessage> {
+    const rest = restOf(url);
+    if (rest === undefined) throw notFound();
+    signal.throwIfAborted();
+    const isChunked = body !== undefined && headers['content-length'] === undefined;
+    const outgoing = send(method, rest, {
+      ...without(hopByHop, headers),
+      ...(isChunked && { 'transfer-encoding': 'chunked' }),
+    });
+    const end = (): void => void outgoing.destroy();
+    signal.addEventListener('abort', end);
+    outgoing.once('close', () => signal.removeEventListener('abort', end));
+    if (body === undefined) outgoing.end();
+    else body.on('error', end).pipe(outgoing);
+    return await new Promise((resolve, reject) =>
+      outgoing.on('response', resolve).on('error', reject),
+    );
+  }
+
+  async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { method, headers } = request;
+    const hasBody = 'transfer-encoding' in headers || Number(headers['content-length']) > 0;
+    if (hasBody && request.readableDidRead)
+      throw themisError('BAD_REQUEST', {
+        message:
+          'the application has read the body already; mount the database before any parser of bodies',
+      });
+    const gone = new AbortController();
+    response.once('close', () => gone.abort());
+    const reply = await forward(
+      method!,
+      urlOf(request),
+      headers,
+      hasBody ? request : undefined,
+      gone.signal,
+    );
+    response.writeHead(reply.statusCode!, headersOf(reply));
+    pipeline(reply, response, ignore);
+  }
+
+  return {
+    handle(request, response, next) {
+      if (next !== undefined && restOf(urlOf(request)) === undefined) return next();
+      serve(request, response).catch((error: unknown) => {
+        if (response.headersSent) return void response.destroy();
+        const { status, headers, text } = failureOf(error);
+        response.writeHead(status, headers).end(text);
+      });
+    },
+
+    async fetch(request) {
+      const { pathname, search } = new URL(request.url);
+      const { method, headers, body, signal } = request;
+      try {
+        const given = body === null ? undefined : Readable.fromWeb(body as NodeStream);
+        const reply = await forward(
+          method,
+          pathname + search,
+          Object.fromEntries(headers),
+          given,
+          signal,
+        );
+        const status = reply.statusCode!;
+        const isEmpty = status === 204 || status === 304 || method === 'HEAD';
+        if (isEmpty) reply.resume();
+        return new Response(isEmpty ? null : (Readable.toWeb(reply) as ReadableStream), {
+          status,
+          headers: headersOf(reply) as Record<string, string>,
+        });
+      } catch (error) {
+        const { text, ...init } = failureOf(error);
+        return new Response(text, init);
+      }
+    },
+
+    upgrade(request, socket, head) {
+      const rest = restOf(urlOf(request));
+      if (rest === undefined) return false;
+      const refuse = (): void =>
+        void socket.end(
+          'HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-length: 0\r\n\r\n',
+          () => socket.destroy(),
+        );
+      socket.on('error', ignore);
+      try {
+        if (rest === socketPath) tunnel(send('GET', rest, request.headers), socket, head, refuse);
+        else refuse();
+      } catch {
+        // The database is closed.
+        refuse();
+      }
+      return true;
+    },
+  };
+}
+
+/** Completes the handshake of a WebSocket, and then passes the bytes of both sides on. */
+function tunnel(outgoing: ClientRequest, socket: Duplex, head: Buffer, refuse: () => void): void {
+  socket.once('close', () => outgoing.destroy());
+  outgoing.on('error', refuse).on('response', refuse);
+  outgoing.on('upgrade', ({ headers }, inner, innerHead) => {
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
+    socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
+    inner.unshift(innerHead);
+    socket.unshift(head);
+    pipeline(socket, inner, socket, () => {
+      inner.destroy();
+      socket.destroy();
+    });
+  });
+  outgoing.end();
+}
+
+const ignore = (): void => undefined;
+
+/** Express removes the path of a middleware from `url`. */
+function urlOf(request: IncomingMessage & { originalUrl?: string }): string {
+  return request.originalUrl ?? request.url!;
+}
+
+function headersOf({ headers }: IncomingMessage): IncomingHttpHeaders {
+  // A middleware that compresses would hold events back.
+  const isLive = headers['content-type'] === eventStreamType;
+  return {
+    ...without(hopByHop, headers),
+    ...(isLive && { 'cache-control': 'no-store, no-transform' }),
+  };
+}
+
+function without(names: RegExp, headers: IncomingHttpHeaders): IncomingHttpHeaders {
+  return Object.fromEntries(
+    Object.entries(headers).filter(([name]) => !names.test(name) && !name.startsWith(':')),
+  );
+}
+
+function failureOf(error: unknown): {
+  status: number;
+  headers: Record<string, string>;
+  text: string;
+} {
+  // The owner of the folder may have gone while it was serving the request.
+  const known = isThemisError(error)
+    ? error
+    : themisError('CONNECTION_FAILED', {
+        message: 'the database has not responded',
+        details: { sent: true },
+      });
+  const { problem } = problemOf(known, 'mount');
+  return {
+    status: problem.status,
+    headers: { 'content-type': problemType },
+    text: problemText(problem),
+  };
+}

@@ -1,0 +1,179 @@
+// Signed tokens and `mount()`, on each kind of database that `open` can return.
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { decodeResponse, encodeRequest } from '@themisdb/protocol';
+import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
+import { open, openInMemory, ThemisClient, type Database, type Mount } from './index.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'themis-mount-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const schema = `CREATE ROLE member; CREATE ROLE ann LOGIN PASSWORD 'secret' IN ROLE member;
+  CREATE TABLE tasks (owner text, title text); GRANT SELECT, INSERT ON tasks TO member;
+  ALTER TABLE tasks ENABLE ROW LEVEL SECURITY;
+  CREATE POLICY own ON tasks USING (owner = current_setting('request.jwt.claims')::jsonb ->> 'sub')`;
+const ann = { role: 'member', claims: { sub: 'ann' } };
+
+function closing<Open extends { close(): Promise<void> }>(opened: Open): Open {
+  onTestFinished(() => opened.close());
+  return opened;
+}
+
+/** Starts the application's own server, and returns the address of the database in it. */
+async function serve(listener: RequestListener, upgrade?: Mount['upgrade']): Promise<string> {
+  const server = createServer(listener);
+  if (upgrade !== undefined) server.on('upgrade', upgrade);
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}/db`;
+}
+
+/** The adapter that a framework of the Fetch API has. */
+function adapted(mount: Mount): RequestListener {
+  return (incoming, outgoing) => {
+    const body = incoming.method === 'POST' ? (Readable.toWeb(incoming) as ReadableStream) : null;
+    const init = {
+      method: incoming.method!,
+      headers: incoming.headers as Record<string, string>,
+      body,
+      duplex: 'half',
+    };
+    void (async () => {
+      const response = await mount.fetch(new Request(`http://app.example${incoming.url}`, init));
+      outgoing.writeHead(response.status, Object.fromEntries(response.headers));
+      for await (const chunk of response.body ?? [])
+        if (!outgoing.write(chunk) && outgoing.destroyed) break;
+      outgoing.end();
+    })().catch(() => outgoing.destroy());
+  };
+}
+
+function statusOf(db: Database, token: string): Promise<number> {
+  const headers = { authorization: `Bearer ${token}` };
+  const request = new Request('http://app.example/db/collections', { headers });
+  return db
+    .mount('/db')
+    .fetch(request)
+    .then(({ status }) => status);
+}
+
+let folders = 0;
+const subjects: Record<string, () => Promise<Database>> = {
+  'a database in memory': openInMemory,
+  async 'a guest of a program'() {
+    const name = `owned${++folders}`;
+    closing(await open(join(root, name)));
+    symlinkSync(name, join(root, `link${folders}`));
+    return await open(join(root, `link${folders}`));
+  },
+};
+
+describe.each(Object.entries(subjects))('%s', (_, openSubject) => {
+  async function mounted(): Promise<{ db: Database; mount: Mount; token: string }> {
+    const db = closing(await openSubject());
+    await db.sql(schema);
+    return { db, mount: db.mount('/db'), token: await db.tokenFor(ann) };
+  }
+
+  test.each(['node:http', 'the Fetch API'])(
+    'serves queries, transactions and live queries through %s',
+    async (way) => {
+      const { db, mount, token } = await mounted();
+      const url = await (way === 'node:http'
+        ? serve(mount.handle, mount.upgrade)
+        : serve(adapted(mount)));
+      const client = closing(new ThemisClient({ url, auth: { token } }));
+      const lists = client.live('SELECT title FROM tasks')[Symbol.asyncIterator]();
+      expect((await lists.next()).value).toEqual([]);
+      await db.sql(`INSERT INTO tasks VALUES ('bob', 'hidden')`);
+      const title = 'x'.repeat(300_000);
+      await client.transaction((tx) => tx.sql(`INSERT INTO tasks VALUES ('ann', $1)`, [title]));
+      expect((await lists.next()).value).toEqual([{ title }]);
+      // After some requests, the client asks for another protocol.
+      for (let i = 0; i < 12; i++) await client.sql('SELECT');
+      await expect(client.sql('DROP TABLE tasks')).rejects.toMatchObject({
+        code: 'PERMISSION_DENIED',
+      });
+    },
+  );
+
+  test('serves a live query on a WebSocket, only with a token', async () => {
+    const { mount, token } = await mounted();
+    const url = await serve(mount.handle, mount.upgrade);
+    const statuses: number[] = [];
+    for (const authorization of [`Bearer ${token}`, `Basic ${btoa('ann:secret')}`]) {
+      const socket = new WebSocket(`${url.replace('http', 'ws')}/socket`, {
+        origin: 'https://app.example',
+      });
+      await once(socket, 'open');
+      const headers = { authorization, 'content-type': 'application/json' };
+      socket.send(
+        encodeRequest({ method: 'POST', path: '/live', headers, body: Buffer.from('{}') })!,
+      );
+      statuses.push(decodeResponse((await once(socket, 'message'))[0] as Buffer).status);
+      socket.close();
+    }
+    expect(statuses).toEqual([200, 401]);
+  });
+
+  test('accepts no other credential, and serves no login, console or administration', async () => {
+    const { db, mount, token } = await mounted();
+    const url = await serve(mount.handle);
+    const { httpUrl, password } = await db.listen();
+    const login = await closing(new ThemisClient(httpUrl)).request<{ token: string }>(
+      'POST',
+      '/auth/login',
+      { json: { user: 'ann', password: 'secret' } },
+    );
+    for (const headers of [
+      {},
+      { authorization: `Basic ${btoa('ann:secret')}` },
+      { authorization: `Bearer ${password}` },
+      { authorization: `Bearer ${login.token}` },
+      { cookie: `themis_session=${token}` },
+    ]) {
+      const response = await fetch(`${url}/collections`, { headers });
+      expect([response.status, response.headers.get('www-authenticate')]).toEqual([
+        401,
+        'Bearer realm="ThemisDB"',
+      ]);
+    }
+    const headers = { authorization: `Bearer ${token}` };
+    for (const path of [
+      '/',
+      '/ui',
+      '/ui/',
+      '/auth/whoami',
+      '/health',
+      '/metrics',
+      '/api/admin/users',
+      '/openapi.json',
+      'x/collections',
+    ])
+      expect((await fetch(url + path, { headers })).status, path).toBe(404);
+    expect((await fetch(`${url}/auth/login`, { method: 'POST', headers })).status).toBe(404);
+    await db.close();
+    expect((await fetch(`${url}/collections`, { headers })).status).toBe(503);
+  });
+});
+
+test('a token outlasts a restart, but is not valid for a database from an image', async () => {
+  const first = await open(join(root, 'restarted'));
+  await first.sql(schema);
+  const token = await first.tokenFor(ann);
+  await first.close();
+  expect(await statusOf(closing(await open(join(root, 'restarted'))), token)).toBe(200);
+
+  const original = closing(await openInMemory());
+  await original.sql(schema);
+  const ofOriginal = await original.tokenFor(ann);
+  const copy = closing(await openInMemory({ image: await original.saveImage() }));
+  expect(await statusOf(copy, ofOriginal)).toBe(401);
+  expect(await statusOf(copy, await copy.tokenFor(ann))).toBe(200);
+});

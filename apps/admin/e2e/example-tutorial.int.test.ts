@@ -29,7 +29,6 @@ async function logIn(browser: Browser, origin: string, user: string): Promise<Pa
   page.setDefaultTimeout(timeoutMs);
   await page.goto(origin);
   await field(page, 'User').fill(user);
-  await field(page, 'Password').fill('correct horse');
   await button(page, 'Log in').click();
   await button(page, 'Add').waitFor();
   return page;
@@ -43,10 +42,10 @@ test(
     onTestFinished(() => rmSync(project, { recursive: true, force: true }));
     const pack = join(root, 'scripts/pack.mjs');
     await runIn(project, [process.execPath, pack, '--built', '--out', project]);
-    const port = await freePortRange(2);
+    const port = await freePortRange(1);
     const text = readFileSync(join(root, 'docs/tutorial/first-application.md'), 'utf8')
       .replace('/path/to', project)
-      .replaceAll(/8080|5173/g, (shown) => String(shown === '8080' ? port : port + 1));
+      .replaceAll('5173', String(port));
 
     const browser = await launch(chromium!);
     onTestFinished(() => browser.close());
@@ -60,7 +59,7 @@ test(
       } else if (code!.includes('server.ts')) {
         await serve(code!, project);
         for (const user of ['ann', 'ann', 'bob'])
-          tabs.push(await logIn(browser, `http://localhost:${port + 1}`, user));
+          tabs.push(await logIn(browser, `http://localhost:${port}`, user));
       } else await runIn(project, ['sh', '-ec', code!]);
     }
 

@@ -2,7 +2,7 @@ CREATE ROLE "member";--> statement-breakpoint
 CREATE TABLE "tasks" (
 	"id" serial PRIMARY KEY NOT NULL,
 	"title" text NOT NULL,
-	"author_id" text DEFAULT current_user NOT NULL,
+	"author_id" text DEFAULT (current_setting('request.jwt.claims', true)::jsonb ->> 'sub') NOT NULL,
 	"assignee_id" text NOT NULL,
 	"created_at" timestamp with time zone DEFAULT now() NOT NULL
 );
@@ -62,4 +62,4 @@ ALTER TABLE "accounts" ADD CONSTRAINT "accounts_user_id_users_id_fk" FOREIGN KEY
 ALTER TABLE "sessions" ADD CONSTRAINT "sessions_user_id_users_id_fk" FOREIGN KEY ("user_id") REFERENCES "public"."users"("id") ON DELETE cascade ON UPDATE no action;--> statement-breakpoint
 CREATE INDEX "accounts_user_id_index" ON "accounts" USING btree ("user_id");--> statement-breakpoint
 CREATE INDEX "sessions_user_id_index" ON "sessions" USING btree ("user_id");--> statement-breakpoint
-CREATE POLICY "involved" ON "tasks" AS PERMISSIVE FOR ALL TO "member" USING (current_user IN (author_id, assignee_id)) WITH CHECK (author_id = current_user);
+CREATE POLICY "involved" ON "tasks" AS PERMISSIVE FOR ALL TO "member" USING ((current_setting('request.jwt.claims', true)::jsonb ->> 'sub') IN (author_id, assignee_id)) WITH CHECK (author_id = (current_setting('request.jwt.claims', true)::jsonb ->> 'sub'));

@@ -1,6 +1,6 @@
 import { auth } from '../src/auth';
 import { db } from '../src/db';
-import { asUser } from '../src/db/roles';
+import { asUser } from '../src/db/users';
 import { tasks } from '../src/db/schema';
 
 const password = 'correct horse';

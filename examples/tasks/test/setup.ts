@@ -15,7 +15,6 @@ export default async function setup(project: TestProject) {
   const pool = new pg.Pool(themis.pgConfig());
   await migrate(drizzle(pool), { migrationsFolder: 'migrations' });
   for (const name of ['ada', 'bob']) {
-    await pool.query(`CREATE ROLE ${name} LOGIN IN ROLE member`);
     await pool.query(
       `INSERT INTO users (id, name, email, email_verified, created_at, updated_at) VALUES ($1, $1, $1, true, now(), now())`,
       [name],

@@ -1,24 +1,29 @@
-import { drizzle } from 'drizzle-orm/node-postgres';
-import pg from 'pg';
-import { openInMemory, type Database } from 'themisdb';
+import { drizzle } from 'drizzle-orm/pg-proxy';
+import { drizzleProxy, openInMemory, ThemisClient, type Database } from 'themisdb';
 import { beforeEach, expect, inject, onTestFinished, test } from 'vitest';
 import { drizzleOptions, taskList } from '../src/db/queries';
 import { session, tasks, user } from '../src/db/schema';
 
 let themis: Database;
+let url: string;
 
 beforeEach(async () => {
   themis = await openInMemory({ image: inject('image') });
+  url = (await themis.listen()).httpUrl;
   return () => themis.close();
 });
 
-function as(role: string) {
-  const pool = new pg.Pool(themis.pgConfig(role));
-  onTestFinished(() => pool.end());
-  return drizzle(pool, drizzleOptions);
+/** Connects as the browser of a user does. */
+function clientOf(sub: string) {
+  const token = () => themis.tokenFor({ role: 'member', claims: { sub } });
+  const client = new ThemisClient({ url, auth: { token } });
+  onTestFinished(() => client.close());
+  return client;
 }
 
-const forbidden = { cause: { code: '42501' } };
+const as = (sub: string) => drizzle(drizzleProxy(clientOf(sub)), drizzleOptions);
+
+const forbidden = { cause: { details: { sqlstate: '42501' } } };
 
 test('users see only the tasks that involve them', async () => {
   await as('ada')
@@ -41,7 +46,7 @@ test('nobody reads sessions or email addresses', async () => {
 });
 
 test('a new task appears in the list of its assignee', async () => {
-  const lists = themis.live(taskList(as('bob')));
+  const lists = clientOf('bob').live(taskList(as('bob')));
   expect((await lists.next()).value).toEqual([]);
   await as('ada').insert(tasks).values({ title: 'Call', assigneeId: 'bob' });
   expect((await lists.next()).value).toMatchObject([

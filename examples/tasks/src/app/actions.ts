@@ -2,7 +2,7 @@
 
 import { headers } from 'next/headers';
 import { auth } from '../auth';
-import { tokenFor } from '../db/roles';
+import { tokenFor } from '../db/users';
 
 /** Exchanges the session of Better Auth for a token of the database. */
 export async function databaseToken(): Promise<string> {

@@ -1,9 +1,9 @@
 import { headers } from 'next/headers';
 import { redirect } from 'next/navigation';
 import { auth } from '../auth';
-import { databaseHttpUrl } from '../db';
+import { databaseUrl } from '../db';
 import { people, taskList } from '../db/queries';
-import { asUser } from '../db/roles';
+import { asUser, tokenFor } from '../db/users';
 import { Tasks } from './tasks';
 
 export default async function Page() {
@@ -16,7 +16,7 @@ export default async function Page() {
   return (
     <main>
       <h1>Tasks of {session.user.name}</h1>
-      <Tasks url={await databaseHttpUrl()} initial={initial} />
+      <Tasks url={databaseUrl} token={await tokenFor(session.user.id)} initial={initial} />
     </main>
   );
 }

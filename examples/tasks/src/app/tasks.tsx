@@ -2,7 +2,7 @@
 
 import { eq } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/pg-proxy';
-import { useMemo, useState } from 'react';
+import { useState } from 'react';
 import { drizzleProxy, ThemisClient } from 'themisdb';
 import { useLiveQuery } from 'themisdb/react';
 import { authClient } from '../auth-client';
@@ -12,6 +12,7 @@ import { databaseToken } from './actions';
 
 interface Props {
   url: string;
+  token: string;
   /** The rows that the server has rendered. */
   initial: {
     tasks: Awaited<ReturnType<typeof taskList>>;
@@ -20,19 +21,13 @@ interface Props {
 }
 
 /** The browser talks directly to the database, whose policy decides what the user can read and write. */
-function connect(url: string) {
-  let first: Promise<string> | undefined;
-  const token = () =>
-    (first ??= databaseToken().catch((error: unknown) => {
-      first = undefined;
-      throw error;
-    }));
+function connect(url: string, token: string) {
   const client = new ThemisClient({ url, auth: { token, renew: () => databaseToken() } });
   return { client, db: drizzle(drizzleProxy(client), drizzleOptions) };
 }
 
-export function Tasks({ url, initial }: Props) {
-  const { client, db } = useMemo(() => connect(url), [url]);
+export function Tasks({ url, token, initial }: Props) {
+  const [{ client, db }] = useState(() => connect(url, token));
   const list = useLiveQuery(client, taskList(db), { initialRows: initial.tasks });
   const assignees = useLiveQuery(client, people(db), { initialRows: initial.people });
   const [refusal, setRefusal] = useState<Error>();
@@ -45,7 +40,6 @@ export function Tasks({ url, initial }: Props) {
   }
 
   async function logOut() {
-    await client.request('POST', '/auth/logout');
     await authClient.signOut();
     location.assign('/login');
   }

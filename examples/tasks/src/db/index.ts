@@ -6,17 +6,12 @@ import { drizzleOptions } from './queries';
 const { DATABASE_URL, THEMIS_URL, BETTER_AUTH_URL } = process.env;
 
 // Routes, hot reloads, the workers of a build and scripts all share this folder.
-const themis = DATABASE_URL ? undefined : await open('data');
+export const themis = DATABASE_URL ? undefined : await open('data');
 
 const pool = new pg.Pool(themis?.pgConfig() ?? { connectionString: DATABASE_URL });
 pool.on('error', (error) => console.error('An idle connection has ended:', error.message));
 
 export const db = drizzle(pool, drizzleOptions);
 
-let listening: Promise<{ httpUrl: string }> | undefined;
-
-/** The address at which browsers reach the database. */
-export async function databaseHttpUrl(): Promise<string> {
-  if (themis === undefined) return THEMIS_URL!;
-  return (await (listening ??= themis.listen({ origins: [BETTER_AUTH_URL!] }))).httpUrl;
-}
+/** The address at which browsers reach the database: a route of this application, or a server. */
+export const databaseUrl = themis ? `${BETTER_AUTH_URL}/db` : THEMIS_URL!;

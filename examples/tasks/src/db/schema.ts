@@ -4,8 +4,11 @@ import { user } from './auth-schema';
 
 export * from './auth-schema';
 
-/** Each user has a role in this group, whose name is the user's id. The second migration grants its privileges. */
+/** The role of everyone who has logged in. The second migration grants its privileges. */
 export const member = pgRole('member');
+
+/** The id of the user, from the token. */
+const me = sql`(current_setting('request.jwt.claims', true)::jsonb ->> 'sub')`;
 
 export const tasks = pgTable(
   'tasks',
@@ -14,7 +17,7 @@ export const tasks = pgTable(
     title: text().notNull(),
     authorId: text()
       .notNull()
-      .default(sql`current_user`)
+      .default(me)
       .references(() => user.id),
     assigneeId: text()
       .notNull()
@@ -24,8 +27,8 @@ export const tasks = pgTable(
   () => [
     pgPolicy('involved', {
       to: member,
-      using: sql`current_user IN (author_id, assignee_id)`,
-      withCheck: sql`author_id = current_user`,
+      using: sql`${me} IN (author_id, assignee_id)`,
+      withCheck: sql`author_id = ${me}`,
     }),
   ],
 );

@@ -23,6 +23,7 @@ export type { RevocationRecord, TokenRecord, UserRecord } from './state/auth-rec
 export { AuthState } from './state/auth-state.ts';
 export { mayRevoke, type AuthRecord } from './state/auth-records.ts';
 export { AuthStore } from './state/auth-store.ts';
+export { isGranted, type SentQuery } from './state/query-grants.ts';
 export { isSignedToken } from './state/signed-tokens.ts';
 export { homeKey } from './state/home-key.ts';
 export { UserTraffic } from './user-traffic.ts';

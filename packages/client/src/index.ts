@@ -1,5 +1,5 @@
 export { hasCode, isThemisError, ThemisError, type ErrorKind } from '@themisdb/base';
-export type { OrmQuery, SqlResponse, TokenOptions } from '@themisdb/protocol';
+export type { AllowedQuery, OrmQuery, SqlResponse, TokenOptions } from '@themisdb/protocol';
 export { aql, collectionName, type AqlQuery, type CollectionName } from './aql-tag.ts';
 export type { CallOptions, Consistency } from './caller.ts';
 export type { Credentials } from './credentials.ts';

@@ -184,7 +184,7 @@ export class LiveConnection {
       });
     } catch (error) {
       const isRefused =
-        isThemisError(error) && [400, 413].includes(error.details['status'] as number);
+        isThemisError(error) && [400, 403, 413].includes(error.details['status'] as number);
       if (!isRefused) stream.stop.abort(error);
       else if (ids.length === 1) this.#subscriptions.get(ids[0]!)?.interrupt(error, false);
       else for (const id of ids) await this.#sendChanges(stream, [id]);

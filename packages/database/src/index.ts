@@ -27,6 +27,7 @@ export {
   type Owner,
   type Person,
   type Principal,
+  type QueryGrant,
 } from './access/principal.ts';
 export { allowedForBrowsers, refusedForBrowsers, type TokenLimits } from './access/browsers.ts';
 export {

@@ -7,9 +7,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { decodeResponse, encodeRequest } from '@themisdb/protocol';
+import { eq } from 'drizzle-orm';
+import { integer, pgTable, timestamp } from 'drizzle-orm/pg-core';
+import { drizzle } from 'drizzle-orm/pg-proxy';
+import { Kysely, PostgresDialect } from 'kysely';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { open, openInMemory, ThemisClient, type Database, type Mount } from './index.ts';
+import {
+  drizzleProxy,
+  kyselyPool,
+  open,
+  openInMemory,
+  ThemisClient,
+  type Database,
+  type Mount,
+} from './index.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'themis-mount-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -161,6 +173,40 @@ describe.each(Object.entries(subjects))('%s', (_, openSubject) => {
     await db.close();
     expect((await fetch(`${url}/collections`, { headers })).status).toBe(503);
   });
+});
+
+test('a token can be restricted to queries of Drizzle and Kysely, whose rows keep their types', async () => {
+  const db = closing(await openInMemory());
+  await db.sql(`CREATE ROLE member; CREATE TABLE posts (team int, at timestamptz); GRANT ALL ON posts TO member;
+    INSERT INTO posts VALUES (1, '2020-01-01Z'), (2, now())`);
+  const posts = pgTable('posts', { team: integer(), at: timestamp({ withTimezone: true }) });
+  const queriesOn = (client: Pick<ThemisClient, 'sql'>, team: number, limit: number) => {
+    const orm = drizzle(drizzleProxy(client));
+    const kysely = new Kysely<{ posts: { team: number } }>({
+      dialect: new PostgresDialect({ pool: kyselyPool(client) }),
+    });
+    return {
+      list: orm.select().from(posts).where(eq(posts.team, team)).limit(limit),
+      add: kysely.insertInto('posts').values({ team }),
+    };
+  };
+  const { list, add } = queriesOn({ sql: () => expect.unreachable() }, 1, 10);
+  const token = await db.tokenFor({ ...ann, queries: [{ query: list, free: [2] }, add] });
+  const client = closing(
+    new ThemisClient({ url: await serve(db.mount('/db').handle), auth: { token } }),
+  );
+
+  const own = queriesOn(client, 1, 5);
+  expect((await client.live(own.list).next()).value).toEqual([
+    { team: 1, at: new Date('2020-01-01Z') },
+  ]);
+  await own.add.execute();
+  expect(await own.list).toHaveLength(2);
+  const foreign = queriesOn(client, 2, 5);
+  await expect(client.live(foreign.list).next()).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+  });
+  await expect(foreign.add.execute()).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
 });
 
 test('a token outlasts a restart, but is not valid for a database from an image', async () => {

@@ -15,6 +15,7 @@ import {
   type OpenDatabase,
   type Owner,
   type Principal,
+  type QueryGrant,
   type RevocationFence,
   type TokenIssuer,
   type TokenRequest,
@@ -25,6 +26,7 @@ import { personWith } from '../methods/claims.ts';
 import { unauthenticated } from '../methods/method.ts';
 import type { AuthSnapshot } from './auth-snapshot.ts';
 import type { AuthStore } from './auth-store.ts';
+import { grantsOf } from './query-grants.ts';
 
 /** See `AuthState`. */
 interface CachedUsers {
@@ -45,8 +47,8 @@ const prefix = Buffer.from(`{"typ":"${type}"`).toString('base64url');
 
 const lifeSecondsMax = 86_400;
 /** With the other parts, a token then fits into the header Authorization. */
-const claimsBytesMax = 4096;
-const ownClaims = ['role', 'role_oid', 'aud', 'iat', 'exp', 'nbf'];
+const payloadBytesMax = 5000;
+const ownClaims = ['role', 'role_oid', 'aud', 'iat', 'exp', 'nbf', 'queries'];
 const cachedMax = 10_000;
 
 /** Whether a text claims to be a signed token. */
@@ -73,7 +75,7 @@ export class SignedTokens implements TokenIssuer {
     this.#database = database;
   }
 
-  async sign(caller: Owner, { role, claims, lifeSeconds }: TokenRequest): Promise<string> {
+  async sign(caller: Owner, { role, claims, lifeSeconds, queries }: TokenRequest): Promise<string> {
     const { principal, namespace } = caller;
     const { privileges, env } = this.#database;
     const users = this.#users;
@@ -82,6 +84,7 @@ export class SignedTokens implements TokenIssuer {
       throw refusedForBrowsers('making a token', 'Make it on your server.');
     mustBeAllowed(caller, 'token:issue', privileges.isAllowed);
     mustBeClaims(claims);
+    const grants = queries === undefined ? undefined : grantsOf(queries);
     if (!(lifeSeconds >= 1 && lifeSeconds <= lifeSecondsMax))
       throw invalid(
         `a token cannot last ${lifeSeconds} seconds; choose from 1 to ${lifeSecondsMax}`,
@@ -114,9 +117,14 @@ export class SignedTokens implements TokenIssuer {
       aud: namespace,
       iat,
       exp: iat + Math.ceil(lifeSeconds),
+      queries: grants,
     };
     // The claims stay text, because `JSON.parse` rounds large numbers.
     const payload = `${claims.trimEnd().slice(0, -1)},${JSON.stringify(own).slice(1)}`;
+    if (Buffer.byteLength(payload) > payloadBytesMax)
+      throw invalid(
+        `the claims and the queries of a token can take ${payloadBytesMax} bytes; make several tokens`,
+      );
     const { id: kid, secret } = snapshot.signingKey!;
     const { CompactSign } = await import('jose');
     return await new CompactSign(Buffer.from(payload))
@@ -173,13 +181,24 @@ export class SignedTokens implements TokenIssuer {
       throw error instanceof errors.JOSEError ? refused(error.message) : error;
     });
     const claims = Buffer.from(payload).toString();
-    const own = JSON.parse(claims) as { role: string; role_oid: number; aud: string; exp: number };
+    const own = JSON.parse(claims) as {
+      role: string;
+      role_oid: number;
+      aud: string;
+      exp: number;
+      queries?: QueryGrant[];
+    };
     return {
       type: 'user',
       name: own.role,
       endsMs: own.exp * 1000,
       person: personWith(claims),
-      signed: { keyId: protectedHeader.kid!, roleOid: own.role_oid, namespace: own.aud },
+      signed: {
+        keyId: protectedHeader.kid!,
+        roleOid: own.role_oid,
+        namespace: own.aud,
+        ...(own.queries && { queries: own.queries }),
+      },
     };
   }
 
@@ -231,8 +250,6 @@ function objectionTo(
 }
 
 function mustBeClaims(text: string): void {
-  if (Buffer.byteLength(text) > claimsBytesMax)
-    throw invalid(`the claims of a token can have ${claimsBytesMax} bytes`);
   const claims = JSON.parse(text) as Record<string, unknown> | null;
   if (typeof claims?.['sub'] !== 'string' || claims['sub'] === '')
     throw invalid(

@@ -35,7 +35,10 @@ const listOf = (...lines: string[]): ReadonlySet<string> => new Set(lines.join('
  * The only locks here are those on rows, by a write or by FOR UPDATE and FOR SHARE, which need the privilege to write.
  */
 export const allowedForBrowsers: Readonly<
-  Record<'statements' | 'withTemporary' | 'functions' | 'routes', ReadonlySet<string>>
+  Record<
+    'statements' | 'withTemporary' | 'functions' | 'routes' | 'restrictedRoutes',
+    ReadonlySet<string>
+  >
 > = {
   /** By the names of the parser's nodes, unless `browser-statements.ts` in `sql-session` tells a node's forms apart. */
   statements: listOf(
@@ -68,6 +71,11 @@ export const allowedForBrowsers: Readonly<
     'GET /namespaces, GET /collections, GET /collections/{name}, GET /collections/{name}/schema',
     'GET /collections/{name}/indexes, GET /graphs, GET /graphs/{name}, GET /analyzers',
     'GET /metrics, GET /api/admin/cluster, GET /api/admin/topology',
+  ),
+  /** The only routes of a token that is restricted to given queries. */
+  restrictedRoutes: listOf(
+    'POST /query/sql, POST /query/aql, POST /live, POST /live/{id}, GET /v1/shard-map',
+    'GET /cursor/{id}, POST /cursor/{id}, DELETE /cursor/{id}, DELETE /calls/{id}/cursor',
   ),
 };
 

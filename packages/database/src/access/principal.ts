@@ -75,6 +75,15 @@ export interface SignedScope {
   readonly keyId: string;
   readonly roleOid: number;
   readonly namespace: string;
+  /** If present, the holder can run these queries and nothing else. */
+  readonly queries?: readonly QueryGrant[];
+}
+
+export interface QueryGrant {
+  /** Of the language, the text, the types and the fixed parameters. */
+  readonly digest: string;
+  /** The numbers or names of the parameters that the holder chooses. */
+  readonly free: readonly string[];
 }
 
 export const unrestricted: Principal = { type: 'unrestricted' };

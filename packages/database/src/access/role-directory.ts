@@ -82,6 +82,8 @@ export interface TokenRequest {
   /** A JSON object, with at least `sub`. */
   readonly claims: string;
   readonly lifeSeconds: number;
+  /** A JSON array of `{ query, language, params, types, free }`. Default: the token allows any query. */
+  readonly queries?: string | undefined;
 }
 
 export interface RoleChange {

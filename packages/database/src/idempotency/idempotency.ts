@@ -62,7 +62,7 @@ import type { DocumentCipher } from '../encryption/document-cipher.ts';
 export function idempotencyRecordKey({ namespace, principal }: Owner, key: string): string {
   if (principal.type === 'unrestricted') return `${namespace}/${key}`;
   const person = personOf(principal);
-  return `${namespace}/${nameOf(principal)}${person ? ` ${person.lastingId}` : ''}/${key}`;
+  return `${namespace}/${nameOf(principal)}${person?.lastingId ? ` ${person.lastingId}` : ''}/${key}`;
 }
 
 /**

@@ -1,7 +1,9 @@
 // The tokens with which an application vouches for its users. browsers.test.ts has what their holders may do.
 import { ThemisClient } from '@themisdb/client';
+import { allowedForBrowsers } from '@themisdb/database';
 import type pg from 'pg';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { routes } from '../http/routes/index.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
 
@@ -71,6 +73,9 @@ test.each([
   [{ lifeSeconds: 0 }, 'INVALID_FIELD'],
   [{ lifeSeconds: 86_401 }, 'INVALID_FIELD'],
   [{ expires: 1 }, 'INVALID_FIELD'],
+  [{ queries: {} }, 'INVALID_FIELD'],
+  [{ queries: [{ query: 'SELECT $1', params: [1], free: [2] }] }, 'INVALID_FIELD'],
+  [{ queries: [{ text: 'SELECT' }] }, 'INVALID_FIELD'],
   [{ role: 'nobody' }, 'USER_NOT_FOUND'],
 ])('bad options are refused: %#', async (options, code) => {
   await expect(
@@ -140,6 +145,91 @@ test('a token that is altered, unsigned, expired or for another database is refu
   const other = await startTestServer();
   onTestFinished(() => other.stop());
   await expectRefused(sql(token, 'SELECT', {}, other), 'another database');
+});
+
+describe('a token that is restricted to given queries', () => {
+  const page = 'SELECT g FROM generate_series($1::numeric, 9) g LIMIT $2';
+  const range = 'FOR i IN @from..@to RETURN i';
+  const queries = [
+    { query: page, params: [0.1, 1], free: [2] },
+    { query: range, params: { to: 3, from: 1 }, free: ['to'] },
+    { query: 'TABLE notes' },
+  ];
+  const types = ['unknown', 'unknown'];
+  let token: string;
+  const post = (path: string, body: object | string, more = {}): Promise<TestResponse> =>
+    server.send('POST', path, {
+      body: typeof body === 'string' ? body : JSON.stringify(body),
+      headers: { authorization: `Bearer ${token}`, ...more },
+    });
+  beforeAll(async () => void (token = await root.tokenFor({ role: 'member', claims, queries })));
+
+  test('runs and subscribes to them, with any value of a free parameter', async () => {
+    const client = new ThemisClient({ url: server.url, auth: { token } });
+    onTestFinished(() => client.close());
+    expect((await client.sql(page, [0.1, 2])).rows).toHaveLength(2);
+    expect(await client.query(range, { from: 1, to: 4 }, { batchSize: 1 }).all()).toEqual([
+      1, 2, 3, 4,
+    ]);
+    const [allowed, other] = [client.live('TABLE notes'), client.live('TABLE notes ')];
+    await expect(other.next()).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+    expect((await allowed.next()).value).toEqual([]);
+  });
+
+  test.each<[string, object | string, object?]>([
+    ['/query/sql', { query: 'SELECT' }],
+    ['/query/sql', { query: 'TABLE notes; SELECT' }],
+    ['/query/sql', { query: page, params: [0, 1], types }],
+    ['/query/sql', { query: page, params: ['0.1', 1], types }],
+    [
+      '/query/sql',
+      `{"query": "${page}", "params": [0.10000000000000000001, 1], "types": ["unknown", "unknown"]}`,
+    ],
+    ['/query/sql', { query: page, params: [0.1, 1], types: ['int4', 'unknown'] }],
+    ['/query/sql', { query: page, params: [0.1], types }],
+    ['/query/sql', { query: 'TABLE notes', search_path: 'other' }],
+    ['/query/sql', { query: 'TABLE notes', time_zone: 'UTC' }],
+    ['/query/sql', { query: 'TABLE notes' }, { 'x-themis-transaction': 'begin' }],
+    ['/query/aql', { query: 'TABLE notes' }],
+    ['/query/aql', { query: range, params: { from: 0, to: 3 } }],
+    ['/query/aql', { query: range, params: { from: { '\0': '1' }, to: 3 } }],
+    ['/query/aql', { query: range, params: { from: 1, to: 3, more: 1 } }],
+    ['/query/aql', { query: range, params: { from: 1, to: 3 }, options: { asOf: 1 } }],
+    ['/query/aql/explain', { query: range, params: { from: 1, to: 3 } }],
+    ['/live', { subscribe: [{ id: 'a', query: 'TABLE notes', language: 'aql' }] }],
+    [
+      '/live',
+      {
+        subscribe: [
+          { id: 'a', query: 'TABLE notes' },
+          { id: 'b', query: 'SELECT' },
+        ],
+      },
+    ],
+  ])('cannot send to %s: %j', async (path, body, headers) => {
+    expect((await post(path, body, headers)).status).toBe(403);
+  });
+
+  test('has no other route or protocol', async () => {
+    const headers = { authorization: `Bearer ${token}` };
+    for (const { method, path } of routes) {
+      if (allowedForBrowsers.restrictedRoutes.has(`${method} ${path}`)) continue;
+      const { status } = await server.send(method, path.replaceAll(/\{\w+\}/g, 'notes'), {
+        headers,
+      });
+      expect(status, `${method} ${path}`).toBe(403);
+    }
+    expect(
+      await outcomeOf(connectSql(server.running.port, { user: 'token', password: token })),
+    ).toBe('42501');
+  });
+
+  test('does not get the cursor of the same person under another restriction', async () => {
+    const headers = { authorization: `Bearer ${await root.tokenFor({ role: 'member', claims })}` };
+    const json = { query: 'FOR i IN 1..3 RETURN i', options: { batchSize: 1 } };
+    const { cursor } = (await server.send('POST', '/query/aql', { json, headers })).json;
+    expect((await post(`/cursor/${cursor}`, {})).code).toBe('CURSOR_NOT_FOUND');
+  });
 });
 
 test('dropping a role ends its tokens, even if another takes its name', async () => {

@@ -1,7 +1,7 @@
 import { namespaceOfDatabase } from '@themisdb/catalog';
 import { boundScramMechanism, limitToRouter, scramMechanism } from '@themisdb/auth';
 import { hasCode } from '@themisdb/base';
-import { systemNamespace, type Principal } from '@themisdb/database';
+import { signedScopeOf, systemNamespace, type Principal } from '@themisdb/database';
 import {
   decodeSaslInitialResponse,
   decodeString,
@@ -37,6 +37,11 @@ export async function logIn(
   }
   try {
     const principal = await identify(services, wire, client, user);
+    if (signedScopeOf(principal)?.queries !== undefined)
+      throw sqlError(
+        '42501',
+        'the token is restricted to given queries, which it can run only over HTTP',
+      );
     return client.via === undefined ? principal : limitToRouter(client.via, principal);
   } catch (error) {
     if (!hasCode(error, 'UNAUTHENTICATED') || error.details['sqlstate'] !== undefined) throw error;

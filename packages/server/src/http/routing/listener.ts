@@ -3,6 +3,7 @@ import { hasCode, InFlightList, type Awaitable, type InvariantError } from '@the
 import { refusedOnArrival } from '@themisdb/cluster';
 import {
   allowedForBrowsers,
+  signedScopeOf,
   unrestricted,
   type Authorizer,
   type Principal,
@@ -41,6 +42,8 @@ interface Target extends Operation {
 
 /** Responses up to this length fit the socket's buffer, so they do not count against the caller's memory limit. */
 const unchargedResponseMax = 256 * 1024;
+
+const restrictedBodyBytesMax = 256 * 1024;
 
 const noWatch = (): void => undefined;
 
@@ -141,6 +144,9 @@ export class Listener {
       ctx.principal = principal instanceof Promise ? await principal : principal;
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
       if (ctx.principal.type !== 'anonymous') transport.onLogin?.(ctx.principal);
+      // Its queries are hashed in one step, once for each of the token's grants.
+      if (signedScopeOf(ctx.principal)?.queries !== undefined)
+        ctx.bodyBytesMax = Math.min(ctx.bodyBytesMax, restrictedBodyBytesMax);
       admit(ctx);
       // Validates the header even for routes that never look at the deadline.
       if (headers['x-request-timeout'] !== undefined) ctx.deadline.remainingMs();

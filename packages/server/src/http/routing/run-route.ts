@@ -7,6 +7,7 @@ import {
   mustBeAllowed,
   refusedForBrowsers,
   serverWide,
+  signedScopeOf,
   type Permission,
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
@@ -31,6 +32,7 @@ import {
 } from './placement.ts';
 import { mustReachRecord } from './record-placement.ts';
 import type { RequestContext } from './request-context.ts';
+import { mustBeRouteOfQueries, mustHaveGrantedQueries } from './restricted-token.ts';
 import { decodeParams, readInput, type PathValues } from './route-input.ts';
 import type { Route, RouteInput } from './route.ts';
 import { RoutedRequest } from './routed-request.ts';
@@ -62,11 +64,17 @@ export async function runRoute(
   const authorizing = authorize(ctx, permission, route.isAlwaysServed);
   if (authorizing !== undefined) await authorizing;
   if (permission !== 'public' && ctx.services.database.isBrowser(ctx)) mustBeForBrowsers(route);
+  const grants = signedScopeOf(ctx.principal)?.queries;
+  if (grants !== undefined) mustBeRouteOfQueries(route, ctx);
   ctx.permission = permission;
   const bodyBytes = Number(ctx.header('content-length'));
   const receiving =
     bodyBytes <= ctx.bodyBytesMax && !ctx.takesStream ? takeTurn(ctx, bodyBytes, ctx) : undefined;
   if (receiving !== undefined) ctx.endTurn = await receiving;
+  if (grants !== undefined) {
+    input = await (input ?? readInput(route, ctx, path));
+    await mustHaveGrantedQueries(grants, route, ctx);
+  }
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
   const execute = (): Awaitable<HttpResponse> =>

@@ -7,14 +7,15 @@ import type { SessionCatalog } from '../session-catalog.ts';
 import { defineAwaited, scopeOf } from './define-function.ts';
 
 export function defineTokenFunctions(): void {
-  defineAwaited<[string, Value, number?]>(
+  defineAwaited<[string, Value, number?, Value?]>(
     'themis_token',
-    '(text, jsonb, int4?) → text',
-    ([role, claims, lifeSeconds = defaultTokenSeconds], catalog) =>
+    '(text, jsonb, int4?, jsonb?) → text',
+    ([role, claims, lifeSeconds = defaultTokenSeconds, queries], catalog) =>
       issuerOf(catalog).sign(catalog.session.caller, {
         role,
         claims: types.jsonb.output(claims, utcContext),
         lifeSeconds,
+        queries: queries === undefined ? undefined : types.jsonb.output(queries, utcContext),
       }),
     { needs: 'session' },
   );

@@ -9,6 +9,8 @@ export interface LiveOptions {
   readonly signal?: AbortSignal | undefined;
   /** How long to keep reconnecting while the server is unavailable. Defaults to 60 s. */
   readonly retryTimeoutMs?: number | undefined;
+  /** Called when the connection was lost. The next result shows that it is back. */
+  readonly onReconnect?: (() => void) | undefined;
 }
 
 /** The results of a live query. Leaving the loop ends the subscription, as does `close`. */
@@ -103,7 +105,10 @@ export class Subscription<Row = unknown> implements LiveQuery<Row> {
   /** Ends the subscription with the error, unless that is transient and there is time left. Returns whether to retry. */
   interrupt(error: unknown, isTransient: boolean): boolean {
     const lostMs = performance.now() - (this.#lostSinceMs ??= performance.now());
-    if (isTransient && lostMs < (this.#options.retryTimeoutMs ?? 60_000)) return true;
+    if (isTransient && lostMs < (this.#options.retryTimeoutMs ?? 60_000)) {
+      this.#options.onReconnect?.();
+      return true;
+    }
     this.#error = error;
     this.close();
     return false;

@@ -14,7 +14,7 @@ test('a server renders the initial rows, and does not subscribe', () => {
 test('so does a server with another copy of React, as Next.js has', () => {
   const client = { live: () => expect.unreachable() };
   // Outside of a component, our copy is just as idle.
-  expect(useLiveQuery(client, 'TABLE names', [], { initialRows: ['Ada'] })).toEqual({
+  expect(useLiveQuery(client, 'TABLE names', [], { initialRows: ['Ada'] })).toMatchObject({
     rows: ['Ada'],
   });
 });

@@ -1,19 +1,34 @@
-import React, { useEffect, useState } from 'react';
+import React, { useEffect, useRef, useState } from 'react';
 import { isOrmQuery, optionsOfOrm, statementOfOrm, type OrmQuery } from '@themisdb/protocol';
 import type { RowsOf } from './aql-tag.ts';
 import type { ThemisClient } from './client.ts';
 import { stringifyJson } from './json.ts';
 import type { LiveOptions } from './live-query.ts';
+import { LiveView, type LiveStatus, type Subscribe, type ViewState } from './live-view.ts';
+
+export type { LiveStatus };
 
 export interface LiveState<Result> {
-  /** Until the first result arrives, `initialRows`. Undefined after an error. */
-  readonly rows?: Result;
+  /** Until the first result of a query arrives, `initialRows` or the rows of the previous query. Undefined after an error. */
+  readonly rows?: Result | undefined;
+  /** Unless it is `live`, the rows may be out of date. Without a query, it is `ended`. */
+  readonly status: LiveStatus;
   /** The error that has ended the subscription. */
   readonly error?: Error;
+  /**
+   * Runs a write, and shows `update(rows)` until a result contains that write, or until it fails. Other changes wait for as
+   * long as the write runs. Settles like `write`.
+   *
+   * @param update - Must return new rows, and leave the given ones unchanged.
+   */
+  readonly optimistic: <Outcome>(
+    write: () => PromiseLike<Outcome>,
+    update: (rows: Result) => Result,
+  ) => Promise<Outcome>;
 }
 
 export interface LiveHookOptions<Result> extends Pick<LiveOptions, 'refreshMs'> {
-  /** The rows that a server has rendered for the component's first query. They are not shown for a later one. */
+  /** The rows that a server has rendered for the component's first query. */
   readonly initialRows?: Result | undefined;
 }
 
@@ -22,7 +37,7 @@ type Params = Readonly<Record<string, unknown>> | readonly unknown[];
 
 /**
  * Subscribes to an AQL or SQL query while the component is mounted. It subscribes again when the query or the values
- * of its parameters change, and keeps reconnecting while the server is unavailable.
+ * of its parameters change, keeps the previous rows meanwhile, and keeps reconnecting while the server is unavailable.
  *
  * @param query - The query, or undefined for no subscription.
  * @example
@@ -52,35 +67,41 @@ export function useLiveQuery(
     ? optionsOfOrm<LiveHookOptions<unknown>>(second, third)
     : (third ?? {});
   const key = stringifyJson([statementOf(query, second), refreshMs]);
-  const initial = initialRows === undefined ? loading : { rows: initialRows };
-  if (isRenderedByAnotherReact()) return initial;
-  const [firstKey] = useState(key);
-  const [last, setLast] = useState<{ client: object; key: string; state: LiveState<unknown> }>();
+  const status = query === undefined ? 'ended' : 'connecting';
+  if (isRenderedByAnotherReact()) return { rows: initialRows, status, optimistic: justWrite };
+  const [firstClient] = useState(client);
+  const [last, setLast] = useState<{ client: object; key: string; state: ViewState<unknown> }>();
+  const view = useRef<LiveView<unknown> | undefined>(undefined);
+  const [optimistic] = useState(
+    (): LiveState<unknown>['optimistic'] => (write, update) =>
+      view.current?.optimistic(write, update) ?? justWrite(write),
+  );
+  // Another client can be another user, who must not see these rows.
+  const before = last ?? { client: firstClient, state: { rows: initialRows } };
+  const keptRows = query !== undefined && before.client === client ? before.state.rows : undefined;
   useEffect(() => {
     if (query === undefined) return undefined;
-    const stop = new AbortController();
-    const show = (state: LiveState<unknown>): void => {
-      if (!stop.signal.aborted) setLast({ client, key, state });
-    };
-    const follow = async (): Promise<void> => {
-      const options = { signal: stop.signal, retryTimeoutMs: Infinity, refreshMs };
-      const results = isOrmQuery(query)
+    const subscribe: Subscribe<unknown> = (given) => {
+      const options = { ...given, retryTimeoutMs: Infinity, refreshMs };
+      return isOrmQuery(query)
         ? client.live(query, options)
         : client.live(query, second as Params | undefined, options);
-      for await (const rows of results) show({ rows });
     };
-    follow().catch((error: unknown) => show({ error: error as Error }));
+    const own = new LiveView(subscribe, (state) => setLast({ client, key, state }), keptRows);
+    view.current = own;
     return () => {
-      stop.abort();
-      setLast(undefined);
+      own.close();
+      // If the same query comes back, its old rows are no longer live.
+      setLast((shown) => shown && { ...shown, key: '' });
     };
     // The key stands for the query and its parameters, which are new objects in each render.
   }, [client, key]);
-  if (last?.client === client && last.key === key) return last.state;
-  return key === firstKey ? initial : loading;
+  const isCurrent = last?.client === client && last.key === key;
+  return { ...(isCurrent ? last.state : { rows: keptRows, status }), optimistic };
 }
 
-const loading = {};
+const justWrite = async <Outcome>(write: () => PromiseLike<Outcome>): Promise<Outcome> =>
+  await write();
 
 /** Where React 19 and React 18 keep the dispatcher of hooks, which is null unless they are rendering. */
 interface ReactInternals {

@@ -2,7 +2,7 @@
 
 import { eq } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/pg-proxy';
-import { useState } from 'react';
+import { useState, type FormEvent } from 'react';
 import { drizzleProxy, ThemisClient } from 'themisdb';
 import { useLiveQuery } from 'themisdb/react';
 import { authClient } from '../auth-client';
@@ -34,9 +34,17 @@ export function Tasks({ url, token, initial }: Props) {
   const write = (statement: Promise<unknown>) =>
     statement.then(() => setRefusal(undefined), setRefusal);
 
-  async function add(form: FormData) {
+  function add(event: FormEvent<HTMLFormElement>) {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget);
+    event.currentTarget.reset();
     const title = form.get('title') as string;
-    await write(db.insert(tasks).values({ title, assigneeId: form.get('assignee') as string }));
+    const assigneeId = form.get('assignee') as string;
+    const assignee = assignees.rows?.find(({ id }) => id === assigneeId)?.name ?? '';
+    // A negative id marks a task that is not saved yet.
+    const preview = { id: -Math.random(), title, author: 'you', assignee, createdAt: new Date() };
+    const insert = () => db.insert(tasks).values({ title, assigneeId });
+    void write(list.optimistic(insert, (rows) => [...rows, preview]));
   }
 
   async function logOut() {
@@ -46,7 +54,7 @@ export function Tasks({ url, token, initial }: Props) {
 
   return (
     <>
-      <form action={add}>
+      <form onSubmit={add}>
         <input name="title" aria-label="Task" required />
         <select name="assignee" aria-label="Assignee">
           {assignees.rows?.map(({ id, name }) => (
@@ -58,13 +66,17 @@ export function Tasks({ url, token, initial }: Props) {
         <button>Add</button>
       </form>
       <p role="alert">{(list.error ?? refusal)?.message}</p>
+      {list.status === 'reconnecting' && <p role="status">Reconnecting …</p>}
       {list.rows?.length === 0 && <p>Nothing to do.</p>}
       <ul>
         {list.rows?.map(({ id, title, author, assignee, createdAt }) => (
           <li key={id}>
             <b>{title}</b> from {author} for {assignee}, since{' '}
             {createdAt.toISOString().slice(0, 10)}{' '}
-            <button onClick={() => void write(db.delete(tasks).where(eq(tasks.id, id)))}>
+            <button
+              disabled={id < 0}
+              onClick={() => void write(db.delete(tasks).where(eq(tasks.id, id)))}
+            >
               Done
             </button>
           </li>

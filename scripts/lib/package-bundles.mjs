@@ -1,6 +1,14 @@
 // Writes the `dist` folder of each npm package. Libraries are bundled too, so users run the versions that were tested.
 // Each function returns the licence notices of what it has written.
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { build } from 'rolldown';
 import {
@@ -84,6 +92,12 @@ const unwrappedByTsx = {
     code.replaceAll(/(?<=__toESM\()m\.default\b/g, 'm.__esModule ? m : m.default'),
 };
 
+/** `prom-client` can read files in /proc, which a bundler that traces files would try to copy. */
+const untracedProc = {
+  name: 'untraced-proc',
+  renderChunk: (code) => code.replaceAll(/"\/proc\/self\/\w+"/g, 'decodeURI($&)'),
+};
+
 /** Returns the paths of the bundled modules. */
 async function write(options, output) {
   const result = await build({
@@ -136,6 +150,24 @@ function workerEntries(dist) {
   return Object.fromEntries(paths.map((path) => [basename(path, '.js'), path]));
 }
 
+/**
+ * Nitro and other bundlers copy the files that `@vercel/nft` finds, which misses those with computed names. So the entry point
+ * names them in a form that it knows, in a function that is never called.
+ */
+function listForTracers(dist) {
+  const stopwords = readdirSync(join(dist, 'data/stopwords')).map(
+    (name) => `data/stopwords/${name}`,
+  );
+  const files = [
+    ...Object.values(required),
+    ...platforms.map((name) => `rocksdb/${name}.node`),
+    ...stopwords,
+    'server/dist/env/sql-parser-worker.js',
+  ];
+  const urls = files.map((file) => `  new URL('./${file}', import.meta.url);\n`);
+  appendFileSync(join(dist, 'index.js'), `\nfunction filesForTracers() {\n${urls.join('')}}\n`);
+}
+
 export async function bundleClient(dist) {
   const modules = await write({ input: compiled('client', 'index.js') }, { dir: dist });
   return noticesOf([...modules, ...(await writeForBrowsers(dist))]);
@@ -161,7 +193,7 @@ export async function bundleServer(dist) {
       modules.push(
         ...(await write(
           { input, plugins: [sharedLibraries] },
-          { file: join(dist, file), format: 'cjs' },
+          { file: join(dist, file), format: 'cjs', plugins: [unwrappedByTsx, untracedProc] },
         )),
       );
   modules.push(...(await writeForBrowsers(dist)));
@@ -169,6 +201,7 @@ export async function bundleServer(dist) {
   for (const [place, path] of Object.entries(assets))
     cpSync(library(path), join(dist, place), { recursive: true });
   writeText(join(dist, 'admin/package.json'), '{}\n');
+  listForTracers(dist);
   let notices = noticesOf(modules);
   for (const [place, path] of Object.entries(sites)) {
     if (!existsSync(join(root, path, noticesFile))) continue;

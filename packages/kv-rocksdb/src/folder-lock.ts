@@ -17,8 +17,6 @@ export interface PinnedFolder extends Pick<FolderLock, 'release'> {
   isReplaced(): boolean;
 }
 
-const mountNamespace = '/proc/self/ns/mnt';
-
 /**
  * On Linux, two locks close the gaps of RocksDB's own. That one ends when its process closes any descriptor of the lock file, as
  * a copy of the folder does. And it does not protect a new folder that takes the place of a removed one, although the
@@ -35,8 +33,9 @@ export async function lockFolder(path: string): Promise<FolderLock> {
       message: `the folder ${path} is already open; close it first`,
     });
   // In another container, the same path names another folder.
-  if (!existsSync(mountNamespace)) return folderLock;
-  const pathLock = await tryLock(`${identityOf(mountNamespace)} ${identityOf('/')} ${path}`);
+  const mountNamespace = tryIdentityOf('/proc/self/ns/mnt');
+  if (mountNamespace === undefined) return folderLock;
+  const pathLock = await tryLock(`${mountNamespace} ${identityOf('/')} ${path}`);
   if (pathLock !== undefined)
     return { ...folderLock, release: () => (pathLock.release(), folderLock.release()) };
   folderLock.release();
@@ -53,7 +52,7 @@ export async function lockFolder(path: string): Promise<FolderLock> {
  */
 export function pinFolder(path: string, lock: FolderLock): PinnedFolder {
   const identity = identityOf(path);
-  const isOriginal = (name: string): boolean => existsSync(name) && identityOf(name) === identity;
+  const isOriginal = (name: string): boolean => tryIdentityOf(name) === identity;
   if (lock.isHeld) {
     const descriptor = openSync(path, 'r');
     const pinned = `/proc/self/fd/${descriptor}`;
@@ -62,6 +61,11 @@ export function pinFolder(path: string, lock: FolderLock): PinnedFolder {
     closeSync(descriptor);
   }
   return { ...lock, path, isReplaced: () => existsSync(path) && !isOriginal(path) };
+}
+
+/** A bundler that traces files would try to copy a constant path that is given to `node:fs` directly. */
+function tryIdentityOf(path: string): string | undefined {
+  return existsSync(path) ? identityOf(path) : undefined;
 }
 
 function identityOf(path: string): string {

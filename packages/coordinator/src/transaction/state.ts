@@ -181,6 +181,12 @@ export class TransactionState {
   }
 
   get tableLocks(): TableLocks {
+    if (this.options.mayLockTables === false)
+      throw themisError('LIMIT_EXCEEDED', {
+        message:
+          'a write of this size would lock its whole table, which this caller may not; write fewer rows at a time',
+        details: { limit: 'writes', sqlstate: '54000' },
+      });
     return (this.heldTables ??= new OptimisticTableLocks(
       this.deps,
       this.deps.retries.holderOf(this),

@@ -179,6 +179,7 @@ export class OpenTransactions {
       namespace,
       priorityLock: turn,
       lockTimeoutMs: tokenLimits?.tokenLockWaitMs,
+      mayLockTables: tokenLimits === undefined,
       isLongLived: true,
       signal: () => entry.committer?.signal,
     };

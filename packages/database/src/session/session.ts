@@ -186,7 +186,8 @@ export class Session implements TransactionSource {
     this.database.mustBeOpen();
     const given = merge(this.caller.consistency, options);
     const lockTimeoutMs = this.database.tokenLimitsOf(this.caller)?.tokenLockWaitMs;
-    const all = lockTimeoutMs === undefined ? given : merge(given, { lockTimeoutMs });
+    const all =
+      lockTimeoutMs === undefined ? given : merge(given, { lockTimeoutMs, mayLockTables: false });
     return this.authorize(this.database.store.begin(all));
   }
 

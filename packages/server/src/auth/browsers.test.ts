@@ -2,6 +2,7 @@
 import { Coordinator } from '@themisdb/coordinator';
 import { allowedForBrowsers } from '@themisdb/database';
 import { SqlSession } from '@themisdb/sql-session';
+import { withThresholds } from '@themisdb/testing';
 import { startTestIssuer } from '@themisdb/testing/oidc-issuer';
 import type pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -137,6 +138,19 @@ describe.each(Object.entries(kinds))('with %s', (_, issue) => {
     Object.assign(limits, { tokenStatementMs: 50 });
     onTestFinished(() => void Object.assign(limits, { tokenStatementMs: 60_000 }));
     expect((await sql('SELECT pg_sleep(50)')).json.error.details.sqlstate).toBe('57014');
+  });
+
+  test('a write that is so large that it would lock its table is refused', async () => {
+    const insert = `INSERT INTO notes (body) SELECT 'many' FROM generate_series(1, 3000)`;
+    const { id } = (await post(token, '/transaction/begin')).json;
+    const responses = await withThresholds({ stagedShare: 0.0001 }, async () => [
+      await sql(insert),
+      await sql(`BEGIN; ${insert}; COMMIT`),
+      await sql(insert, { 'x-themis-transaction': id }),
+    ]);
+    for (const response of responses)
+      expect(response.json.detail).toContain('would lock its whole table');
+    await post(token, '/transaction/rollback', { id });
   });
 
   test('its retry does not hold off the writers of what it has read', async () => {

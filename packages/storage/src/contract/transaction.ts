@@ -142,6 +142,8 @@ interface OptimisticOptions {
   readonly onLockWait?: LockWaitListener | undefined;
   /** The limit for each of those waits. Default: none. */
   readonly lockTimeoutMs?: number | undefined;
+  /** If false, a statement fails where it would lock a whole table because of its size. Default: true. */
+  readonly mayLockTables?: boolean | undefined;
   /** Whether the transaction commits after one statement, so that no client can prolong its locks. */
   readonly isAutocommit?: boolean | undefined;
   /**

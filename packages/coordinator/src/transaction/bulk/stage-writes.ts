@@ -112,6 +112,7 @@ export async function tryLockTable(
   state: TransactionState,
   { id }: CollectionInfo,
 ): Promise<boolean> {
+  if (state.options.mayLockTables === false) return false;
   try {
     await state.tableLocks.lock(id, optionalLockMs);
     return true;

@@ -2,7 +2,7 @@
 
 import { eq } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/pg-proxy';
-import { useState, type FormEvent } from 'react';
+import { useMemo, useState, type FormEvent } from 'react';
 import { drizzleProxy, ThemisClient } from 'themisdb';
 import { useLiveQuery } from 'themisdb/react';
 import { authClient } from '../auth-client';
@@ -27,7 +27,7 @@ function connect(url: string, token: string) {
 }
 
 export function Tasks({ url, token, initial }: Props) {
-  const [{ client, db }] = useState(() => connect(url, token));
+  const { client, db } = useMemo(() => connect(url, token), [url, token]);
   const list = useLiveQuery(client, taskList(db), { initialRows: initial.tasks });
   const assignees = useLiveQuery(client, people(db), { initialRows: initial.people });
   const [refusal, setRefusal] = useState<Error>();

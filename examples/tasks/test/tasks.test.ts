@@ -46,7 +46,8 @@ test('nobody reads sessions or email addresses', async () => {
 });
 
 test('a new task appears in the list of its assignee', async () => {
-  const lists = clientOf('bob').live(taskList(as('bob')));
+  const client = clientOf('bob');
+  const lists = client.live(taskList(drizzle(drizzleProxy(client), drizzleOptions)));
   expect((await lists.next()).value).toEqual([]);
   await as('ada').insert(tasks).values({ title: 'Call', assigneeId: 'bob' });
   expect((await lists.next()).value).toMatchObject([

@@ -62,7 +62,8 @@ export function useLiveQuery(
   query: string | RowsOf<unknown> | OrmQuery<unknown> | undefined,
   second?: unknown,
   third?: LiveHookOptions<unknown>,
-): LiveState<unknown> {
+  // oxlint-disable-next-line no-explicit-any -- `optimistic` both takes and returns rows, so `unknown` fits neither overload.
+): LiveState<any> {
   const { initialRows, refreshMs } = isOrmQuery(query)
     ? optionsOfOrm<LiveHookOptions<unknown>>(second, third)
     : (third ?? {});

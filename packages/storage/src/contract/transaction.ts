@@ -71,6 +71,8 @@ interface CommonOptions extends Omit<Consistency, 'mayReadClock'> {
    * It then survives the restart of other nodes, but they take no share of its queries.
    */
   readonly isLongLived?: boolean | undefined;
+  /** If false, a statement fails where it would lock a whole table because of its size. Default: true. */
+  readonly mayLockTables?: boolean | undefined;
 }
 
 /** The consistency that a request demands. */
@@ -142,8 +144,6 @@ interface OptimisticOptions {
   readonly onLockWait?: LockWaitListener | undefined;
   /** The limit for each of those waits. Default: none. */
   readonly lockTimeoutMs?: number | undefined;
-  /** If false, a statement fails where it would lock a whole table because of its size. Default: true. */
-  readonly mayLockTables?: boolean | undefined;
   /** Whether the transaction commits after one statement, so that no client can prolong its locks. */
   readonly isAutocommit?: boolean | undefined;
   /**

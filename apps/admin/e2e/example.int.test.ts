@@ -143,6 +143,7 @@ describe(
         'select({ id, title,',
         'select({ note: schema.tasks.note, id, title,',
       );
+      edit('src/app/tasks.tsx', 'const preview = {', 'const preview = { note: null,');
       edit('src/app/tasks.tsx', '({ id, title,', '({ note, id, title,');
       edit('src/app/tasks.tsx', '<b>{title}</b>', '<b>{title}</b> <i>{note}</i>');
       await expect.poll(() => ada.locator('li i').allTextContents()).toEqual(['soon', 'soon']);

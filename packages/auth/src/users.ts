@@ -19,7 +19,7 @@ import {
 import { themisError } from '@themisdb/protocol';
 import type { Transaction } from '@themisdb/storage';
 import type { Authenticator } from './authenticator.ts';
-import { passwordHolder } from './methods/claims.ts';
+import { passwordHolder } from './state/claims.ts';
 import { unauthenticated } from './methods/method.ts';
 import type { AuthState } from './state/auth-state.ts';
 import type { AuthChange } from './state/auth-store.ts';

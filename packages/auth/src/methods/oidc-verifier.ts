@@ -3,7 +3,7 @@ import type { Person } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { JWTVerifyGetKey, JWTVerifyResult } from 'jose';
 import { LRUCache } from 'lru-cache';
-import { hasClaim, personWith } from './claims.ts';
+import { hasClaim, personWith } from '../state/claims.ts';
 
 export interface OidcOptions {
   readonly issuer: string;

@@ -22,10 +22,9 @@ import {
 } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { LRUCache } from 'lru-cache';
-import { personWith } from '../methods/claims.ts';
-import { unauthenticated } from '../methods/method.ts';
 import type { AuthSnapshot } from './auth-snapshot.ts';
 import type { AuthStore } from './auth-store.ts';
+import { personWith } from './claims.ts';
 import { grantsOf } from './query-grants.ts';
 
 /** See `AuthState`. */
@@ -263,7 +262,7 @@ function mustBeClaims(text: string): void {
 const unknownKey = 'its key was replaced, or is that of another database';
 
 const refused = (why: string): Error =>
-  unauthenticated(`the token is not valid: ${why.slice(0, 200)}`);
+  themisError('UNAUTHENTICATED', { message: `the token is not valid: ${why.slice(0, 200)}` });
 const invalid = (message: string): Error =>
   themisError('INVALID_FIELD', { message, details: { sqlstate: '22023' } });
 const denied = (message: string): Error =>

@@ -15,8 +15,8 @@ const sqlBug = (test: string, name: string, edit: Parameters<typeof bug>[1]): Pl
 
 export const sessionBugs: readonly PlantedBug[] = [
   sqlBug(admission, 'a connection outlives its credential', [
-    connection,
-    'principal.endsMs <=',
+    'database/src/access/principal.ts',
+    'login.endsMs <=',
     'Infinity <=',
   ]),
   sqlBug(revocations, 'a node that has missed a revocation is not fenced off', [

@@ -1,7 +1,7 @@
-// The claims of an OIDC token are kept as the text of its payload, because `JSON.parse` rounds large numbers.
+// The claims of a token are kept as the text of its payload, because `JSON.parse` rounds large numbers.
 
 import type { Person } from '@themisdb/database';
-import { hashToken } from '../state/token.ts';
+import { hashToken } from './token.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 

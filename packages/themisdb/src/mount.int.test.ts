@@ -42,7 +42,7 @@ async function serve(listener: RequestListener, upgrade?: Mount['upgrade']): Pro
   const server = createServer(listener);
   if (upgrade !== undefined) server.on('upgrade', upgrade);
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  onTestFinished(() => void server.close().closeAllConnections());
+  onTestFinished(() => server.close().closeAllConnections());
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/db`;
 }
 

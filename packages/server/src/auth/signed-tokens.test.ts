@@ -1,6 +1,7 @@
 // The tokens with which an application vouches for its users. browsers.test.ts has what their holders may do.
 import { ThemisClient } from '@themisdb/client';
 import { allowedForBrowsers } from '@themisdb/database';
+import { until } from '@themisdb/testing/until';
 import type pg from 'pg';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { routes } from '../http/routes/index.ts';
@@ -137,9 +138,11 @@ test('a token that is altered, unsigned, expired or for another database is refu
     'for the namespace default',
   );
   const brief = await root.tokenFor({ role: 'member', claims, lifeSeconds: 1 });
-  await expect
-    .poll(async () => (await sql(brief)).json.detail, { timeout: 60_000 })
-    .toContain('expired');
+  await until(
+    () => sql(brief),
+    ({ status }) => status !== 200,
+  );
+  await expectRefused(sql(brief), 'expired');
 
   // A server without an administrator lets anyone in, but must not take the token for no credential.
   const other = await startTestServer();

@@ -1,6 +1,7 @@
 // Requests that arrive together must not be served in one turn of the event loop, or the watchdog would end the server.
 import { setImmediate } from 'node:timers';
 import { CatalogReads } from '@themisdb/catalog';
+import { until } from '@themisdb/testing/until';
 import type pg from 'pg';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { nodeRandom } from '../env/node-random.ts';
@@ -87,10 +88,10 @@ test.each([
   const running = senders.map((sender, i) =>
     sender.query(`SELECT pg_advisory_xact_lock_shared(1); ${text.replace('#', String(i))}`),
   );
-  await vi.waitFor(async () => {
-    const { rows } = await holder.query('SELECT FROM pg_locks WHERE NOT granted');
-    expect(rows).toHaveLength(clients);
-  }, 60_000);
+  await until(
+    () => holder.query('SELECT FROM pg_locks WHERE NOT granted'),
+    ({ rows }) => rows.length === clients,
+  );
   slowDown();
   await holder.query('SELECT pg_advisory_unlock(1)');
   await Promise.all(running);

@@ -1,6 +1,5 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
 
-const connection = 'server/src/postgres/connection.ts';
 const runner = 'sql-session/src/statement/run-statement.ts';
 const admission = 'server/src/postgres/admission.int.test.ts';
 const cursors = 'sql-session/src/session/cursor-snapshots.test.ts';

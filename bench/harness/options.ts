@@ -57,7 +57,7 @@ Each workload uses those of these options that apply to it:
   --rows N             the number of documents
   --scale X            the scale factor of TPC-H, or a factor for the number of requests in a round
   --warm-up N          the rounds of requests, or the seconds of an outside driver, before a measurement
-  --only A,B           the kinds of request to measure
+  --only A,B           the kinds of request to measure, or words in the names of statements
   --nodes N, --shards N,N, --processes N,N    the layouts to compare
   --megabytes N        the amount of data to move, or the memory budget
   --document-bytes N, --clients N             the documents during a move, and the number of clients

@@ -62,6 +62,7 @@ import { large } from './operations/large.ts';
 import { live } from './cluster/live.ts';
 import { apiCost } from './cost/api-cost.ts';
 import { testSuite } from './sql/test-suite.ts';
+import { applicationStatements } from './sql/applications/applications.ts';
 
 export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map(
   [
@@ -74,6 +75,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     spill,
     followers,
     subscriptionCost,
+    applicationStatements,
     pgbenchRates,
     tpcc,
     sysbench,

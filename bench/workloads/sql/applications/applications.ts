@@ -1,0 +1,214 @@
+// Finds cliffs: statements that take over five times PostgreSQL's CPU time, plus 1 ms, on the same data and indexes.
+import { appendFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type pg from 'pg';
+import { cpuMs } from '../../../harness/cpu-time.ts';
+import { median, sum } from '../../../harness/percentiles.ts';
+import { psql, sqlUrlOf } from '../../../harness/programs.ts';
+import { figure } from '../../../harness/report.ts';
+import { startThemis } from '../../../harness/themis.ts';
+import { ours, type Context, type Result, type Workload } from '../../../harness/workload.ts';
+import { mustStartPostgres } from '../../../peers/postgres.ts';
+import { analyticSettings, geometricMean, relative, sqlSide } from '../compare-queries.ts';
+import {
+  drawsFor,
+  fillStatements,
+  modelsOf,
+  policyRoles,
+  policyStatements,
+  type Draw,
+} from './data.ts';
+import { applications, definitionsOf, install, type Application } from './schemas.ts';
+import { statementsFor, type Statement } from './statements.ts';
+
+interface Case extends Statement {
+  readonly policy?: string;
+}
+
+/** ThemisDB, and then PostgreSQL. */
+type Servers = readonly { readonly client: pg.Client; readonly pid: number }[];
+
+interface Measured {
+  readonly name: string;
+  readonly policy: string | undefined;
+  readonly ownMs: number;
+  readonly peerMs: number;
+  /** For a cliff: its text and both plans. */
+  readonly details: string;
+}
+
+/** A statement gets no further rounds once it has had three, and has used this much CPU time. */
+const budgetMs = 1000;
+/** On several shards, only one in so many cases runs. */
+const shardedSample = 7;
+
+const ratioOf = ({ ownMs, peerMs }: Measured): number => ownMs / peerMs;
+const isCliff = ({ ownMs, peerMs }: Pick<Measured, 'ownMs' | 'peerMs'>): boolean =>
+  ownMs > 5 * peerMs + 1;
+
+export const applicationStatements: Workload = {
+  name: 'applications',
+  title: 'CPU time of the statements that libraries write for the pages of applications',
+  defaults: { rounds: 7, shards: [1, 4] },
+  async *run(context) {
+    await install(join(context.inputs, 'applications'));
+    const all = new Map(context.shards.map((shards): [number, Measured[]] => [shards, []]));
+    for (const application of applications) {
+      const others = applications.filter((each) => each !== application);
+      if (others.some(({ name }) => context.only.includes(name))) continue;
+      for await (const [shards, measured] of measureApplication(application, context))
+        all.get(shards)!.push(measured);
+    }
+    const report = join(context.inputs, 'applications', 'report.txt');
+    writeFileSync(report, '');
+    for (const [shards, measured] of all) {
+      measured.sort((a, b) => ratioOf(b) - ratioOf(a));
+      for (const each of measured) appendFileSync(report, `${lineOf(each)}\n${each.details}`);
+      for (const each of measured.filter(isCliff).slice(0, 20)) console.error(lineOf(each));
+      if (measured.length > 0) yield* summaryOf(measured, shards === 1 ? '' : `, ${shards} shards`);
+    }
+    console.error(`  ${report} lists all statements, worst first, with both plans of each cliff`);
+  },
+};
+
+function lineOf(measured: Measured): string {
+  const { name, ownMs, peerMs } = measured;
+  return `${figure(ratioOf(measured)).padStart(8)} × ${name}: ${figure(ownMs)} ms against ${figure(peerMs)} ms`;
+}
+
+function* summaryOf(worstFirst: readonly Measured[], suffix: string): Generator<Result> {
+  yield ours(`statements${suffix}`, worstFirst.length, '');
+  yield ours(`cliffs${suffix}`, worstFirst.filter(isCliff).length, '');
+  yield* relative(`geometric mean${suffix}`, geometricMean(worstFirst.map(ratioOf)));
+  yield* relative(`worst statement${suffix}`, ratioOf(worstFirst[0]!));
+  for (const policy of suffix === '' ? [undefined, ...policyRoles] : []) {
+    const ratios = worstFirst.filter((each) => each.policy === policy).map(ratioOf);
+    const what = policy === undefined ? 'without a policy' : `policy by ${policy}`;
+    if (ratios.length > 0) yield* relative(what, geometricMean(ratios));
+  }
+}
+
+async function* measureApplication(
+  application: Application,
+  context: Context,
+): AsyncGenerator<[shards: number, Measured]> {
+  const { name, tables } = application;
+  const { scale, rounds, only } = context;
+  const folder = join(context.inputs, 'applications');
+  const postgres = await mustStartPostgres({ folder: context.folder }, analyticSettings);
+  try {
+    const schema = [
+      await definitionsOf(application, folder, postgres.url),
+      ...policyRoles.map((role) => `CREATE ROLE by_${role}`),
+      ...policyStatements(tables),
+    ];
+    await psql(postgres.url, ...schema);
+    const peer = await sqlSide(postgres.url, []);
+    const models = await modelsOf(postgres.pool, tables);
+    const copy = (direction: string): string[] =>
+      Object.values(models).map(
+        ({ table }) => `\\copy "${table}" ${direction} '${join(context.folder, table)}'`,
+      );
+    await psql(postgres.url, ...fillStatements(models, scale), 'VACUUM ANALYZE', ...copy('TO'));
+    const draws = drawsFor(models, scale, rounds + 1);
+    const statements = await statementsFor({ folder, url: postgres.url, models, draws });
+    const cases = casesOf(statements, application).filter((each) =>
+      only.every((word) => each.name.includes(word)),
+    );
+    for (const shards of context.shards) {
+      console.error(`  ${name} on ${shards} shard(s)`);
+      const themis = await startThemis(context, { 'cluster.shards': shards });
+      try {
+        await psql(sqlUrlOf(themis), ...schema, ...copy('FROM'), 'ANALYZE');
+        const own = await sqlSide(sqlUrlOf(themis), [], themis.pid);
+        const sample = cases.filter((_, n) => shards === 1 || n % shardedSample === 0);
+        for (const measured of await measure(sample, [own, peer])) yield [shards, measured];
+      } finally {
+        await themis.stop();
+      }
+    }
+  } finally {
+    await postgres.stop();
+    rmSync(join(context.folder, 'postgres'), { recursive: true });
+  }
+}
+
+/** Every statement runs without a policy, and a third of them under each policy. Each application has another third. */
+function casesOf(statements: readonly Statement[], application: Application): Case[] {
+  const third = applications.indexOf(application) % 3;
+  return statements.flatMap((statement, n) => {
+    const name = `${application.name}, ${statement.name}`;
+    const policies = n % 3 === third ? policyRoles : [];
+    return [
+      { ...statement, name: `${name}, no policy` },
+      ...policies.map((policy) => ({ ...statement, policy, name: `${name}, policy by ${policy}` })),
+    ];
+  });
+}
+
+/**
+ * Runs all cases in turn, round after round, so that none is charged for compiling the code that all of them use. Takes
+ * the median of the rounds after the first.
+ */
+async function measure(cases: readonly Case[], servers: Servers): Promise<Measured[]> {
+  const times = cases.map((): number[][] => []);
+  for (let round = 0; cases.some(({ runs }) => round < runs.length); round++)
+    for (const [n, each] of cases.entries())
+      if (round < each.runs.length && (round < 3 || sum(times[n]!.flat()) < budgetMs))
+        times[n]!.push(await runOnBoth(each, round, servers));
+  const all: Measured[] = [];
+  for (const [n, each] of cases.entries()) {
+    const counted = times[n]!.length > 1 ? times[n]!.slice(1) : times[n]!;
+    const ownMs = median(counted.map(([own]) => own!));
+    const peerMs = median(counted.map(([, peer]) => peer!));
+    const details = isCliff({ ownMs, peerMs }) ? await plansOf(each, servers) : '';
+    all.push({ name: each.name, policy: each.policy, ownMs, peerMs, details });
+  }
+  return all;
+}
+
+/** Returns the CPU time of each server. Throws if they return different rows. */
+async function runOnBoth(
+  { name, runs, policy }: Case,
+  round: number,
+  servers: Servers,
+): Promise<number[]> {
+  const { text, values, draw } = runs[round]!;
+  const [times, results]: [number[], string[]] = [[], []];
+  for (const { client, pid } of servers) {
+    await client.query(settingsFor(policy, draw));
+    const before = cpuMs(pid);
+    const { rows } = await client
+      .query({ text, values, rowMode: 'array' })
+      .catch((cause: unknown) => {
+        throw new Error(`${name} failed: ${text}`, { cause });
+      });
+    times.push(cpuMs(pid) - before);
+    // An order need not be total, as in a join with replies that is sorted by item.
+    results.push(
+      rows
+        .map((row) => JSON.stringify(row))
+        .sort()
+        .join('\n'),
+    );
+  }
+  if (results[0] === results[1]) return times;
+  throw new Error(
+    `${name}: the rows differ for ${text} with ${JSON.stringify(values)}:\n${results.join('\nand\n')}`,
+  );
+}
+
+async function plansOf({ runs, policy }: Case, servers: Servers): Promise<string> {
+  const { text, values, draw } = runs.at(-1)!;
+  const parts = [`${text} -- ${JSON.stringify(values)}`];
+  for (const { client } of servers) {
+    await client.query(settingsFor(policy, draw));
+    const { rows } = await client.query({ text: `EXPLAIN ${text}`, values, rowMode: 'array' });
+    parts.push(rows.join('\n'));
+  }
+  return `\n${parts.join('\n\n')}\n\n`;
+}
+
+function settingsFor(policy: string | undefined, { person }: Draw): string {
+  return `SET ROLE ${policy === undefined ? 'NONE' : `by_${policy}`}; SET app.person = '${person}'`;
+}

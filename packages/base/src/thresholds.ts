@@ -146,6 +146,14 @@ export interface Thresholds {
   readonly reorderedCostMin: number;
   /** A pipeline that costs less keeps its form. */
   readonly rewrittenCostMin: number;
+  /** At most this many nodes move behind a LIMIT, or out of a lateral subquery. */
+  readonly movedNodesMax: number;
+  /** From this OFFSET on, rows are skipped in the index, without being fetched. */
+  readonly skippedRowsMin: number;
+  /** A query remembers this many results of each call of a stable function, and of each policy. */
+  readonly rememberedResultsMax: number;
+  /** Once policies have hidden this many rows from a query, an index scan considers asking them for the visible ones. */
+  readonly hiddenRowsMin: number;
   /** A plan is reused for parameters whose estimates differ by a small factor and this many rows. */
   readonly similarRows: number;
   /** The plans that are cached for one query text, for different parameters. */
@@ -233,6 +241,10 @@ export const thresholds: Thresholds = {
   sampledRowsMin: 200,
   reorderedCostMin: 250,
   rewrittenCostMin: 100,
+  movedNodesMax: 100,
+  skippedRowsMin: 20,
+  rememberedResultsMax: 10_000,
+  hiddenRowsMin: 32,
   similarRows: 10,
   planVariantsMax: 8,
   cachedTextLengthMax: 16 * 1024,

@@ -59,6 +59,7 @@ export { QueryLocalCache } from './runtime/query-local-cache.ts';
 export { integersBetween } from './runtime/range.ts';
 export { EvaluationSuspended, ReplayLog, resume, settle, type Steps } from './runtime/steps.ts';
 export { type PatternSyntax, prefixOf, textAfter } from './runtime/text-prefix.ts';
+export { identityKey } from './runtime/identity-key.ts';
 export { valueBytes } from './runtime/value-bytes.ts';
 export { keyOf, valueKey } from './runtime/value-key.ts';
 export {

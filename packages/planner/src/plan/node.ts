@@ -334,6 +334,10 @@ export interface LetNode extends NodeBase {
   ) => Awaitable<Value>;
   /** Whether the number of its evaluations may change, although the value cannot move. */
   readonly isCrossable?: boolean;
+  /** Whether `through` has the same result for identical arguments, as long as snapshot, role and settings stay. */
+  readonly isStable?: boolean;
+  /** Whether such results are remembered. */
+  readonly reusesResults?: boolean;
 }
 
 /** The array of a subquery's results. */
@@ -363,7 +367,7 @@ export interface LookupNode extends NodeBase {
   readonly ids: Expression;
 }
 
-/** Decodes the documents of a scan that produced encoded records. */
+/** Decodes or fetches the documents that a scan has left for later. */
 export interface MaterializeNode extends NodeBase {
   readonly type: 'materialize';
   readonly variable: string;

@@ -1,10 +1,12 @@
 import { Columns } from '@themisdb/columnar';
+import type { Value } from '@themisdb/base';
 import type { CodeCaller } from '@themisdb/storage';
-import type { PlanNode } from '@themisdb/planner';
-import { type Evaluate, valueBytes } from '@themisdb/expression';
+import type { LetNode } from '@themisdb/planner';
+import { type Evaluate, identityKey, valueBytes } from '@themisdb/expression';
 import { HeldMemory } from './memory.ts';
-import type { AnyBatches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
+import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 import { rowsOf } from './batches.ts';
+import { RememberedResults } from './remembered-results.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
 /** LET: puts a value computed from the row into a register. */
@@ -101,30 +103,60 @@ export function codeCallerOf(run: Execution): CodeCaller {
   };
 }
 
-/** LET with a value that stored code computes. Each row is passed on at once, so that a LIMIT prevents further calls. */
-export function makeCallingLet(
-  nodeId: number,
+/** LET with a value that stored code computes. All earlier rows are passed on before a call, so that a LIMIT prevents it. */
+export function makeCallingLet(node: LetNode, register: number, value: Evaluate): Operator {
+  return { nodeId: node.id, open: (input, run) => callForRows(input, node, register, value, run) };
+}
+
+async function* callForRows(
+  input: Batches,
+  { id, through, reusesResults }: LetNode,
   register: number,
   value: Evaluate,
-  through: NonNullable<Extract<PlanNode, { type: 'let' }>['through']>,
-): Operator {
-  return {
-    nodeId,
-    async *open(input, run) {
-      const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run)];
-      try {
-        for await (const batch of input)
-          for (const row of batch) {
-            const given = await run.evaluateFor(value, row);
-            row[register] = given === null ? null : await through(given, run.transaction, caller);
-            held.charge(run.memory.takeTransient() + valueBytes(row[register]));
-            if (run.checkpoint()) await run.pause();
-            yield [row];
-            held.release();
-          }
-      } finally {
+  run: Execution,
+): Batches {
+  const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run)];
+  // Without a snapshot, a function sees the writes of the query.
+  const remembered =
+    reusesResults === true && (run.transaction.readOnly || caller.snapshot !== undefined)
+      ? run.shared(id, () => new RememberedResults(run.memory))
+      : undefined;
+  /** The rows that have got their result without a call. */
+  const ready: Row[] = [];
+  try {
+    for await (const batch of input) {
+      for (const row of batch) {
+        let given: Value;
+        try {
+          const evaluating = run.evaluateFor(value, row);
+          given = evaluating instanceof Promise ? await evaluating : evaluating;
+        } catch (error) {
+          if (ready.length > 0) yield ready.splice(0);
+          throw error;
+        }
+        const key = remembered && given !== null ? identityKey(given as Value[]) : undefined;
+        remembered?.enter(run.transaction.code.environmentOf(caller));
+        const known = key === undefined ? undefined : remembered!.get(key);
+        if (known !== undefined) {
+          row[register] = known;
+          ready.push(row);
+          if (run.isRowByRow) yield ready.splice(0);
+          if (run.pausable.work(10)) await run.pause();
+          continue;
+        }
+        if (ready.length > 0) yield ready.splice(0);
+        remembered?.enter(run.transaction.code.environmentOf(caller));
+        row[register] = given === null ? null : await through!(given, run.transaction, caller);
+        if (key !== undefined) remembered!.set(key, row[register]);
+        held.charge(run.memory.takeTransient() + valueBytes(row[register]));
+        if (run.checkpoint()) await run.pause();
+        yield [row];
         held.release();
       }
-    },
-  };
+      if (run.checkpoint()) await run.pause();
+      if (ready.length > 0) yield ready.splice(0);
+    }
+  } finally {
+    held.release();
+  }
 }

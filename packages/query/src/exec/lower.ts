@@ -268,8 +268,7 @@ class Lowering implements LoweringTools {
         return makeFilter(node.id, [this.calculate(node.condition)]);
       case 'let': {
         const [input, register] = [this.calculate(node.value), layout.declare(node.variable)];
-        if (node.through !== undefined)
-          return makeCallingLet(node.id, register, input.value, node.through);
+        if (node.through !== undefined) return makeCallingLet(node, register, input.value);
         return node.awaits === true
           ? makeAwaitingLet(node.id, register, input.value)
           : makeLet(node.id, register, input);

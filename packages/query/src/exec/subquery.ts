@@ -1,5 +1,5 @@
 import { Columns } from '@themisdb/columnar';
-import { valueBytes, type Evaluate } from '@themisdb/expression';
+import { identityKey, valueBytes, type Evaluate } from '@themisdb/expression';
 import type { Value } from '@themisdb/base';
 import type { Test } from './filter.ts';
 import { openChain, openChainOn, openChainOver, openResults, type Chain } from './chain.ts';
@@ -102,8 +102,7 @@ async function* subqueryRows(input: Batches, deps: SubqueryDeps, run: Execution)
         if (deps.determinedBy === undefined)
           row[register] = await collectValues(deps, openChain(chain, row.slice(), run), run, held);
         else {
-          const key =
-            determiningKey(deps.determinedBy.map((each) => each(row, run.context))) ?? row;
+          const key = identityKey(deps.determinedBy.map((each) => each(row, run.context))) ?? row;
           if (groups.get(key)?.push(row) === undefined) groups.set(key, [row]);
         }
         if (run.checkpoint()) await run.pause();
@@ -163,17 +162,6 @@ async function runForGroups(
   } finally {
     await matches.return?.();
   }
-}
-
-const keyLengthMax = 200;
-
-/** Only short scalars have a key, because other values can be equal without being the same. */
-export function determiningKey(values: readonly Value[]): string | undefined {
-  const isPlain = (value: Value): boolean =>
-    typeof value === 'string'
-      ? value.length <= keyLengthMax
-      : typeof value === 'number' && !Object.is(value, -0);
-  return values.every(isPlain) ? JSON.stringify(values) : undefined;
 }
 
 async function spoolValues(

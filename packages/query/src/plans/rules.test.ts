@@ -26,6 +26,11 @@ const examples: Readonly<Record<string, string>> = {
     'FOR d IN docs FILTER LENGTH(FOR e IN docs FILTER e.n == d.n * 2 LIMIT 1 RETURN 1) > 0 RETURN d.n',
   'memoize-subqueries':
     'FOR d IN docs RETURN [d.n, (FOR e IN docs FILTER e.t == d.t COLLECT AGGREGATE s = SUM(e.n) RETURN s)]',
+  'hash-subqueries':
+    'FOR i IN 1..100 FILTER i == 50 || LENGTH(FOR e IN docs FILTER e.n * 2 == i RETURN 1) > 0 RETURN i',
+  'join-after-limit':
+    'FOR d IN docs LET s = (FOR e IN docs FILTER e.n < d.n RETURN 1) SORT d.t, d.n LIMIT 2 RETURN s',
+  'fetch-after-offset': 'FOR i IN 1..3 FOR d IN docs FILTER d.n >= i LIMIT 25, 2 RETURN d.t',
   'split-filters': 'FOR d IN docs FILTER d.n > 1 && d.t == "a" RETURN d.n',
   'factor-disjunctions':
     'FOR d IN docs FOR e IN docs FILTER (d.t == e.t && d.n == 1 && e.n == 4) || (d.t == e.t && d.n == 2 && e.n > 5) RETURN [d.n, e.n]',
@@ -92,6 +97,8 @@ describe('every rule', () => {
       'limit-windows',
       'match-indexed-expressions',
       'sort-by-attribute',
+      'merge-lateral-lookups',
+      'reuse-function-results',
     ];
     expect(names.sort()).toEqual(rules.toSorted());
   });
@@ -132,6 +139,18 @@ describe('every rule', () => {
       await TestDatabase.with(body, {}, shards);
     },
   );
+
+  test('decodes the attributes that a sort does not need after its LIMIT, if they are many', async () => {
+    await TestDatabase.with(async (database) => {
+      const rows = Array.from({ length: 9 }, (_, n) => ({ k: n % 2, n, a: n, b: -n, c: [n] }));
+      await database.load('c', rows, [{ fields: ['k'] }]);
+      const text = 'FOR d IN c FILTER d.k == 1 SORT d.n DESC LIMIT 1 RETURN [d.a, d.b, d.c, d.x]';
+      expect(database.engine.explain({ text, namespace: 'default' }).planText).toContain(
+        'decode d',
+      );
+      expect(await database.query(text)).toEqual([[7, -7, [7], null]]);
+    });
+  });
 
   test('chooses a hash join over an index range, and for a table of any size', async () => {
     await TestDatabase.with(async (database) => {

@@ -12,6 +12,7 @@ import {
   compileCode,
   compileSetCall,
   evaluateAll,
+  identityKey,
   integersBetween,
   isMovable,
   keyOf,
@@ -35,12 +36,12 @@ import {
   type SubqueryNode,
   isStreaming,
 } from '@themisdb/planner';
+import type { Uuid } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
 import { mustBeArray } from '../exec/enumerate.ts';
 import { aggregatesOf, mustAggregate } from '../exec/grouping/aggregate-code.ts';
 import { asLimit } from '../exec/limit.ts';
 import { recordOf } from '../exec/scans/lower-scan.ts';
-import { determiningKey } from '../exec/subquery.ts';
 import { type Attempt, missing } from './attempt.ts';
 import { type Compiler, type Link, unsupported } from './compiler.ts';
 import { compileScan, hashed, keyOfRow } from './scans.ts';
@@ -215,11 +216,18 @@ function compileFunctionScan(
 }
 
 function compileMaterialize({ variable, collection }: MaterializeNode, { layout }: Compiler): Link {
-  if (collection !== undefined) unsupported('a search');
   const record = layout.declare(recordOf(variable));
-  return assigning(layout.declare(variable), (row) =>
-    (row[record] as unknown as StoredRecord).document(),
-  );
+  const document = layout.declare(variable);
+  if (collection === undefined)
+    return assigning(document, (row) => (row[record] as unknown as StoredRecord).document());
+  return (next) => (row, attempt) => {
+    const fetched = attempt.record(collection, row[record] as Uuid);
+    if (fetched === undefined) return false;
+    attempt.counters.documentLookups++;
+    attempt.chargeTransient(fetched.byteLength);
+    row[document] = fetched.document();
+    return next(row, attempt);
+  };
 }
 
 function compileCount({ id, collection, variable, words }: CountNode, { layout }: Compiler): Link {
@@ -274,7 +282,7 @@ function compileSubquery(
       // Rows with the same key share the result.
       const key = once
         ? id
-        : inputs && determiningKey([id, ...inputs.map((input) => input(row, context))]);
+        : inputs && identityKey([id, ...inputs.map((input) => input(row, context))]);
       const known = key === undefined ? undefined : (attempt.shared?.get(key) as Value | undefined);
       const values = known ?? results(row, attempt);
       // A result that lacks rows would lead the later stages to reads that the statement does not need.

@@ -64,6 +64,14 @@ export class SessionCodeRunner implements CodeRunner {
     });
   }
 
+  environmentOf(caller: CodeCaller): readonly unknown[] {
+    const { writer } = this.#origin;
+    const session =
+      sessionOf(caller) ??
+      (writer instanceof StatementCaller ? (writer.scope as SqlSession) : this.#own?.session);
+    return [caller.snapshot, session?.parameters.values, session?.roles.current];
+  }
+
   defaultOf(
     { collection, isCascaded }: WriteEvent,
     column: string,
@@ -93,8 +101,7 @@ export class SessionCodeRunner implements CodeRunner {
     object: CollectionInfo,
     work: (session: SqlSession) => Awaitable<Result>,
   ): Awaitable<Result> {
-    const scope = (caller.session as StatementContext | undefined)?.catalog.statement!.scope as
-      SqlSession | undefined;
+    const scope = sessionOf(caller);
     // A deferred trigger can outlive the request of its statement.
     if (scope !== undefined && scope.block.state !== 'closed')
       return scope.roles.current === backgroundWorker
@@ -157,4 +164,9 @@ export class SessionCodeRunner implements CodeRunner {
     if (this.#own?.isBusy === false) this.#own.session.close();
     this.#own = undefined;
   }
+}
+
+function sessionOf({ session }: CodeCaller): SqlSession | undefined {
+  return (session as StatementContext | undefined)?.catalog.statement!.scope as
+    SqlSession | undefined;
 }

@@ -72,6 +72,8 @@ export interface CodeRunner {
     args: readonly Value[],
     caller: CodeCaller,
   ): Awaitable<Value>;
+  /** The settings and the role with which a call would run now. While these objects stay the same, so does a stable function. */
+  environmentOf(caller: CodeCaller): readonly unknown[];
   triggers(caller: CodeCaller): StatementTriggers;
   /** Computes the default of a column, in its stored form. */
   defaultOf(write: WriteEvent, column: string, caller: CodeCaller): Awaitable<Value>;
@@ -84,7 +86,7 @@ export interface StoredCodeHost {
 }
 
 /** The stored code of a transaction, as its users see it. */
-export interface TransactionCode extends Pick<CodeRunner, 'call'> {
+export interface TransactionCode extends Pick<CodeRunner, 'call' | 'environmentOf'> {
   /** Notes the action of a foreign key or a write in WITH, whose statement triggers fire even if it finds no row. */
   announce(write: WriteEvent): Awaitable<void>;
   /** Notes the last row of a write, in a statement that has several. */

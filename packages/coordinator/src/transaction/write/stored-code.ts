@@ -71,6 +71,10 @@ export class StoredCode implements TransactionCode {
     return this.apart(() => this.#runner.call(call, args, caller));
   }
 
+  environmentOf(caller: CodeCaller): readonly unknown[] {
+    return this.#runner.environmentOf(caller);
+  }
+
   defaultOf(write: WriteEvent, column: string): Awaitable<Value> {
     const caller = this.#state.statements.writing?.options ?? {};
     return this.apart(() => this.#runner.defaultOf(write, column, caller));

@@ -1,7 +1,13 @@
 // Rewrites that are better for some data and worse for other data. The pipeline is planned in both forms.
 
 import type { Value } from '@themisdb/base';
-import { valueToExpression, isMovable, attributeWithText, isCallOf } from '@themisdb/expression';
+import {
+  valueToExpression,
+  isMovable,
+  attributeWithText,
+  isCallOf,
+  mapOperands,
+} from '@themisdb/expression';
 import { asAccess } from '../../plan/attribute-access.ts';
 import { binary, isNotNull, reference } from '../../plan/build.ts';
 import type { Binary, Expression } from '../../plan/expression.ts';
@@ -18,12 +24,15 @@ import {
   definitionsOf,
   isUncorrelated,
   rowVariablesOf,
+  variablesOf,
   variablesOfNode,
+  variablesOfPipeline,
 } from '../../plan/variables.ts';
 import { attributeWithInteger } from '../implied-conditions.ts';
 import type { RuleContext } from '../rule.ts';
 import { moveFiltersUp } from '../rules/move-filters-up.ts';
 import { acceptsFilters } from '../rules/push-into-derived.ts';
+import { emptinessTest, withoutLimit } from '../rules/replace-count-with-join.ts';
 import { limitAfter, rowsWanted } from '../rules/sort-limit.ts';
 import { orderKeysOf } from './goal.ts';
 import { hasNoEffects, isRowByRow } from './join-graph.ts';
@@ -35,6 +44,7 @@ type Alternative = (pipeline: Pipeline, at: number, context: RuleContext) => Pip
 export const alternatives: Readonly<Record<string, Alternative>> = {
   'join-subqueries': joinSubquery,
   'reverse-semi-joins': reverseSemiJoin,
+  'hash-subqueries': hashSubquery,
   'optimize-min-max': readExtremes,
   'push-limit-into-subqueries': pushTopRows,
   'sort-by-attribute': sortByAttribute,
@@ -111,13 +121,66 @@ function reverseSemiJoin(
 ): Pipeline | undefined {
   const node = pipeline[at]!;
   if (node.type !== 'join' || node.kind !== 'semi' || !hasNoEffects(node)) return undefined;
-  const own = new Set(node.body.flatMap(definitionsOf));
+  const join = joinWithKeys(node.body.slice(0, -1), node.variable, context);
+  return join && pipeline.toSpliced(at, 1, ...join);
+}
+
+/**
+ * Turns an EXISTS that cannot be a semi-join, as under OR, into a left join with the distinct keys of its body. That runs
+ * once, instead of once for each row.
+ */
+function hashSubquery(pipeline: Pipeline, at: number, context: RuleContext): Pipeline | undefined {
+  const node = pipeline[at]!;
+  if (node.type !== 'subquery' || node.once || node.when !== undefined || !hasNoEffects(node))
+    return undefined;
+  const { id, variable } = node;
+  const matches = withoutLimit(node.body.slice(0, -1));
+  const match = `#${context.id()}`;
+  const rest = pipeline
+    .slice(at + 1)
+    .flatMap((later) =>
+      variablesOfNode(later).has(variable)
+        ? mapPipeline([later], (each) => testingMatch(each, variable, match))
+        : [later],
+    );
+  if (!matches.every(isRowByRow) || variablesOfPipeline(rest).has(variable)) return undefined;
+  const keys = reference(`#${context.id()}`, { start: 0, end: 0 });
+  const join = joinWithKeys(matches, keys.name, context);
+  if (join === undefined) return undefined;
+  const body = [...join, returnOf(keys, context)];
+  return [
+    ...pipeline.slice(0, at),
+    { type: 'join', id, kind: 'left', variable: match, body },
+    ...rest,
+  ];
+}
+
+/** Replaces the tests of whether an array is empty by tests of whether `match` is null. */
+function testingMatch(expression: Expression, array: string, match: string): Expression {
+  if (!variablesOf(expression).has(array)) return expression;
+  const test = emptinessTest(expression);
+  if (test?.array !== array)
+    return mapOperands(expression, (part) => testingMatch(part, array, match));
+  const { span } = expression;
+  return binary(test.isEmpty ? '==' : '!=', reference(match, span), valueToExpression(null, span));
+}
+
+/**
+ * Returns a derived table with the distinct keys of the rows that `matches` can find, followed by the filters that join
+ * it. Returns undefined if they depend on the outer row in other ways than by equalities.
+ */
+function joinWithKeys(
+  matches: Pipeline,
+  variable: string,
+  context: RuleContext,
+): Pipeline | undefined {
+  const own = new Set(matches.flatMap(definitionsOf));
   const isInner = (part: Expression): boolean =>
     rowVariablesOf(part).every((name) => own.has(name));
   const isOuter = (part: Expression): boolean =>
     !rowVariablesOf(part).some((name) => own.has(name));
   const [body, outside, keys]: [PlanNode[], PlanNode[], Expression[]] = [[], [], []];
-  for (const each of node.body.slice(0, -1)) {
+  for (const each of matches) {
     if (each.type !== 'filter' || isInner(each.condition)) body.push(each);
     else if (isOuter(each.condition)) outside.push(each);
     else {
@@ -133,7 +196,7 @@ function reverseSemiJoin(
       const key: Expression = {
         type: 'Index',
         span,
-        object: reference(node.variable, span),
+        object: reference(variable, span),
         index,
       };
       outside.push(filterOf(binary('==', outer, key), context));
@@ -144,10 +207,10 @@ function reverseSemiJoin(
   const derived: PlanNode = {
     type: 'derived',
     id: context.id(),
-    variable: node.variable,
+    variable,
     bodies: [body],
   };
-  return isUncorrelated(derived) ? pipeline.toSpliced(at, 1, derived, ...outside) : undefined;
+  return isUncorrelated(derived) ? [derived, ...outside] : undefined;
 }
 
 const extremesMax = 16;

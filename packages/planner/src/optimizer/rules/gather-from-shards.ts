@@ -122,7 +122,8 @@ function splitAt(
       rest: [{ ...next, tieBreaker: position }, ...rest.filter((node) => !decodes(node))],
     };
   }
-  if (mayBeOrdered || scans.some(({ output }) => output.document === 'record')) return undefined;
+  const isLate = ({ output }: ScanNode): boolean => ['record', 'uuid'].includes(output.document);
+  if (mayBeOrdered || scans.some(isLate)) return undefined;
   // A LIMIT probably needs only the first shard's rows, so the other nodes would join in vain.
   if (scans.length > 1)
     return next?.type === 'limit' ? undefined : { body, rest: nodes.slice(end) };

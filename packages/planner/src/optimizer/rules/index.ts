@@ -3,18 +3,21 @@ import { countWordsByIndex } from './count-words-by-index.ts';
 import { collectCount } from './collect-count.ts';
 import { evaluateSubqueriesOnce } from './evaluate-subqueries-once.ts';
 import { factorDisjunctions } from './factor-disjunctions.ts';
+import { fetchAfterOffset } from './fetch-after-offset.ts';
 import { foldConstantParts } from './fold-constants.ts';
 import { fuseFilters } from './fuse-filters.ts';
 import { gatherFromShards } from './gather-from-shards.ts';
 import { inlineLets } from './inline-lets.ts';
 import { inlineObjectAttributes } from './inline-object-attributes.ts';
 import { inlineSubqueries } from './inline-subqueries.ts';
+import { joinAfterLimit } from './join-after-limit.ts';
 import { lateDocumentMaterialization } from './late-document-materialization.ts';
 import { limitIntoScan } from './limit-into-scan.ts';
 import { limitWindows } from './limit-windows.ts';
 import { matchIndexedExpressions } from './match-indexed-expressions.ts';
 import { matchPositiveScores } from './match-positive-scores.ts';
 import { memoizeSubqueries } from './memoize-subqueries.ts';
+import { mergeLateralLookups } from './merge-lateral-lookups.ts';
 import { moveFiltersUp } from './move-filters-up.ts';
 import { optimizeSubqueries } from './optimize-subqueries.ts';
 import { optimizeTraversals } from './optimize-traversals.ts';
@@ -27,6 +30,7 @@ import { reduceTraversals } from './reduce-traversals.ts';
 import { removeUnnecessaryCalculations } from './remove-unnecessary-calculations.ts';
 import { replaceCountWithJoin } from './replace-count-with-join.ts';
 import { replaceOrWithIn } from './replace-or-with-in.ts';
+import { reuseFunctionResults } from './reuse-function-results.ts';
 import { scoreByIndex } from './score-by-index.ts';
 import { sortLimit } from './sort-limit.ts';
 import { splitFilters } from './split-filters.ts';
@@ -58,6 +62,8 @@ export const normalizations: readonly Rule[] = [
   matchIndexedExpressions,
   limitWindows,
   evaluateSubqueriesOnce,
+  mergeLateralLookups,
+  joinAfterLimit,
   collectCount,
   reduceTraversals,
 ];
@@ -75,7 +81,9 @@ export const refinements: readonly Rule[] = [
   reduceModificationToKey,
   reduceExtractionToProjection,
   lateDocumentMaterialization,
+  fetchAfterOffset,
   useCoveringIndex,
   memoizeSubqueries,
+  reuseFunctionResults,
   gatherFromShards,
 ];

@@ -1,14 +1,17 @@
 import { thresholds } from '@themisdb/base';
 import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
-import { hasNoEffects } from '../joins/join-graph.ts';
+import { hasNoEffects, isLoop } from '../joins/join-graph.ts';
 import { hasPolicies, type Rule, type RuleContext } from '../rule.ts';
 import { canBeColumns, isTextSearch } from '../search/index-columns.ts';
 import { PathSet, shortestPaths, Usage } from '../../plan/usage.ts';
 import { earlyUsage, projections } from './reduce-extraction-to-projection.ts';
 import { limitAfter } from './sort-limit.ts';
+import { isCovered } from './use-covering-index.ts';
+import type { Known } from '../statistics/parameters.ts';
 
 /**
- * Defers decoding documents until after a SORT with LIMIT or a large SORT, if only later clauses need whole documents.
+ * Defers decoding documents until after a SORT with LIMIT or a large SORT, if only later clauses need whole documents,
+ * or many of their attributes.
  * The records of a search are not even fetched until then, if the index can supply the sort keys.
  */
 export const lateDocumentMaterialization: Rule = {
@@ -26,7 +29,8 @@ export const lateDocumentMaterialization: Rule = {
       const searches = searchesOf(node).filter((each) =>
         hasManyHits(each, node, pipeline[sort]!, context),
       );
-      if (!canWait(node) && searches.length === 0) return node;
+      const mayBeWide = context.shards === 1 && isFetchingFirst(node, pipeline);
+      if (!canWait(node) && !mayBeWide && searches.length === 0) return node;
       const { variable } = node;
       const between = Usage.of(variable, before.slice(i + 1));
       const later = Usage.of(variable, after);
@@ -39,7 +43,11 @@ export const lateDocumentMaterialization: Rule = {
         (later.whole || !later.paths.every((path) => known.hasPrefixOf(path))) &&
         // A later fetch must find the same records.
         pipeline.every(hasNoEffects);
-      if (!isFetched && !(canWait(node) && later.whole)) return node;
+      const isWide =
+        mayBeWide &&
+        node.output.projections.length - needed.length >= lateAttributesMin &&
+        keepsFew(pipeline[sort]!, context);
+      if (!isFetched && !isWide && !(canWait(node) && later.whole)) return node;
       const collection = isFetched ? node.collection : undefined;
       decoded.push({ type: 'materialize', id: context.id(), variable, collection });
       return { ...node, output: { document: isFetched ? 'uuid' : 'record', projections: needed } };
@@ -72,6 +80,33 @@ function largeSortIn(pipeline: Pipeline, { shards, statistics }: RuleContext): n
     scan.access.type === 'full' &&
     statistics.approximateCount(scan.collection) >= thresholds.encodedSortRowsMin;
   return isLarge && shards === 1 && sort?.type === 'sort' ? pipeline.indexOf(sort) : -1;
+}
+
+/** Whether a scan fetches records through an index, and is the first loop. Other scans can read cached columns instead. */
+function isFetchingFirst(scan: ScanNode, pipeline: Pipeline): boolean {
+  const { access, output, collection } = scan;
+  const paths = output.projections.map(({ steps }) => steps);
+  return (
+    scan === pipeline.find(isLoop) &&
+    access.type === 'index' &&
+    output.document === 'none' &&
+    collection.encryption === undefined &&
+    !isCovered(scan, access, paths)
+  );
+}
+
+/** Fewer attributes are read at once. */
+const lateAttributesMin = 4;
+/** The rows that remain are decoded whole, which costs more than reading some of their attributes. */
+const keptRowsMax = 100;
+
+function keepsFew(sort: PlanNode, { parameters }: RuleContext): boolean {
+  const top = sort.type === 'sort' ? sort.top : undefined;
+  return top !== undefined && parameters.assume('keeps few', [top], isFew);
+}
+
+function isFew([count]: readonly Known[]): boolean {
+  return typeof count === 'number' && count <= keptRowsMax;
 }
 
 function canWait({ output, access }: ScanNode): boolean {

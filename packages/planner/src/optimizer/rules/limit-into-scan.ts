@@ -1,6 +1,7 @@
 import type { LimitNode, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import type { Rule } from '../rule.ts';
-import type { Known, Parameters } from '../statistics/parameters.ts';
+import { keepsFirstRow } from '../single-row.ts';
+import type { Parameters } from '../statistics/parameters.ts';
 import { limitAfter, rowsWanted } from './sort-limit.ts';
 
 /** Pushes a LIMIT into the scan that feeds it, so that the scan reads no extra rows. A semi-join needs one match. */
@@ -36,21 +37,14 @@ export const limitIntoScan: Rule = {
 /** ORMs give a lookup by key a LIMIT with parameters. As a constant, it lets the statement take the path by key. */
 function keepsOnlyRow(
   [scan, ...rest]: Pipeline,
-  { count, offset }: LimitNode,
+  limit: LimitNode,
   parameters: Parameters,
 ): boolean {
+  const { count, offset } = limit;
   if (scan?.type !== 'scan' || scan.access.type !== 'primary' || scan.access.many) return false;
   if (rest.some(({ type }) => type !== 'let') || (count.type === 'Number' && offset === undefined))
     return false;
-  return parameters.assume(
-    'keeps a row',
-    offset === undefined ? [count] : [count, offset],
-    keepsRow,
-  );
-}
-
-function keepsRow([count, ...offsets]: readonly Known[]): boolean {
-  return typeof count === 'number' && count >= 1 && offsets.every((offset) => offset === 0);
+  return keepsFirstRow(limit, parameters);
 }
 
 function canStop(node: PlanNode): node is ScanNode {

@@ -5,11 +5,12 @@ import { hasNoEffects, isRowByRow } from '../joins/join-graph.ts';
 import type { Rule } from '../rule.ts';
 import { keyOf } from '../../plan/join-keys.ts';
 
-const kinds: Readonly<Record<string, 'semi' | 'anti'>> = {
-  '> 0': 'semi',
-  '!= 0': 'semi',
-  '>= 1': 'semi',
-  '== 0': 'anti',
+/** Whether each comparison of a length holds for an empty array, and otherwise for all others. */
+const holdsIfEmpty: Readonly<Record<string, boolean>> = {
+  '> 0': false,
+  '!= 0': false,
+  '>= 1': false,
+  '== 0': true,
 };
 
 /** `FILTER LENGTH(subquery) > 0` is AQL's EXISTS. It becomes a semi-join, and `== 0` an anti-join. */
@@ -18,10 +19,11 @@ export const replaceCountWithJoin: Rule = {
   apply(pipeline) {
     let out = pipeline;
     for (const filter of pipeline) {
-      if (filter.type !== 'filter' || filter.condition.type !== 'Binary') continue;
-      const { operator, left, right } = filter.condition;
-      const kind = right.type === 'Number' ? kinds[`${operator} ${right.value}`] : undefined;
-      const subquery = kind && countedBy(left, out);
+      const test = filter.type === 'filter' ? emptinessTest(filter.condition) : undefined;
+      if (test === undefined) continue;
+      const subquery = out
+        .filter((node) => node.type === 'subquery')
+        .find(({ variable }) => variable === test.array);
       const body = subquery && matchesOf(subquery);
       if (body === undefined) continue;
       const { id, variable } = subquery!;
@@ -31,29 +33,42 @@ export const replaceCountWithJoin: Rule = {
         !out.slice(from, to).every(isRowByRow)
       )
         continue;
-      out = out.with(to, { type: 'join', id, kind: kind!, variable, body }).toSpliced(from, 1);
+      const kind = test.isEmpty ? 'anti' : 'semi';
+      out = out.with(to, { type: 'join', id, kind, variable, body }).toSpliced(from, 1);
     }
     return out;
   },
 };
 
-function countedBy(call: Expression, pipeline: Pipeline): SubqueryNode | undefined {
+/** Matches a condition that tests only whether the array in a variable is empty, or is not. */
+export function emptinessTest(
+  condition: Expression,
+): { readonly array: string; readonly isEmpty: boolean } | undefined {
+  if (condition.type !== 'Binary' || condition.right.type !== 'Number') return undefined;
+  const { operator, left, right } = condition;
+  const isEmpty = holdsIfEmpty[`${operator} ${right.value}`];
   const [list] =
-    call.type === 'FunctionCall' && /^(LENGTH|COUNT)$/.test(call.name) ? call.arguments : [];
-  return pipeline
-    .filter((node) => node.type === 'subquery')
-    .find(({ variable }) => list?.type === 'Reference' && list.name === variable);
+    left.type === 'FunctionCall' && /^(LENGTH|COUNT)$/.test(left.name) ? left.arguments : [];
+  return isEmpty !== undefined && list?.type === 'Reference'
+    ? { array: list.name, isEmpty }
+    : undefined;
 }
 
-/** The body without a final LIMIT, if it is a filtered scan, which a join ends at its first match. */
-function matchesOf(node: SubqueryNode): Pipeline | undefined {
-  const [limit, last] = [node.body.at(-2), node.body.at(-1)];
-  const isLimited =
+/** Removes a final LIMIT that has no bearing on whether there is a row. */
+export function withoutLimit(nodes: Pipeline): Pipeline {
+  const limit = nodes.at(-1);
+  const keepsRow =
     limit?.type === 'limit' &&
     limit.offset === undefined &&
     limit.count.type === 'Number' &&
     limit.count.value >= 1;
-  const [scan, ...filters] = node.body.slice(0, isLimited ? -2 : -1);
+  return keepsRow ? nodes.slice(0, -1) : nodes;
+}
+
+/** The body without a final LIMIT, if it is a filtered scan, which a join ends at its first match. */
+function matchesOf(node: SubqueryNode): Pipeline | undefined {
+  const last = node.body.at(-1);
+  const [scan, ...filters] = withoutLimit(node.body.slice(0, -1));
   const isPlain =
     scan?.type === 'scan' &&
     filters.every(({ type }) => type === 'filter') &&

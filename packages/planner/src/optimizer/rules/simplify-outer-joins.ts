@@ -1,14 +1,12 @@
 import { reference } from '../../plan/build.ts';
 import type { Expression } from '../../plan/expression.ts';
-import type { JoinNode, Pipeline, ReturnNode } from '../../plan/node.ts';
-import { conjuncts, inlined, mapPipeline } from '../../plan/rewrite.ts';
-import { sameExpression } from '../../plan/show.ts';
+import type { Pipeline, ReturnNode } from '../../plan/node.ts';
+import { inlined, mapPipeline } from '../../plan/rewrite.ts';
 import { variablesOf, variablesOfPipeline } from '../../plan/variables.ts';
-import { conditionsOf, someExcludesNull } from '../condition.ts';
-import { isUniqueOnFields } from '../cost.ts';
 import { hasNoEffects, isRowByRow } from '../joins/join-graph.ts';
-import { isNotNullColumn, rejectsNull } from '../paths/implication.ts';
-import type { Rule, RuleContext } from '../rule.ts';
+import { rejectsNull } from '../paths/implication.ts';
+import type { Rule } from '../rule.ts';
+import { yieldsAtMostOne } from '../single-row.ts';
 
 /**
  * Turns a left join into an inner join if a later filter rejects the rows without a match, so that it can start from
@@ -24,7 +22,7 @@ export const simplifyOuterJoins: Rule = {
       const rest = out.slice(i + 1);
       const { value } = node.body.at(-1) as ReturnNode;
       if (!variablesOfPipeline(rest).has(node.variable)) {
-        if (findsAtMostOne(node, context)) out = out.toSpliced(i, 1);
+        if (yieldsAtMostOne(node.body, context.parameters)) out = out.toSpliced(i, 1);
       } else if (
         value.type === 'Array' &&
         requiredOf(rest).some((each) =>
@@ -50,25 +48,4 @@ function requiredOf(nodes: Pipeline): Expression[] {
     if (node.type === 'join' && node.kind === 'semi') return requiredOf(node.body);
     return node.type === 'filter' ? [node.condition] : [];
   });
-}
-
-function findsAtMostOne({ body }: JoinNode, { parameters }: RuleContext): boolean {
-  const [scan, ...others] = body.slice(0, -1).filter(({ type }) => type !== 'filter');
-  if (scan?.type !== 'scan' || scan.access.type !== 'full' || others.length > 0) return false;
-  const conditions = requiredOf(body)
-    .flatMap(conjuncts)
-    .flatMap((each) => conditionsOf(each, scan.variable));
-  const bound = conditions.filter(
-    ({ kind, subject }) =>
-      kind === 'equal' &&
-      (isNotNullColumn(subject, scan) ||
-        someExcludesNull(
-          conditions.filter((each) => sameExpression(each.subject, subject)),
-          parameters,
-        )),
-  );
-  return isUniqueOnFields(
-    scan.collection,
-    bound.map(({ steps }) => (steps.length === 1 ? steps[0] : undefined)),
-  );
 }

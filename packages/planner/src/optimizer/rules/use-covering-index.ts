@@ -56,7 +56,7 @@ function covering(node: ScanNode, context: RuleContext): ScanNode {
   return node;
 }
 
-function isCovered(
+export function isCovered(
   node: ScanNode,
   { ranges }: IndexAccess,
   paths: readonly (readonly string[])[],

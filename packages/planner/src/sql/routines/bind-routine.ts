@@ -246,7 +246,7 @@ function emitCall(
   location: number | undefined,
 ): Typed {
   const { context, guard, clause } = site;
-  const { name, volatility } = entry.sql!.routine!;
+  const { name, volatility, returnsSet } = entry.sql!.routine!;
   if (site.nodes === undefined) {
     if (volatility !== 'immutable' && /index|generation/.test(clause))
       throw sqlError('42P17', `functions in ${clause} must be marked IMMUTABLE`);
@@ -282,10 +282,17 @@ function emitCall(
     value,
     through: (values, { code }, caller) => code.call(call, values as readonly Value[], caller),
     effect: volatility === 'volatile' ? 'code' : undefined,
+    // Each call opens a cursor of its own.
+    isStable: volatility !== 'volatile' && returnsSet !== true && !holdsCursor(result.type),
     // The whole statement can read a value of the prelude, also after an aggregate of no rows.
     isCrossable: !isFixed && (isCondition || volatility !== 'volatile'),
   });
   return typed(variable(target), result.type, [], { location, declared: result.domain });
+}
+
+function holdsCursor({ name, element, fields = [] }: SqlType): boolean {
+  const parts = element === undefined ? fields.map(({ type }) => type) : [element];
+  return name === 'refcursor' || parts.some(holdsCursor);
 }
 
 /** Wraps a built-in function in an SQL function, for which the transaction opens a session. */

@@ -42,7 +42,7 @@ export function withCopiedRecords(batch: Columns): Columns {
     .with([register], [documentVector(records)]);
 }
 
-/** Late materialization of a search: fetches the documents whose uuids have been passed along. */
+/** Late materialization of a search or an index scan: fetches the documents whose uuids have been passed along. */
 export function makeFetch(
   nodeId: number,
   collection: CollectionInfo,

@@ -76,7 +76,8 @@ export function entryReader(fields: readonly Field[], index: IndexInfo): Reader<
     together(
       fields
         .filter((field) => field.early === early)
-        .map(({ register, steps }): Read<IndexEntry> => {
+        .map(({ register, steps, deferred }): Read<IndexEntry> => {
+          if (deferred === 'uuid') return (entry, row) => void (row[register] = entry.uuid);
           const { part, position, rest } = coveredBy(index, steps)!;
           if (rest.length === 0) {
             return (entry, row) => void (row[register] = entry[part][position] ?? null);

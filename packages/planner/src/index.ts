@@ -191,6 +191,7 @@ export { storeSql, type StoreOptions } from './sql/stored/store-sql.ts';
 export { derivedAttributes } from './optimizer/search/index-columns.ts';
 export { portableFilter } from './plan/search/portable-filter.ts';
 export { substitute } from './plan/rewrite.ts';
+export { estimatePipeline } from './optimizer/cost.ts';
 export { decisiveAttributes } from './optimizer/decisive-attributes.ts';
 export { variablesAt } from './sql/scope.ts';
 export * as sqlValues from './sql/expressions/typed.ts';

@@ -20,6 +20,7 @@ import {
   routingParameterOf,
   type RoutingParameter,
   decisiveAttributes,
+  estimatePipeline,
   type PlanWarning,
   type Plan,
 } from '@themisdb/planner';
@@ -233,6 +234,10 @@ export class ActiveQuery implements QueryRun, Attempt {
     return decisiveAttributes(this.prepared.plan.root);
   }
 
+  get estimate(): QueryRun['estimate'] {
+    return estimatePipeline(this.prepared.plan.root, this.#host.statistics).at(-1);
+  }
+
   get callsVolatileCode(): boolean {
     const { definitions = [] } = this.prepared.plan;
     return definitions.some(({ sql }) => sql?.routine?.volatility === 'volatile');
@@ -323,7 +328,7 @@ export class ActiveQuery implements QueryRun, Attempt {
     if (this.#profiler === undefined || this.#state !== 'finished') return undefined;
     const { planMs } = this.#deps;
     const executeMs = this.#runtimeMs() - planMs;
-    const explanation = explainPlan(this.prepared, this.#host.statistics);
+    const explanation = explainPlan(this.prepared, this.#host.statistics, this.#transaction?.guard);
     const profile = profileOf(explanation, this.#profiler, { planMs, executeMs });
     const advice = this.#host.advise(this.prepared, this.stats);
     if (advice.length === 0) return profile;
@@ -427,8 +432,11 @@ export class ActiveQuery implements QueryRun, Attempt {
   /** Gets the transaction for an execution. @param attempt Its number, if it follows a conflict. */
   #open(attempt: number | undefined): Transaction {
     const { request } = this.#deps;
-    const transaction = this.#host.transactionOf(request, attempt);
-    const { definitions, checkedReads = noItems, modifies } = this.prepared.plan;
+    const given = this.#host.transactionOf(request, attempt);
+    const { definitions, checkedReads = noItems, modifies, concealed } = this.prepared.plan;
+    const mayHavePolicies = concealed !== undefined && concealed.size > 0;
+    const transaction =
+      mayHavePolicies && !modifies ? (given.guard?.forReadingQuery() ?? given) : given;
     this.#transaction = transaction;
 
     for (const each of checkedReads) transaction.guard?.mustUse(each);

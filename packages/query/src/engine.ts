@@ -275,23 +275,24 @@ class Engine implements QueryEngine {
     const prepared = this.#plans.findCached(request) ?? (await this.#prepare(request, settings));
     this.#scheduler.end();
     if (request.sql === undefined) return explainPlan(prepared, this.#plans.statistics);
-    this.#mustBeAllowed(request, prepared);
     const { unsupported } = prepared.executable;
     const executor = unsupported === undefined ? 'program' : `operators, because of ${unsupported}`;
-    return { ...explainPlan(prepared, this.#plans.statistics), executor };
+    return { ...this.#explainToCaller(request, prepared), executor };
   }
 
-  /** As in PostgreSQL, EXPLAIN needs the privileges of its statement. */
-  #mustBeAllowed(request: QueryRequest, prepared: Prepared): void {
+  /** As in PostgreSQL, EXPLAIN needs the privileges of its statement, and shows the policies that apply. */
+  #explainToCaller(request: QueryRequest, prepared: Prepared): Explanation {
+    const { statistics } = this.#plans;
+    if (prepared.plan.concealed === undefined) return explainPlan(prepared, statistics);
     const used = eachNode(prepared.plan.root).flatMap((node) =>
       'collection' in node && node.collection && 'namespace' in node.collection
         ? node.collection
         : [],
     );
-    if (prepared.plan.concealed === undefined) return;
     const transaction = this.#transactionOf(request, undefined);
     try {
       for (const collection of used) transaction.guard?.mustUse(collection);
+      return explainPlan(prepared, statistics, transaction.guard);
     } finally {
       if (request.transaction === undefined) transaction.rollback();
     }

@@ -367,7 +367,7 @@ export class PlanCache {
       indexKinds: this.indexKinds,
       indexesReadable: indexesReadable(request),
       shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
-      statistics: concealing(statistics, start.concealed),
+      statistics: concealing(statistics, start),
       repeats: 1,
       warn: (code, message) => bound.warn(code, message),
     });
@@ -380,7 +380,7 @@ export class PlanCache {
       )
         unsampled.set(collection.use?.collection ?? collection, 'all');
     const schema = { catalog, indexKinds: this.indexKinds };
-    const executable = new Executable(plan, schema, concealing(statistics, start.concealed));
+    const executable = new Executable(plan, schema, concealing(statistics, start));
     if (indexesReadable(request) && !plan.concealed?.size) this.#advice.set(plan, { normalized });
     const counts = plan.reads.map((collection) => ({
       collection,

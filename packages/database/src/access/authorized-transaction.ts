@@ -26,12 +26,13 @@ import { actingAs, loginOf, type Owner, type Principal, withResolved } from './p
 import { type Privileges, anyWrite, privilege, writePrivileges } from './privileges.ts';
 import { RowFilter, type PolicyBatch, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
+import { PolicyResults, type VisibleRows } from './visible-rows.ts';
 import type { Caller } from './caller.ts';
 import { TransactionWrapper } from './transaction-wrapper.ts';
 
 /** The part of a `Session` that decides its requests. */
 export interface Authority {
-  readonly caller: Owner & Pick<Caller, 'temporarySchema'>;
+  readonly caller: Owner & Pick<Caller, 'temporarySchema' | 'settings'>;
   readonly privileges: Privileges;
   readonly runPolicy: PolicyRunner;
 }
@@ -41,6 +42,8 @@ export interface PolicyFrame {
   readonly caller: Owner;
   readonly principal: Principal;
   readonly conditions: readonly string[];
+  /** Set within a query that only reads. */
+  readonly results?: PolicyResults | undefined;
 }
 
 const isDefiner = (principal: Principal): boolean =>
@@ -84,6 +87,26 @@ export class AuthorizedTransaction
 
   mustUse(collection: CollectionInfo): void {
     this.#check(collection, privilege.select, noItems);
+  }
+
+  policyOn(collection: CollectionInfo): string | undefined {
+    const filter = this.#check(collection, privilege.select, noItems);
+    // A condition can name objects that the principal may not know of.
+    return (
+      filter &&
+      (this.#authority.privileges.isSqlRole(this.principal) ? filter.shownCondition : 'hidden')
+    );
+  }
+
+  forReadingQuery(): Transaction {
+    return this.wrap(this.inner, this.#authority, {
+      ...this.#ownFrame,
+      results: new PolicyResults(),
+    });
+  }
+
+  get #ownFrame(): PolicyFrame {
+    return this.#frame ?? { caller: this, principal: this.principal, conditions: noItems };
   }
 
   mustStillRead(objects: readonly CollectionInfo[]): void {
@@ -190,10 +213,18 @@ export class AuthorizedTransaction
   #filterOf(collection: CollectionInfo, table: CollectionInfo, principal: Principal): RowFilter {
     const { inner } = this;
     const { privileges, runPolicy } = this.#authority;
-    const { caller = this, conditions = [] } = this.#frame ?? {};
+    const { caller, conditions, results } = this.#ownFrame;
+    const session = this.#authority.caller;
+    // A row that the query locks can be read in a later version than the others.
+    const isLocked = collection.use?.privileges?.includes(privilege.update) === true;
+    const visibleRows = (): VisibleRows | undefined =>
+      isLocked
+        ? undefined
+        : results?.of(collection, [session.principal, session.settings, privileges.frozen]);
     return new RowFilter({
       inner,
       collection,
+      visibleRows,
       policies: privileges.policiesOn(principal, table)!,
       matches: (condition, rows, options) => {
         const step = `${table.id} ${condition}`;
@@ -206,6 +237,7 @@ export class AuthorizedTransaction
           caller,
           principal,
           conditions: [...conditions, step],
+          results: visibleRows()?.nested,
         });
         return this.#inTurn(
           runPolicy({
@@ -278,7 +310,9 @@ export class AuthorizedTransaction
 
   at(snapshot: CommandSnapshot | undefined): Transaction {
     if (snapshot === this.snapshot) return this;
-    const frame = this.#frame ?? { caller: this, principal: this.principal, conditions: noItems };
+    const own = this.#ownFrame;
+    // A query opens its snapshot before anything is written.
+    const frame = this.snapshot === undefined ? own : { ...own, results: undefined };
     return this.wrap(this.inner.at(snapshot), this.#authority, frame);
   }
 

@@ -16,6 +16,8 @@ export interface Caller {
   /** An SQL session sees its uncommitted grants, and evaluates policies with its settings. Default: those of the database. */
   readonly privileges?: Privileges | undefined;
   readonly runPolicy?: PolicyRunner | undefined;
+  /** The settings that `runPolicy` uses. A change replaces the object. */
+  readonly settings?: object | undefined;
   /** Within an SQL session, the schema of its temporary tables. */
   readonly temporarySchema?: string | undefined;
   /** See `Owner`. */

@@ -4,19 +4,22 @@
  *
  * - A scan of a whole table asks the policy for its keys or its columns, with a query that can use indexes.
  * - All other reads test the rows that they have found. A search that fetches records also lets the index test the policy.
+ * - A query remembers the results, and an index scan that meets mostly hidden rows asks for the others (visible-rows.ts).
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
-import { valueBytes } from '@themisdb/expression';
+import { identityKey, valueBytes } from '@themisdb/expression';
 import {
   attribute,
   isThemisError,
   makeObject,
+  thresholds,
   type Awaitable,
   type ValueObject,
   type Value,
 } from '@themisdb/base';
 import {
   sqlNameOf,
+  type AttributePath,
   type CollectionInfo,
   type IndexInfo,
   type Policy,
@@ -28,6 +31,8 @@ import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import { sqlError, unsupported } from '@themisdb/sql';
 import {
+  entriesIn,
+  hasPlainEntries,
   mustMatch,
   uuidIn,
   type ColumnPath,
@@ -56,8 +61,9 @@ import { derivedAttributes, printStored } from '@themisdb/planner';
 import { guardedBy, type QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 import { privilege } from './privileges.ts';
+import type { ReadPolicy, VisibleRows } from './visible-rows.ts';
 
-type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes'>;
+type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes' | 'estimate'>;
 
 export interface PolicyQuery {
   /** The principal that `current_user` names. */
@@ -73,8 +79,8 @@ export interface PolicyQuery {
   readonly paths?: readonly ColumnPath[] | undefined;
   /** Asks for the condition as a filter for a search index, instead of the rows. See `policyFilterQuery` of the planner. */
   readonly asFilter?: boolean | undefined;
-  /** Receives what the planner knows about the condition. */
-  readonly onPlan?: ((facts: PolicyFacts) => void) | undefined;
+  /** Receives what the planner knows about the condition. If it returns false, the query yields nothing. */
+  readonly onPlan?: ((facts: PolicyFacts) => unknown) | undefined;
   readonly transaction: Transaction;
 }
 
@@ -88,6 +94,7 @@ function conditionOf(
   { policies, inner, collection }: RowFilterDeps,
   commands: string,
   isNewRow: boolean,
+  style?: 'plain',
 ): string {
   const names = { catalog: inner.catalog, namespace: collection.namespace };
   const parts = Array.from(commands).flatMap((letter) => {
@@ -101,8 +108,9 @@ function conditionOf(
           ({ using, check }) =>
             (isNewRow && letter !== privilege.select ? (check ?? using) : using) ?? [],
         )
-        .map((text) => `(${printStored(text, names)})`);
-    return [`(${texts(true).join(' OR ') || 'false'})`, ...texts(false)];
+        .map((text) => `(${printStored(text, names, style)})`);
+    const [first = '(false)', ...others] = texts(true);
+    return [others.length === 0 ? first : `(${[first, ...others].join(' OR ')})`, ...texts(false)];
   });
   return [...new Set(parts)].join(' AND ');
 }
@@ -113,6 +121,8 @@ export interface RowFilterDeps {
   readonly collection: CollectionInfo;
   /** Those that apply to the principal. */
   readonly policies: readonly Policy[];
+  /** Undefined unless a query reads the table, and only reads. */
+  visibleRows(): VisibleRows | undefined;
   matches(
     condition: string,
     rows?: readonly ValueObject[],
@@ -131,20 +141,12 @@ interface Admitted {
 /** A snapshot lasts for one statement, during which stable functions and subqueries keep their results. */
 const admitted = new WeakMap<CommandSnapshot, Admitted>();
 
-/** Returns undefined unless the values are short, and JSON tells them apart. */
 function keyOf(row: ValueObject, { attributes }: Admitted): string | undefined {
-  const values = attributes?.map((name) => row[name] ?? null);
-  const isSimple = (value: Value): boolean =>
-    typeof value === 'string'
-      ? value.length <= 100
-      : value === null ||
-        typeof value === 'boolean' ||
-        (Number.isSafeInteger(value) && !Object.is(value, -0));
-  return values?.every(isSimple) === true ? JSON.stringify(values) : undefined;
+  return attributes && identityKey(attributes.map((name) => row[name] ?? null));
 }
 
 /** The reads and writes of one collection under its policies. */
-export class RowFilter implements TableReader {
+export class RowFilter implements TableReader, ReadPolicy {
   readonly #deps: RowFilterDeps;
   readonly #inner: Transaction;
   readonly #table: CollectionInfo;
@@ -162,15 +164,22 @@ export class RowFilter implements TableReader {
     this.#reading = use?.privileges?.replace(privilege.insert, '') || privilege.select;
   }
 
+  get #condition(): string {
+    return conditionOf(this.#deps, this.#reading, false);
+  }
+
+  /** What a row must satisfy to be read, for display. */
+  get shownCondition(): string {
+    return conditionOf(this.#deps, this.#reading, false, 'plain');
+  }
+
   /** Yields the keys of the rows that the policies for reading allow. */
   async *#visibleKeys(
     rows?: readonly ValueObject[],
     size: number = batchRowsMax,
+    onPlan?: PolicyQuery['onPlan'],
   ): AsyncIterable<readonly string[]> {
-    for await (const { length, vectors } of this.#deps.matches(
-      conditionOf(this.#deps, this.#reading, false),
-      rows,
-    ))
+    for await (const { length, vectors } of this.#deps.matches(this.#condition, rows, { onPlan }))
       for (let from = 0; from < length; from += size)
         yield Array.from(
           { length: Math.min(size, length - from) },
@@ -193,19 +202,49 @@ export class RowFilter implements TableReader {
     return (await this.#count(commands, [row], isNewRow)) > 0;
   }
 
-  /** Replaces the hidden records by undefined. With `names`, only those attributes are read. */
+  async test(
+    records: readonly StoredRecord[],
+    paths: readonly AttributePath[] | undefined,
+  ): ReturnType<ReadPolicy['test']> {
+    const rows = records.map((record) => (paths ? partOf(record, paths) : record.document()));
+    const visible = new Set<unknown>();
+    let attributes = paths;
+    const onPlan: PolicyQuery['onPlan'] = (facts) => (attributes ??= this.#attributesIn(facts));
+    for await (const keys of this.#visibleKeys(rows, batchRowsMax, onPlan))
+      for (const key of keys) visible.add(key);
+    return { isVisible: rows.map((row) => visible.has(row['_key'])), attributes };
+  }
+
+  async list(costMax: number): ReturnType<ReadPolicy['list']> {
+    const uuids = new Set<Uuid>();
+    let cost = 0;
+    const onPlan: PolicyQuery['onPlan'] = ({ estimate }) =>
+      (cost = estimate!.cost + listedRowCost * estimate!.rows) <= costMax;
+    try {
+      for await (const keys of this.#visibleKeys(undefined, batchRowsMax, onPlan)) {
+        for (const key of keys) uuids.add(uuidOfKey(this.#table, key));
+        if (uuids.size > listedRowsMax) return Infinity;
+      }
+    } catch (error) {
+      // The policy may fail for a row that the query does not read. Any other error recurs.
+      if (!isThemisError(error) || error.retryable) throw error;
+      return Infinity;
+    }
+    return cost > costMax ? cost : uuids;
+  }
+
+  /** Replaces the hidden records by undefined. With `paths`, only those attributes are read. */
   async #masked(
     records: readonly (StoredRecord | undefined)[],
-    names?: readonly string[],
+    paths?: readonly AttributePath[],
   ): Promise<(StoredRecord | undefined)[]> {
-    const rows = records.map(
-      (record) => record && (names ? partOf(record, names) : record.document()),
-    );
-    const visible = new Set<unknown>();
+    const known = paths === undefined ? this.#deps.visibleRows() : undefined;
+    if (known !== undefined) return await known.mask(records, this);
     // The query runs even without rows, so that its errors do not reveal whether there are any.
-    for await (const keys of this.#visibleKeys(rows.filter((row) => row !== undefined)))
-      for (const key of keys) visible.add(key);
-    return records.map((record, i) => (visible.has(rows[i]?.['_key']) ? record : undefined));
+    const found = records.filter((record) => record !== undefined);
+    const { isVisible } = await this.test(found, paths);
+    let next = 0;
+    return records.map((record) => (record && isVisible[next++]! ? record : undefined));
   }
 
   async get(uuid: Uuid): Promise<StoredRecord | undefined> {
@@ -252,8 +291,7 @@ export class RowFilter implements TableReader {
     readsRecords: boolean,
   ): AsyncIterable<ScannedColumns<StoredRecord>> {
     const table = this.#table;
-    const condition = conditionOf(this.#deps, this.#reading, false);
-    for await (const { length, vectors } of this.#deps.matches(condition, undefined, {
+    for await (const { length, vectors } of this.#deps.matches(this.#condition, undefined, {
       paths: readsRecords ? [...paths, ['_key']] : paths,
     }))
       yield {
@@ -272,17 +310,52 @@ export class RowFilter implements TableReader {
     range: IndexRange,
     request: ScanRequest = {},
   ): AsyncIterableIterator<IndexEntry[]> {
-    // This spares the reader a second test. Only `getMany` decrypts.
+    return kept(this.#visibleEntries(index, range, request), (entries) => entries, request);
+  }
+
+  async *#visibleEntries(
+    index: IndexInfo,
+    range: IndexRange,
+    request: ScanRequest,
+  ): AsyncIterable<IndexEntry[]> {
+    /** Complete as long as few rows are visible. */
+    const passed = new Set<Uuid>();
+    let skipped = 0;
+    let few: ReadonlySet<Uuid> | undefined;
+    for await (const entries of inParts(this.#all.scanIndex(index, range, unlimited(request)))) {
+      const listed = await this.#deps.visibleRows()?.list(this);
+      const isCheaperToSort =
+        listed !== undefined &&
+        Math.max(listed.size, passed.size) < sortedRowsMax &&
+        (listed.size - passed.size) * entriesPerFetch <= skipped &&
+        hasPlainEntries(index);
+      if (isCheaperToSort) {
+        few = listed;
+        break;
+      }
+      const visible = await this.#withRecords(
+        listed === undefined ? entries : entries.filter(({ uuid }) => listed.has(uuid)),
+      );
+      skipped += entries.length - visible.length;
+      if (passed.size < sortedRowsMax) for (const { uuid } of visible) passed.add(uuid);
+      yield visible;
+    }
+    if (few === undefined) return;
+    const uuids = [...few].filter((uuid) => !passed.has(uuid));
+    const rest = await entriesIn(this.#table, index, range, uuids, this.#all);
+    for await (const entries of inParts([request.reverse === true ? rest.reverse() : rest]))
+      yield await this.#withRecords(entries);
+  }
+
+  /** Returns the visible entries. Their records spare the reader a second test, but only `getMany` decrypts. */
+  async #withRecords(entries: readonly IndexEntry[]): Promise<IndexEntry[]> {
     const isPlain = !hasServerKeys(this.#table);
-    const isKept = ({ byteLength }: StoredRecord): boolean => isPlain && byteLength <= keptBytesMax;
-    return kept(
-      this.#all.scanIndex(index, range, unlimited(request)),
-      async (entries) =>
-        (await this.getMany(entries.map(({ uuid }) => uuid))).map(
-          (record, i) => record && (isKept(record) ? withRecord(entries[i]!, record) : entries[i]),
-        ),
-      request,
-    );
+    const records = await this.getMany(entries.map(({ uuid }) => uuid));
+    return entries.flatMap((entry, i) => {
+      const record = records[i];
+      if (record === undefined) return [];
+      return isPlain && record.byteLength <= keptBytesMax ? withRecord(entry, record) : entry;
+    });
   }
 
   async *search(
@@ -290,8 +363,8 @@ export class RowFilter implements TableReader {
     request: SearchRequest,
   ): AsyncIterableIterator<readonly SearchHit[]> {
     const decisive = await this.#decisiveAttributes();
-    const names = request.projection && decisive;
-    const projection = names && [...request.projection!, ...names.map((name) => [name])];
+    const paths = request.projection && decisive;
+    const projection = paths && [...request.projection!, ...paths.map(({ steps }) => steps)];
     const filters =
       decisive === undefined || projection !== undefined
         ? []
@@ -309,7 +382,7 @@ export class RowFilter implements TableReader {
           ? []
           : await this.#masked(
               hits.map(({ record }) => record),
-              names,
+              paths,
             );
       for (const [i, hit] of hits.entries()) if (visible[i]) pending.push(hit);
       while (pending.length >= size) yield pending.splice(0, size);
@@ -323,10 +396,9 @@ export class RowFilter implements TableReader {
    * expression of the query may see a hidden row, so these need the whole policy as their guard.
    */
   async #filtersFor(index: IndexInfo, { filters = [] }: SearchRequest): Promise<SearchFilter[]> {
-    const policy = conditionOf(this.#deps, this.#reading, false);
     let row: Value[] = [];
     try {
-      for await (const { vectors } of this.#deps.matches(policy, [], { asFilter: true }))
+      for await (const { vectors } of this.#deps.matches(this.#condition, [], { asFilter: true }))
         row = vectors.map((vector) => vector.at(0));
     } catch (error) {
       // A part of the policy may fail that no row would reach. Any other error recurs when the hits are tested.
@@ -343,13 +415,15 @@ export class RowFilter implements TableReader {
     ];
   }
 
-  /** The attributes on which the visibility of a row depends, if the columns of an index can supply them. */
-  async #decisiveAttributes(): Promise<readonly string[] | undefined> {
+  async #decisiveAttributes(): Promise<readonly AttributePath[] | undefined> {
     if (this.#table.encryption !== undefined) return undefined;
-    const { decisiveAttributes: names } = await this.#factsOf(
-      conditionOf(this.#deps, this.#reading, false),
-    );
-    return names?.some((name) => derivedAttributes.includes(name)) === true ? undefined : names;
+    return this.#attributesIn(await this.#factsOf(this.#condition));
+  }
+
+  /** The attributes on which the visibility of a row depends, if a record or the columns of an index can supply them. */
+  #attributesIn({ decisiveAttributes: names }: PolicyFacts): readonly AttributePath[] | undefined {
+    const areStored = names?.every((name) => !derivedAttributes.includes(name)) === true;
+    return areStored && this.#table.encryption === undefined ? names.map(pathOf) : undefined;
   }
 
   /** A count of matches tests only those. Any other statistic, such as that of a word, is summed over the visible rows. */
@@ -594,11 +668,15 @@ export class RowFilter implements TableReader {
 }
 
 /** Unless the policies read the key, it only has to tell the rows apart. */
-function partOf(record: StoredRecord, names: readonly string[]): ValueObject {
+function partOf(record: StoredRecord, paths: readonly AttributePath[]): ValueObject {
   const row = makeObject();
   row['_key'] = record.uuid;
-  for (const name of names) row[name] = record.read({ steps: [name] });
+  for (const path of paths) row[path.steps[0]!] = record.read(path);
   return row;
+}
+
+function pathOf(name: string): AttributePath {
+  return { steps: [name] };
 }
 
 function withRecord(
@@ -628,7 +706,7 @@ function unlimited({ reverse, ringRanges, limit, batchRows = limit }: ScanReques
 /** Regroups the visible items, because the size of a batch shows in the statistics of a query that ends early. */
 async function* kept<Given, Item>(
   batches: AsyncIterable<readonly Given[]>,
-  mask: (batch: readonly Given[]) => Awaitable<(Item | undefined)[]>,
+  mask: (batch: readonly Given[]) => Awaitable<readonly (Item | undefined)[]>,
   { limit = Infinity, batchRows = batchRowsMax }: ScanRequest,
 ): AsyncIterableIterator<Item[]> {
   const pending: Item[] = [];
@@ -644,7 +722,29 @@ async function* kept<Given, Item>(
   if (pending.length > 0) yield pending;
 }
 
+/** Splits large batches into parts that grow, so that a scan can change its course early. */
+async function* inParts<Item>(
+  batches: AsyncIterable<readonly Item[]> | Iterable<readonly Item[]>,
+): AsyncIterable<readonly Item[]> {
+  let passed = 0;
+  for await (const batch of batches) {
+    let start = 0;
+    do {
+      const size = Math.min(Math.max(passed, thresholds.hiddenRowsMin, 1), batchRowsMax);
+      const part = batch.slice(start, (start += size));
+      passed += part.length;
+      yield part;
+    } while (start < batch.length);
+  }
+}
+
 const batchRowsMax = 256;
+const listedRowsMax = 20_000;
+/** The cost of deriving the uuid of a row from its key, and of keeping it. */
+const listedRowCost = 3;
+const sortedRowsMax = 4096;
+/** Skipping this many index entries takes as long as fetching a record and deriving its entry. */
+const entriesPerFetch = 4;
 const measuredRowsMax = 2048;
 const filterBytesMax = 256 * 1024;
 const keptBytesMax = 2048;

@@ -22,6 +22,8 @@ export const costs = {
   row: 0.1,
   /** Starting a nested pipeline. */
   subquery: 5,
+  /** Calling a function that is not inlined. */
+  call: 50,
   /** Starting a search of a text, vector or geo index. */
   search: 100,
   /** One hit of a ranked search. It is less than a fetch, because it saves computing the score or the distance. */

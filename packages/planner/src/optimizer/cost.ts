@@ -100,6 +100,7 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
     case 'return':
       return plus(node.distinct ? Math.max(1, rows * 0.5) : rows, rows * costs.row);
     case 'let':
+      return plus(rows, rows * (node.through === undefined ? costs.row : costs.call));
     case 'materialize':
     case 'window':
     case 'analytic':

@@ -2,7 +2,7 @@ import { Usage } from '../plan/usage.ts';
 import type { Pipeline } from '../plan/node.ts';
 import { isVolatileNode } from '../plan/volatility.ts';
 
-/** The attributes that a deterministic plan reads of the rows in its first parameter. Undefined for any other plan. */
+/** The attributes by which a deterministic plan selects among the rows in its first parameter. Undefined for any other plan. */
 export function decisiveAttributes(root: Pipeline): readonly string[] | undefined {
   const [loop, second] = root.filter((node) => Usage.of('@1', [node]).whole);
   if (
@@ -12,6 +12,9 @@ export function decisiveAttributes(root: Pipeline): readonly string[] | undefine
     root.some(isVolatileNode)
   )
     return undefined;
-  const { whole, paths } = Usage.of(loop.variable, root);
+  const { whole, paths } = Usage.of(
+    loop.variable,
+    root.filter(({ type }) => type !== 'return'),
+  );
   return whole ? undefined : [...new Set(paths.map(([name]) => name!))];
 }

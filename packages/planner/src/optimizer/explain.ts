@@ -18,7 +18,7 @@ import {
   type UnionAccess,
   type Route,
 } from '../plan/node.ts';
-import { planTreeOf } from './sql/plan-tree.ts';
+import { planTreeOf, type Policies } from './sql/plan-tree.ts';
 import { concealing, type Statistics } from './rule.ts';
 import { show, aqlText } from '../plan/show.ts';
 import { strategyOf, type Strategy } from '../plan/strategy.ts';
@@ -30,10 +30,11 @@ import { shownField } from './index-fields.ts';
 export function explainPlan(
   prepared: { readonly plan: Plan; readonly applied: readonly string[] },
   statistics: Statistics,
+  policies?: Policies,
 ): Explanation {
   const { plan, applied } = prepared;
   const nodes: ExplainedNode[] = [];
-  const last = explainPipeline(plan.root, 0, nodes, concealing(statistics, plan.concealed));
+  const last = explainPipeline(plan.root, 0, nodes, concealing(statistics, plan));
   const access = (kind: 'read' | 'write') => (collection: { readonly name: string }) => ({
     name: collection.name,
     access: kind,
@@ -50,7 +51,7 @@ export function explainPlan(
     warnings,
     modifies: plan.modifies,
     ...(strategy && { strategy }),
-    ...(plan.isSql === true && { tree: planTreeOf(plan.root, nodes) }),
+    ...(plan.isSql === true && { tree: planTreeOf(plan.root, nodes, policies) }),
   };
 }
 

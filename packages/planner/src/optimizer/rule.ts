@@ -80,7 +80,7 @@ export function mapNested(
 const concealedRows = 10_000;
 
 /** Replaces the statistics of some collections by constants, so that neither a plan nor its estimates depend on their rows. */
-export function concealing(statistics: Statistics, concealed: Plan['concealed']): Statistics {
+export function concealing(statistics: Statistics, { concealed, reads, writes }: Plan): Statistics {
   if (concealed === undefined) return statistics;
   return {
     ...statistics,
@@ -96,7 +96,7 @@ export function concealing(statistics: Statistics, concealed: Plan['concealed'])
               concealed.get(index.collectionId) === 'rows'
                 ? concealedRows
                 : statistics.indexStatistics(index).entries,
-            selectivity: index.unique ? 1 : 0.1,
+            selectivity: assumedSelectivity(index, [...reads, ...writes]),
           }
         : statistics.indexStatistics(index),
     estimateSearch: (index, query) =>
@@ -106,6 +106,15 @@ export function concealing(statistics: Statistics, concealed: Plan['concealed'])
         ? undefined
         : statistics.sample?.(collection.use?.collection ?? collection),
   };
+}
+
+/** Derives the share of distinct keys from definitions alone. */
+function assumedSelectivity(index: IndexInfo, collections: readonly CollectionInfo[]): number {
+  if (index.unique) return 1;
+  const { columns = [] } = collections.find(({ id }) => id === index.collectionId) ?? {};
+  const isFlag = (field: string): boolean =>
+    columns.some(({ name, type }) => name === field && type === 'bool');
+  return index.fields.every(isFlag) ? Math.min(0.1, 2 ** index.fields.length / concealedRows) : 0.1;
 }
 
 /** Whether policies hide rows of a scanned collection from the reader. */

@@ -364,6 +364,8 @@ export interface QueryRun {
   readonly callsVolatileCode?: boolean;
   /** For a query over the rows in its first parameter: the attributes that decide its result within a statement, if only they do. */
   readonly decisiveAttributes?: readonly string[] | undefined;
+  /** What the optimizer expects of the whole query. A unit of cost is a record that a full scan reads. */
+  readonly estimate?: { readonly rows: number; readonly cost: number } | undefined;
   /** Instead of `next`, for a read in the caller's transaction whose results are arrays: yields a vector for each element. */
   columns?(): AsyncIterable<Pick<ScannedColumns<never>, 'length' | 'vectors'>>;
   /** Whether the query modifies data. */

@@ -44,6 +44,10 @@ export class StatementCaller implements Caller {
     return this.#roles.privileges;
   }
 
+  get settings(): object {
+    return this.scope.parameters.values;
+  }
+
   get signal(): AbortSignal {
     return this.cancellation.signal;
   }

@@ -52,8 +52,7 @@ export async function* runPolicy(
     signal,
   });
   try {
-    onPlan?.(run);
-    yield* run.columns!();
+    if (onPlan?.(run) !== false) yield* run.columns!();
   } finally {
     await run.close();
   }

@@ -59,7 +59,7 @@ export interface SqlScope extends SequenceUser {
   readonly isConnection: boolean;
   setting(name: string): string | undefined;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
-  readonly parameters: Pick<SqlSettings, 'override' | 'common' | 'all' | 'changed'>;
+  readonly parameters: Pick<SqlSettings, 'override' | 'common' | 'all' | 'changed' | 'values'>;
   readonly databaseName: string;
   readonly backendPid: number;
   readonly clientAddress: string | undefined;

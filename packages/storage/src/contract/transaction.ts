@@ -782,6 +782,10 @@ export interface RowLoader extends Loader {
 export interface AccessGuard {
   /** For a read that may never be made. @throws PERMISSION_DENIED unless the collection may be used as the plan says. */
   mustUse(collection: CollectionInfo): void;
+  /** For a plan that is shown: the condition that policies impose on the rows of a collection, if any. */
+  policyOn(collection: CollectionInfo): string | undefined;
+  /** Returns the transaction for one query that writes nothing. It remembers the results of policies. */
+  forReadingQuery(): Transaction;
   /** For a query that continues. @throws PERMISSION_DENIED if the access to an object has been narrowed since it began. */
   mustStillRead(objects: readonly CollectionInfo[]): void;
   /** Removes the values that the principal may not read from an error. */

@@ -1,9 +1,15 @@
-import type { Env } from '@themisdb/base';
+import { compareBytes, makeObject, type Env } from '@themisdb/base';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { KvEntry } from '@themisdb/kv';
+import type { Uuid } from '@themisdb/protocol';
+import { tokenOf } from '@themisdb/sharding';
+import { isPersistent, persistentIndex } from '../catalog/persistent-index.ts';
+import type { IndexEntry, IndexRange, TableReader } from '../contract/transaction.ts';
 import { decodeBody } from '../format/codec/row-codec.ts';
 import { envelopeBytes } from '../format/envelope.ts';
-import { ownerOfEntry, type EntryEncoder, type RawEntry } from './entries.ts';
+import { KeySpace } from '../format/keys.ts';
+import { EntryEncoder, ownerOfEntry, StoredEntry, type RawEntry } from './entries.ts';
+import { keyRangeOf } from './range.ts';
 
 interface Encoders {
   readonly env: Pick<Env, 'timers'>;
@@ -27,4 +33,45 @@ export async function indexEntriesOf(
       found.push({ encoder, entry });
   }
   return found;
+}
+
+/** Whether each entry of an index consists of plain attributes of its record, and a record has at most one. */
+export function hasPlainEntries(index: IndexInfo): boolean {
+  return (
+    isPersistent(index) &&
+    index.rowFormat === undefined &&
+    [...index.paths, ...index.storedPaths].every(
+      ({ steps, expandAfter }) => steps.length > 0 && expandAfter === undefined,
+    )
+  );
+}
+
+const fetchedRowsMax = 100;
+
+/** Returns the entries that some entities have in a range of such an index, in its order. It reads their records instead. */
+export async function entriesIn(
+  collection: CollectionInfo,
+  index: IndexInfo,
+  range: IndexRange,
+  uuids: readonly Uuid[],
+  reader: Pick<TableReader, 'getMany'>,
+): Promise<IndexEntry[]> {
+  const keys = new KeySpace(0);
+  const encoder = new EntryEncoder(keys, index, persistentIndex);
+  const { gte, lt } = keyRangeOf(encoder, range);
+  const paths = encoder.attributes!.map((name) => ({ steps: [name] }));
+  const entries: StoredEntry[] = [];
+  for (let start = 0; start < uuids.length; start += fetchedRowsMax)
+    for (const record of await reader.getMany(uuids.slice(start, start + fetchedRowsMax))) {
+      if (record === undefined) continue;
+      const document = makeObject();
+      for (const path of paths) document[path.steps[0]!] = record.read(path);
+      const owner = ownerOfEntry(
+        keys.record(collection.id, tokenOf(collection, record.uuid), record.uuid),
+      );
+      for (const { key, value } of encoder.entriesOf(document, owner))
+        if (compareBytes(gte, key) <= 0 && compareBytes(key, lt) < 0)
+          entries.push(new StoredEntry(index, key, value.slice()));
+    }
+  return entries.sort((a, b) => compareBytes(a.key, b.key));
 }

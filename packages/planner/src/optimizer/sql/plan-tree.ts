@@ -1,7 +1,7 @@
 // Presents a plan as PostgreSQL does: as a tree of scans, joins, sorts and aggregates, with conditions in SQL.
 
 import { sqlNameOf, type IndexInfo } from '@themisdb/catalog';
-import { indexOfSql } from '@themisdb/storage';
+import { indexOfSql, type AccessGuard } from '@themisdb/storage';
 import { operandsOf } from '@themisdb/expression';
 import type { ExplainedNode, PlanTree } from '../../plan/explanation.ts';
 import { attribute, binary, reference } from '../../plan/build.ts';
@@ -35,15 +35,24 @@ const loopTypes: Readonly<Record<string, string>> = {
   analysis: 'Graph Analysis',
 };
 
-export function planTreeOf(root: Pipeline, nodes: readonly ExplainedNode[]): PlanTree {
-  return new TreeBuilder(root, nodes).build(root);
+/** The transaction applies them, so they are not part of the plan. */
+export type Policies = Pick<AccessGuard, 'policyOn'>;
+
+export function planTreeOf(
+  root: Pipeline,
+  nodes: readonly ExplainedNode[],
+  policies: Policies | undefined,
+): PlanTree {
+  return new TreeBuilder(root, nodes, policies).build(root);
 }
 
 class TreeBuilder {
   readonly #explained: ReadonlyMap<number, ExplainedNode>;
   readonly #text: SqlText;
+  readonly #policies: Policies | undefined;
 
-  constructor(root: Pipeline, nodes: readonly ExplainedNode[]) {
+  constructor(root: Pipeline, nodes: readonly ExplainedNode[], policies: Policies | undefined) {
+    this.#policies = policies;
     this.#explained = new Map(nodes.map((node) => [node.id, node]));
     this.#text = new SqlText(eachNode(root).filter(({ type }) => type === 'scan').length > 1);
   }
@@ -148,7 +157,10 @@ class TreeBuilder {
       case 'count':
         return loop([
           node.words.length === 0 ? 'Row Count' : 'Text Statistics',
-          { 'Relation Name': sqlNameOf(node.collection) },
+          {
+            'Relation Name': sqlNameOf(node.collection),
+            Policy: this.#policies?.policyOn(node.collection),
+          },
         ]);
       case 'join': {
         const [body] = nested as [PlanTree];
@@ -241,6 +253,7 @@ class TreeBuilder {
         ...names,
         ...properties,
         'Shard Cond': routed && this.#text.of(routed),
+        Policy: this.#policies?.policyOn(collection),
         Filter: this.#text.all(filters, [...covered, ...byKey]),
       },
     ];

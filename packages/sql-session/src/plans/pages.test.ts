@@ -1,0 +1,131 @@
+// The statements that ORMs send for the pages of an application. Each test counts what they read or call.
+import { expect, test } from 'vitest';
+import { withThresholds } from '@themisdb/testing';
+import { countRecordReads, withCountingSql, type CountingSql } from '../testing/rows-read.ts';
+
+/** A call of `is_member` reads one row of `members`. Person 7 is in team 7, and has written 3 notes. */
+const schema = [
+  'CREATE TABLE teams (id int PRIMARY KEY, name text)',
+  'CREATE TABLE members (person int PRIMARY KEY, team int)',
+  'CREATE TABLE notes (id int PRIMARY KEY, team int, author int, created int, rank int)',
+  'CREATE TABLE replies (id int PRIMARY KEY, note int, author int)',
+  "INSERT INTO teams SELECT i, 't' || i FROM generate_series(0, 9) i",
+  'INSERT INTO members VALUES (7, 7), (8, 8)',
+  'INSERT INTO notes SELECT i, i % 10, i % 200, i, i FROM generate_series(1, 600) i',
+  'INSERT INTO replies SELECT i, i, i % 100 FROM generate_series(1, 600) i',
+  'CREATE INDEX ON notes (created)',
+  'CREATE INDEX ON notes (author)',
+  'CREATE INDEX ON replies (note)',
+  'CREATE INDEX ON replies (author)',
+  `CREATE FUNCTION is_member(t int) RETURNS bool STABLE SECURITY DEFINER LANGUAGE sql
+   AS $$SELECT team = t FROM members WHERE person = current_setting('app.me')::int$$`,
+  'CREATE ROLE app',
+  'GRANT SELECT ON notes, replies, members TO app',
+  'ALTER TABLE notes ENABLE ROW LEVEL SECURITY',
+  "SET app.me = '7'",
+];
+
+function withNotes(body: (scene: CountingSql) => Promise<void>, shards = 1): Promise<void> {
+  return withCountingSql(shards, async (scene) => {
+    await scene.sql.rows(...schema);
+    await body(scene);
+  });
+}
+
+test('a lateral join that only adds columns runs for the rows that LIMIT keeps', () =>
+  withNotes(async ({ measure, sql }) => {
+    const page = (lateral: string): string =>
+      `SELECT n.id, t.data FROM notes n LEFT JOIN LATERAL (${lateral}) t ON true ORDER BY n.rank DESC LIMIT $2`;
+    for (const lateral of [
+      'SELECT json_build_array(name) AS data FROM (SELECT * FROM teams WHERE id = n.team LIMIT $1) t',
+      'SELECT json_agg(id) AS data FROM (SELECT * FROM replies WHERE note = n.id LIMIT $1) r',
+      'SELECT id AS data FROM replies WHERE note = n.id ORDER BY author LIMIT $1',
+    ])
+      expect((await measure(page(lateral), ['1', '5'])).rowsRead, lateral).toBeLessThanOrEqual(610);
+
+    // The plan for a limit of one must not serve others.
+    const several = page('SELECT id AS data FROM teams WHERE id >= n.team ORDER BY id LIMIT $1');
+    const lookup = page('SELECT name AS data FROM teams WHERE id = n.team LIMIT $1');
+    const rows = async (text: string, limit: string): Promise<string> =>
+      (await sql.outcome(text, [limit, '2'])).rows!.join(' ');
+    expect(await rows(several, '1')).toBe('600,0 599,9');
+    expect(await rows(several, '2')).toMatch(/^600,\d 600,\d$/);
+    expect(await rows(lookup, '1')).toBe('600,t0 599,t9');
+    expect(await rows(lookup, '0')).toBe('600, 599,');
+  }));
+
+test('a lateral lookup by key is an ordinary join', () =>
+  withNotes(async ({ measure }) => {
+    const { rowsRead } = await measure(
+      'SELECT n.id, t.name FROM notes n LEFT JOIN LATERAL (SELECT * FROM teams WHERE id = n.team LIMIT 1) t ON true',
+    );
+    expect(rowsRead).toBeLessThanOrEqual(610);
+  }));
+
+test('EXISTS under OR is evaluated once', () =>
+  withNotes(async ({ sql }) => {
+    const text = `SELECT count(*) FROM notes n WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE note = n.id AND author = 7)`;
+    expect(await sql.rows(text)).toEqual(['9']);
+    const plan = await sql.rows(`EXPLAIN ANALYZE ${text}`);
+    expect(plan.find((line) => line.includes('on replies'))).toContain('rows=6 loops=1)');
+  }));
+
+test.each([1, 3])('the rows before an OFFSET are not fetched, on %i shards', (shards) =>
+  withNotes(async ({ measure, sql }) => {
+    const text = 'SELECT * FROM notes WHERE created % 2 = 0 ORDER BY created LIMIT 2 OFFSET 30';
+    expect(await sql.rows(text)).toEqual(['62|2|62|62|62', '64|4|64|64|64']);
+    expect((await measure(text)).recordsFetched).toBe(2);
+    expect(await sql.rows('SELECT * FROM notes ORDER BY created LIMIT 2 OFFSET 1e12')).toEqual([]);
+  }, shards),
+);
+
+test('a stable function is called once for identical arguments', () =>
+  withNotes(async ({ measure, sql }) => {
+    const text = 'SELECT count(*) FROM notes WHERE is_member(team)';
+    expect(await sql.rows(text)).toEqual(['60']);
+    expect((await measure(text)).rowsRead).toBe(600 + 10);
+    await withThresholds({ rememberedResultsMax: 3 }, async () =>
+      expect(await sql.rows(text)).toEqual(['60']),
+    );
+    await sql.rows('ALTER FUNCTION is_member VOLATILE');
+    expect((await measure(text)).rowsRead).toBe(600 + 600);
+  }));
+
+test('a policy calls its function once for identical arguments, in each statement', () =>
+  withNotes(async ({ measure, sql }) => {
+    await sql.rows('CREATE POLICY own ON notes USING (is_member(team))', 'SET ROLE app');
+    const newest = 'SELECT id FROM notes ORDER BY created DESC LIMIT 30';
+    expect((await measure('SELECT count(*) FROM notes')).rowsRead).toBe(10);
+    expect((await measure(newest)).rowsRead).toBe(30 + 10);
+    await sql.rows('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
+    expect((await sql.rows(newest))[0]).toBe('597');
+    expect((await sql.rows("SET app.me = '8'", newest))[0]).toBe('598');
+  }));
+
+test('an index scan that meets mostly hidden rows asks the policy for the visible ones', () =>
+  withNotes(async (scene) => {
+    const { sql } = scene;
+    await sql.rows(
+      "CREATE POLICY own ON notes USING (author = current_setting('app.me')::int)",
+      'SET ROLE app',
+    );
+    const text = 'SELECT id FROM notes ORDER BY created DESC LIMIT 10';
+    await sql.rows(text);
+    const reads = countRecordReads(scene);
+    expect(await sql.rows(text)).toEqual(['407', '207', '7']);
+    expect(reads.count).toBeLessThan(100);
+  }));
+
+test('EXPLAIN shows the policy of each scan', () =>
+  withNotes(async ({ sql }) => {
+    await sql.rows('CREATE POLICY own ON notes USING (is_member(team))');
+    const policiesIn = async (text: string): Promise<string[]> =>
+      (await sql.rows(text)).map((line) => line.trim()).filter((line) => line.startsWith('Policy'));
+    expect(await policiesIn('EXPLAIN SELECT * FROM notes')).toEqual([]);
+    await sql.rows('SET ROLE app');
+    for (const text of [
+      'EXPLAIN SELECT count(*) FROM notes',
+      'EXPLAIN ANALYZE SELECT * FROM notes JOIN replies ON note = notes.id WHERE created = 7',
+    ])
+      expect(await policiesIn(text)).toEqual([expect.stringContaining('is_member(team)')]);
+  }));

@@ -35,6 +35,15 @@ const plotted: readonly Case[] = [
 
 const topics: readonly Topic[] = [
   {
+    title: 'The queries of applications',
+    text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications with up to 20,000 rows in a table. A third of them also run under each of three policies. Each runs only six times, on a server that has just started.',
+    cases: [
+      ['Geometric mean', 'applications', 'geometric mean'],
+      ['Geometric mean without policies', 'applications', 'without a policy'],
+      ['Worst statement', 'applications', 'worst statement'],
+    ],
+  },
+  {
     title: 'SQL',
     text: 'pgbench has 16 clients, Django and Optuna have one, and the other transactions have eight. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
     cases: [

@@ -45,6 +45,22 @@ export const published: readonly Section[] = [
     },
   },
   {
+    title: 'Applications',
+    text: 'CPU time of [the statements that libraries write](../README.md#finding-cliffs). The first run, before any tuning and with all runs of a statement in a row, had 193 cliffs, a geometric mean of 4.7 and a worst statement of 578 times PostgreSQL’s time.',
+    workloads: {
+      applications: {
+        statements: {},
+        cliffs: { value: 0 },
+        'geometric mean': { ratio: 0.67 },
+        'worst statement': {},
+        'without a policy': {},
+        'policy by claim': {},
+        'policy by membership': {},
+        'policy by function': {},
+      },
+    },
+  },
+  {
     title: 'SQL',
     text: 'pgbench has 16 clients at scale 1, and TPC-H scale 0.1 and 1. First runs have a cold cache. `sql-cost` is CPU time per transaction, and `hot-rows` its syncs when each takes 5 ms longer. `policy` is CPU time against the same `WHERE`. `whole-table` is CPU time or elapsed time per row on a fresh server, with a UUID key, a check, a timestamp, a decimal and text; [its gaps have known causes](../../docs/internals/sorted-runs.md#where-postgresql-does-less).',
     workloads: {

@@ -27,6 +27,7 @@ import {
   provisionalFrom,
   type RecordPlace,
 } from '@themisdb/storage/format';
+import type { LockHolder } from '../locks/lock-holder.ts';
 import type { TransactionDeps } from './deps.ts';
 import type { Effects, Locking } from '@themisdb/storage/commit';
 import { StagedLayer } from './bulk/staged-layer.ts';
@@ -187,6 +188,15 @@ export class TransactionState {
           'a write of this size would lock its whole table, which this caller may not; write fewer rows at a time',
         details: { limit: 'writes', sqlstate: '54000' },
       });
+    return this.#locksOnDemand;
+  }
+
+  /** Holds the row locks that an optimistic commit needs, which any caller may take. */
+  get lockHolder(): LockHolder {
+    return this.#locksOnDemand.holder;
+  }
+
+  get #locksOnDemand(): TableLocks {
     return (this.heldTables ??= new OptimisticTableLocks(
       this.deps,
       this.deps.retries.holderOf(this),

@@ -272,7 +272,7 @@ export class StoreTransaction implements Transaction {
         const hasLocks = (locks ?? queued ?? retries.holderOf(state)) !== undefined;
         try {
           if (state.statements.requested !== undefined)
-            await retries.lockRequestedRows(state, queued ?? state.tableLocks.holder);
+            await retries.lockRequestedRows(state, queued ?? state.lockHolder);
           const grants = (queued ?? retries.holderOf(state))?.grants;
           const extras = locks?.commitExtras() ?? (grants && { grants, isPessimistic: false });
           const committed = await committer.commit(state, extras);

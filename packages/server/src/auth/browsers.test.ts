@@ -153,6 +153,19 @@ describe.each(Object.entries(kinds))('with %s', (_, issue) => {
     await post(token, '/transaction/rollback', { id });
   });
 
+  test('the stored code of its write may lock a row', async () => {
+    await admin.query(`
+      CREATE TABLE carts (id int PRIMARY KEY); INSERT INTO carts VALUES (1);
+      CREATE FUNCTION has_cart(int) RETURNS bool LANGUAGE sql AS 'SELECT true FROM carts WHERE id = $1 FOR UPDATE';
+      CREATE TABLE items (id int PRIMARY KEY, cart int CHECK (has_cart(cart)));
+      GRANT ALL ON carts, items TO web`);
+    onTestFinished(async () => {
+      await admin.query('DROP TABLE items, carts; DROP FUNCTION has_cart');
+    });
+    expect((await sql('INSERT INTO items VALUES (1, 1)')).status).toBe(200);
+    expect((await post(token, '/entity/items', { id: 2, cart: 1 })).status).toBe(201);
+  });
+
   test('its retry does not hold off the writers of what it has read', async () => {
     const begin = async (json = {}): Promise<string> =>
       (await post(token, '/transaction/begin', json)).json.id;

@@ -70,6 +70,11 @@ describe.each([1, 3])('commitEvery on %i shards', (shards) => {
           };
           return writer;
         };
+        const at = transaction.at.bind(transaction);
+        transaction.at = (snapshot) => {
+          const view = at(snapshot);
+          return view === transaction ? view : authorize(view);
+        };
         return transaction;
       };
       const text = 'FOR d IN docs REMOVE d IN docs OPTIONS { commitEvery: 100 }';

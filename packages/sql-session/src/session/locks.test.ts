@@ -41,6 +41,39 @@ test.each([
   }),
 );
 
+describe('a trigger that uses an older cursor', () => {
+  const withTrigger = (use: string): string => `
+    CREATE TABLE seen (x int);
+    CREATE FUNCTION use() RETURNS trigger LANGUAGE plpgsql AS $$
+      DECLARE c refcursor := 'c'; x int;
+      BEGIN ${use}; INSERT INTO seen VALUES (x); RETURN NULL; END $$;
+    CREATE TRIGGER use BEFORE UPDATE ON t EXECUTE FUNCTION use()`;
+  const declare = 'DECLARE c CURSOR WITH HOLD FOR SELECT generate_series(1, 5)';
+
+  test.each([1, 3])('gets each of its rows once, on %i shards', (shards) =>
+    withAccounts({ shards }, async ({ a }) => {
+      await a.must(withTrigger('FETCH c INTO x'));
+      await a.must(declare);
+      for (const text of [bump(1), 'UPDATE t SET n = 7', `BEGIN; ${bump(1)}; COMMIT`])
+        await a.must(text);
+      expect(await a.must('SELECT sum(x) FROM seen')).toBe('6');
+    }),
+  );
+
+  test.each(['FETCH c INTO x', 'CLOSE c'])('keeps its statement from being repeated: %s', (use) =>
+    withAccounts({ shards: 1 }, async ({ a, b, env }) => {
+      await a.must(withTrigger(use));
+      await a.must(`BEGIN; SET LOCAL session_replication_role = replica; ${bump(1)}`);
+      await b.must(declare);
+      const outcome = b.query('UPDATE t SET n = n + 1');
+      await env.timers.sleep(100);
+      await a.must('COMMIT');
+      expect(await outcome).toBe('ERROR 40001');
+      expect(await a.must('SELECT count(*) FROM seen')).toBe('0');
+    }),
+  );
+});
+
 test('a long queue of waiters is no deadlock, and a wait ends with lock_timeout or a cancellation', () =>
   withAccounts({ shards: 2 }, async ({ a, b, c, env }) => {
     await a.must(`BEGIN; ${bump(1)}`);

@@ -72,6 +72,19 @@ export class PortalRegistry {
     return () => this.closeWhere((portal) => (this.#numbers.get(portal) ?? 0) > last);
   }
 
+  /** Returns the function that names a present cursor which has been moved or closed by then. Neither can be undone. */
+  markPositions(): () => string | undefined {
+    if (this.#portals.size === 0) return noCursor;
+    const marks = Array.from(this.#portals, ([name, portal]) => {
+      return { name, portal, position: portal.position };
+    });
+    return () =>
+      marks.find(
+        ({ name, portal, position }) =>
+          portal.position !== position || this.#portals.get(name) !== portal,
+      )?.name;
+  }
+
   /** Creates a portal. Its parameters have the types of the statement. */
   bind(name: string, statement: SessionStatement, params: readonly Value[]): Portal {
     const portal = new Portal(statement, params);
@@ -112,4 +125,5 @@ export class PortalRegistry {
   }
 }
 
+const noCursor = (): undefined => undefined;
 const isNotHeld = ({ hold }: Portal): boolean => hold !== 'held';

@@ -74,6 +74,7 @@ export class Portal {
   #lease: (() => Lease) | undefined;
   /** The number of rows of the first batch that have been returned. */
   #offset = 0;
+  #takes = 0;
   #memory: Lease | undefined;
   /** The part of the lease that is not for rows. */
   #keptBytes = 0;
@@ -94,6 +95,11 @@ export class Portal {
   /** Whether the statement is still running. */
   get isLive(): boolean {
     return this.#source !== undefined;
+  }
+
+  /** A number that changes whenever the portal returns rows. */
+  get position(): number {
+    return this.#takes;
   }
 
   get hasBufferedRows(): boolean {
@@ -163,6 +169,7 @@ export class Portal {
     if (!this.#isFinal) throwIfAborted(this.cancellation);
     const batch = this.#batches[0]!;
     const start = this.#offset;
+    this.#takes++;
     this.#offset += rowsMax;
     if (this.#offset >= batch.length) {
       this.#batches.shift();

@@ -1,5 +1,6 @@
 import { noItems } from '@themisdb/base';
 import type { SessionMark } from '@themisdb/query';
+import { sqlError } from '@themisdb/sql';
 import type { DrawnValues } from '../system-catalog/functions/sequences.ts';
 import type { BlockOwner, TransactionBlock } from './transaction-block.ts';
 
@@ -12,7 +13,7 @@ interface Session extends BlockOwner {
  * so that neither the statement nor its stored code can tell that an earlier attempt has run.
  *
  * The mark has all that a savepoint restores in the session, and also `currval` and the counts of advisory locks. Only notices
- * and the values of sequences cannot be taken back.
+ * and the values of sequences are not taken back. Nor can an older cursor be rewound, so an attempt that has used one is the last.
  */
 export class StatementMark implements SessionMark {
   readonly #session: Session;
@@ -20,6 +21,7 @@ export class StatementMark implements SessionMark {
   readonly #drawn: DrawnValues;
   readonly #lastAdvisoryCall: object;
   readonly #restoreBlock: () => void;
+  readonly #usedCursor: () => string | undefined;
   /** Each releases the advisory locks of an abandoned attempt, unless a later one has taken them again. */
   #releases: readonly (() => void)[] = noItems;
   #hasAttempted = false;
@@ -30,6 +32,7 @@ export class StatementMark implements SessionMark {
     this.#drawn = session.sequences.markDrawn();
     this.#lastAdvisoryCall = session.advisoryLocks.lastCall;
     this.#restoreBlock = session.block.markWithoutLocks();
+    this.#usedCursor = session.portals.markPositions();
   }
 
   beginAttempt(): void {
@@ -38,6 +41,13 @@ export class StatementMark implements SessionMark {
   }
 
   #rewind(): void {
+    const cursor = this.#usedCursor();
+    if (cursor !== undefined)
+      throw sqlError(
+        '40001',
+        `the statement met a concurrent change, and cannot run again because it has used cursor "${cursor}"`,
+        { hint: 'Retry the transaction, or lock the rows before the statement.' },
+      );
     const { sequences, advisoryLocks } = this.#session;
     this.#restoreBlock();
     this.#restoreSettings();

@@ -206,6 +206,17 @@ test.each(['csv', 'jsonl'])('numbers in %s keep their digits, or are refused', a
   ]);
 });
 
+test('numbers keep their digits in an array, and under a name with escapes', async () => {
+  await client.sql('CREATE TABLE amounts (a numeric[], é numeric, j jsonb)');
+  const line = String.raw`{"a": [99999999999999.99], "\u00e9": 0.99999999999999999, "j": [0.10000000000000001, 89999999999999.99]}`;
+  const { err } = await cli.run(['import', cli.file('amounts.jsonl', line)]);
+  expect(err).toContain('numbers such as 89999999999999.99 were rounded');
+  expect(await values('SELECT a::text, é::text FROM amounts')).toEqual([
+    '{99999999999999.99}',
+    '0.99999999999999999',
+  ]);
+});
+
 test('a document keeps a long integer, and a fraction that it cannot keep is named', async () => {
   const file = cli.file('long.jsonl', '{"a": [9007199254740993.0], "b": 0.10000000000000000001}');
   expect((await cli.run(['import', file, '--create'])).err).toContain(

@@ -30,8 +30,22 @@ function tryIntegerText(text: string): string | undefined {
   return isInt64(value) ? String(value) : undefined;
 }
 
-/** Programs print a double with up to this many digits, to which rounding does no harm. */
-const printedDigitsMax = 17;
+/** Whether a number is a double that a program has printed with surplus digits, such as `0.10000000000000001`. */
+function isPrintedDouble(text: string): boolean {
+  const { digits } = significandOf(text);
+  const printed = Number(text).toPrecision(Math.min(digits.length, 100));
+  return significandOf(printed).digits === digits;
+}
+
+/** Decodes a JSON string whose bytes are given as Latin-1. The server refuses an invalid one. */
+function tryName(label: string): string | undefined {
+  try {
+    return JSON.parse(Buffer.from(label, 'latin1').toString()) as string;
+  } catch {
+    return undefined;
+  }
+}
+
 const mayBeRounded = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+e)/i;
 /** A string, with the colon that makes it a name; or a number; or a bracket. */
 const jsonToken = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|(-?\d[\d.e+-]*)|[{}[\]]/gi;
@@ -43,8 +57,7 @@ export class ExactNumbers {
   #rounded: string | undefined;
 
   constructor(columns: readonly ColumnBody[] = []) {
-    const labelOf = (name: string): string => Buffer.from(JSON.stringify(name)).toString('latin1');
-    this.#columns = new Map(columns.map((column) => [labelOf(column.name), column]));
+    this.#columns = new Map(columns.map((column) => [column.name, column]));
   }
 
   /** Latin-1 preserves the bytes of each line. */
@@ -69,20 +82,28 @@ export class ExactNumbers {
   #convertRecord(record: string): string {
     if (!mayBeRounded.test(record)) return record;
     let depth = 0;
-    let column: ColumnBody | undefined;
+    let label = '';
     return record.replaceAll(jsonToken, (token, text?: string, colon?: string, number?: string) => {
-      if (number !== undefined) return this.#convertNumber(number, column);
+      if (number !== undefined) return this.#convertNumber(number, label);
       if (text === undefined) depth += '{['.includes(token) ? 1 : -1;
-      else if (colon !== undefined && depth === 1) column = this.#columns.get(text);
+      else if (colon !== undefined && depth === 1) label = text;
       return token;
     });
   }
 
-  #convertNumber(text: string, column: ColumnBody | undefined): string {
-    const type = column?.sql?.type ?? column?.type ?? '';
+  /** The type of the column with this label, or of its elements. Empty if there is no such column. */
+  #typeOf(label: string): string {
+    const name = this.#columns.size === 0 ? undefined : tryName(label);
+    const column = name === undefined ? undefined : this.#columns.get(name);
+    return column?.sql?.type.replace(/^_/, '') ?? column?.type ?? '';
+  }
+
+  #convertNumber(text: string, label: string): string {
     // The server itself keeps or refuses a plain integer, and refuses what is not a number.
     const isItsConcern = !/[.e]/i.test(text) || !jsonNumber.test(text);
-    if (isItsConcern || type.startsWith('float')) return text;
+    if (isItsConcern) return text;
+    const type = this.#typeOf(label);
+    if (type.startsWith('float')) return text;
     const isInteger = /^int\d?$/.test(type);
     if (survivesAsDouble(text))
       return isInteger && !Number.isSafeInteger(Number(text))
@@ -92,7 +113,7 @@ export class ExactNumbers {
     if (integer !== undefined) return integer;
     // A decimal column takes all digits of a string, and a column of integers refuses it.
     if (isInteger || type === 'numeric' || type === 'decimal') return `"${text}"`;
-    if (significandOf(text).digits.length > printedDigitsMax) this.#rounded ??= text;
+    if (!isPrintedDouble(text)) this.#rounded ??= text;
     return text;
   }
 }

@@ -18,13 +18,13 @@ afterEach(() => void vi.restoreAllMocks());
 
 /** The statements that are about their session, or that must not share a transaction. */
 const needsConnection =
-  /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|PREPARE|EXECUTE|DEALLOCATE|DECLARE|FETCH|MOVE|CLOSE|LISTEN|LOCK)\b|\b(TEMP|TEMPORARY|pg_temp|CONCURRENTLY|currval|lastval|set_config|pg_\w*advisory\w*)\b/i;
+  /^(BEGIN|START|COMMIT|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|PREPARE|EXECUTE|DEALLOCATE|DECLARE|FETCH|MOVE|CLOSE|LISTEN|LOCK)\b|\b(TEMP|TEMPORARY|pg_temp|CONCURRENTLY|currval|lastval|set_config|current_setting|pg_backend_pid|COMMIT|pg_\w*advisory\w*)\b/i;
 
 /** Whether a new session would be in the same state. */
 function isLikeNew(session: SqlSession): boolean {
   return (
     session.status === 'I' &&
-    session.parameters.values.session.size === 0 &&
+    [...session.parameters.values.session.keys()].every((key) => key === 'session_authorization') &&
     session.catalog.usedTemporarySchema === undefined
   );
 }
@@ -79,10 +79,15 @@ const pairs = scripts.flatMap((script, i) =>
 test.each(sampleByEffort(pairs, 1, scripts.length))(
   '%s has the results of PostgreSQL through %s',
   (_name, _way, enter, script) =>
-    withDatabase({}, async ({ open }) => {
+    withDatabase({}, async ({ open, env }) => {
       const sql = new TestSql(open);
+      expect(isLikeNew(sql.session)).toBe(true);
+      let hasRolledBack = false;
       const results = await withResults(script, ';', async (entry) => {
         const statement = withParams(entry);
+        // A rollback unlocks its tables in the background. Until then, a transaction over HTTP is told to try again.
+        if (sql.session.status === 'I' && hasRolledBack) await env.timers.sleep(100);
+        hasRolledBack = /^ROLLBACK\b/i.test(entry);
         const mayEnter = isLikeNew(sql.session) && !needsConnection.test(entry);
         const outcome = mayEnter ? await outcomeThrough(enter, sql.session, statement) : undefined;
         return resultLines(outcome ?? (await sql.outcome(...statement)), entry);

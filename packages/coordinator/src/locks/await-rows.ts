@@ -5,7 +5,7 @@ import type { KeyLock, LockWait, WaitPolicy } from '@themisdb/storage';
 import type { KeyText } from '@themisdb/storage/format';
 import type { LockModes } from '@themisdb/storage/commit';
 import type { DistributedView } from '../read/distributed-view.ts';
-import { LockHolder } from './lock-holder.ts';
+import type { LockHolder } from './lock-holder.ts';
 import { restart } from './restart.ts';
 import { WantedLocks } from './row-locks.ts';
 

@@ -21,7 +21,7 @@ import {
   validatedError,
 } from '@themisdb/storage';
 import { mustHaveUnusedKeys, findIdempotencyRecord } from './idempotency.ts';
-import { TransactionState } from './state.ts';
+import type { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
 import { VisibleWrites } from './command-snapshot.ts';

@@ -136,7 +136,7 @@ test('settings follow their transaction, and changes are reported', async () => 
     await script(
       `set timezone = 'asia/tokyo'`,
       `begin; set application_name = a; set local timezone = -7; savepoint s; set my.flag = 1; rollback to s`,
-      'show my.flag',
+      'show my.flag; show my.other',
       'show timezone',
       'commit',
       `set statement_timeout = 120000; show statement_timeout; set server_version = 1`,
@@ -147,7 +147,7 @@ test('settings follow their transaction, and changes are reported', async () => 
   ).toEqual([
     'C SET, S TimeZone=Asia/Tokyo, Z I',
     'C BEGIN, C SET, C SET, C SAVEPOINT, C SET, C ROLLBACK, S application_name=a, S TimeZone=<-07>+07, Z T',
-    'E 42704, Z E',
+    'D , C SHOW, E 42704, Z E',
     'E 25P02, Z E',
     'C ROLLBACK, S application_name=, S TimeZone=Asia/Tokyo, Z I',
     'C SET, D 2min, C SHOW, E 55P02, Z I',

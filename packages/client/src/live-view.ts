@@ -21,7 +21,7 @@ interface OwnWrite<Result> {
  * What a page shows of one live query: its last result, and on top of it the page's own writes.
  *
  * A result that arrives while a write is running may or may not contain that write, so it is not shown. Once the writes have
- * ended, the view subscribes anew. The first result of a subscription contains all acknowledged writes, on any number of
+ * ended, the view resubscribes. The first result of a subscription contains all acknowledged writes, on any number of
  * shards, and so takes the place of their previews in one step.
  */
 export class LiveView<Result> {

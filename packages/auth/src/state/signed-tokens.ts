@@ -206,7 +206,7 @@ export class SignedTokens implements TokenIssuer {
     if (endsMs <= this.#database.env.clock.nowMs()) return 'it has expired';
     if (signed.keyId !== snapshot.signingKey?.id) return unknownKey;
     if (signed.roleOid !== snapshot.user(name)?.oid) return 'its role was dropped';
-    // The role may have gained rights since the token was made. The details are for the application, not for a stranger.
+    // The role may have gained rights since the token was made. The details are for the application, not for the token's holder.
     return (
       this.#objectionTo(name, signed.namespace) &&
       'its role now administers, owns objects or bypasses policies'

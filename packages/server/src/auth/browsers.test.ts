@@ -1,4 +1,4 @@
-// What a stranger can do with each kind of a browser's credential. See `allowedForBrowsers`.
+// What an untrusted client can do with each kind of a browser's credential. See `allowedForBrowsers`.
 import { Coordinator } from '@themisdb/coordinator';
 import { allowedForBrowsers } from '@themisdb/database';
 import { SqlSession } from '@themisdb/sql-session';

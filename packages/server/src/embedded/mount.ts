@@ -20,7 +20,7 @@ import type { Mount } from './types.ts';
 
 /** These concern one connection. */
 const hopByHop = /^(connection|keep-alive|transfer-encoding|upgrade|expect)$/;
-/** A browser adds these by itself. Only a token counts here, so it does not matter from which page a request comes. */
+/** A browser adds these automatically. Only a token counts here, so it does not matter from which page a request comes. */
 const ambient = /^(cookie|origin|sec-fetch-.*)$/;
 
 /** @throws INVALID_FIELD */

@@ -151,7 +151,7 @@ export async function runRoute(
   }
 }
 
-/** Whoever has been given a permission on the whole server is no stranger, and may use it through single sign-on. */
+/** A user with a server-wide permission is trusted, and may use it through single sign-on. */
 function mustBeForBrowsers({ method, path, permission }: Route): void {
   const name = `${method} ${path}`;
   if (!allowedForBrowsers.routes.has(name) && !serverWide.has(permission))

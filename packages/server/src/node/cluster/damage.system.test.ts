@@ -78,7 +78,8 @@ test.each([
   );
   const first = damaged.failed === undefined ? await total(damaged) : undefined;
   if (first?.status !== 200) {
-    if (first !== undefined) expect(first.code).toBe('DATA_CORRUPT');
+    // If an internal read has found the damage just before this one, the node has already stopped.
+    if (first !== undefined) expect(['DATA_CORRUPT', 'STORE_FAILED']).toContain(first.code);
     await until(() => damaged.failed);
     expect(damaged.failed).toMatchObject({ role: 'failed', failureCode: 'DATA_CORRUPT' });
     expect(existsSync(join(folder, 'state.damaged'))).toBe(true);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
+import { parseArgs, stripVTControlCharacters } from 'node:util';
 import { changedPaths } from './lib/change.mjs';
 import { planFor } from './lib/ci-plan.mjs';
 import { checkNode, root } from './lib/prepare.mjs';
@@ -91,6 +91,9 @@ function pathWith(...first) {
 
 // Commands
 
+/** The lines in which vitest names a failed test, each with the first line of its error. The summary repeats them. */
+const failures = [];
+
 /** Runs a command, and returns whether it passed. Steps overlap, so each line of output begins with its step. */
 async function run(step, [program, ...args], variables = {}) {
   const env = {
@@ -102,7 +105,14 @@ async function run(step, [program, ...args], variables = {}) {
     ...variables,
   };
   const child = spawn(program, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
-  const print = (line) => console.log(`[${step}] ${line}`);
+  let isAfterFailure = false;
+  const print = (line) => {
+    console.log(`[${step}] ${line}`);
+    const text = stripVTControlCharacters(line).trim();
+    const isFailure = text.startsWith('FAIL ');
+    if (isFailure || isAfterFailure) failures.push(`[${step}] ${text}`);
+    isAfterFailure = isFailure;
+  };
   for (const input of [child.stdout, child.stderr]) createInterface({ input }).on('line', print);
   const closed = new Promise((resolve) => child.once('close', resolve));
   const ending = await new Promise((resolve) => {
@@ -248,6 +258,7 @@ printHowToRepeat();
 if (!options.plan) {
   await runSteps();
   record('total', 0, allPassed());
+  if (failures.length > 0) console.log(['', ...failures.slice(0, 60)].join('\n'));
   console.log(['', ...results.map(({ line }) => line)].join('\n'));
   printHowToRepeat();
   // Exits even if a process that was left behind holds a pipe, but only once all output has been written.

@@ -18,7 +18,6 @@ import { themisError } from '@themisdb/protocol';
 import type { FragmentOutput, FragmentSources, Transaction } from '@themisdb/storage';
 import { loadSqlParser } from '@themisdb/sql';
 import { eachNode, explainPlan, type Explanation, type Sample } from '@themisdb/planner';
-import { ActiveQuery } from './active-query.ts';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
@@ -50,7 +49,9 @@ import { catalogKey } from './results/catalog-key.ts';
 import type { ListedQuery, QueryHost, QuerySettings } from './query-host.ts';
 import { mustBeWatchable } from './live-plan.ts';
 import { SharedSpools, SpooledList } from './exec/spill/value-list.ts';
+import { ReadingQuery } from './reading-query.ts';
 import { WriteAttempts } from './write-attempts.ts';
+import { WritingQuery } from './writing-query.ts';
 
 /** The limits that apply unless `QueryEngineOptions.limits` overrides them. */
 export const defaultQueryLimits: QueryLimits = {
@@ -210,7 +211,7 @@ class Engine implements QueryEngine {
     prepared: Prepared,
     { request, settings, startMs, cachedRunOf }: Launch,
   ): Awaitable<QueryRun> {
-    // The signal may have aborted during planning, and ActiveQuery only observes later aborts.
+    // The signal may have aborted during planning, and a query only observes later aborts.
     throwIfAborted(request.signal);
     const { plan, ast } = prepared;
     if (request.consistency?.isWatched === true) mustBeWatchable(plan, request.consistency);
@@ -220,7 +221,10 @@ class Engine implements QueryEngine {
     }
     const planMs = prepared.cached ? 0 : settings.env.clock.monotonicMs() - startMs;
     const deps = { request, prepared, settings, cached: cachedRunOf?.(prepared), planMs, startMs };
-    const query = new ActiveQuery(this.#host, deps);
+    const query =
+      plan.modifies || request.write !== undefined
+        ? new WritingQuery(this.#host, deps)
+        : new ReadingQuery(this.#host, deps);
     try {
       const starting = query.start();
       if (!(starting instanceof Promise)) return query;

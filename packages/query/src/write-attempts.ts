@@ -4,7 +4,7 @@ import type { QueryWrite, RunningQuery, WriteObserver } from './contract/query-e
 import { killed } from './exec/run.ts';
 import { waitLimitOf, type ListedQuery, type QueryHost, type QuerySettings } from './query-host.ts';
 
-/** The part of an `ActiveQuery` that its `WriteAttempts` use. */
+/** The part of a `WritingQuery` that its `WriteAttempts` use. */
 export interface Attempt extends ListedQuery {
   readonly isByKey: boolean;
   /** Ends the attempt without a report, because another one replaces it. */

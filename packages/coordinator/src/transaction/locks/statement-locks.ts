@@ -68,6 +68,8 @@ export class StatementLocks implements TableLocks {
   readonly #owner: Owner;
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
   #unlocked: WriteBufferMark | undefined;
+  /** How often the holder had waited when the attempt began. */
+  #waitsBefore = 0;
   /** The rows of `request` that are not locked yet, and their tables. */
   #requested:
     | {
@@ -141,6 +143,7 @@ export class StatementLocks implements TableLocks {
 
   beginAttempt(): void {
     this.#unlocked = this.#state.writes.buffer.position;
+    this.#waitsBefore = this.holder.waits;
   }
 
   endAttempt(): void {
@@ -332,12 +335,11 @@ export class StatementLocks implements TableLocks {
    */
   async lockAfterError(): Promise<void> {
     const state = this.#state;
-    const { waits } = this.holder;
     // Nothing is going to refer to the targets of its foreign keys.
     state.reads.forgetConstraintReads();
     await this.lockAll();
     // The holder may also have changed other rows on which the error depends.
-    if (this.holder.waits > waits && state.options.isolation === 'read committed')
+    if (this.holder.waits > this.#waitsBefore && state.options.isolation === 'read committed')
       throw restart('row changed');
   }
 

@@ -64,6 +64,7 @@ import { absentFormerOwners } from './changes/former-owners.ts';
 import type { ShardStates } from './read/shard-states.ts';
 import { TwoPhaseCommit } from './commit/two-phase-commit.ts';
 import { openAdvisoryLocks } from './locks/advisory-locks.ts';
+import { PendingReleases } from './locks/pending-releases.ts';
 import { RangeMoves } from './moves/range-moves.ts';
 import { DistributedView, type DistributedViewDeps } from './read/distributed-view.ts';
 import { Fragments } from './read/fragments.ts';
@@ -311,6 +312,10 @@ export class Coordinator implements Store, ChangeFeed {
     return openAdvisoryLocks(this.#transactionDeps, session, onLost);
   }
 
+  takeReleases(session: string): Promise<unknown> | undefined {
+    return this.#transactionDeps.releases.take(session);
+  }
+
   createCollection(
     namespace: string,
     spec: CollectionSpec,
@@ -523,6 +528,7 @@ export class Coordinator implements Store, ChangeFeed {
       sequences: this.sequences,
       storedCode: this.storedCode,
       counts,
+      releases: new PendingReleases(),
       retries: new RetryWaits({ env, shards, counts, catalogStore, hasOneReplica }),
       committer,
       schemaCommitter,

@@ -79,15 +79,11 @@ const pairs = scripts.flatMap((script, i) =>
 test.each(sampleByEffort(pairs, 1, scripts.length))(
   '%s has the results of PostgreSQL through %s',
   (_name, _way, enter, script) =>
-    withDatabase({}, async ({ open, env }) => {
+    withDatabase({}, async ({ open }) => {
       const sql = new TestSql(open);
       expect(isLikeNew(sql.session)).toBe(true);
-      let hasRolledBack = false;
       const results = await withResults(script, ';', async (entry) => {
         const statement = withParams(entry);
-        // A rollback unlocks its tables in the background. Until then, a transaction over HTTP is told to try again.
-        if (sql.session.status === 'I' && hasRolledBack) await env.timers.sleep(100);
-        hasRolledBack = /^ROLLBACK\b/i.test(entry);
         const mayEnter = isLikeNew(sql.session) && !needsConnection.test(entry);
         const outcome = mayEnter ? await outcomeThrough(enter, sql.session, statement) : undefined;
         return resultLines(outcome ?? (await sql.outcome(...statement)), entry);

@@ -38,11 +38,13 @@ import {
 } from '@themisdb/storage/format';
 import { lockModes, withWeaker, type LockModes } from '@themisdb/storage/commit';
 import { catalogShardId } from '@themisdb/sharding';
+import type { PendingReleases } from './pending-releases.ts';
 
 export interface LockHolderDeps {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly shards: ReadonlyMap<number, Shard>;
   readonly counts?: LockCounts;
+  readonly releases?: PendingReleases;
 }
 
 export interface LockHolderOptions {
@@ -189,8 +191,7 @@ export class LockHolder {
     if (locks.length + ranges.length === 0 && read === undefined && !isRevealed) return unchanged;
     if (locks.length > locksPerRequestMax) return this.#acquireInParts(shard, locks, how);
     const here = this.#on(shard);
-    if (here.releasing !== undefined)
-      return untilReleased(here).then(this.acquire.bind(this, shard, locks, how));
+    if (here.releasing !== undefined) return this.#acquireAfterRelease(shard, locks, how);
     for (let i = 0; i < locks.length; i++) {
       const { key, modes } = locks[i]!;
       this.#log.push({ shard, key, modes: modes & ~(here.held.get(key) ?? 0) });
@@ -208,12 +209,18 @@ export class LockHolder {
     if (this.#deps.counts !== undefined) this.#deps.counts.requests++;
     const first = this.#send(shard, request);
     const isAnswered = !(first instanceof Promise) && first.status !== 'waiting';
-    return andThen(
-      isAnswered ? first : this.#poll(shard, request, how, first),
-      noteGranted,
-      here,
-      locks,
+    return andThen(isAnswered ? first : this.#poll(shard, request, how, first), (result) =>
+      noteGranted(result, here, locks),
     );
+  }
+
+  async #acquireAfterRelease(
+    shard: number,
+    locks: readonly KeyLock[],
+    how: Acquisition,
+  ): Promise<Acquired> {
+    await untilReleased(this.#on(shard));
+    return await this.acquire(shard, locks, how);
   }
 
   #notHeld(shard: number, locks: readonly KeyLock[]): readonly KeyLock[] {
@@ -270,11 +277,13 @@ export class LockHolder {
     this.#isClosed = true;
     this.#heartbeat?.cancel();
     this.#lease?.timer.cancel();
-    for (const shard of this.#shards.keys())
-      this.#deps.shards
+    for (const [shard, here] of this.#shards) {
+      const unlocking = this.#deps.shards
         .get(shard)!
         .unlock(this.#id)
         .catch(() => undefined);
+      if (here.held.size > 0) this.#noteRelease(shard, unlocking);
+    }
     this.#shards.clear();
   }
 
@@ -297,7 +306,13 @@ export class LockHolder {
       const sequence = this.#nextSequence(here);
       const send = async (): Promise<unknown> => this.#send(shard, { sequence, releases });
       here.releasing = (here.releasing?.then(send) ?? send()).catch(() => undefined);
+      this.#noteRelease(shard, here.releasing);
     }
+  }
+
+  /** A shard that this node leads releases its locks before any other request can reach it. */
+  #noteRelease(shard: number, releasing: Promise<unknown>): void {
+    if (!this.#deps.shards.get(shard)!.isLocal) this.#deps.releases?.add(this.#session, releasing);
   }
 
   /** Releases the locks of an idle retry, unless staged writes rely on them. */

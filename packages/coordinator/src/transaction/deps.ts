@@ -15,6 +15,7 @@ import type { BodyArena, ShardContext } from '@themisdb/storage/commit';
 import type { KeySpace, RecordPlaces } from '@themisdb/storage/format';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
 import type { RetryWaits } from './locks/retry-waits.ts';
+import type { PendingReleases } from '../locks/pending-releases.ts';
 import type { Fragments } from '../read/fragments.ts';
 import type { OpenViews } from '../read/open-views.ts';
 import type { DistributedReader } from '../read/reader.ts';
@@ -61,6 +62,7 @@ export interface TransactionDeps extends Pick<ShardContext, 'encoderOf' | 'rules
   // Locking and committing.
 
   readonly counts: LockCounts;
+  readonly releases: PendingReleases;
   readonly retries: RetryWaits;
   readonly committer: TransactionCommitter;
 

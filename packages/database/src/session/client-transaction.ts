@@ -27,6 +27,8 @@ export interface TransactionSql {
   commit(caller: Caller, commit: () => Promise<Timestamp>): Promise<Timestamp>;
   /** Called when the transaction has ended, which can be during a call. */
   close(): void;
+  /** Waits briefly until other nodes can take the locks that the transaction has given up. */
+  awaitReleases(): Promise<void> | undefined;
 }
 
 /** The error of the calls that follow a failed SQL statement. */

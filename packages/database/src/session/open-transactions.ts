@@ -315,7 +315,9 @@ export class OpenTransactions {
     if (entry.state === 'open' && entry.isCommitting) throw outcomeUnknown(id);
     if (['rolled-back', 'expired', 'lost'].includes(entry.state)) return entry;
     return this.use(user, id, async (_, open) => {
+      const { sql } = open;
       this.#end(open as Entry, 'rolled-back');
+      await sql?.awaitReleases();
       return open;
     });
   }

@@ -269,6 +269,7 @@ export class Connection implements Batch<SqlServices> {
       }
       this.#isSkipping = hasFailed && !endsBatch;
       const mustFlush = hasFailed || frame.type === 'H' || wire.out.length >= flushBytes;
+      if (mustFlush) yield* awaited(this.session.awaitReleases());
       if (endsBatch) this.#host.recordEnd?.(this, this.#batchStatus, report);
       const flushing = endsBatch ? this.#ready() : mustFlush ? wire.flush() : undefined;
       if (flushing !== undefined) yield flushing;

@@ -143,6 +143,8 @@ async function inOwnTransactions(
     } finally {
       own.close();
       commits.close();
+      const releasing = own.session.awaitReleases();
+      if (releasing !== undefined) await releasing;
     }
     await given.caller.wait(backOff(given.database.env, attempt, backOffMs));
   }

@@ -127,6 +127,8 @@ export class RequestSession {
       signal.removeEventListener('abort', cancel);
       this.#caller = undefined;
       if (this.#isClosed) this.session.close();
+      const releasing = this.session.awaitReleases();
+      if (releasing !== undefined) await releasing;
     }
   }
 

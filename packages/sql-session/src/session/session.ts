@@ -6,10 +6,11 @@
  */
 import {
   andFinally,
+  andThen,
   awaited,
+  BugBoundary,
   Cancellation,
   isThemisError,
-  BugBoundary,
   perform,
   toHex,
   type Awaitable,
@@ -72,6 +73,9 @@ import { syncDefinitions } from '../system-catalog/names/sync-definitions.ts';
 import type { DatabaseCounters } from '../system-catalog/database-counters.ts';
 import { StatementPreparer } from './statement-preparer.ts';
 import { StatementMark } from '../statement/statement-mark.ts';
+
+/** See `awaitReleases`. */
+const releaseWaitMsMax = 1000;
 
 export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly engine: SqlEngine;
@@ -385,8 +389,28 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   /** Ends a batch without an error. Outside a transaction block, this commits. */
   finish(): Awaitable<void> {
     this.runner.endBatch();
-    return this.block.isExplicit ? undefined : this.work(() => this.commit());
+    const committing = this.block.isExplicit ? undefined : this.work(() => this.commit());
+    return andThen(committing, this.awaitReleases);
   }
+
+  /**
+   * Waits until others can take the locks that the session has given up, so that its client may tell them to. Call it before
+   * answering the client. It gives up on a leader that does not respond, whose locks expire by their lease.
+   */
+  readonly awaitReleases = (): Promise<void> | undefined => {
+    if (this.#lockSession === undefined) return undefined;
+    const { store, env } = this.engine.database;
+    const releasing = store.takeReleases(this.#lockSession);
+    const { recovery } = this.block;
+    if (releasing === undefined && recovery === undefined) return undefined;
+    return new Promise((resolve) => {
+      const timer = env.timers.after(releaseWaitMsMax, resolve);
+      void Promise.allSettled([releasing, recovery]).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  };
 
   /** Ends a batch after an error. */
   fail(): void {

@@ -43,6 +43,10 @@ export class TransactionSession extends RequestSession implements TransactionSql
     });
   }
 
+  awaitReleases(): Promise<void> | undefined {
+    return this.session.awaitReleases();
+  }
+
   get caller(): Caller {
     return this.session.access.caller;
   }

@@ -58,6 +58,11 @@ export interface Store {
    * @param onLost Called if the locks are gone, for example after a change of leader.
    */
   openAdvisoryLocks(session: string, onLost: (error: Error) => void): AdvisoryLocks;
+  /**
+   * Locks are released in the background. This returns a promise for the releases of a session that other nodes have not
+   * confirmed yet, or undefined if there are none. It reports each release only once, and never rejects.
+   */
+  takeReleases(session: string): Promise<unknown> | undefined;
   readonly sequences: Sequences;
   readonly watches: Watches;
   /** The number of shards that own data, and the query engine's function that runs fragments on them. */

@@ -4,7 +4,7 @@
  */
 export type Awaitable<T> = T | Promise<T>;
 
-// Several functions below pass their last arguments on to their callbacks. Code that runs for every request uses this
+// `andThen` and `orElse` pass their last arguments on to their callbacks. Code that runs for every key or row uses this
 // instead of a closure, which would be allocated even if nothing has to wait.
 
 type Callback = (...given: never[]) => unknown;
@@ -62,25 +62,15 @@ export function orElse<T, State = undefined>(
   } catch (error) {
     return recover(error, state!);
   }
-  return result instanceof Promise ? result.catch(withState(recover, state!)) : result;
-}
-
-function withState<T, R, State>(
-  callback: (value: T, state: State) => R,
-  state: State,
-): (value: T) => R {
-  return (state === undefined ? callback : withArguments(callback, state)) as (value: T) => R;
+  if (!(result instanceof Promise)) return result;
+  return result.catch(withArguments(recover, state) as (error: unknown) => Awaitable<T>);
 }
 
 /** Like `try` and `finally` around `await work()`, but without a promise unless `work` returns one. */
-export function andFinally<T, State = undefined>(
-  work: (state: State) => Awaitable<T>,
-  cleanUp: () => void,
-  state?: State,
-): Awaitable<T> {
+export function andFinally<T>(work: () => Awaitable<T>, cleanUp: () => void): Awaitable<T> {
   let result: Awaitable<T> | undefined;
   try {
-    result = work(state!);
+    result = work();
   } finally {
     if (!(result instanceof Promise)) cleanUp();
   }
@@ -101,32 +91,6 @@ function cleanUpAfter<T>(result: Promise<T>, cleanUp: () => void): Promise<T> {
   );
 }
 
-/** Like `while (condition()) await step()`, but without a promise until a step returns one. */
-export function repeatWhile<State = undefined>(
-  condition: (state: State) => boolean,
-  step: (state: State) => Awaitable<void>,
-  state?: State,
-): Awaitable<void> {
-  while (condition(state!)) {
-    const waiting = step(state!);
-    if (waiting instanceof Promise) return repeatAfter(waiting, condition, step, state!);
-  }
-  return undefined;
-}
-
-async function repeatAfter<State>(
-  first: Promise<void>,
-  condition: (state: State) => boolean,
-  step: (state: State) => Awaitable<void>,
-  state: State,
-): Promise<void> {
-  await first;
-  while (condition(state)) {
-    const waiting = step(state);
-    if (waiting instanceof Promise) await waiting;
-  }
-}
-
 /** Calls `work`, and turns an exception into a rejected promise, as an async function would. */
 export function rejecting<T>(work: () => Awaitable<T>): Awaitable<T> {
   try {
@@ -137,21 +101,18 @@ export function rejecting<T>(work: () => Awaitable<T>): Awaitable<T> {
 }
 
 /** Like `Promise.then` with two handlers, which needs one promise less than `andThen` around `orElse`. */
-export function settle<T, R, State = undefined>(
-  work: (state: State) => Awaitable<T>,
-  next: (value: T, state: State) => Awaitable<R>,
-  recover: (error: unknown, state: State) => Awaitable<R>,
-  state?: State,
+export function settle<T, R>(
+  work: () => Awaitable<T>,
+  next: (value: T) => Awaitable<R>,
+  recover: (error: unknown) => Awaitable<R>,
 ): Awaitable<R> {
   let result: Awaitable<T>;
   try {
-    result = work(state!);
+    result = work();
   } catch (error) {
-    return recover(error, state!);
+    return recover(error);
   }
-  return result instanceof Promise
-    ? result.then(withState(next, state!), withState(recover, state!))
-    : next(result, state!);
+  return result instanceof Promise ? result.then(next, recover) : next(result);
 }
 
 /**

@@ -1,14 +1,4 @@
-import {
-  allOrFirstError,
-  andThen,
-  assert,
-  hasCode,
-  orElse,
-  rejecting,
-  settle,
-  type Awaitable,
-  type TimerHandle,
-} from '@themisdb/base';
+import { allOrFirstError, andThen, assert, awaited, hasCode, perform, rejecting, settle, type Awaitable, type Task, type TimerHandle } from '@themisdb/base';
 import {
   stalledCursor,
   type KvCursor,
@@ -79,6 +69,12 @@ export interface DistributedViewDeps extends ResumptionDeps {
 }
 
 type Values = (Uint8Array | undefined)[];
+
+/** The keys of a read that one shard owns, and their positions among all its keys. */
+interface KeyGroup {
+  readonly keys: Uint8Array[];
+  readonly positions: number[];
+}
 
 /** Reads keys that carry the prefix `virtualShard`, wherever they are stored. */
 export interface KeyReader {
@@ -392,7 +388,7 @@ export class DistributedView implements KeyReader {
     if (keys.length === 0) return [];
     for (const key of keys) this.useKey(key);
     this.#hasLateDefinitions = false;
-    return this.#sole?.get(keys, this.#options.readOnly) ?? this.#route(keys);
+    return this.#sole?.get(keys, this.#options.readOnly) ?? perform(this.#route(keys));
   }
 
   getOne(key: Uint8Array): Awaitable<Uint8Array | undefined> {
@@ -422,14 +418,15 @@ export class DistributedView implements KeyReader {
     return true;
   }
 
-  #route(keys: readonly Uint8Array[], reroutes = 0): Awaitable<Values> {
-    return orElse(
-      () =>
-        !this.#isFixed && this.#needsSnapshot(keys.length)
-          ? this.#upgrade().then(() => this.#getByShard(keys))
-          : this.#getByShard(keys),
-      (error) => this.#recoverRead(error, reroutes).then(() => this.#route(keys, reroutes + 1)),
-    );
+  *#route(keys: readonly Uint8Array[]): Task<Values> {
+    for (let reroutes = 0; ; reroutes++) {
+      try {
+        if (!this.#isFixed && this.#needsSnapshot(keys.length)) yield this.#upgrade();
+        return yield* this.#getByShard(keys);
+      } catch (error) {
+        yield this.#recoverRead(error, reroutes);
+      }
+    }
   }
 
   /**
@@ -562,12 +559,12 @@ export class DistributedView implements KeyReader {
     throw error;
   }
 
-  #getByShard(keys: readonly Uint8Array[]): Awaitable<Values> {
+  *#getByShard(keys: readonly Uint8Array[]): Task<Values> {
     if (keys.length === 1) {
       const shard = this.shardOf(tokenOfKey(keys[0]!)!);
-      return this.#getFrom(shard, [onShard(keys[0]!, shard)], true);
+      return yield* this.#getFrom(shard, [onShard(keys[0]!, shard)], true);
     }
-    const groups = new Map<number, { keys: Uint8Array[]; positions: number[] }>();
+    const groups = new Map<number, KeyGroup>();
     keys.forEach((key, position) => {
       const shard = this.shardOf(tokenOfKey(key)!);
       let group = groups.get(shard);
@@ -575,31 +572,31 @@ export class DistributedView implements KeyReader {
       group.keys.push(onShard(key, shard));
       group.positions.push(position);
     });
-    const out: Values = keys.map(() => undefined);
-    const read = (shard: number, isFinal: boolean): Awaitable<void> => {
-      const { keys, positions } = groups.get(shard)!;
-      return rejecting(() =>
-        andThen(this.#getFrom(shard, keys, isFinal), (values) =>
-          values.forEach((value, i) => (out[positions[i]!] = value)),
-        ),
-      );
-    };
     const all = [...groups.keys()];
     const remote = all.filter((shard) => !this.#deps.shards.get(shard)!.isLocal);
     const last = all.length > 1 && remote.length === 1 ? remote[0] : undefined;
+    const out: Values = keys.map(() => undefined);
+    const read = (shard: number, isFinal: boolean): Awaitable<void> =>
+      rejecting(() => perform(this.#getInto(out, shard, groups.get(shard)!, isFinal)));
     const reads = all
       .filter((shard) => shard !== last)
       .map((shard) => read(shard, all.length === 1));
     if (last !== undefined) reads.push(read(last, true));
-    return andThen(allOrFirstError(reads), () => out);
+    yield* awaited(allOrFirstError(reads));
+    return out;
   }
 
-  #getFrom(shard: number, keys: readonly Uint8Array[], isFinal: boolean): Awaitable<Values> {
+  *#getInto(out: Values, shard: number, group: KeyGroup, isFinal: boolean): Task<void> {
+    const values = yield* this.#getFrom(shard, group.keys, isFinal);
+    for (const [i, position] of group.positions.entries()) out[position] = values[i];
+  }
+
+  *#getFrom(shard: number, keys: readonly Uint8Array[], isFinal: boolean): Task<Values> {
     const isRecorded = !this.#isFixed || this.#recordsFixedReads;
     const texts = isRecorded ? keys.map(keyText) : [];
     if (this.fixed !== undefined) {
       if (isRecorded) this.#recordKeys(shard, texts);
-      return this.fixed.at(shard).get(keys);
+      return yield* awaited(this.fixed.at(shard).get(keys));
     }
     const joined = this.#joined.get(shard);
     if (joined === undefined) {
@@ -608,15 +605,18 @@ export class DistributedView implements KeyReader {
       const where = spaceOf(keys[0]!);
       const isLast = isFinal && where !== space.placed && where !== space.index;
       this.#recordKeys(shard, texts);
-      return andThen(this.#join(shard, { keys, ringRanges: [] }, isLast), ({ values }) => values);
+      const { values } = yield* awaited(this.#join(shard, { keys, ringRanges: [] }, isLast));
+      return values;
     }
-    return andThen(joined.result!, ({ state }) => {
-      if (this.#upgrading !== undefined) return this.#upgrading.then(() => this.#getByShard(keys));
-      if (!keys.every((key) => hasToken(state.owned, tokenOfKey(key)!)))
-        return pinIsOutdated(this.#deps.snapshots).then((error) => Promise.reject(error));
-      this.#recordKeys(shard, texts);
-      return state.get(keys);
-    });
+    const { state } = yield* awaited(joined.result!);
+    if (this.#upgrading !== undefined) {
+      yield this.#upgrading;
+      return yield* this.#getByShard(keys);
+    }
+    if (!keys.every((key) => hasToken(state.owned, tokenOfKey(key)!)))
+      throw yield* awaited(pinIsOutdated(this.#deps.snapshots));
+    this.#recordKeys(shard, texts);
+    return yield* awaited(state.get(keys));
   }
 
   async #coverLazily(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {

@@ -64,9 +64,7 @@ export function readRecord(
   if (!(reading instanceof Promise))
     return reading && state.recordOf(collection, place.key, reading);
   // A read that did not have to wait is as cheap as the cache.
-  return reading.then(
-    keepRecord.bind(undefined, state, cacheToFill(state, visible), collection, place),
-  );
+  return fetchAndKeep(state, cacheToFill(state, visible), collection, place, reading);
 }
 
 /** Records the read of a row, and returns its result unless it has to be fetched. */
@@ -99,13 +97,14 @@ function cacheToFill(state: TransactionState, visible?: VisibleWrites): ViewCach
   return state.reads.openFetched().openCache();
 }
 
-function keepRecord(
+async function fetchAndKeep(
   state: TransactionState,
   cache: ViewCache | undefined,
   collection: CollectionInfo,
   place: RecordPlace,
-  envelope: Uint8Array | undefined,
-): AnyRecord | undefined {
+  reading: Promise<Uint8Array | undefined>,
+): Promise<AnyRecord | undefined> {
+  const envelope = await reading;
   cache?.makeRoom();
   cache?.addRow(place, envelope);
   return envelope && state.recordOf(collection, place.key, envelope);
@@ -124,7 +123,7 @@ export function readOwner(
   const reading = state.stored().getOne(key);
   if (!(reading instanceof Promise)) return reading && state.recordOf(collection, key, reading);
   const place = new RecordPlace(collection.id, entry.uuid, key);
-  return reading.then(keepRecord.bind(undefined, state, cacheToFill(state), collection, place));
+  return fetchAndKeep(state, cacheToFill(state), collection, place, reading);
 }
 
 /** Only such reads share the `ViewCache`. */
@@ -371,14 +370,15 @@ function readEntry(
   if (known?.hasEntry(text) === true && seesAllLayers(state, visible)) return known.entry(text);
   const reading = state.stored(visible).getOne(key);
   if (!(reading instanceof Promise)) return reading;
-  return reading.then(keepEntry.bind(undefined, cacheToFill(state, visible), text));
+  return fetchAndKeepEntry(cacheToFill(state, visible), text, reading);
 }
 
-function keepEntry(
+async function fetchAndKeepEntry(
   cache: ViewCache | undefined,
   key: KeyText,
-  value: Uint8Array | undefined,
-): Uint8Array | undefined {
+  reading: Promise<Uint8Array | undefined>,
+): Promise<Uint8Array | undefined> {
+  const value = await reading;
   cache?.makeRoom();
   cache?.addEntry(key, value);
   return value;

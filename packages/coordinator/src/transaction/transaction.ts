@@ -167,7 +167,7 @@ export class StoreTransaction implements Transaction {
     const writer = this.rowWriter;
     return waiting === undefined
       ? writer.statement(options, work)
-      : waiting.then((writer.statement<Result>).bind(writer, options, work));
+      : waiting.then(() => writer.statement(options, work));
   }
 
   openSnapshot(): CommandSnapshot {

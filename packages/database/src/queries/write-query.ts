@@ -17,7 +17,9 @@ export function writeQuery<Result>(
   const { queries } = session.database;
   const write = queries.beginWrite({ signal: request.signal });
   const attempt = (transaction: Transaction): Awaitable<ResultForRev<Result>> =>
-    andThen(queries.start(merge(request, { transaction, write })), respond, transaction);
+    andThen(queries.start(merge(request, { transaction, write })), (run) =>
+      respond(run, transaction),
+    );
   const transaction = merge(options?.transaction, { isolation: request.options?.isolation });
   return session.autocommit(attempt, merge(options, { query: write, transaction }));
 }

@@ -421,11 +421,8 @@ export class Session implements TransactionSource {
     };
     const writing = retryOnConflict(this, retryOptions, (begin, attempt) => {
       const transaction = begin(merge(options, { assumesUnique: isSingle && attempt === 1 }));
-      return andThen(
-        key === undefined ? work(transaction) : ifFirst(key, transaction, work),
-        commit,
-        transaction,
-      );
+      const working = key === undefined ? work(transaction) : ifFirst(key, transaction, work);
+      return andThen(working, (makeResult) => commit(makeResult, transaction));
     });
     if (query === undefined) return writing;
     return writing.catch((error: unknown) => {

@@ -395,7 +395,7 @@ export class RoutineExecution {
         return perform(this.#collect(prepared, prepared.execute(params, options), rowsMax, into));
       };
       const command = session.prepareCommand(statement, declared, running.transaction!);
-      if (command !== undefined) return yield* awaited(andThen(command, run));
+      if (command !== undefined) return yield* awaited(run(yield* awaited(command)));
       if (schemaChangeOf(tree) !== undefined) yield* this.#beginSchemaChange(sql.parsed);
       else if (this.options.isStable !== true && !this.#transaction.readOnly)
         yield* awaited(this.#transaction.code.makeRoom());

@@ -1,14 +1,4 @@
-import {
-  andThen,
-  appended,
-  Cancellation,
-  noItems,
-  repeatWhile,
-  throwIfAborted,
-  type Awaitable,
-  type Lease,
-  type Value,
-} from '@themisdb/base';
+import { andThen, appended, Cancellation, noItems, throwIfAborted, type Awaitable, type Lease, type Task, type Value } from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import type { ParsedStatement } from '@themisdb/sql';
@@ -145,15 +135,13 @@ export class Portal {
   fill(): Awaitable<void> {
     if (!this.#isFinal) throwIfAborted(this.cancellation);
     const source = this.#source!;
-    return andThen(source.next(), Portal.#add, this, source);
-  }
-
-  static #add(batch: readonly SqlRow[] | undefined, portal: Portal, source: StatementResult): void {
-    if (batch === undefined) {
-      portal.commandTag = source.commandTag;
-      portal.#source = undefined;
-      source.close();
-    } else if (batch.length > 0) portal.#buffer(batch);
+    return andThen(source.next(), (batch) => {
+      if (batch === undefined) {
+        this.commandTag = source.commandTag;
+        this.#source = undefined;
+        source.close();
+      } else if (batch.length > 0) this.#buffer(batch);
+    });
   }
 
   #buffer(batch: readonly SqlRow[]): void {
@@ -179,9 +167,12 @@ export class Portal {
   }
 
   /** Computes all remaining rows, so that they no longer depend on the transaction. */
-  materialize(lease: () => Lease): Awaitable<void> {
+  *materialize(lease: () => Lease): Task<void> {
     this.#lease = lease;
-    return repeatWhile<Portal>(isLive, fill, this);
+    while (this.isLive) {
+      const filling = this.fill();
+      if (filling instanceof Promise) yield filling;
+    }
   }
 
   discardRows(): void {
@@ -196,6 +187,3 @@ export class Portal {
     this.#memory?.close();
   }
 }
-
-const isLive = (portal: Portal): boolean => portal.isLive;
-const fill = (portal: Portal): Awaitable<void> => portal.fill();

@@ -15,7 +15,7 @@
  *
  * | After | The work is repeated by |
  * |---|---|
- * | A conflict of a snapshot, before its first row | the query engine (`QueryRestarts`) |
+ * | A conflict of a snapshot, before its first row | the query engine (`ReadingQuery`) |
  * | A conflict of an optimistic write | `Session.autocommit`, which also commits it. On a hot row, the mode becomes `locking`. |
  * | A change of a row that the statement has locked | `PessimisticLocks.runStatement`, which keeps the locks |
  * | An outdated definition, or a lack of memory | step 4 |
@@ -255,17 +255,17 @@ export class StatementRunner {
   }
 
   *#write(transaction: Transaction, portal: Portal, write: QueryWrite): Task<ResultForRev<void>> {
-    yield* awaited(this.#runToEnd(transaction, portal, write));
+    yield* this.#runToEnd(transaction, portal, write);
     const { provisionalVersion } = transaction;
     return (rev) =>
       portal.markCommitted((rows) => withRevision(rows, formatTimestamp(provisionalVersion), rev));
   }
 
   /** A write takes its full effect, however few of its rows the client fetches. */
-  #runToEnd(transaction: Transaction, portal: Portal, write?: QueryWrite): Awaitable<void> {
-    return andThen(startIn(transaction, portal, write), () =>
-      portal.materialize(this.#owner.lease),
-    );
+  *#runToEnd(transaction: Transaction, portal: Portal, write?: QueryWrite): Task<void> {
+    const starting = startIn(transaction, portal, write);
+    if (starting instanceof Promise) yield starting;
+    yield* portal.materialize(this.#owner.lease);
   }
 
   /** The mode `locking`, and any mode in a borrowed transaction. */
@@ -288,9 +288,9 @@ export class StatementRunner {
     if (materializing !== undefined) yield materializing;
     if (isProcedural === true) return yield* this.#runProcedural(portal);
     const attempt = (transaction: Transaction): Awaitable<void> =>
-      kind === 'read'
-        ? perform(startPinned(transaction, portal))
-        : this.#runToEnd(transaction, portal);
+      perform(
+        kind === 'read' ? startPinned(transaction, portal) : this.#runToEnd(transaction, portal),
+      );
     const running = block.run(attempt, kind);
     if (running instanceof Promise) yield running;
   }
@@ -434,7 +434,7 @@ export class StatementRunner {
     const { access, block, lease, portals } = this.#owner;
     for (let next = portals.findLive(matches); next; next = portals.findLive(matches)) {
       const portal = next;
-      const work = (): Awaitable<void> => portal.materialize(lease);
+      const work = (): Awaitable<void> => perform(portal.materialize(lease));
       portal.cancellation.follow(access.caller.signal);
       try {
         await (portal.usesTransaction ? block.use(work) : work());
@@ -536,10 +536,8 @@ function startIn(
 ): Awaitable<void> {
   const { statement, params, cancellation: signal, beforeFirstRead, isLazy, isDeferred } = portal;
   const options = { transaction, write, signal, beforeFirstRead, isLazy, isDeferred };
-  return andThen(statement.prepared.execute(params, options), startPortal, portal);
+  return andThen(statement.prepared.execute(params, options), (result) => portal.start(result));
 }
-
-const startPortal = (result: StatementResult, portal: Portal): void => portal.start(result);
 
 /** A query cannot be repeated once rows have been sent (R1), so the later reads of a long result must not conflict. */
 function* startPinned(transaction: Transaction, portal: Portal): Task<void> {

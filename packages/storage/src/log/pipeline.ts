@@ -1,4 +1,4 @@
-import { andThen, hasCode, orElse, type Awaitable, type Env, type Log } from '@themisdb/base';
+import { awaited, hasCode, perform, type Awaitable, type Env, type Log, type Task } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { prepareFiles, type KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
@@ -262,23 +262,26 @@ export class CommitPipeline implements Proposer {
   }
 
   apply(entries: readonly LogEntry[]): Awaitable<void> {
-    this.mustBeAlive();
-    if (this.#hasGivenUp) throw closingError();
-    const step = new ApplyStep(this.#context, this.#applied);
-    const applying = orElse(
-      () => this.#apply(step, entries),
-      (error) => {
+    return perform(this.#applyInSteps(entries));
+  }
+
+  *#applyInSteps(entries: readonly LogEntry[]): Task<void> {
+    let remaining = entries;
+    do {
+      this.mustBeAlive();
+      if (this.#hasGivenUp) throw closingError();
+      const step = new ApplyStep(this.#context, this.#applied);
+      try {
+        remaining = remaining.slice(yield* this.#apply(step, remaining));
+      } catch (error) {
         this.fail(error);
         const reason = this.#hasGivenUp ? closedBefore() : stoppedBefore();
         for (const each of step.own) each.reject(reason);
-        this.#endStep();
         throw this.#hasGivenUp ? error : this.#failedError();
-      },
-    );
-    return andThen(applying, (count) => {
-      this.#endStep();
-      return count < entries.length ? this.apply(entries.slice(count)) : undefined;
-    });
+      } finally {
+        this.#endStep();
+      }
+    } while (remaining.length > 0);
   }
 
   #endStep(): void {
@@ -334,22 +337,22 @@ export class CommitPipeline implements Proposer {
   readonly #proposeQueued = (): void => {
     this.#scheduled = undefined;
     if (this.#waiting.length === 0 || this.#isReserving) return;
-    const log = this.#commandLog!;
-    this.#isReserving = true;
-    const reserving = orElse<void>(
-      () => log.reserve(this.#bytesWaiting()),
-      (error) => {
-        if (!hasCode(error, 'DISK_FULL')) this.fail(error);
-        for (const each of this.#waiting.splice(0)) each.reject(error);
-      },
-    );
-    void andThen(reserving, () => {
-      this.#isReserving = false;
-      this.#proposeBatch(log);
-      this.hurry();
-      this.#wakeIdlers();
-    });
+    void perform(this.#reserveAndPropose(this.#commandLog!));
   };
+
+  *#reserveAndPropose(log: CommandLog): Task<void> {
+    this.#isReserving = true;
+    try {
+      yield* awaited(log.reserve(this.#bytesWaiting()));
+    } catch (error) {
+      if (!hasCode(error, 'DISK_FULL')) this.fail(error);
+      for (const each of this.#waiting.splice(0)) each.reject(error);
+    }
+    this.#isReserving = false;
+    this.#proposeBatch(log);
+    this.hurry();
+    this.#wakeIdlers();
+  }
 
   #proposeBatch(log: CommandLog): void {
     const firstIndex = log.nextIndex;
@@ -447,35 +450,31 @@ export class CommitPipeline implements Proposer {
   }
 
   /** Applies entries up to the first change of ownership, and returns their number. */
-  #apply(step: ApplyStep, entries: readonly LogEntry[]): Awaitable<number> {
-    const { views, searchIndexes, splits } = this.#context;
+  *#apply(step: ApplyStep, entries: readonly LogEntry[]): Task<number> {
+    const { views, engine, searchIndexes, splits } = this.#context;
     let count = 0;
     while (count < entries.length && step.ownership === undefined)
       step.add(entries[count++]!, this.#proposals, this.#parts);
     step.finish();
     this.#ownInFlight = step.own;
     const splitting = step.ownership && splits.beforeOwnership(step.ownership);
-    const preparing = prepareFiles(this.#context.engine, step.operations);
-    return andThen(
-      andThen<unknown, void>(preparing ? Promise.all([preparing, splitting]) : splitting, () =>
-        searchIndexes.throttle(),
-      ),
-      () => {
-        if (preparing !== undefined) noteLinks(this.#context, step.operations);
-        const indexed = searchIndexes.journal(step.operations, step.applied.index, step.catalog);
-        views.freeze();
-        const { operations } = indexed;
-        this.#isWriting = true;
-        const writing = orElse(
-          () => this.#context.engine.write(operations),
-          (error) => this.#retryWrite(operations, error),
-        );
-        return andThen(writing, () => {
-          this.#publish(step, indexed);
-          return count;
-        });
-      },
-    );
+    const preparing = prepareFiles(engine, step.operations);
+    if (preparing !== undefined || splitting !== undefined)
+      yield Promise.all([preparing, splitting]);
+    const throttling = searchIndexes.throttle();
+    if (throttling !== undefined) yield throttling;
+
+    if (preparing !== undefined) noteLinks(this.#context, step.operations);
+    const indexed = searchIndexes.journal(step.operations, step.applied.index, step.catalog);
+    views.freeze();
+    this.#isWriting = true;
+    try {
+      yield* awaited(engine.write(indexed.operations));
+    } catch (error) {
+      yield* awaited(this.#retryWrite(indexed.operations, error));
+    }
+    this.#publish(step, indexed);
+    return count;
   }
 
   #publish(step: ApplyStep, indexed: ReturnType<SearchIndexes['journal']>): void {

@@ -96,12 +96,12 @@ export class StateReader implements ShardSnapshot {
 
   get(keys: readonly Uint8Array[], areExpected = false): Awaitable<Values> {
     const settling = this.#pinned.settle({ keys }, this.#schema);
-    if (settling !== undefined) return settling.then(this.get.bind(this, keys, areExpected));
+    if (settling !== undefined) return settling.then(() => this.get(keys, areExpected));
     if (asksCollectionVersion(keys)) return [this.#collectionVersion(idAtEnd(keys[0]!))];
     const stored = this.#stored(keys, areExpected);
     return this.#pinned.state.patches === undefined
       ? stored
-      : andThen(stored, this.#patched.bind(this, keys));
+      : andThen(stored, (values) => this.#patched(keys, values));
   }
 
   getOne(key: Uint8Array, isExpected: boolean): Awaitable<Uint8Array | undefined> {

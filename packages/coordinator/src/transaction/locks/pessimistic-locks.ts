@@ -1,15 +1,4 @@
-import {
-  awaited,
-  backOff,
-  hasCode,
-  merge,
-  perform,
-  settle,
-  throwIfAborted,
-  type Awaitable,
-  type Task,
-  type ThemisError,
-} from '@themisdb/base';
+import { awaited, backOff, hasCode, merge, perform, throwIfAborted, type Awaitable, type Task, type ThemisError } from '@themisdb/base';
 import {
   defaultNamespace,
   retryError,
@@ -326,10 +315,12 @@ export class PessimisticLocks implements TransactionLocks {
   async #confirmed(error: unknown): Promise<unknown> {
     const isOfWait = isLockError(error, '55P03') || isLockError(error, '40P01');
     if (!revealsState(error) || isOfWait || this.#state.status !== 'open') return error;
-    return await this.rows.lockAfterError().then(
-      () => error,
-      (failure: unknown) => failure,
-    );
+    try {
+      await this.rows.lockAfterError();
+      return error;
+    } catch (failure) {
+      return failure;
+    }
   }
 
   /** After TRUNCATE … RESTART IDENTITY, a new key can collide with a row that only the snapshot still has. */
@@ -375,14 +366,18 @@ export class PessimisticLocks implements TransactionLocks {
     this.#proposedVersion = 0n;
   }
 
-  lockAndFetch(
+  lockAndFetch(collection: CollectionInfo, uuid: Uuid, intent: LockIntent): Awaitable<void> {
+    if (!this.#isReadCommitted || !this.rows.isActive || !this.rows.readsStoredRows) return;
+    return perform(this.#lockAndFetch(collection, uuid, intent));
+  }
+
+  *#lockAndFetch(
     collection: CollectionInfo,
     uuid: Uuid,
     { mode, isBlind }: LockIntent,
-  ): Awaitable<void> {
+  ): Task<void> {
     const state = this.#state;
     const { id } = collection;
-    if (!this.#isReadCommitted || !this.rows.isActive || !this.rows.readsStoredRows) return;
     const { key, text } = state.placeOf(collection, uuid);
     if (state.writes.buffer.records.get(text) !== undefined) return;
     const view = this.#view;
@@ -406,22 +401,17 @@ export class PessimisticLocks implements TransactionLocks {
       isRevealed: !isBlind,
     };
     const locks = intent === undefined ? [lock] : [intent, lock];
-    return settle(() => this.#holder.acquire(shard, locks, how), this.#rowLocked, failRead, {
-      view,
-      shard,
-      collection,
-      key,
-      isBlind,
-    });
-  }
+    let acquired: Acquired;
+    try {
+      const acquiring = this.#holder.acquire(shard, locks, how);
+      acquired = acquiring instanceof Promise ? yield* awaited(acquiring) : acquiring;
+      if (acquired.status === 'stale') throw schemaChanged();
+    } catch (error) {
+      yield view.recover(error);
+      throw error;
+    }
 
-  readonly #rowLocked = (
-    { status, value, isProposed }: Acquired,
-    row: LockedRead,
-  ): Awaitable<void> => {
-    const { shard, collection, key, isBlind } = row;
-    const state = this.#state;
-    if (status === 'stale') return failRead(schemaChanged(), row);
+    const { value, isProposed } = acquired;
     // The absence of a row is read from the snapshot, whose leadership check covers it.
     if (value === undefined) return this.mustSeeCommitted();
     const record = new CommittedRecord(collection, key, value);
@@ -429,9 +419,9 @@ export class PessimisticLocks implements TransactionLocks {
     state.reads.openFetched().setLocked(record);
     state.reads.commitAfter(version);
     if (isProposed === true && version > this.#proposedVersion) this.#proposedVersion = version;
-    if (!isBlind) row.view.noteDefinitionsChecked();
+    if (!isBlind) view.noteDefinitionsChecked();
     else if (!this.#unconfirmed.includes(shard)) this.#unconfirmed.push(shard);
-  };
+  }
 
   /** Waits until everything that blind writes have read is known to be committed (rule E1). */
   async #confirmReads(): Promise<void> {
@@ -449,7 +439,7 @@ export class PessimisticLocks implements TransactionLocks {
       this.#holder,
       { table, mode },
       { ...this.rows.wait, policy },
-    ).catch((error: unknown) => failRead(error, { view: this.#view }));
+    ).catch((error: unknown) => failRead(error, this.#view));
     if (home !== undefined) return void (mode === 'key share' || this.rows.essential.add(home));
     await this.#holder.lockTable(id, mode, { ...this.rows.wait, policy });
     if (mode !== 'key share')
@@ -673,15 +663,7 @@ function takeOverHolder(state: TransactionState, session: string): LockHolder {
   return new LockHolder(deps, { session });
 }
 
-/** A row that is read together with its lock. */
-interface LockedRead extends Pick<LockIntent, 'isBlind'> {
-  readonly view: DistributedView;
-  readonly shard: number;
-  readonly collection: CollectionInfo;
-  readonly key: Uint8Array;
-}
-
-async function failRead(error: unknown, { view }: Pick<LockedRead, 'view'>): Promise<never> {
+async function failRead(error: unknown, view: DistributedView): Promise<never> {
   await view.recover(error);
   throw error;
 }

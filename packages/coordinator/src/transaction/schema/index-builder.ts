@@ -152,7 +152,10 @@ export class IndexBuilder {
     const area = await AreaClient.open(this.#staging, this.#deps.map().shardOf(start));
     try {
       const owned = area.owned.find((range) => range.start <= start && start < range.end);
-      if (owned === undefined) throw await this.#deps.refreshMap().then(moved);
+      if (owned === undefined) {
+        await this.#deps.refreshMap();
+        throw moved();
+      }
       const range = { start, end: owned.end < end ? owned.end : end };
       const definition = encodeEntry({ info, historyStart: 0n, isDropped: false });
       for (;;) {

@@ -33,8 +33,14 @@ export function readStored(
     for (const entry of change.entries) if (mustReadOwner(state, entry)) keys.push(entry.key);
   }
   if (keys.length === 0) return noneStored;
-  const reading = state.stored().get(keys);
-  return andThen(reading, collectStored, state, changes, keys);
+  return andThen(state.stored().get(keys), (values) => {
+    let found: Map<KeyText, Uint8Array> | undefined;
+    for (let i = 0; i < keys.length; i++) {
+      const value = values[i];
+      if (value !== undefined) (found ??= new Map()).set(keyText(keys[i]!), value);
+    }
+    return found === undefined ? noneStored : withHolders(state, changes, found);
+  });
 }
 
 function mustReadRecord(state: TransactionState, change: RowChange): boolean {
@@ -56,20 +62,6 @@ function mustReadOwner(state: TransactionState, entry: EntryChange): boolean {
   const mayAssume = state.options.assumesUnique === true && value !== undefined;
   if (mayAssume && view.requireAbsent(key)) return false;
   return fetched?.cache?.lacksEntry(text) !== true;
-}
-
-function collectStored(
-  values: readonly (Uint8Array | undefined)[],
-  state: TransactionState,
-  changes: readonly RowChange[],
-  keys: readonly Uint8Array[],
-): Awaitable<StoredValues> {
-  let found: Map<KeyText, Uint8Array> | undefined;
-  for (let i = 0; i < keys.length; i++) {
-    const value = values[i];
-    if (value !== undefined) (found ??= new Map()).set(keyText(keys[i]!), value);
-  }
-  return found === undefined ? noneStored : withHolders(state, changes, found);
 }
 
 /** Adds the records that own conflicting unique values, so that the error can name their keys. */

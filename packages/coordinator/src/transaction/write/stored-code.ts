@@ -1,14 +1,4 @@
-import {
-  andFinally,
-  awaited,
-  equalBytes,
-  makeObject,
-  type Awaitable,
-  type Task,
-  type Value,
-  type ValueObject,
-  andThen,
-} from '@themisdb/base';
+import { awaited, equalBytes, makeObject, perform, type Awaitable, type Task, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
@@ -180,27 +170,28 @@ export class StoredCode implements TransactionCode {
 
   /** Establishes C2. */
   apart<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+    return perform(this.#apart(work));
+  }
+
+  *#apart<Result>(work: () => Awaitable<Result>): Task<Result> {
     const state = this.#state;
     const { clock, writer } = state.origin;
     // In a cascade, reads would count as those of a constraint, and be locked.
     const wasChecking = state.reads.setChecking(false);
     const statement = state.statements.leave();
     const { catalog } = state;
-    const checked = (result: Result): Result => {
+    try {
+      const result = yield* awaited(work());
       // Only a catalog with the transaction's own changes has a negative version.
       if (state.catalog !== catalog && state.catalog.version < 0)
         statement?.mustKeepDefinitions(catalog);
       return result;
-    };
-    return andFinally(
-      () => andThen(work(), checked),
-      () => {
-        state.reads.setChecking(wasChecking);
-        if (statement !== undefined) state.statements.enter(statement);
-        state.origin.clock = clock;
-        state.origin.writer = writer;
-      },
-    );
+    } finally {
+      state.reads.setChecking(wasChecking);
+      if (statement !== undefined) state.statements.enter(statement);
+      state.origin.clock = clock;
+      state.origin.writer = writer;
+    }
   }
 }
 

@@ -92,11 +92,14 @@ export class SpooledList implements ValueList {
   }
 
   asParameter(): Awaitable<Value> {
-    if (this.#spooled === undefined) return this.#pending;
-    const { spool, id } = this.#spooled;
-    return this.#flush()
-      .then(() => spool.finish())
-      .then(() => objectFrom({ spool: id, length: this.length }));
+    return this.#spooled === undefined ? this.#pending : this.#finishSpool();
+  }
+
+  async #finishSpool(): Promise<Value> {
+    const { spool, id } = this.#spooled!;
+    await this.#flush();
+    await spool.finish();
+    return objectFrom({ spool: id, length: this.length });
   }
 
   clear(): void {

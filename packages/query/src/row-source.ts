@@ -6,6 +6,7 @@ import {
   waitUntil,
   type Awaitable,
   type Cancellation,
+  type Task,
   type Value,
 } from '@themisdb/base';
 import { partialStandbyWarning } from '@themisdb/catalog';
@@ -140,8 +141,8 @@ export class RowSource {
     return this.#programRows !== undefined && !this.#program.program!.hasSeveralPasses;
   }
 
-  atOnce(): Awaitable<Value[]> {
-    return perform(this.#program.program!.finish(this.#programRows!, this.execution!));
+  atOnce(): Task<Value[]> {
+    return this.#program.program!.finish(this.#programRows!, this.execution!);
   }
 
   /** Streams the results, in the batches in which they are computed. */
@@ -159,7 +160,7 @@ export class RowSource {
   }
 
   async *#oneBatch(): AsyncIterable<Value[]> {
-    yield await this.atOnce();
+    yield await perform(this.atOnce());
   }
 
   #operatorResults(execution: QueryExecution): AsyncIterable<Value[]> {

@@ -1,5 +1,5 @@
-import { awaited, type Awaitable, type Task, type Value } from '@themisdb/base';
-import type { Timestamp } from '@themisdb/storage';
+import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
+import type { StatementOptions, Timestamp } from '@themisdb/storage';
 import { ActiveQuery } from './active-query.ts';
 import { codeCallerOf } from './exec/let.ts';
 import type { QueryExecution } from './exec/run.ts';
@@ -31,7 +31,9 @@ export class WritingQuery extends ActiveQuery implements Attempt {
     let result = reading instanceof Promise ? yield* awaited(reading) : reading;
     if (source.isSmall) {
       const execution = source.execute();
-      const writing = this.#asStatement(execution, () => source.atOnce());
+      const write = (): Awaitable<Value[]> => perform(source.atOnce());
+      const statement = this.#statementOf(execution);
+      const writing = statement ? execution.transaction.statement(statement, write) : write();
       result = writing instanceof Promise ? yield* awaited(writing) : writing;
       execution.memory.charge(bytesOf(result));
     }
@@ -54,7 +56,9 @@ export class WritingQuery extends ActiveQuery implements Attempt {
       const savepoint = joinableSubqueries.length > 0 ? source.transaction!.savepoint() : undefined;
       try {
         const execution = source.execute();
-        return await this.#asStatement(execution, () => this.#collect(execution));
+        const write = (): Promise<Value[]> => this.#collect(execution);
+        const statement = this.#statementOf(execution);
+        return await (statement ? execution.transaction.statement(statement, write) : write());
       } catch (error) {
         if (!(error instanceof SubqueryTooLarge)) throw error;
         savepoint?.rollback();
@@ -75,13 +79,13 @@ export class WritingQuery extends ActiveQuery implements Attempt {
     return values;
   }
 
-  /** Runs the writes of the plan, as one statement if they form one. */
-  #asStatement(execution: QueryExecution, work: () => Awaitable<Value[]>): Awaitable<Value[]> {
+  /** Describes the statement that the writes of the plan form, if they form one. */
+  #statementOf(execution: QueryExecution): StatementOptions | undefined {
     const { statement } = this.source.prepared.executable;
-    if (statement === undefined) return work();
+    if (statement === undefined) return undefined;
     const { session, check, snapshot } = codeCallerOf(execution);
     const { writes, reportsRows } = statement;
-    return execution.transaction.statement({ session, check, snapshot, writes, reportsRows }, work);
+    return { session, check, snapshot, writes, reportsRows };
   }
 
   get isByKey(): boolean {

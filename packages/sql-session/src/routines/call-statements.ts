@@ -1,5 +1,5 @@
 // DO and CALL. They are not statements of the transaction themselves, so that their code can commit.
-import { andFinally, andThen, type Awaitable } from '@themisdb/base';
+import { andFinally, andThen, perform, type Awaitable } from '@themisdb/base';
 import { mustBeAllowed, withoutAuthorization } from '@themisdb/database';
 import { isOutput, sqlTree } from '@themisdb/planner';
 import { sqlError, types, type pg } from '@themisdb/sql';
@@ -83,7 +83,7 @@ export function prepareCall(
           };
           const invocation = await (own.locks === undefined
             ? evaluate()
-            : runLocking(session, own.locks, evaluate));
+            : perform(runLocking(session, own.locks, evaluate)));
           const row = await invokeRoutine(session, own, invocation, options);
           return fixedRows(
             'CALL',

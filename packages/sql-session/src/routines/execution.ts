@@ -347,7 +347,7 @@ export class RoutineExecution {
     const { locks } = this.#transaction;
     const { session } = this;
     if (locks === undefined || this.options.isStable === true) return work();
-    const run = (): Awaitable<Result> => runLocking(session, locks, work);
+    const run = (): Awaitable<Result> => perform(runLocking(session, locks, work));
     if (!session.block.isReadCommitted) return run();
     // The ids are noted before the new snapshot is taken, but after any wait of the enclosing statement.
     return andThen(locks.settle(), () =>

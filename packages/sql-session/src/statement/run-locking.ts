@@ -1,4 +1,4 @@
-import { andFinally, type Awaitable } from '@themisdb/base';
+import { awaited, type Awaitable, type Task } from '@themisdb/base';
 import type { SessionMark } from '@themisdb/query';
 import type { LockWait, TransactionLocks } from '@themisdb/storage';
 
@@ -8,19 +8,21 @@ interface Session {
 }
 
 /** Runs `work` as a statement of a transaction that locks its rows. See `TransactionLocks.runStatement`. */
-export function runLocking<Result>(
+export function* runLocking<Result>(
   session: Session,
   locks: TransactionLocks,
   work: () => Awaitable<Result>,
   isRevealing?: boolean,
-): Awaitable<Result> {
+): Task<Result> {
   const mark = session.markStatement();
   const attempt = (): Awaitable<Result> => {
     mark.beginAttempt();
     return work();
   };
-  return andFinally(
-    () => locks.runStatement(attempt, session.lockWait(), isRevealing),
-    () => mark.end(),
-  );
+  try {
+    const running = locks.runStatement(attempt, session.lockWait(), isRevealing);
+    return running instanceof Promise ? yield* awaited(running) : running;
+  } finally {
+    mark.end();
+  }
 }

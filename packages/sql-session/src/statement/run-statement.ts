@@ -291,8 +291,7 @@ export class StatementRunner {
       perform(
         kind === 'read' ? startPinned(transaction, portal) : this.#runToEnd(transaction, portal),
       );
-    const running = block.run(attempt, kind);
-    if (running instanceof Promise) yield running;
+    yield* block.runClientStatement(attempt, kind);
   }
 
   /** DO and CALL are not statements of the transaction themselves, so that their code can commit. */

@@ -463,14 +463,19 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   /** Runs a statement in the transaction, which must have begun. It may be repeated; see `runStatement`. */
-  run<Result>(
-    work: (transaction: Transaction) => Awaitable<Result>,
-    kind?: PreparedStatement['kind'],
-  ): Awaitable<Result> {
+  run<Result>(work: (transaction: Transaction) => Awaitable<Result>): Awaitable<Result> {
+    return perform(this.#validated(work, this.locks));
+  }
+
+  /** Like `run`, for a statement of the client. */
+  runClientStatement(
+    work: (transaction: Transaction) => Awaitable<void>,
+    kind: PreparedStatement['kind'],
+  ): Task<void> {
     const { locks } = this;
     if (kind === 'ddl' && locks !== undefined)
       this.#owner.access.schemaTransaction = this.#begun!.transaction;
-    return perform(this.#validated(work, locks, kind === 'read' || kind === 'lock'));
+    return this.#validated(work, locks, kind === 'read' || kind === 'lock');
   }
 
   /** The reads of `work` are validated before its result or its error is returned. With `locks`, it is a statement. */
@@ -491,9 +496,9 @@ export class TransactionBlock implements ConstraintModes {
       all[i]!.writes = transaction.savepoint();
     if (!transaction.readOnly) transaction.refreshCatalog();
     try {
-      const working =
-        locks === undefined ? attempt() : runLocking(owner, locks, attempt, isRevealing);
-      const result = working instanceof Promise ? yield* awaited(working) : working;
+      const result = yield* locks === undefined
+        ? awaited(attempt())
+        : runLocking(owner, locks, attempt, isRevealing);
       this.mustNotBeAborted();
       const bytes = lockBytes * (transaction.locks?.lockCount ?? 0);
       owner.memory.charge(bytes - begun.lockBytes, 'row locks');

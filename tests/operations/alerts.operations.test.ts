@@ -5,15 +5,12 @@ import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import type { AdditionalConfig } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import { afterAll, expect, test, type TestContext } from 'vitest';
 import { Operator } from '../../packages/server/src/testing/operator.ts';
 import { StuckDisk } from '../../packages/server/src/testing/stuck-disk.ts';
 import { TestCertificates } from '../../packages/server/src/testing/test-certificates.ts';
-import {
-  sleep,
-  TestCluster,
-  type TestNode,
-} from '../../packages/server/src/testing/test-cluster.ts';
+import { TestCluster, type TestNode } from '../../packages/server/src/testing/test-cluster.ts';
 import { testClient, type TestResponse } from '../../packages/server/src/testing/test-server.ts';
 import { firing, Prometheus, readDeployed, ruleFiles } from './prometheus.ts';
 
@@ -63,15 +60,16 @@ async function startProcess(folder: string, config: AdditionalConfig = {}) {
     variablesOf: () => ({ NODE_EXTRA_CA_CERTS: join(certs, 'root.crt') }),
   });
   const url = server!.url.replace('http:', 'https:');
-  const isReady = async (): Promise<boolean> =>
-    (
-      await testClient(url, tls)
-        .send('GET', '/readyz')
-        .catch(() => undefined)
-    )?.status === 200;
+  const readiness = (): Promise<TestResponse | undefined> =>
+    testClient(url, tls)
+      .send('GET', '/readyz')
+      .catch(() => undefined);
   const start = async (): Promise<void> => {
     server!.start();
-    for (; !(await isReady()); await sleep(200)) expect(server!.isRunning, server!.log).toBe(true);
+    await until(readiness, (response) => response?.status === 200 || !server!.isRunning, {
+      pauseMs: 200,
+    });
+    expect(server!.isRunning, server!.log).toBe(true);
   };
   await start();
   return { url, start, kill: () => server!.kill() };
@@ -129,8 +127,11 @@ test.concurrent(
       }),
     );
     await admin.send('PUT', '/api/admin/backups/schedule', { every_ms: 1000 });
-    while ((await admin.send('GET', '/api/admin/backups/status')).last_ms === undefined)
-      await sleep(200);
+    await until(
+      () => admin.send('GET', '/api/admin/backups/status'),
+      (status) => status.last_ms !== undefined,
+      { pauseMs: 200 },
+    );
     await cause('BackupFailing BackupTooOld', async () => {
       // A running backup may create the folder again.
       execFileSync('sh', ['-c', 'until [ -f "$0" ]; do rm -rf "$0"; touch "$0"; done', target]);
@@ -178,8 +179,11 @@ test.concurrent(
     const token = await primary!.admin.addKey('replicator');
     const { admin } = standby!;
     await admin.send('POST', '/api/admin/standby', { of: [primary!.url], token });
-    while ((await admin.send('GET', '/api/admin/replication')).followers[0].state !== 'following')
-      await sleep(200);
+    await until(
+      () => admin.send('GET', '/api/admin/replication'),
+      ({ followers }) => followers[0].state === 'following',
+      { pauseMs: 200 },
+    );
     const cause = await watch(context, [standby!], key);
     await cause('FollowerBroken FollowerLagging', () => primary!.kill());
   },

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 
 export const deployFolder: string = fileURLToPath(
   new URL('../../deploy/prometheus', import.meta.url),
@@ -63,12 +63,11 @@ export class Prometheus {
   }
 
   async until(expression: string, timeoutMs: number = 240_000): Promise<void> {
-    for (
-      const endMs = performance.now() + timeoutMs;
-      !(await this.has(expression));
-      await sleep(300)
-    )
-      if (performance.now() > endMs) throw new Error(`${expression} has no data`);
+    const read = async (): Promise<{ expression: string; hasData: boolean }> => ({
+      expression,
+      hasData: await this.has(expression),
+    });
+    await until(read, ({ hasData }) => hasData, { pauseMs: 300, timeoutMs });
   }
 
   async stop(): Promise<void> {

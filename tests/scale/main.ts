@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '@themisdb/testing/until';
 import { Bank } from './bank.ts';
 import { eventually, firstNodes, NamespaceCluster, shardCount } from './namespace-cluster.ts';
 
@@ -50,12 +50,16 @@ async function mustBeBalanced(): Promise<void> {
 
 /** Causes a fault once a change has begun to move replicas. */
 async function during(change: Promise<void>, fault: () => Promise<void>): Promise<void> {
+  let isOver = false;
   const strike = async (): Promise<void> => {
-    while ((await cluster.get<{ state: string }>('/api/admin/rebalance')).state === 'balanced')
-      if (await Promise.race([change.then(() => true), sleep(50)])) break;
+    await until(
+      () => cluster.get<{ state: string }>('/api/admin/rebalance'),
+      ({ state }) => state !== 'balanced' || isOver,
+      { pauseMs: 50, timeoutMs: Infinity },
+    );
     await fault();
   };
-  await Promise.all([change, strike()]);
+  await Promise.all([change.then(() => (isOver = true)), strike()]);
 }
 
 async function growAndShrink(bank: Bank): Promise<void> {

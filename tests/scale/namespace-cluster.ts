@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { commandPath, ServerProcess } from '@themisdb/testing/server-process';
+import { untilSuccess } from '@themisdb/testing/until';
 import { addBridge, addNamespace, addressOf, setConnected } from '../deploy/network.ts';
 import { run } from '../deploy/programs.ts';
 
@@ -17,13 +18,8 @@ export const shardCount = 13;
 const waitMsMax = 600_000;
 
 /** Repeats a check until it passes. */
-export async function eventually<Result>(check: () => Promise<Result> | Result): Promise<Result> {
-  for (const endMs = performance.now() + waitMsMax; ; await sleep(1000))
-    try {
-      return await check();
-    } catch (error) {
-      if (performance.now() > endMs) throw error;
-    }
+export function eventually<Result>(check: () => Promise<Result> | Result): Promise<Result> {
+  return untilSuccess(check, { pauseMs: 1000, timeoutMs: waitMsMax });
 }
 
 /** A cluster with certificates, and a network namespace for each node. The bridge is in that of this process. */

@@ -1,6 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ServerCluster, findLeader } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 
 /** A three-node cluster whose leader can be killed in the middle of a case. */
 export class FailingCluster {
@@ -23,7 +23,12 @@ export class FailingCluster {
       await Promise.all(nodes.map((node) => node.untilReady()));
       // Wait until the leaders are balanced, because a leadership transfer would abort the open
       // transactions of a case.
-      while (shards >= nodes.length && !(await cluster.#leadsEverywhere())) await sleep(100);
+      if (shards >= nodes.length)
+        await until(
+          () => cluster.#leadsByNode(),
+          (leads) => leads.every(Boolean),
+          { pauseMs: 100 },
+        );
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -37,7 +42,11 @@ export class FailingCluster {
 
   /** Kills the leader as soon as the attribute `n` of `things/counter` has reached `count`. */
   async killLeaderAt(count: number, namespace: string): Promise<void> {
-    while (!this.#isOver && (await this.#counter(namespace)) < count) await sleep(50);
+    await until(
+      () => this.#counter(namespace),
+      (n) => this.#isOver || n >= count,
+      { pauseMs: 50, timeoutMs: Infinity },
+    );
     const leader = await findLeader(this.#nodes);
     if (!this.#isOver && leader !== undefined) await this.#nodes[leader]!.kill();
   }
@@ -47,12 +56,12 @@ export class FailingCluster {
     await Promise.all(this.#nodes.map((node) => node.kill()));
   }
 
-  /** Whether every node leads a shard, so that no leadership will be transferred. */
-  async #leadsEverywhere(): Promise<boolean> {
+  /** Whether each node leads a shard. Once all do, no leadership will be transferred. */
+  #leadsByNode(): Promise<boolean[]> {
     const leads = this.urls.map(async (url) =>
       /^themis_raft_is_leader\S* 1$/m.test(await (await fetch(`${url}/metrics`)).text()),
     );
-    return (await Promise.all(leads)).every(Boolean);
+    return Promise.all(leads);
   }
 
   async #counter(namespace: string): Promise<number> {

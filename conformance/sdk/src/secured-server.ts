@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ValueObject } from '@themisdb/base';
 import { hasCode, ThemisClient } from '@themisdb/client';
 import { clientFiles, makeAuthorities, nodeFiles, type Files } from '@themisdb/pki';
 import { freePorts, ServerProcess } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 
 const cluster = 'sdks';
 
@@ -108,15 +108,15 @@ function write(folder: string, files: Files): string {
 }
 
 async function untilReady(client: ThemisClient, server: ServerProcess): Promise<void> {
-  for (;;) {
-    try {
-      await client.request('GET', '/readyz');
-      return;
-    } catch (error) {
-      if (!server.isRunning) throw new Error(`it ended: ${server.log}`, { cause: error });
-      await sleep(50);
-    }
-  }
+  const failure = (): Promise<unknown> =>
+    client.request('GET', '/readyz').then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+  const cause = await until(failure, (error) => error === undefined || !server.isRunning, {
+    pauseMs: 50,
+  });
+  if (cause !== undefined) throw new Error(`it ended: ${server.log}`, { cause });
 }
 
 /** Creates a user and returns the user's password. */
@@ -134,14 +134,12 @@ async function addKey(client: ThemisClient, json: object): Promise<string> {
 }
 
 async function untilRefused(client: ThemisClient): Promise<void> {
-  for (;;) {
-    try {
-      await client.collections();
-      await sleep(50);
-    } catch (error) {
-      await client.close();
-      if (hasCode(error, 'UNAUTHENTICATED')) return;
-      throw error;
-    }
-  }
+  const failure = (): Promise<unknown> =>
+    client.collections().then(
+      () => undefined,
+      (error: unknown) => error,
+    );
+  const error = await until(failure, Boolean, { pauseMs: 50 });
+  await client.close();
+  if (!hasCode(error, 'UNAUTHENTICATED')) throw error;
 }

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { makeConfig } from './config/config.ts';
 import { startServer } from './server.ts';
 import { startTestServer, type TestServer } from './testing/test-server.ts';
@@ -46,7 +47,7 @@ describe('stop', () => {
     socket.write(
       'POST /query/aql HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\ncontent-length: 20\r\n\r\n',
     );
-    while ((await server.send('GET', '/queries')).json.queries.length === 0);
+    await untilQueryRuns(server);
     const stopped = server.running.stop();
     socket.write('{"query":"RETURN 1"}GET /readyz HTTP/1.1\r\nhost: localhost\r\n\r\n');
     expect((await query).json.results).toEqual([1_000_000]);
@@ -61,7 +62,7 @@ describe('stop', () => {
     const endless = server
       .aql('FOR i IN 1..100000000 FILTER i < 0 RETURN i')
       .catch(() => 'cut off');
-    while ((await server.send('GET', '/queries')).json.queries.length === 0);
+    await untilQueryRuns(server);
     await server.running.stop({ graceMs: 50 });
     expect(await endless).toBe('cut off');
   });
@@ -72,8 +73,20 @@ describe('stop', () => {
   });
 });
 
+/** Polls often, so that it does not miss a short query. */
+async function untilQueryRuns(server: TestServer): Promise<void> {
+  await until(
+    () => server.send('GET', '/queries'),
+    ({ json }) => json.queries.length > 0,
+    { pauseMs: 0 },
+  );
+}
+
 /** Waits until the server is handling a request other than the polling one. */
 async function untilBusy(server: TestServer): Promise<void> {
   const pattern = /^themis_http_requests_in_flight 2$/m;
-  while (!pattern.test((await server.send('GET', '/metrics')).text));
+  await until(
+    () => server.send('GET', '/metrics'),
+    ({ text }) => pattern.test(text),
+  );
 }

@@ -33,3 +33,25 @@ export async function until<Seen>(
     await sleep(pauseMs);
   }
 }
+
+/**
+ * Repeats `attempt` until it does not throw, and returns its result.
+ *
+ * @throws An error with the last failure after the timeout.
+ */
+export async function untilSuccess<Result>(
+  attempt: () => Result | Promise<Result>,
+  options?: UntilOptions,
+): Promise<Result> {
+  let result: Result;
+  const failure = async (): Promise<{ error: unknown } | undefined> => {
+    try {
+      result = await attempt();
+      return undefined;
+    } catch (error) {
+      return { error };
+    }
+  };
+  await until(failure, (seen) => seen === undefined, options);
+  return result!;
+}

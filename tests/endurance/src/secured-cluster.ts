@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { commandPath, freePorts, ServerProcess } from '@themisdb/testing/server-process';
 import type { TestS3 } from '../../../packages/backup/src/testing/s3-server.ts';
 import { Network } from '@themisdb/testing/proxies';
+import { until } from '@themisdb/testing/until';
 
 const firstNodes = [1, 2, 3, 4];
 /** Node 5 is added later, and node 6 replaces another node. */
@@ -62,11 +62,15 @@ export class SecuredCluster {
     const node = this.nodes.get(id)!;
     node.start();
     const client = new ThemisClient({ url: this.#urlOf(id), tls: this.#tls, timeoutMs: 5000 });
-    const endMs = performance.now() + readyTimeoutMs;
-    const isReady = (): Promise<boolean> => client.request('GET', path).then(Boolean, () => false);
-    for (; !(await isReady()); await sleep(500))
-      if (!node.isRunning || performance.now() > endMs)
-        throw new Error(`node ${id} did not become ready: ${node.log.slice(-2000)}`);
+    const read = async (): Promise<{ isReady: boolean; log: string }> => ({
+      isReady: await client.request('GET', path).then(Boolean, () => false),
+      log: node.log.slice(-2000),
+    });
+    const last = await until(read, ({ isReady }) => isReady || !node.isRunning, {
+      pauseMs: 500,
+      timeoutMs: readyTimeoutMs,
+    });
+    if (!last.isReady) throw new Error(`node ${id} did not become ready: ${last.log}`);
     await client.close();
   }
 

@@ -1,4 +1,5 @@
 import { Prng } from '@themisdb/base';
+import { until, untilSuccess } from '@themisdb/testing/until';
 import { Bank } from './clients/bank.ts';
 import { HttpClient, type Response } from './clients/http-client.ts';
 import { useLists } from './clients/lists.ts';
@@ -111,11 +112,11 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
 
 /** Waits for successful transfers, so that the fault hits live transactions even on a slow machine. */
 async function untilBusy(bank: Bank): Promise<void> {
-  const end = performance.now() + 120_000;
-  while (bank.receipts.done.length < 10 || bank.audits === 0) {
-    if (performance.now() > end) throw new Error('transfers do not succeed even before the fault');
-    await sleep(20);
-  }
+  await until(
+    () => ({ transfers: bank.receipts.done.length, audits: bank.audits }),
+    ({ transfers, audits }) => transfers >= 10 && audits > 0,
+    { pauseMs: 20, timeoutMs: 120_000 },
+  );
 }
 
 /** Writes every account to detect leaked locks, then audits on every node. */
@@ -260,7 +261,7 @@ async function createCollection(cluster: ClusterUnderTest, name: string): Promis
 }
 
 /** Retries on each node in turn until the request succeeds. */
-async function retryUntilSuccess(
+function retryUntilSuccess(
   http: HttpClient,
   send: () => Promise<Response>,
   {
@@ -268,16 +269,13 @@ async function retryUntilSuccess(
     retryLimitMs = 60_000,
   }: { readonly alsoGood?: readonly number[]; readonly retryLimitMs?: number },
 ): Promise<Response & { type: 'response' }> {
-  const end = performance.now() + retryLimitMs;
-  for (;;) {
+  const attempt = async (): Promise<Response & { type: 'response' }> => {
     const response = await send();
     if (response.type === 'response') {
       if (response.status < 300 || alsoGood.includes(response.status)) return response;
     }
-    if (performance.now() > end) {
-      throw new Error(`no success within ${retryLimitMs} ms: ${JSON.stringify(response)}`);
-    }
     http.next();
-    await sleep(50);
-  }
+    throw new Error(`no success: ${JSON.stringify(response)}`);
+  };
+  return untilSuccess(attempt, { pauseMs: 50, timeoutMs: retryLimitMs });
 }

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@themisdb/testing/server-process';
+import { until } from '@themisdb/testing/until';
 import { S3Client } from '../targets/s3-client.ts';
 
 /** Handles a request in place of the server. `pass` forwards it after all. */
@@ -92,8 +93,11 @@ export async function startTestS3(): Promise<TestS3 | undefined> {
     credentials,
     retryMs: 10,
   });
-  while (!(await acceptsWrites(client)))
-    if (child.exitCode !== null) throw new Error(`SeaweedFS ended with ${child.exitCode}`);
+  const isReady = await until(
+    () => acceptsWrites(client),
+    (accepts) => accepts || child.exitCode !== null,
+  );
+  if (!isReady) throw new Error(`SeaweedFS ended with ${child.exitCode}`);
   return s3;
 }
 

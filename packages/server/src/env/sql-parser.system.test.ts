@@ -3,15 +3,13 @@ import { runScript } from '../testing/run-script.ts';
 
 /** Parses until V8 would optimize the parser, waits for its background threads, and prints the growth of the peak memory. */
 const script = `
-  import { setTimeout as sleep } from 'node:timers/promises';
   const { ThreadedSqlParser, open } = await import(process.argv[3]);
   const database = await open?.('', { engine: 'memory' });
   const before = peakRssBytes();
   const parser = database ? { parse: database.sql, close: database.close } : new ThreadedSqlParser();
   const columns = ', 1'.repeat(Number(process.argv[1]));
   for (let n = 0; n < Number(process.argv[2]); n++) await parser.parse('SELECT ' + n + columns + ' WHERE true');
-  for (let start; start === undefined || process.cpuUsage(start).user > 5000; await sleep(500))
-    start = process.cpuUsage();
+  await untilIdle();
   console.log((peakRssBytes() - before) / 2 ** 20);
   parser.close();
 `;

@@ -3,7 +3,7 @@ import { runScript } from '../testing/run-script.ts';
 
 /** Allocates objects that survive minor collections, before and after it sets the limit, and then parses SQL. */
 const script = `
-  import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
+  import { setImmediate } from 'node:timers/promises';
   const { limitYoungGeneration, youngGeneration } = await import(process.argv[1] + 'tune-gc.js');
   const { ThreadedSqlParser } = await import(process.argv[1] + 'sql-parser.js');
   const [parser, kept, ballast] = [new ThreadedSqlParser(), [], Buffer.alloc(200 * 2 ** 20, 1)];
@@ -14,8 +14,7 @@ const script = `
     await parser.parse('SELECT ' + n + ', 1, 1 FROM t');
   }
   const { semiSpaceBytes } = youngGeneration();
-  for (let start; start === undefined || process.cpuUsage(start).user > 5000; await sleep(500))
-    start = process.cpuUsage();
+  await untilIdle();
   const peakBytes = peakRssBytes() - ballast.length;
   console.log(JSON.stringify({ semiSpaceBytes, peakBytes }));
 `;

@@ -2,6 +2,7 @@ import { findLeader, findShardLeader, ServerCluster } from '@themisdb/testing/se
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { sleep } from '../clients/worker.ts';
 import { Network } from '@themisdb/testing/proxies';
+import { until } from '@themisdb/testing/until';
 import { replaceMember, type Replacement } from './membership.ts';
 
 export interface ClusterOptions {
@@ -66,11 +67,11 @@ export class ClusterUnderTest {
   /** Waits until every node is ready and there is a leader. */
   async untilHealthy(timeoutMs = 60_000): Promise<void> {
     await Promise.all(this.nodes.map((node) => this.#untilReady(node, timeoutMs)));
-    const end = performance.now() + timeoutMs;
-    while ((await this.leader()) === undefined) {
-      if (performance.now() > end) throw new Error(`no leader within ${timeoutMs} ms`);
-      await sleep(20);
-    }
+    await until(
+      () => this.leader(),
+      (leader) => leader !== undefined,
+      { pauseMs: 20, timeoutMs },
+    );
   }
 
   /** Whether the process has exited and will not be restarted automatically. */
@@ -131,14 +132,15 @@ export class ClusterUnderTest {
 
   async #untilReady(node: ServerProcess, timeoutMs: number): Promise<void> {
     const end = performance.now() + timeoutMs;
-    for (;;) {
-      try {
-        return await node.untilReady({ timeoutMs: Math.max(0, end - performance.now()) });
-      } catch (error) {
-        if (this.isDown(node) || performance.now() > end) throw error;
-        await sleep(20);
-      }
-    }
+    const failure = (): Promise<unknown> =>
+      node
+        .untilReady({ timeoutMs: Math.max(0, end - performance.now()) })
+        .catch((error: unknown) => error);
+    const error = await until(failure, (seen) => seen === undefined || this.isDown(node), {
+      pauseMs: 20,
+      timeoutMs,
+    });
+    if (error !== undefined) throw error;
   }
 
   #isToBeStarted(node: ServerProcess): boolean {

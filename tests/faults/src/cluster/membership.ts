@@ -1,5 +1,5 @@
+import { untilSuccess } from '@themisdb/testing/until';
 import { HttpClient, type Response } from '../clients/http-client.ts';
-import { sleep } from '../clients/worker.ts';
 
 /** The ids of a failed node and its replacement. */
 export interface Replacement {
@@ -21,16 +21,15 @@ const pauseMs = 100;
  */
 export async function replaceMember(urls: readonly string[], change: Replacement): Promise<void> {
   const http = new HttpClient({ endpoints: urls, first: 0, timeoutMs: changeTimeoutMs });
-  const end = performance.now() + changeTimeoutMs;
   const json = { type: 'replace', ...change };
+  const attempt = async (): Promise<void> => {
+    const response = await http.send('POST', '/api/admin/members', { json });
+    if (isReplaced(membersIn(response) ?? (await membersOf(http)), change)) return;
+    http.next();
+    throw new Error(textOf(change, response));
+  };
   try {
-    for (;;) {
-      const response = await http.send('POST', '/api/admin/members', { json });
-      if (isReplaced(membersIn(response) ?? (await membersOf(http)), change)) return;
-      if (performance.now() > end) throw new Error(textOf(change, response));
-      http.next();
-      await sleep(pauseMs);
-    }
+    await untilSuccess(attempt, { pauseMs, timeoutMs: changeTimeoutMs });
   } finally {
     http.close();
   }

@@ -1,5 +1,5 @@
 import { basename, join, resolve } from 'node:path';
-import { sleep } from '../clients/worker.ts';
+import { untilSuccess } from '@themisdb/testing/until';
 import { findEvidence } from '../damage/evidence.ts';
 import { chooseBit, revertFlip, applyFlip } from '../damage/flip.ts';
 import { logOf, type Damage } from '../damage/ledger.ts';
@@ -103,20 +103,16 @@ function logLineOf(damage: Damage): string | undefined {
  * Reads all documents on the node once it is ready. Returns false if it is down or does not get that
  * far.
  */
-async function readAll({ cluster }: FaultContext, victim: number): Promise<boolean> {
+function readAll({ cluster }: FaultContext, victim: number): Promise<boolean> {
   const node = cluster.nodes[victim]!;
-  const end = performance.now() + lookMs;
-  while (!cluster.isDown(node) && performance.now() < end) {
-    try {
-      await node.untilReady({ timeoutMs: 5000 });
-      for (const name of await collectionsAt(node.url)) await scanAt(node.url, name);
-      return true;
-    } catch {
-      // The node may detect the damage now, exit, and repair itself at the next start.
-      await sleep(100);
-    }
-  }
-  return false;
+  const attempt = async (): Promise<boolean> => {
+    if (cluster.isDown(node)) return false;
+    await node.untilReady({ timeoutMs: 5000 });
+    for (const name of await collectionsAt(node.url)) await scanAt(node.url, name);
+    return true;
+  };
+  // The node may detect the damage now, exit, and repair itself at the next start.
+  return untilSuccess(attempt, { pauseMs: 100, timeoutMs: lookMs }).catch(() => false);
 }
 
 async function scanAt(url: string, collection: string): Promise<void> {

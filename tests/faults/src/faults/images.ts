@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmdirSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { sleep } from '../clients/worker.ts';
+import { untilSuccess } from '@themisdb/testing/until';
 import { hasProgram } from './native.ts';
 import type { Preparation } from './kind.ts';
 
@@ -48,16 +48,11 @@ function mountImage(folder: string, node: number): void {
 }
 
 async function unmountImage(folder: string, node: number): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      run('umount', mountPath(folder, node));
-      return;
-    } catch (error) {
-      if (attempt === 50) throw error;
-      // A process that was killed may not be gone yet.
-      await sleep(100);
-    }
-  }
+  // A process that was killed may not be gone yet.
+  await untilSuccess(() => run('umount', mountPath(folder, node)), {
+    pauseMs: 100,
+    timeoutMs: 30_000,
+  });
 }
 
 function run(program: string, ...parameters: string[]): void {

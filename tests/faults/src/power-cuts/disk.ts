@@ -2,12 +2,12 @@ import { execFile, fork, spawnSync, type ChildProcess } from 'node:child_process
 import { mkdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { sleep } from '../clients/worker.ts';
+import { untilSuccess } from '@themisdb/testing/until';
 import type { DiskCommand, DiskEvent, UnflushedBlocks } from './disk-protocol.ts';
 
 const run = promisify(execFile);
 const imageBytes = 2 ** 30;
-const unmountAttemptsMax = 50;
+const unmountTimeoutMs = 10_000;
 const ext4Flags = '-b 4096 -m 0 -N 20000 -E lazy_itable_init=0,lazy_journal_init=0'.split(' ');
 
 /**
@@ -69,15 +69,15 @@ export class Disk {
   async restart(ended?: Promise<unknown>): Promise<void> {
     await this.send({ command: 'restart' });
     await ended;
-    for (let attempt = 1; ; attempt++, await sleep(100)) {
-      const flags = attempt === unmountAttemptsMax ? ['--lazy'] : [];
-      try {
-        await run('umount', [...flags, this.folder]);
-        return await this.#mount();
-      } catch (error) {
-        if (attempt === unmountAttemptsMax) throw error;
-      }
+    try {
+      await untilSuccess(() => run('umount', [this.folder]), {
+        pauseMs: 100,
+        timeoutMs: unmountTimeoutMs,
+      });
+    } catch {
+      await run('umount', ['--lazy', this.folder]);
     }
+    await this.#mount();
   }
 
   remove(): void {

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import type { Prng } from '@themisdb/base';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
+import { until, untilSuccess } from '@themisdb/testing/until';
 import pg from 'pg';
-import { sleep } from '../clients/worker.ts';
 import { Disk } from './disk.ts';
 
 export interface SiteOptions {
@@ -113,15 +113,18 @@ export class Site {
 
   /** Repeats an attempt until it neither fails nor returns false. */
   async until<Result>(what: string, attempt: () => Promise<Result | false>): Promise<Result> {
-    const endMs = Date.now() + 60_000 * this.options.timeFactor;
-    for (let lastError: unknown; ; await sleep(150)) {
-      try {
-        const result = await attempt();
-        if (result !== false) return result;
-      } catch (error) {
-        lastError = error;
-      }
-      if (Date.now() > endMs) throw new Error(`timed out: ${what}: ${String(lastError)}`);
+    const succeed = async (): Promise<Result> => {
+      const result = await attempt();
+      if (result === false) throw new Error('the condition is false');
+      return result;
+    };
+    try {
+      return await untilSuccess(succeed, {
+        pauseMs: 150,
+        timeoutMs: 60_000 * this.options.timeFactor,
+      });
+    } catch (error) {
+      throw new Error(`timed out: ${what}: ${String(error)}`, { cause: error });
     }
   }
 
@@ -147,11 +150,12 @@ export class Site {
   async runBackupJob(path: string, json: object): Promise<void> {
     const machine: Machine = this.anyMachine();
     const { id } = await this.call<{ id: number }>(`/api/admin/backups${path}`, json, machine);
-    for (const url = `/api/admin/backups/jobs/${id}`; ; await sleep(50)) {
-      const job = await this.call<{ state: string }>(url, undefined, machine);
-      if (job.state === 'done') return;
-      if (job.state !== 'running') throw new Error(JSON.stringify(job));
-    }
+    const job = await until(
+      () => this.call<{ state: string }>(`/api/admin/backups/jobs/${id}`, undefined, machine),
+      ({ state }) => state !== 'running',
+      { pauseMs: 50, timeoutMs: 300_000 * this.options.timeFactor },
+    );
+    if (job.state !== 'done') throw new Error(JSON.stringify(job));
   }
 
   /** Runs statements on a new connection to any machine. */

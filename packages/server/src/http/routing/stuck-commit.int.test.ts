@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
+import { until } from '@themisdb/testing/until';
 import { makeFakeTime, type FakeTime } from '../../testing/fake-time.ts';
 import { StuckDisk } from '../../testing/stuck-disk.ts';
 import {
@@ -40,13 +41,11 @@ const put = (key: string, n: number, more = {}): Promise<TestResponse> =>
 /** Waits until `count` requests are in flight besides the metrics request. */
 async function inFlight(count: number): Promise<void> {
   const line = `themis_http_requests_in_flight ${count + 1}\n`;
-  await until(async () => (await server.send('GET', '/metrics')).text.includes(line));
+  await until(
+    () => server.send('GET', '/metrics'),
+    ({ text }) => text.includes(line),
+  );
   await pause();
-}
-
-async function until(holds: () => Promise<boolean>): Promise<void> {
-  for (let n = 0; n < 1000; n++) if (await holds()) return;
-  throw new Error('it never came to this');
 }
 
 function pause(): Promise<void> {
@@ -158,13 +157,14 @@ async function pausedImport(more = {}): Promise<{
   outgoing.write('{"n":1}\n'.repeat(9000));
   await inFlight(1);
   let passedMs = 0;
-  await until(async () => {
+  const countLater = async (): Promise<number> => {
     // The lines wait a second for others.
     time.advance(200);
     passedMs += 200;
     await pause();
-    return (await server.send('GET', '/collections/c?count=exact')).json.count === 8000;
-  });
+    return (await server.send('GET', '/collections/c?count=exact')).json.count;
+  };
+  await until(countLater, (count) => count === 8000, { pauseMs: 0 });
   await pause();
   return { outgoing, response, passedMs };
 }
@@ -223,7 +223,7 @@ test('a transaction’s state is unknown until its commit completes', async () =
   expect(await codesOf(again)).toEqual([unknown, unknown, unknown]);
   disk.release();
   await put('b', 1);
-  await until(async () => (await state()) === 'committed');
+  await until(state, (seen) => seen === 'committed');
   expect((await post('commit')).code).toBe('TRANSACTION_ENDED');
 });
 

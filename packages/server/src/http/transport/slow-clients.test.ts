@@ -1,6 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
+import { until } from '@themisdb/testing/until';
 import { startTestServer, type TestServer } from '../../testing/test-server.ts';
 
 // The receive timeout is 100 ms. Each test checks what the server does when it expires.
@@ -36,9 +37,11 @@ test('an import that stops in the middle keeps what came before', async () => {
   const request = head('/collections/c/import', 1000).replace('/json', '/x-ndjson');
   expect(await send(`${request}{"_key":"a"}\n{"_key":"b"`).closed).toBe('');
   // The connection closes before the last batch has committed.
-  let keys: string[] = [];
-  while (keys.length === 0) keys = (await server.aql('FOR x IN c RETURN x._key')).json.results;
-  expect(keys).toEqual(['a']);
+  const stored = await until(
+    () => server.aql('FOR x IN c RETURN x._key'),
+    ({ json }) => json.results.length > 0,
+  );
+  expect(stored.json.results).toEqual(['a']);
 });
 
 test('a response that is not read', longTest, async () => {
@@ -50,8 +53,15 @@ test('a response that is not read', longTest, async () => {
   const { socket, closed } = send(request + body);
   socket.pause();
   // The client is not reading and cannot see the close yet, so observe the query instead.
-  while ((await server.send('GET', '/queries')).json.queries.length === 0);
-  while ((await server.send('GET', '/queries')).json.queries.length > 0);
+  await until(
+    () => server.send('GET', '/queries'),
+    ({ json }) => json.queries.length > 0,
+    { pauseMs: 0 },
+  );
+  await until(
+    () => server.send('GET', '/queries'),
+    ({ json }) => json.queries.length === 0,
+  );
   socket.resume();
   expect(await closed).not.toContain('"end"');
 });

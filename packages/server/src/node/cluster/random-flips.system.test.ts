@@ -7,7 +7,6 @@ import { byEffort } from '@themisdb/testing/effort';
 import { makeServerCluster } from '@themisdb/testing/server-cluster';
 import type { ServerProcess } from '@themisdb/testing/server-process';
 import { until } from '@themisdb/testing/until';
-import { sleep } from '../../testing/test-cluster.ts';
 import { testClient, type TestResponse } from '../../testing/test-server.ts';
 
 const rows = 3000;
@@ -43,7 +42,9 @@ function flipRandomBit(prng: Prng, folder: string): string {
 async function startAndScrub(node: ServerProcess, id: number, expected: unknown): Promise<boolean> {
   node.start();
   const ended = node.untilEnd();
-  for (let isScrubbing = false; node.isRunning; await sleep(100)) {
+  let isScrubbing = false;
+  /** Returns the node's report on its scrub, or undefined if the node cannot be read. */
+  const readAndReport = async (): Promise<TestResponse['json']> => {
     const response: TestResponse | undefined = await (isScrubbing
       ? send(node, 'GET', '/api/admin/incidents')
       : send(node, 'POST', '/api/admin/scrub'));
@@ -52,10 +53,16 @@ async function startAndScrub(node: ServerProcess, id: number, expected: unknown)
     );
     isScrubbing ||= own !== undefined;
     const read = await send(node, 'POST', '/query/aql', { query: totals });
-    if (read?.status !== 200) continue;
+    if (read?.status !== 200) return undefined;
     expect(read.json.results).toEqual([expected]);
-    if (own?.scrubbed_ms !== undefined && own.damage.length === 0) return true;
-  }
+    return own;
+  };
+  const isClean = (report: TestResponse['json']): boolean =>
+    report?.scrubbed_ms !== undefined && report.damage.length === 0;
+  const report = await until(readAndReport, (seen) => isClean(seen) || !node.isRunning, {
+    pauseMs: 100,
+  });
+  if (isClean(report)) return true;
   await ended;
   expect(node.exitCode, node.log).toBe(replicaFailedExitCode);
   return false;

@@ -2,9 +2,9 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
+import { until } from '@themisdb/testing/until';
 import { restoreInto } from './restore.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../../testing/test-server.ts';
 
@@ -116,11 +116,14 @@ test(
     let writes = 0;
     const count =
       'FOR u IN users FILTER u.email == @email UPDATE u WITH { n: u.n + 1 } IN users RETURN NEW.n';
-    while ((await server.send('GET', '/api/admin/encryption')).text.includes('rewriting')) {
+    const writeWhileRewriting = async (): Promise<string> => {
+      const status = (await server.send('GET', '/api/admin/encryption')).text;
+      if (!status.includes('rewriting')) return status;
       const { json, text } = await server.aql(count, { email: secrets[9] });
       expect(json.results, text).toEqual([++writes]);
-      await sleep(50);
-    }
+      return status;
+    };
+    await until(writeWhileRewriting, (status) => !status.includes('rewriting'), { pauseMs: 50 });
     expect(await versions()).toEqual(new Set([2]));
 
     const since = /"to":"([^"]+)"/.exec(full)![1];

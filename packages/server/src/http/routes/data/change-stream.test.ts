@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
+import { until } from '@themisdb/testing/until';
 import { makeFakeTime, type FakeTime } from '../../../testing/fake-time.ts';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
@@ -185,7 +186,10 @@ test('a client that disconnects is cleaned up', async () => {
   await follower.next();
   follower.leave();
   const alone = /^themis_http_requests_in_flight 1$/m;
-  while (!alone.test((await server.send('GET', '/metrics')).text));
+  await until(
+    () => server.send('GET', '/metrics'),
+    ({ text }) => alone.test(text),
+  );
 });
 
 test.each([
@@ -222,7 +226,10 @@ test('applies backpressure: does not read ahead of the client', longTest, async 
   message.pause();
   // The server drops a client that does not read, so the 60 MB are never sent.
   const alone = /^themis_http_requests_in_flight 1$/m;
-  while (!alone.test((await own.send('GET', '/metrics')).text));
+  await until(
+    () => own.send('GET', '/metrics'),
+    ({ text }) => alone.test(text),
+  );
   let seen = 0;
   try {
     for await (const chunk of message) seen += (chunk as Buffer).length;

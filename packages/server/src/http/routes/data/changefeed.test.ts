@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ChangefeedResponse } from '@themisdb/protocol';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { makeFakeTime, type FakeTime } from '../../../testing/fake-time.ts';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
@@ -131,7 +132,10 @@ test('many wait at once without a warning', async () => {
 /** Waits until the server has `count` requests in flight besides the metrics request. */
 async function inFlight(count = 1): Promise<void> {
   const pattern = new RegExp(`^themis_http_requests_in_flight ${count + 1}$`, 'm');
-  while (!pattern.test((await server.send('GET', '/metrics')).text));
+  await until(
+    () => server.send('GET', '/metrics'),
+    ({ text }) => pattern.test(text),
+  );
 }
 
 test('a token ahead of the log is refused: it belongs to another database', async () => {

@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { until } from '@themisdb/testing/until';
 import { connectSql } from '../../../testing/postgres-client.ts';
 import { startTestServer, type TestResponse } from '../../../testing/test-server.ts';
 
@@ -41,7 +42,10 @@ test('a request that fails after a commit is not repeated because the catalog ha
   const updating = server.aql(
     'FOR d IN t SORT d.id UPDATE d WITH { v: d.v + 1 } IN t OPTIONS { commitEvery: 1 }',
   );
-  while ((await other.query('SELECT FROM t WHERE v = 1')).rowCount === 0);
+  await until(
+    () => other.query('SELECT FROM t WHERE v = 1'),
+    ({ rowCount }) => rowCount !== 0,
+  );
   await server.send('POST', '/collections', { json: { name: 'unrelated' } });
   await other.query('ROLLBACK');
   expect((await updating).code).toBe('QUERY_INCOMPLETE');

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { longTest } from '@themisdb/testing/effort';
+import { until } from '@themisdb/testing/until';
 import { makeFakeTime, type FakeTime } from '../../../testing/fake-time.ts';
 import { startTestServer, type TestServer } from '../../../testing/test-server.ts';
 
@@ -193,7 +194,10 @@ describe('NDJSON', () => {
     await new Promise((resolve) => message.once('data', resolve));
     expect((await server.send('GET', '/queries')).json.queries).toHaveLength(1);
     message.destroy();
-    await until(async () => (await server.send('GET', '/queries')).json.queries.length === 0);
+    await until(
+      () => server.send('GET', '/queries'),
+      ({ json }) => json.queries.length === 0,
+    );
     expect((await server.aql('RETURN 1')).json.results).toEqual([1]);
   });
 });
@@ -210,8 +214,7 @@ describe('running queries', () => {
     const slow = live.aql('FOR i IN 1..100000000 FILTER i < 0 RETURN i');
     const list = async (): Promise<{ id: string; query: string }[]> =>
       (await live.send('GET', '/queries')).json.queries as never;
-    await until(async () => (await list()).length === 1);
-    const [running] = await list();
+    const [running] = await until(list, (queries) => queries.length === 1);
     expect(running!.query).toContain('100000000');
     const foreign = await live.send('DELETE', `/queries/${running!.id}`, {
       headers: { 'x-themis-namespace': 'other' },
@@ -241,12 +244,3 @@ describe('running queries', () => {
     expect([response.status, response.code]).toEqual([status, code]);
   });
 });
-
-/** Polls until the condition holds. */
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  for (let i = 0; i < 1000; i++) {
-    if (await condition()) return;
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  throw new Error('it did not happen');
-}

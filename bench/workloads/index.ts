@@ -61,6 +61,7 @@ import { sortedRuns } from './sql/sorted-runs.ts';
 import { large } from './operations/large.ts';
 import { live } from './cluster/live.ts';
 import { apiCost } from './cost/api-cost.ts';
+import { clientFrames } from './cost/client-frames.ts';
 import { testSuite } from './sql/test-suite.ts';
 import { applicationStatements } from './sql/applications/applications.ts';
 
@@ -122,6 +123,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     writeProfile,
     live,
     apiCost,
+    clientFrames,
     requestCost,
     roundTrips,
     scaleOut,

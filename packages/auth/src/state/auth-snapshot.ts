@@ -217,6 +217,7 @@ export class AuthSnapshot {
       user?.sql?.memberOf,
       user?.sql?.inherits,
       user?.sql?.bypassesRowSecurity,
+      user?.sql?.createsDatabases,
       user?.sql?.replicates,
     ];
     if ([...users].some((name) => differs((each) => rightsOf(each.user(name))))) return () => true;

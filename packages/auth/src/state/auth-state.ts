@@ -129,7 +129,11 @@ export class AuthState {
   }
 
   readonly isAllowed: Authorizer = (principal, request) =>
-    this.#snapshot.decide(principal, request);
+    this.#snapshot.decide(principal, request) && this.signedTokens.hasSafeRole(principal);
+
+  /** See `RoleDirectory`. */
+  readonly isWithinLimits: Authorizer = (principal, request) =>
+    this.#snapshot.isWithinLimits(principal, request) && this.signedTokens.hasSafeRole(principal);
 
   /** Stops polling. */
   close(): void {

@@ -1,17 +1,19 @@
 /**
  * The tokens with which an application vouches for its users. Such a token is a JWT with a role and claims, which this
  * database has signed. Nothing is stored for it, so it cannot be revoked on its own, and is short-lived instead. It also ends
- * with its role and with the key; see `AuthSnapshot.isWithinLimits`.
+ * with its role and with the key (`AuthSnapshot.isWithinLimits`), and when its role gains rights (`hasSafeRole`).
  */
 import { randomBytes } from 'node:crypto';
 import { isTemporary, type Catalog } from '@themisdb/catalog';
 import {
   allNamespaces,
+  loginOf,
   membershipsOf,
   mustBeAllowed,
   refusedForBrowsers,
   responsibleRoleOf,
   roles as builtInRoles,
+  signedScopeOf,
   type OpenDatabase,
   type Owner,
   type Principal,
@@ -152,17 +154,30 @@ export class SignedTokens implements TokenIssuer {
     const holder = this.#verified.get(token);
     return holder !== undefined && this.#faultOf(holder) === undefined
       ? holder
-      : this.#verifyAnew(token);
+      : this.#verifySignature(token);
   }
 
-  async #verifyAnew(token: string): Promise<Principal> {
+  async #verifySignature(token: string): Promise<Principal> {
     const holder = await this.#decode(token);
     if (this.#users.snapshot.user(holder.name)?.oid !== holder.signed.roleOid)
       await this.#users.catchUp();
-    const fault = this.#faultOf(holder);
-    if (fault !== undefined) throw refused(fault);
+    this.mustStillBeValid(holder);
     this.#verified.set(token, holder);
     return holder;
+  }
+
+  /** Does nothing for a principal without a signed token. @throws UNAUTHENTICATED */
+  mustStillBeValid(principal: Principal): void {
+    const fault = signedScopeOf(principal) && this.#faultOf(loginOf(principal) as Holder);
+    if (fault !== undefined) throw refused(fault);
+  }
+
+  /** False for the holder of a token whose role has since gained rights that no token may have. */
+  hasSafeRole(principal: Principal): boolean {
+    return (
+      !('signed' in principal) ||
+      this.#objectionTo(principal.name, principal.signed.namespace) === undefined
+    );
   }
 
   async #decode(token: string): Promise<Holder> {
@@ -225,7 +240,7 @@ export class SignedTokens implements TokenIssuer {
   }
 }
 
-/** Returns why strangers must not have a role. SET ROLE reaches each of its groups, even with NOINHERIT. */
+/** Returns why browsers must not have a role. SET ROLE reaches each of its groups, even with NOINHERIT. */
 function objectionTo(
   role: string,
   namespace: string,

@@ -3,7 +3,8 @@ import { ThemisClient } from '@themisdb/client';
 import { allowedForBrowsers } from '@themisdb/database';
 import { until } from '@themisdb/testing/until';
 import type pg from 'pg';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { nodeClock } from '../env/node-clock.ts';
 import { routes } from '../http/routes/index.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
 import { startTestServer, type TestResponse, type TestServer } from '../testing/test-server.ts';
@@ -37,7 +38,7 @@ beforeAll(async () => {
   admin = await connectSql(server.running.port, { user: 'root', password });
   root = new ThemisClient({ url: server.url, auth: { user: 'root', password } });
   await admin.query(
-    'CREATE ROLE member; CREATE TABLE notes (id int); GRANT SELECT ON notes TO member',
+    'CREATE ROLE member; CREATE TABLE notes (id int); CREATE TABLE events (); GRANT SELECT ON notes, events TO member',
   );
 });
 
@@ -94,9 +95,20 @@ test.each([
   const role = change.replaceAll(/\W/g, '').toLowerCase();
   const token = await newRole(role);
   expect((await sql(token)).status).toBe(200);
+  const connection = await connectSql(server.running.port, { user: 'token', password: token });
+  const page = new ThemisClient({ url: server.url, auth: { token } });
+  connection.on('error', () => undefined);
+  onTestFinished(async () => void (await Promise.all([connection.end(), page.close()])));
+  const counts = page.live('SELECT count(*) FROM events');
+  await counts.next();
+
   await admin.query(change.replaceAll('#', role));
+  await admin.query('INSERT INTO events DEFAULT VALUES');
   await expect(root.tokenFor({ role, claims })).rejects.toThrow(reason);
   await expectRefused(sql(token), 'its role now');
+  // The statement is refused, unless the server has closed the connection already.
+  await expect(connection.query('TABLE events')).rejects.toBeInstanceOf(Error);
+  await expect(counts.next()).rejects.toThrow('its role now');
 });
 
 test('making a token needs the permission token:issue and the role', async () => {
@@ -261,4 +273,27 @@ test('a new key ends the old tokens and their live queries, and a client renews 
   do rows = (await kept!.next()).value;
   while (Array.isArray(rows) && rows.length === 0);
   expect(rows).toEqual([{ id: 1 }]);
+});
+
+// This test comes last, because it moves the server's clock.
+test('a live query goes on after its token has expired, and misses no change', async () => {
+  await admin.query('CREATE TABLE steps (n int); GRANT SELECT ON steps TO member');
+  const issue = (): Promise<string> => root.tokenFor({ role: 'member', claims });
+  const renew = vi.fn(async () => {
+    await admin.query('INSERT INTO steps VALUES (2)');
+    return await issue();
+  });
+  const page = new ThemisClient({ url: server.url, auth: { token: await issue(), renew } });
+  onTestFinished(() => page.close());
+  const steps = page.live('SELECT n FROM steps ORDER BY n');
+  await steps.next();
+
+  const nowMs = nodeClock.nowMs.bind(nodeClock);
+  const later = vi.spyOn(nodeClock, 'nowMs').mockImplementation(() => nowMs() + 1_000_000);
+  onTestFinished(() => later.mockRestore());
+  await admin.query('INSERT INTO steps VALUES (1)');
+  expect((await steps.next()).value).toEqual([{ n: 1 }, { n: 2 }]);
+  await admin.query('INSERT INTO steps VALUES (3)');
+  expect((await steps.next()).value).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }]);
+  expect(renew).toHaveBeenCalledOnce();
 });

@@ -41,8 +41,7 @@ export function withRoles(
     roles: {
       roles: () => access.snapshot.sqlRoles,
       oidMin: () => access.snapshot.nextUserOid,
-      isWithinLimits: (principal, request) =>
-        access.snapshot.isWithinLimits(trusted(principal), request),
+      isWithinLimits: (principal, request) => access.isWithinLimits(trusted(principal), request),
       catchUp: () => access.refresh(),
       get fence() {
         return access.fence;

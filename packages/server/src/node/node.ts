@@ -711,7 +711,7 @@ function makeServices(
       roles: {
         roles: () => access.snapshot.sqlRoles,
         oidMin: () => access.snapshot.nextUserOid,
-        isWithinLimits: (principal, request) => access.snapshot.isWithinLimits(principal, request),
+        isWithinLimits: (principal, request) => access.isWithinLimits(principal, request),
         catchUp: () => access.catchUp(),
         get fence() {
           return access.fence;

@@ -120,11 +120,10 @@ async function authorizeWhenCurrent(request: ClientRequest, permission: Permissi
   mustBeAllowed(request, permission, request.services.isAllowed);
 }
 
-/** A stream repeats this check while it is open. A signed token also ends with its key. @throws UNAUTHENTICATED */
+/** A stream repeats this check while it is open. A signed token can also end early. @throws UNAUTHENTICATED */
 export function mustNotHaveExpired({ principal, services }: ClientRequest): void {
-  const scope = signedScopeOf(principal);
-  const isRetired = scope !== undefined && scope.keyId !== services.access.snapshot.signingKey?.id;
-  if (!isRetired && !hasExpired(principal, services.env.clock)) return;
+  services.access.signedTokens.mustStillBeValid(principal);
+  if (!hasExpired(principal, services.env.clock)) return;
   throw themisError('UNAUTHENTICATED', {
     message: 'the credential of this stream has expired: resume it with a new one',
   });

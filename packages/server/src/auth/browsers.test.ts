@@ -189,6 +189,13 @@ describe.each(Object.entries(kinds))('with %s', (_, issue) => {
     const client = await connect(token);
     await client.query('CREATE TEMP TABLE a (n int) ON COMMIT DROP; INSERT INTO a VALUES (1)');
     await client.query('CREATE TEMP TABLE b AS SELECT 1 AS n; DISCARD TEMP');
+    await client.query('CREATE TEMP TABLE c (id serial, at timestamptz DEFAULT now())');
+    // Stored code that writes a table of this name would evaluate these expressions.
+    for (const column of [
+      `n text DEFAULT pg_notify('notes', 'forged')::text`,
+      `n int CHECK (pg_catalog.setval('notes_id_seq', n) > 0)`,
+    ])
+      expect(await outcomeOf(client.query(`CREATE TEMP TABLE log (${column})`))).toBe('42501');
   });
 });
 

@@ -1,6 +1,7 @@
 import { allowedForBrowsers, refusedForBrowsers, type Session } from '@themisdb/database';
 import { sqlTree } from '@themisdb/planner';
 import type { ParsedStatement, pg } from '@themisdb/sql';
+import { isRefusedForBrowsers } from '../system-catalog/functions/define-function.ts';
 
 /** @throws 42501 if the caller is a browser, and `allowedForBrowsers` lacks the statement. */
 export function mustBeAllowedForBrowsers(
@@ -17,6 +18,17 @@ export function mustBeAllowedForBrowsers(
       'a temporary table',
       'It needs the privilege TEMPORARY on the database, granted to its role by name.',
     );
+  mustCallOnlyAllowed(tree);
+}
+
+/** The defaults and checks of a table also run within the stored code that writes it, where any function may be called. */
+function mustCallOnlyAllowed(definition: pg.Node): void {
+  sqlTree.walk(definition, (node) => {
+    // Any name counts, because a function can also be called like a field: `(x).f`.
+    const name = sqlTree.nodeAs(node, 'String')?.sval;
+    if (name !== undefined && isRefusedForBrowsers(name))
+      throw refusedForBrowsers(`the function ${name}`);
+  });
 }
 
 function kindOf(tree: pg.Node): string {

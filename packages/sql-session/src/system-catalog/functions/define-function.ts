@@ -50,6 +50,10 @@ export function isPortableFunction(name: string): boolean {
   return needsByName.get(name) === 'shipped state';
 }
 
+export function isRefusedForBrowsers(name: string): boolean {
+  return orderedFunctions.has(name) && !allowedForBrowsers.functions.has(name);
+}
+
 type Body<Args> = (args: Args, catalog: SessionCatalog) => Value | Iterable<Value> | undefined;
 
 /** `names` are separated by spaces. A result of undefined is NULL. */
@@ -64,14 +68,14 @@ export function define<Args = readonly Value[]>(
     assert((needsByName.get(name) ?? needs) === needs, `the overloads of ${name} have equal needs`);
     needsByName.set(name, needs);
     if (volatility === 'volatile') orderedFunctions.add(name);
-    const isForBrowsers = volatility !== 'volatile' || allowedForBrowsers.functions.has(name);
+    const isRefused = volatility === 'volatile' && isRefusedForBrowsers(name);
     definitions.push(
       defineFunction<Args>(
         name + signature,
         (args, context) => {
           const catalog = context.catalog as SessionCatalog;
           const scope = catalog.statement?.scope;
-          if (!isForBrowsers && isCalledByBrowser(catalog))
+          if (isRefused && isCalledByBrowser(catalog))
             throw refusedForBrowsers(`the function ${name}`);
           scope?.beforeCall?.(name);
           if (scope !== undefined && volatility === 'volatile') scope.volatileCalls++;

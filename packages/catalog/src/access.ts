@@ -15,6 +15,8 @@ export interface ObjectAccess {
   readonly grants?: readonly ObjectGrant[] | undefined;
   /** For a schema or a database: the grants that new objects receive. */
   readonly defaults?: readonly DefaultGrants[] | undefined;
+  /** For a database: the grants on the built-in functions that PUBLIC may have lost, by name. Default: everyone may execute them. */
+  readonly builtIns?: Readonly<Record<string, readonly ObjectGrant[]>> | undefined;
   readonly hasRowSecurity?: boolean | undefined;
   /** Whether the policies also apply to the owner. */
   readonly forcesRowSecurity?: boolean | undefined;

@@ -141,6 +141,7 @@ export {
   initialGrants,
   needsFence,
   ownerOf,
+  privilege,
   privilegeKindOf,
   privilegesOfKind,
   privilegesOfOwner,

@@ -30,6 +30,7 @@ import {
 } from '@themisdb/catalog';
 import {
   everyCollection,
+  isOfOtherSession,
   withPrivateTables,
   type AccessRequest,
   type Authorizer,
@@ -108,11 +109,12 @@ export function responsibleRoleOf({
 
 /** The roles on which an object depends. */
 export function rolesNamedBy(object: Pick<Securable, 'access' | 'sql'>): string[] {
-  const { grants = [], defaults = [], policies = [] } = object.access ?? {};
+  const { grants = [], defaults = [], builtIns = {}, policies = [] } = object.access ?? {};
   return [
     responsibleRoleOf(object) ?? [],
     defaults.map((each) => each.owner),
     [...grants, ...defaults.flatMap((each) => each.grants)].map(({ role }) => role),
+    ...Object.values(builtIns).map((each) => each.map(({ role }) => role)),
     ...policies.map(({ roles }) => roles),
   ].flat();
 }
@@ -218,7 +220,8 @@ function holdingsOf(object: Securable): Map<string, string> {
 
 const withRowSecurity = CatalogIndex.where(({ access }) => access?.hasRowSecurity === true);
 const isRestrictedRoutine = (each: CollectionInfo): boolean =>
-  each.sql?.kind === 'function' && grantsOf(each).every(({ role }) => role !== everyRole);
+  each.sql?.kind === 'function' &&
+  (isTemporary(each.name) || grantsOf(each).every(({ role }) => role !== everyRole));
 const restrictedRoutines = CatalogIndex.where(isRestrictedRoutine);
 
 const computedParts = new WeakMap<CollectionInfo, readonly DefinitionPart[]>();
@@ -662,8 +665,14 @@ export class Privileges {
 
   mayUseSchema(principal: Principal, object: Securable): boolean {
     const schema = sqlSchemaOf(object);
+    // `withPrivateTables` guards the rows of temporary tables.
+    if (isTemporary(schema))
+      return (
+        object.sql?.kind !== 'function' ||
+        ('name' in principal && !isOfOtherSession(principal, object.name)) ||
+        this.hasSuperuserRole(principal)
+      );
     return (
-      isTemporary(schema) ||
       ('resolved' in principal && principal.resolved.some((oid) => oid === object.oid)) ||
       this.has(principal, schemaEntryOf(this.#catalog(), object.namespace, schema), 'U')
     );

@@ -60,6 +60,7 @@ import {
 import { statisticsReadBy, type ClusterStatistics } from '../system-catalog/monitor.ts';
 import { seesValuesOf } from '../system-catalog/functions/sequences.ts';
 import { collectReplicationRows, replicationTablesIn } from '../system-catalog/publications.ts';
+import { mustExecuteBuiltIn } from '../system-catalog/revocable-functions.ts';
 import type { SqlScope } from '../system-catalog/scope.ts';
 import { SessionCatalog, type RunningStatement } from '../system-catalog/session-catalog.ts';
 import { referencesIn, type Reference } from '../system-catalog/names/stored-text.ts';
@@ -826,9 +827,10 @@ function prepareUtility(scope: StatementScope, statement: ParsedStatement): Prep
   const { tree } = statement;
   if ('NotifyStmt' in tree) {
     const { conditionname: channel = '', payload = '' } = tree.NotifyStmt;
-    const send = withoutRows('write', ({ transaction }) =>
-      scope.listener.send(scope, transaction, { channel, payload }).then(() => 'NOTIFY'),
-    );
+    const send = withoutRows('write', ({ transaction }) => {
+      mustExecuteBuiltIn(scope.access, 'pg_notify');
+      return scope.listener.send(scope, transaction, { channel, payload }).then(() => 'NOTIFY');
+    });
     return { ...send, needsLocks: true };
   }
   if ('VacuumStmt' in tree)

@@ -12,6 +12,7 @@ import type { Lsn } from '@themisdb/pgwire';
 import { sqlError } from '@themisdb/sql';
 import type { Transaction } from '@themisdb/storage';
 import { commitLsnOf, currentLsn } from '../replication/slots.ts';
+import { mustExecuteBuiltIn } from './revocable-functions.ts';
 import type { SqlScope } from './scope.ts';
 
 interface Message {
@@ -39,6 +40,7 @@ export async function emitMessage(
       ? privileges.isWithinLimits.bind(privileges)
       : privileges.isAllowed,
   );
+  mustExecuteBuiltIn(scope.access, 'pg_logical_emit_message');
   if (given?.readOnly !== false)
     throw sqlError('25006', 'cannot execute pg_logical_emit_message() in a read-only transaction');
   await caller.wait(

@@ -6,6 +6,7 @@ import {
   initialGrants,
   mustBeAllowed,
   ownerOf,
+  privilege,
   privilegeKindOf,
   privilegesOfKind,
   privilegesOfOwner,
@@ -25,6 +26,7 @@ import {
 import { mustRelation, sqlTree } from '@themisdb/planner';
 import { sqlError, unsupported, type pg } from '@themisdb/sql';
 import { routinesNamed } from '../../system-catalog/tables/listed-routines.ts';
+import { revocableFunctions } from '../../system-catalog/revocable-functions.ts';
 import { privilegeNames } from '../../system-catalog/functions/privileges.ts';
 import {
   creatorOf,
@@ -314,7 +316,21 @@ function isDatabaseOwner(
   );
 }
 
-/** Whether GRANT names a system table or a built-in function, which every role may use. */
+async function grantOnBuiltIn(name: string, statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
+  ddl.mustManageAll();
+  const entry = await databaseEntry(ddl.scope.databaseName, ddl);
+  const builtIns = entry.access?.builtIns;
+  const grants = applied(
+    builtIns?.[name] ?? initialGrants('f'),
+    statement,
+    { letters: privilege.execute, owner: databaseOwner },
+    ddl,
+  );
+  await ddl.changeAccess(entry, { builtIns: { ...builtIns, [name]: grants } });
+  ddl.scope.roles.needsFence ||= statement.is_grant !== true;
+}
+
+/** Whether GRANT names a system table or a built-in function. */
 function isBuiltIn(node: pg.Node, { names, schema: binding }: Ddl): boolean {
   const range = nodeAs(node, 'RangeVar');
   if (range !== undefined)
@@ -338,11 +354,14 @@ export async function grant(statement: pg.GrantStmt, ddl: Ddl): Promise<void> {
     await ddl.pause();
     if (isBuiltIn(node, ddl)) {
       lettersOf(statement, kind);
-      if (statement.is_grant === true) continue;
-      throw unsupported(
-        'REVOKE on a system table or a built-in function',
-        'Leave the statement out. Every role may use these objects.',
-      );
+      const name = namesOf(nodeAs(node, 'ObjectWithArgs')?.objname).at(-1) ?? '';
+      if (revocableFunctions.includes(name)) await grantOnBuiltIn(name, statement, ddl);
+      else if (statement.is_grant !== true)
+        throw unsupported(
+          'REVOKE on a system table or on this built-in function',
+          `Leave the statement out. Every role may use these objects, except for ${revocableFunctions.join(' and ')}.`,
+        );
+      continue;
     }
     const schema =
       targtype === 'ACL_TARGET_ALL_IN_SCHEMA' ? ddl.mustSchema(namesOf([node])[0]!) : undefined;

@@ -375,7 +375,7 @@ export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl)
     withoutOrphans(grants.filter(({ role }) => isKept(role)));
   for (const object of objectsInReach(ddl).filter((each) => !rolesNamedBy(each).every(isKept))) {
     await ddl.pause();
-    const { grants, defaults, policies } = object.access!;
+    const { grants, defaults, builtIns, policies } = object.access!;
     // Otherwise a role could remove itself from a restrictive policy.
     ddl.mustManage(object.name);
     await ddl.changeAccess(object, {
@@ -383,6 +383,9 @@ export async function dropOwned({ roles, behavior }: pg.DropOwnedStmt, ddl: Ddl)
       defaults: defaults
         ?.filter(({ owner }) => isKept(owner))
         .map((each) => ({ ...each, grants: kept(each.grants) })),
+      builtIns:
+        builtIns &&
+        Object.fromEntries(Object.entries(builtIns).map(([name, each]) => [name, kept(each)])),
       policies: policies
         ?.map((each) => ({ ...each, roles: each.roles.filter(isKept) }))
         .filter((each) => each.roles.length > 0),

@@ -101,6 +101,9 @@ function withClauses(
   }
   const flag = (name: string, old: boolean | undefined): boolean | undefined =>
     given.has(name) ? isOn(given.get(name)) || undefined : old;
+  const { caller, privileges } = ddl.session;
+  if (flag('leakproof', false) === true && !privileges.hasSuperuserRole(caller.principal))
+    throw sqlError('42501', 'only superuser can define a leakproof function');
   const amount = (name: 'cost' | 'rows'): number | undefined => {
     const value = given.has(name) ? Math.fround(Number(given.get(name))) : routine[name];
     if (value !== undefined && !(value > 0 && value < Infinity))

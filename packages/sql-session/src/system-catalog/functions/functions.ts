@@ -37,6 +37,7 @@ import { seesValuesOf, type SessionSequences } from './sequences.ts';
 import { mustCtidBound } from '../row-ids.ts';
 import { watchFixedSettings } from '../fixed-settings.ts';
 import type { SqlScope } from '../scope.ts';
+import { mustExecuteBuiltIn } from '../revocable-functions.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { define, defineAwaited, definitions, scopeOf } from './define-function.ts';
 import { defineCatalogFunctions } from './catalog-functions.ts';
@@ -662,6 +663,7 @@ defineAwaited<[string | null, string | null]>(
   '(text, text) → void',
   ([channel, payload], { statement }) => {
     const { scope, transaction } = statement!;
+    mustExecuteBuiltIn(scope.access, 'pg_notify');
     const sending = scope.listener.send(scope, transaction, {
       channel: channel ?? '',
       payload: payload ?? '',

@@ -7,6 +7,8 @@ import { isPredefinedRole } from '../session-roles.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { defaultNamespace } from '@themisdb/protocol';
 import { builtInDatabaseOids, databaseOid } from '../names/oids.ts';
+import { builtInWithGrants } from '../revocable-functions.ts';
+import { routineByOid } from '../tables/listed-routines.ts';
 import { define, mustOid } from './define-function.ts';
 
 // The privileges of PostgreSQL as its functions report them.
@@ -212,7 +214,12 @@ export function definePrivilegeFunctions(): void {
     on((given, catalog) => {
       const oid = typeof given === 'number' ? given : catalog.oidOf('regprocedure', given);
       if (oid === undefined) throw sqlError('42883', `function "${given}" does not exist`);
-      return catalog.relations.routine(oid) ?? 'X';
+      const { whole, session, relations } = catalog;
+      return (
+        relations.routine(oid) ??
+        builtInWithGrants(whole, session.namespace, routineByOid(oid)?.name ?? '') ??
+        'X'
+      );
     }),
   );
   for (const kind of 'type language tablespace parameter server foreign_data_wrapper'.split(' '))

@@ -23,6 +23,7 @@ import { types, utcContext } from '@themisdb/sql';
 import { expressionDefinition } from '../functions/definitions.ts';
 import { ownerOid } from '../names/oids.ts';
 import { aclItem, privilegeNames } from '../functions/privileges.ts';
+import { builtInWithGrants } from '../revocable-functions.ts';
 import type { SessionCatalog } from '../session-catalog.ts';
 import { perRelation, type RowSource, type SystemRow } from './system-row.ts';
 
@@ -79,6 +80,14 @@ export function aclOf(
   return object.access?.grants === undefined && !isListed
     ? null
     : itemsOf(allGrantsOf(object, catalog), catalog.roles.ownerOf(object), catalog);
+}
+
+/** `pg_proc.proacl` of a built-in function. */
+export function builtInAclOf(name: string, catalog: SessionCatalog): string[] | null {
+  const object = builtInWithGrants(catalog.whole, catalog.session.namespace, name);
+  if (object === undefined) return null;
+  const owner = catalog.roles.builtInOwner;
+  return itemsOf(withOwner(grantsOf(object), owner, 'f', 'X'), owner, catalog);
 }
 
 export function columnGrantsOf(table: CollectionInfo, name: string): readonly ObjectGrant[] {

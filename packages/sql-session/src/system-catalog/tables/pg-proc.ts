@@ -7,6 +7,7 @@ import {
   operatorClasses,
   operatorClassOid,
 } from './operator-classes.ts';
+import { builtInAclOf } from './access-rows.ts';
 import { listedRoutines } from './listed-routines.ts';
 import { ownerOid, fixedSchemaOid } from '../names/oids.ts';
 import { tableMethods } from '../models.ts';
@@ -17,7 +18,7 @@ const schemaOid = fixedSchemaOid('pg_catalog');
 
 export const routineRows: Readonly<Record<string, RowSource>> = {
   ...codeRows,
-  pg_proc: unionOf(userRoutineRows, () =>
+  pg_proc: unionOf(userRoutineRows, (catalog) =>
     listedRoutines()
       .filter(({ isOperator }) => !isOperator)
       .map(({ oid, name, parameters, result, definition }) => {
@@ -32,6 +33,7 @@ export const routineRows: Readonly<Record<string, RowSource>> = {
           proname: name,
           pronamespace: schemaOid,
           proowner: ownerOid,
+          proacl: builtInAclOf(name, catalog),
           prolang: 12,
           procost: 1,
           prorows: kind === 'set' ? 1000 : 0,

@@ -10,6 +10,7 @@ import {
   type Role,
   type RoleName,
   roles as builtIn,
+  type SqlRole,
   type SqlRoles,
 } from '@themisdb/database';
 import {
@@ -27,6 +28,35 @@ interface KnownUser {
   readonly record: UserRecord;
   readonly rights: Rights;
   readonly passwordId: string;
+  readonly sqlRole: SqlRole;
+  /** Of the record. */
+  readonly digest: string;
+  /** Of the custom roles with which `rights` was compiled. */
+  readonly rolesDigest: string;
+}
+
+/** A change leaves most records as they are, so a new snapshot compiles only the others. */
+const compiledUsers = new WeakMap<UserRecord, KnownUser>();
+
+const digestOf = (text: string): string => createHash('sha256').update(text).digest('base64');
+
+function compileUser(
+  record: UserRecord,
+  roles: ReadonlyMap<string, Role>,
+  rolesDigest: string,
+): KnownUser {
+  const compiled = compiledUsers.get(record);
+  if (compiled?.rolesDigest === rolesDigest) return compiled;
+  const user = {
+    record,
+    rights: new Rights(record.grants, roles),
+    passwordId: passwordIdOf(record.password),
+    sqlRole: sqlRoleOf(record),
+    digest: digestOf(JSON.stringify(record)),
+    rolesDigest,
+  };
+  compiledUsers.set(record, user);
+  return user;
 }
 
 interface KnownToken {
@@ -94,11 +124,6 @@ export class AuthSnapshot {
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
-    this.sqlRoles = Object.assign(new Map(users.map((user) => [user.name, sqlRoleOf(user)])), {
-      digest: createHash('sha256')
-        .update(JSON.stringify([this.isOpen, users, roles, signingKey?.id]))
-        .digest('base64'),
-    });
     this.nextUserOid = nextRoleOid(users, oidMin);
     this.#secret = secret;
     this.signingKey = signingKey;
@@ -107,13 +132,13 @@ export class AuthSnapshot {
       ...roles.map((role) => [role.name, role] as const),
     ]);
     for (const record of revocations) this.#revocations.set(record.serial, record);
-    for (const record of users) {
-      this.#users.set(record.name, {
-        record,
-        rights: new Rights(record.grants, this.roles),
-        passwordId: passwordIdOf(record.password),
-      });
-    }
+    const rolesDigest = digestOf(JSON.stringify(roles));
+    const compiled = users.map((record) => compileUser(record, this.roles, rolesDigest));
+    for (const user of compiled) this.#users.set(user.record.name, user);
+    const usersDigest = compiled.map(({ digest }) => digest).join();
+    this.sqlRoles = Object.assign(new Map(compiled.map(({ sqlRole }) => [sqlRole.name, sqlRole])), {
+      digest: digestOf([this.isOpen, usersDigest, rolesDigest, signingKey?.id].join()),
+    });
     for (const record of tokens) {
       const rights =
         record.grants === undefined ? undefined : new Rights(record.grants, this.roles);
@@ -209,7 +234,9 @@ export class AuthSnapshot {
     if (differs((each) => [each.isOpen, [...each.roles], each.revocations(), each.signingKey?.id]))
       return () => true;
     const users = new Set(
-      [...before.#users.keys()].filter((name) => differs((each) => each.user(name))),
+      [...before.#users.keys()].filter(
+        (name) => before.#users.get(name)!.digest !== this.#users.get(name)?.digest,
+      ),
     );
     // Others use the rights of a user as its members, or through its views and functions.
     const rightsOf = (user: UserRecord | undefined): unknown => [

@@ -32,6 +32,11 @@ import { homeKey, homeTokensEnd } from './home-key.ts';
 const collectionName = 'access';
 const keyCollectionName = 'signing_key';
 
+interface KnownRecord {
+  readonly version: Timestamp;
+  readonly record: AuthRecord;
+}
+
 /** A transaction over the auth records. Its reads see the records as they were when it started. */
 export interface AuthChange {
   user(name: string): UserRecord | undefined;
@@ -60,6 +65,8 @@ export class AuthStore {
   readonly #versionKey = homeKey('version');
   readonly #signingKeyKey = homeKey(keyCollectionName);
   readonly #keySalt: string;
+  /** The committed records that were read last. An unchanged one keeps its identity, and so all that was computed from it. */
+  #known: { readonly collectionId: number; readonly byKey: Map<string, KnownRecord> } | undefined;
 
   /**
    * @param isSecured Whether the server has certificates. If so, operators can administer it without any
@@ -189,19 +196,21 @@ export class AuthStore {
     await this.#mustExist();
     const collection = systemCollectionIn(transaction, collectionName);
     const records = await this.#stored(transaction);
-    const after = new Map(records.map((record) => [keyOf(record), record]));
+    const before = new Map(records.map((record) => [keyOf(record), record]));
+    const after = new Map(before);
+    let snapshot: AuthSnapshot | undefined;
     const put = async (record: AuthRecord): Promise<unknown> =>
       transaction
         .writer(collection)
         .put(parseJson(JSON.stringify({ ...record, _key: homeKey(keyOf(record)) })) as ValueObject);
     const revocations: boolean[] = [];
     const result = await work({
-      user: (name) => records.filter(isUser).find((user) => user.name === name),
+      user: (name) => before.get(`user:${name}`) as UserRecord | undefined,
       users: () => records.filter(isUser),
       tokens: () => records.filter(isToken),
       roles: () => records.filter(isRole),
       isRevoked: (serial) => records.some((one) => isRevocation(one) && one.serial === serial),
-      snapshot: () => this.#snapshotOf(records),
+      snapshot: () => (snapshot ??= this.#snapshotOf(records)),
       hasSecret: after.has('secret'),
       isRevocation: () => revocations.length === 0 || revocations.includes(true),
       async put(record) {
@@ -227,10 +236,18 @@ export class AuthStore {
     const collection = transaction.catalog.find(systemNamespace, collectionName);
     if (collection === undefined) return [];
     const ringRanges = [{ start: 0n, end: homeTokensEnd }];
-    const documents: ValueObject[] = [];
+    const known = this.#known?.collectionId === collection.id ? this.#known.byKey : undefined;
+    const byKey = new Map<string, KnownRecord>();
     for await (const batch of transaction.reader(collection).scan({ ringRanges }))
-      documents.push(...batch.map((row) => row.document()));
-    return documents.filter((one) => 'type' in one) as unknown as AuthRecord[];
+      for (const row of batch) {
+        const { uuid, version } = row;
+        const last = known?.get(uuid);
+        if (last?.version === version) byKey.set(uuid, last);
+        else if ('type' in row.document())
+          byKey.set(uuid, { version, record: row.document() as unknown as AuthRecord });
+      }
+    if (transaction.readOnly) this.#known = { collectionId: collection.id, byKey };
+    return Array.from(byKey.values(), ({ record }) => record);
   }
 }
 

@@ -214,6 +214,11 @@ class Run:
         names = ("columns", "row_count", "command_tag")
         return {"rows": rows, **{name: getattr(result, name) for name in names}}
 
+    def do_token_for(self, _: Any, args: Step) -> Any:
+        options = {name: args[name] for name in ("life_seconds", "queries") if name in args}
+        token = self.client.token_for(args["role"], args["claims"], **options)
+        return self.client.sql(args["query"], [token]).rows[0][0]
+
     def do_create_graph(self, _: Any, args: Step) -> Any:
         return self.client.create_graph(args["document"])
 

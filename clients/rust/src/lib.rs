@@ -39,6 +39,7 @@ mod signing;
 mod sql;
 mod sql_parameters;
 mod sql_row;
+mod token;
 #[cfg(feature = "opentelemetry")]
 mod tracing;
 mod transport;
@@ -62,6 +63,7 @@ pub use search::Search;
 pub use series::{Series, SeriesColumns, SeriesRead};
 pub use session::Session;
 pub use sql::{SqlColumn, SqlResult};
+pub use token::TokenRequest;
 pub use transport::Protocol;
 pub use types::{
     BatchResult, Change, Changes, Document, FacetCount, GraphPath, ImportResult, SearchHit, SearchPage,

@@ -95,6 +95,10 @@ interface Step {
   readonly namespace: string;
   readonly uuid: string;
   readonly urn: string;
+  readonly role: string;
+  readonly claims: { readonly sub: string };
+  readonly life_seconds?: number;
+  readonly queries?: readonly { readonly query: string }[];
 }
 
 class Run {
@@ -218,6 +222,11 @@ class Run {
         return (await client.namespaces()).includes(step.key);
       case 'info':
         return (await client.collection(step.collection).info()).type;
+      case 'token_for': {
+        const { role, claims, life_seconds: lifeSeconds, queries } = step;
+        const token = await client.tokenFor({ role, claims, lifeSeconds, queries });
+        return Object.values((await client.sql(step.query, [token])).rows[0]!)[0];
+      }
       case 'colocate':
         await client.colocate();
         return null;

@@ -78,6 +78,7 @@ impl Run {
             "commit" | "rollback" => self.end(&step).await,
             "live" => self.next_result(&step).await,
             "repeat" => self.repeat(&step).await,
+            "token_for" => self.token_for(&step).await,
             "transaction" => self.transaction(&step).await,
             _ => {
                 let transaction = step.given("in").and_then(|name| self.sessions.get(name));
@@ -112,6 +113,18 @@ impl Run {
         } else {
             transaction.rollback().await.map(|()| json!("rolled-back"))
         }
+    }
+
+    async fn token_for(&self, step: &Step) -> Result<Value> {
+        let mut request = self.client.token_for(step.text("role"), step.value("claims").clone());
+        if let Some(seconds) = step.number("life_seconds") {
+            request = request.life(Duration::from_secs(seconds.into()));
+        }
+        if let Some(queries) = step.value("queries").as_array() {
+            request = request.queries(queries.clone());
+        }
+        let mut result = self.client.sql::<(Value,), _>(step.text("query"), &(request.await?,)).await?;
+        Ok(result.rows.remove(0).0)
     }
 
     async fn next_result(&mut self, step: &Step) -> Result<Value> {

@@ -42,7 +42,10 @@ export function grantsOf(json: string): QueryGrant[] {
       throw invalid(
         `query ${i + 1} of the token must have a text "query", and may have only ${[...fields].slice(1).join(', ')} besides`,
       );
-    const sent = given as unknown as SentQuery;
+    const { params = null } = given;
+    // These are the types that the TypeScript client sends for all values but bytes.
+    const usual = isArray(params) && { types: params.map(() => 'unknown') };
+    const sent = { ...usual, ...given } as unknown as SentQuery;
     const { free = [] } = given;
     const known = parametersOf(sent).map(([name]) => name);
     const names = isArray(free)

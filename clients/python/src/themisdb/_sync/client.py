@@ -317,6 +317,35 @@ class ThemisClient(Scope):
         path = f"/namespaces/{quote(name, safe='', errors='replace')}"
         self.namespace(name).request("DELETE", path)
 
+    def token_for(
+        self,
+        role: str,
+        claims: Mapping[str, object],
+        *,
+        life_seconds: int = 900,
+        queries: Sequence[Mapping[str, object]] | None = None,
+    ) -> str:
+        """Returns a signed token with which a browser acts as one of the application's users.
+
+        Args:
+            role: The SQL role whose privileges and policies apply.
+            claims: The values that policies read from `request.jwt.claims`. `sub` is required, and
+                is the ID of the user.
+            life_seconds: How long the token is valid; at most a day.
+            queries: The only queries that the holder can run, each with the key `query`, and
+                optionally `params` and `free`. By default, any that the role allows.
+
+        Raises:
+            PermissionDenied: If the caller may not make the token, or the role has rights that a
+                browser must not have.
+        """
+        params: list[object] = [role, claims, life_seconds]
+        if queries is None:
+            result = self.sql("SELECT themis_token($1, $2, $3)", params)
+        else:
+            result = self.sql("SELECT themis_token($1, $2, $3, $4)", [*params, queries])
+        return cast("str", result.rows[0][0])
+
     def backup(self, *, full: bool = False) -> dict[str, Any]:
         """Starts a backup of all namespaces to the cluster's `backup.target`, and returns its job.
 

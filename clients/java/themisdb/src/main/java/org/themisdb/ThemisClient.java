@@ -259,6 +259,43 @@ public final class ThemisClient extends Scope implements AutoCloseable {
     session.call(call.json(Json.object().put("colocated", true)).repeatable());
   }
 
+  /**
+   * Returns a signed token with which a browser acts as one of the application's users for 15
+   * minutes.
+   *
+   * @param role The SQL role whose privileges and policies apply.
+   * @param claims The values that policies read from {@code request.jwt.claims}. {@code sub} is
+   *     required, and is the ID of the user.
+   * @throws ThemisException PERMISSION_DENIED if the caller may not make the token, or the role has
+   *     rights that a browser must not have.
+   */
+  public String tokenFor(String role, Map<String, ?> claims) {
+    return tokenOf(sql("SELECT themis_token($1, $2) AS token", role, claims));
+  }
+
+  /** Like {@link #tokenFor(String, Map)}, for a token that lasts from a second to a day. */
+  public String tokenFor(String role, Map<String, ?> claims, Duration life) {
+    String query = "SELECT themis_token($1, $2, $3::int) AS token";
+    return tokenOf(sql(query, role, claims, life.toSeconds()));
+  }
+
+  /**
+   * Like {@link #tokenFor(String, Map, Duration)}, for a token that allows only the given queries.
+   *
+   * @param queries Each has the key {@code query}, and optionally {@code params} and {@code free}.
+   */
+  public String tokenFor(
+      String role, Map<String, ?> claims, Duration life, List<? extends Map<String, ?>> queries) {
+    String query = "SELECT themis_token($1, $2, $3::int, $4) AS token";
+    return tokenOf(sql(query, role, claims, life.toSeconds(), queries));
+  }
+
+  private static String tokenOf(SqlResult result) {
+    JsonNode token = result.rows().get(0).path("token");
+    if (token.isTextual()) return token.asText();
+    throw new ThemisException(ErrorCode.INVALID_FIELD, "no argument of tokenFor can be null");
+  }
+
   /** Returns the sorted names of all namespaces that have collections. */
   public List<String> namespaces() {
     return List.of(

@@ -102,6 +102,21 @@ final class Run implements AutoCloseable {
     return result;
   }
 
+  private String tokenFor(Step step) {
+    String role = step.text("role");
+    Map<String, ?> claims = step.map("claims");
+    if (step.node("life_seconds").isMissingNode()) return client.tokenFor(role, claims);
+    Duration life = Duration.ofSeconds(step.node("life_seconds").asLong());
+    if (step.node("queries").isMissingNode()) return client.tokenFor(role, claims, life);
+    List<Map<String, JsonNode>> queries = new ArrayList<>();
+    for (JsonNode query : step.node("queries")) {
+      Map<String, JsonNode> fields = new HashMap<>();
+      query.forEachEntry(fields::put);
+      queries.add(fields);
+    }
+    return client.tokenFor(role, claims, life, queries);
+  }
+
   private List<JsonNode> nextResult(Step step) {
     JsonNode params = step.node("params");
     Map<String, JsonNode> named = new HashMap<>();
@@ -171,6 +186,8 @@ final class Run implements AutoCloseable {
       }
       case "has_namespace" -> client.namespaces().contains(step.text("key"));
       case "info" -> client.collection(step.text("collection")).info().path("type");
+      case "token_for" ->
+          client.sql(step.text("query"), tokenFor(step)).rows().get(0).elements().next();
       case "colocate" -> {
         client.colocate();
         yield null;

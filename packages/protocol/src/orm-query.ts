@@ -44,8 +44,10 @@ interface KyselyQuery {
   withPlugin(plugin: object): { execute(): Promise<unknown> };
 }
 
+/** Also true for the other objects of Drizzle, such as that of `$count()`, so that they are refused with the way out. */
 export function isOrmQuery(query: unknown): query is OrmQuery<unknown> {
-  return typeof (query as Partial<OrmQuery<unknown>> | null | undefined)?.execute === 'function';
+  const { execute } = (query ?? {}) as Partial<OrmQuery<unknown>>;
+  return typeof execute === 'function' || kindOf(query) !== undefined;
 }
 
 /** @throws INVALID_FIELD if the query cannot be live. */
@@ -56,7 +58,7 @@ export function statementOfOrm(query: OrmQuery<unknown>): { text: string; params
   }
   if (!isDrizzle(query))
     throw invalid(
-      'live() takes select(), findMany() or findFirst() of Drizzle, on drizzle-orm/node-postgres or drizzle-orm/pg-proxy, or selectFrom() of Kysely; give any other query as SQL',
+      'live() takes select(), findMany() or findFirst() of Drizzle, on drizzle-orm/node-postgres or drizzle-orm/pg-proxy, or selectFrom() of Kysely; write $count() as select({ count: count() }), and give any other query as SQL',
     );
   const { sql, params } = query.toSQL();
   if (params.some((value) => kindOf(value) === 'Placeholder' || kindOf(value) === 'Param'))

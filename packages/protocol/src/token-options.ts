@@ -55,6 +55,8 @@ function asSent(given: OrmQuery<unknown> | AllowedQuery): object {
   const { query, params } = allowed;
   if (!isOrmQuery(query))
     return { ...allowed, ...(Array.isArray(params) && sqlParameters(params)) };
+  if (!('toSQL' in query || 'compile' in query))
+    throw invalid('takes the queries of Drizzle that have toSQL(); give any other as a text');
   const compiled = 'toSQL' in query ? query.toSQL() : query.compile();
   const values = 'params' in compiled ? compiled.params : compiled.parameters;
   return {

@@ -191,6 +191,8 @@ test('a token can be restricted to queries of Drizzle and Kysely, whose rows kee
     };
   };
   const { list, add } = queriesOn({ sql: () => expect.unreachable() }, 1, 10);
+  const counting = drizzle(drizzleProxy(db)).$count(posts) as never;
+  await expect(db.tokenFor({ ...ann, queries: [counting] })).rejects.toThrow('as a text');
   const token = await db.tokenFor({ ...ann, queries: [{ query: list, free: [2] }, add] });
   const client = closing(
     new ThemisClient({ url: await serve(db.mount('/db').handle), auth: { token } }),

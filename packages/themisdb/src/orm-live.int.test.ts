@@ -227,6 +227,7 @@ test('a query whose result would differ is refused with the way out', async () =
         .select()
         .from(posts),
     ],
+    ['select({ count: count() })', db.$count(posts)],
     ['give any other query as SQL', db.delete(posts)],
     ['give any other query as SQL', kyselyOn(kyselyPool(pool)).deleteFrom('posts')],
     [

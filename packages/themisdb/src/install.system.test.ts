@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import {
   copyFileSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -15,6 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
+import { effort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
@@ -154,6 +156,64 @@ describe('other runtimes', () => {
       },
     );
   }
+});
+
+describe('frameworks and bundlers', () => {
+  const cwd = join(project, 'frameworks');
+  const install = (...packages: string[]) =>
+    run('npm', ['install', ...flags, '--ignore-scripts', '--prefix', cwd, ...packages]);
+  /** Needs RocksDB's binary, the parser's worker and the stop words, whose paths are all computed. */
+  const query = `const db = await open('data');
+    const { rows } = await db.sql("SELECT to_tsvector('german', 'die Häuser') AS stem -- " + 'x'.repeat(2e6));
+    await db.close();`;
+  const stems = `[{"stem":"'haus':2"}]`;
+  beforeAll(() =>
+    install('express@5', 'fastify@5', 'hono@4', '@hono/node-server@1', '@vercel/nft@1'),
+  );
+
+  test('Express, Fastify and Hono serve a mounted database beside their own routes', async () => {
+    const program = readFileSync(join(import.meta.dirname, 'testing/frameworks.mjs'), 'utf8');
+    expect((await runModule(program, cwd)).trim().split('\n')).toEqual(
+      ['Express', 'Fastify', 'Hono'].map((name) => `${name} 1100000 401 {"own":true}`),
+    );
+  });
+
+  test('the files that @vercel/nft traces work in another folder', async () => {
+    const main = `import { open } from 'themisdb'; ${query} console.log(JSON.stringify(rows));`;
+    writeFileSync(join(cwd, 'main.mjs'), main);
+    const trace = `import { nodeFileTrace } from '@vercel/nft';
+      console.log(JSON.stringify([...(await nodeFileTrace(['main.mjs'], { base: '..' })).fileList]));`;
+    const files = JSON.parse(await runModule(trace, cwd)) as string[];
+    const output = join(folder, 'traced');
+    for (const file of files) cpSync(join(project, file), join(output, file));
+    const { stdout } = await run(process.execPath, ['frameworks/main.mjs'], { cwd: output });
+    expect(stdout).toContain(stems);
+  });
+
+  test(
+    "Nitro's output works in another folder",
+    needs('full effort', effort === 'full'),
+    async () => {
+      await install('nitropack@2');
+      mkdirSync(join(cwd, 'routes'));
+      writeFileSync(
+        join(cwd, 'routes/index.js'),
+        `import { open } from 'themisdb'; export default defineEventHandler(async () => { ${query} return rows; });`,
+      );
+      await run(join(cwd, 'node_modules/.bin/nitro'), ['build', '--preset', 'node-listener'], {
+        cwd,
+      });
+      const output = join(folder, 'nitro');
+      cpSync(join(cwd, '.output'), output, { recursive: true, verbatimSymlinks: true });
+      const program = `import { createServer } from 'node:http';
+      const { listener } = await import(process.cwd() + '/server/index.mjs');
+      const server = createServer(listener).listen(0, '127.0.0.1', async () => {
+        console.log(JSON.stringify(await (await fetch('http://127.0.0.1:' + server.address().port)).json()));
+        server.close().closeAllConnections();
+      });`;
+      expect(await runModule(program, output)).toContain(stems);
+    },
+  );
 });
 
 test('the installed command writes and reads Parquet', async () => {

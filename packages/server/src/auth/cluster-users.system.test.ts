@@ -48,6 +48,26 @@ test('an API key created on one node works on all others at once', async () => {
   }
 });
 
+test('a signed token works on all nodes at once, and a new key ends it on all at once', async () => {
+  const sql = (node: TestNode, query: string, headers = admin): Promise<TestResponse> =>
+    insist(node, 'POST', '/query/sql', { json: { query }, headers });
+  await sql(cluster.nodes[0]!, 'CREATE ROLE member');
+  for (const [i, maker] of cluster.nodes.entries()) {
+    const made = await sql(maker, `SELECT themis_token('member', '{"sub": "ann"}')`);
+    const headers = { authorization: `Bearer ${made.json.rows[0][0]}` };
+    const statuses = (): Promise<number[]> =>
+      Promise.all(
+        cluster.nodes.map(
+          async (node) => (await insist(node, 'GET', '/auth/whoami', { headers })).status,
+        ),
+      );
+    expect(await statuses()).toEqual([200, 200, 200]);
+    const rotated = await sql(cluster.nodes.at(i - 1)!, 'SELECT themis_rotate_token_key()');
+    expect(rotated.status, rotated.text).toBe(200);
+    expect(await statuses()).toEqual([401, 401, 401]);
+  }
+});
+
 test('a withdrawn permission applies on every node, including to work in flight', async () => {
   const grants = [{ role: 'viewer', namespaces: everywhere }];
   const json = { name: 'vera', password: 'let me see', grants };

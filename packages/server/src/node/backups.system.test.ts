@@ -172,6 +172,13 @@ test('a secured cluster is restored with its users into another one that has few
     user: 'ada',
     grants: [{ role: 'editor', namespaces: ['default'] }],
   });
+  await send(original, 'POST', '/query/sql', { query: 'CREATE ROLE member' });
+  const signedBy = async (cluster: TestCluster): Promise<Record<string, string>> => {
+    const query = `SELECT themis_token('member', '{"sub": "ann"}')`;
+    const { rows } = await send(cluster, 'POST', '/query/sql', { query });
+    return { authorization: `Bearer ${rows[0][0]}` };
+  };
+  const signedBefore = await signedBy(original);
   expect(await run(original, '', { full: true })).toMatchObject({
     state: 'done',
     result: { kind: 'full' },
@@ -202,6 +209,11 @@ test('a secured cluster is restored with its users into another one that has few
   expect((await application.send('POST', path, { headers, json: {} })).code).toBe(
     'PERMISSION_DENIED',
   );
+  // The key of the signed tokens is in no backup, so the restored cluster makes a new one.
+  const signedAfter = await signedBy(restored);
+  const statusWith = async (signed: Record<string, string>): Promise<number> =>
+    (await application.send('GET', '/auth/whoami', { headers: signed })).status;
+  expect([await statusWith(signedBefore), await statusWith(signedAfter)]).toEqual([401, 200]);
   // The new cluster does not continue the chain of the old one.
   expect(await run(restored, '', {})).toMatchObject({ result: { kind: 'full' } });
 });

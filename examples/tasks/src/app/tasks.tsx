@@ -1,14 +1,12 @@
 'use client';
 
 import { eq } from 'drizzle-orm';
-import { drizzle } from 'drizzle-orm/pg-proxy';
 import { useMemo, useState, type FormEvent } from 'react';
-import { drizzleProxy, ThemisClient } from 'themisdb';
 import { useLiveQuery } from 'themisdb/react';
 import { authClient } from '../auth-client';
-import { drizzleOptions, people, taskList } from '../db/queries';
+import { people, taskList } from '../db/queries';
 import { tasks } from '../db/schema';
-import { databaseToken } from './actions';
+import { connect } from './connect';
 
 interface Props {
   url: string;
@@ -18,12 +16,6 @@ interface Props {
     tasks: Awaited<ReturnType<typeof taskList>>;
     people: Awaited<ReturnType<typeof people>>;
   };
-}
-
-/** The browser talks directly to the database, whose policy decides what the user can read and write. */
-function connect(url: string, token: string) {
-  const client = new ThemisClient({ url, auth: { token, renew: () => databaseToken() } });
-  return { client, db: drizzle(drizzleProxy(client), drizzleOptions) };
 }
 
 export function Tasks({ url, token, initial }: Props) {

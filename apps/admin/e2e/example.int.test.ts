@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { ThemisClient } from '@themisdb/client';
 import { effort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
 import { freePortRange, ServerProcess } from '@themisdb/testing/server-process';
@@ -13,7 +14,6 @@ import { findChromium, launch } from './browser.ts';
 import { button, field, see } from './find.ts';
 import {
   clusterConfig,
-  firstAdministrator,
   growCluster,
   installPackage,
   root,
@@ -30,6 +30,8 @@ describe(
   () => {
     const settings = { NEXT_TELEMETRY_DISABLED: '1' };
     const pageErrors: string[] = [];
+    /** Those to which the pages have sent requests. */
+    const origins = new Set<string>();
     let project: string;
     let port: number;
     let origin: string;
@@ -68,6 +70,7 @@ describe(
       const page = await browser!.newPage();
       page.setDefaultTimeout(timeoutMs);
       page.on('pageerror', ({ message }) => pageErrors.push(message));
+      page.on('request', (request) => origins.add(new URL(request.url()).origin));
       await page.goto(origin);
       await field(page, 'Email').fill(`${name}@example.com`);
       await field(page, 'Password').fill('correct horse');
@@ -90,6 +93,25 @@ describe(
       await button(other, 'Log out').click();
       await button(other, 'Sign up').waitFor();
       return ada;
+    }
+
+    /** A new task appears once and stays, and one that the database refuses appears and is taken back. */
+    async function writeOptimistically(ada: Page): Promise<void> {
+      await ada.evaluate(`counts = [2];
+        new MutationObserver(() => {
+          const { length } = document.querySelectorAll('li');
+          if (length !== counts.at(-1)) counts.push(length);
+        }).observe(document.querySelector('ul'), { childList: true });`);
+      await field(ada, 'Task').fill('Saved');
+      await button(ada, 'Add').click();
+      // The button is disabled until the saved row has replaced the preview.
+      await ada.locator('li', { hasText: 'Saved' }).getByRole('button').click();
+      await expect.poll(() => titles(ada)).toHaveLength(2);
+
+      await ada.evaluate(`document.querySelector('option:checked').value = 'nobody'`);
+      await field(ada, 'Task').fill('Refused');
+      await button(ada, 'Add').click();
+      await expect.poll(() => ada.evaluate('counts')).toEqual([2, 3, 2, 3, 2]);
     }
 
     beforeAll(async () => {
@@ -157,11 +179,16 @@ describe(
       });
       expect(output).toContain('using 3 workers');
       await startNext('start');
-      await workTogether('dora');
+      origins.clear();
+      const ada = await workTogether('dora');
+      await writeOptimistically(ada);
+      expect([...origins]).toEqual([origin]);
     });
 
     test('that build runs on a cluster, with only its configuration changed', async () => {
       const command = join(project, 'node_modules/.bin/themisdb');
+      const addRoot = ['user', 'add', 'root', '--role', 'admin', '--data', 'data'];
+      const password = (await runIn(project, [command, ...addRoot])).trim().split(' ').at(-1)!;
       nodes = ['', 'node2', 'node3'].map(
         (name, i) => new ServerProcess({ folder: join(project, name), port: port + i, command }),
       );
@@ -170,15 +197,19 @@ describe(
         node.start();
       }
       for (const node of nodes) await expect.poll(() => node.log).toContain('Stop with Ctrl-C');
-      const { admin, password, key } = await firstAdministrator(nodes[0]!.url);
-      await growCluster(project, port, await key('admin'));
+      const admin = new ThemisClient({ url: nodes[0]!.url, auth: { user: 'root', password } });
+      const { key } = await admin.request<{ key: string }>('POST', '/api/admin/api-keys', {
+        json: { user: 'root' },
+      });
+      await growCluster(project, port, key);
       await admin.close();
       appendFileSync(
         join(project, '.env'),
-        `DATABASE_URL=postgres://admin:${password}@127.0.0.1:${port + 1}/default\nTHEMIS_URL=${nodes[2]!.url}\n`,
+        `DATABASE_URL=postgres://root:${password}@127.0.0.1:${port + 1}/default\nTHEMIS_URL=${nodes[2]!.url}\n`,
       );
       await startNext('start');
-      await workTogether('emil');
+      await writeOptimistically(await workTogether('emil'));
+      expect(origins).toContain(nodes[2]!.url);
     });
   },
 );

@@ -44,7 +44,7 @@ export async function firstAdministrator(url: string) {
   const admin = new ThemisClient({ url, auth: { user: 'admin', password } });
   const key = async (user: string): Promise<string> =>
     (await admin.request<{ key: string }>('POST', '/api/admin/api-keys', { json: { user } })).key;
-  return { admin, password, key };
+  return { admin, key };
 }
 
 /** Three nodes serve clients on the ports from `port` on, and each other on the next three. The first has the data. */

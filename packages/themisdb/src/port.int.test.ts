@@ -134,3 +134,57 @@ test("the port's password outlasts the first administrator, and an embedded data
   );
   await expect(db.listen({ origins: ['*'] })).rejects.toMatchObject({ code: 'INVALID_FIELD' });
 });
+
+test.each<[string, (db: Database) => Promise<unknown>]>([
+  ['tokens', (db) => db.tokenFor({ role: 'member', claims: { sub: 'ann' } })],
+  ['passwords', (db) => db.sql(`ALTER ROLE member PASSWORD 'correct horse'`)],
+])('a server needs an administrator for a folder that uses %s', async (name, use) => {
+  const data = join(root, name);
+  const start = () => startServer(makeConfig({ port: 0, data, processes: 1, logLevel: 'error' }));
+  const first = await open(data);
+  await first.sql('CREATE ROLE member');
+  await use(first);
+  await first.close();
+  await expect(start()).rejects.toThrow(`themisdb user add root --role admin --data ${data}`);
+
+  const second = await open(data);
+  const { httpUrl: url, password: token } = await second.listen();
+  const json = { name: 'root', grants: [{ role: 'admin', namespaces: ['*'] }] };
+  const superuser = closing(new ThemisClient({ url, auth: { token } }));
+  await superuser.request('POST', '/api/admin/users', { json });
+  await second.close();
+  const server = await start();
+  onTestFinished(() => server.stop());
+  expect((await fetch(`${server.url}/collections`)).status).toBe(401);
+});
+
+test('only a server warns that it does not ask for a password', async () => {
+  const create = `CREATE USER ann PASSWORD 'correct horse'`;
+  expect((await closing(await openInMemory()).sql(create)).notices).toEqual([]);
+  const server = await startServer(
+    makeConfig({ port: 0, engine: 'memory', 'limits.passwordCost': 10 }),
+  );
+  onTestFinished(() => server.stop());
+  expect((await closing(new ThemisClient(server.url)).sql(create)).notices).toHaveLength(1);
+});
+
+test('an embedded database keeps statistics of its statements, also across a restart', async () => {
+  const data = join(root, 'counted');
+  const first = await open(data);
+  await first.sql('CREATE TABLE t (n int); CREATE ROLE ann');
+  for (const n of [1, 2]) await first.sql(`SELECT FROM t WHERE n = ${n}`);
+  await first.close();
+
+  const db = closing(await open(data));
+  const counted = `SELECT calls::int FROM pg_stat_statements WHERE query LIKE 'SELECT FROM t %'`;
+  expect((await db.sql(counted)).rows).toEqual([{ calls: 2 }]);
+  await expect(db.sql(`SET ROLE ann; ${counted}`)).rejects.toMatchObject({
+    code: 'PERMISSION_DENIED',
+  });
+  await db.sql('SELECT FROM t WHERE n = 3');
+  const { httpUrl: url, password: token } = await db.listen();
+  const client = closing(new ThemisClient({ url, auth: { token } }));
+  expect(await client.request('GET', '/api/admin/statements')).toMatchObject({
+    statements: expect.arrayContaining([expect.objectContaining({ calls: 3 })]),
+  });
+});

@@ -114,6 +114,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
     user: {
       usage: 'user <action> [name]',
       description: 'List, add and remove users, and change their roles and passwords.',
+      takesFolder: true,
       load: async () => (await import('./user.ts')).setupUser,
     },
     role: {

@@ -9,8 +9,10 @@ import {
   SqlEngine,
   temporarySchemasOf,
 } from '@themisdb/sql-session';
+import { configKeys } from '../config/keys.ts';
 import { processMemoryBytes } from '../config/memory.ts';
 import { limitEmbeddingProcess } from '../env/memory-guard.ts';
+import { markWhenCredentialsExist } from '../node/storage/login-marker.ts';
 import { envOf, openData, openReserve, type OpenOptions } from '../node/storage/open.ts';
 import { processesOfData } from '../node/storage/process-folders.ts';
 import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
@@ -18,6 +20,7 @@ import { localBackend } from '../sharing/backend.ts';
 import { retentionOf } from '../sharing/folder-options.ts';
 import { FolderOwner } from '../sharing/owner.ts';
 import type { ClosableBackend } from '../sharing/shared-folder.ts';
+import { StatementStatistics } from '../telemetry/statement-statistics.ts';
 import type { Connections } from './connections.ts';
 import { FolderGuard } from './folder-guard.ts';
 import type { HttpService } from './http.ts';
@@ -54,8 +57,16 @@ export async function openEngine(
   if (hasFolder) await mustHaveOneProcess(path, env);
   if (hasFolder) await mustNotBeInCluster(path, env);
   const reserve = await openReserve(env, options);
+  const statements = new StatementStatistics({
+    env,
+    disk: hasFolder ? env.disk : undefined,
+    node: 1,
+    statementsMax: configKeys['query.statementsMax'].default as number,
+    slowMs: configKeys['query.slowMs'].default as number,
+  });
   const data = await openData(path, {
     ...options,
+    onFinish: statements.record,
     env,
     reserve,
     pinsFolder: hasFolder,
@@ -65,14 +76,18 @@ export async function openEngine(
     ? limitEmbeddingProcess(processMemoryBytes(options.memoryBytes ?? 0), env.log)
     : undefined;
   const { database, access, useIds } = withRoles(data, memory !== undefined);
-  const sql = new SqlEngine(database, { monitorOf: localMonitor });
+  const sql = new SqlEngine(database, {
+    monitorOf: (session) => localMonitor(session, statements),
+    onLockWait: statements.recordLockWait,
+  });
   const live = new LiveQueries(database);
   const sessions = new SqlSessions(sql, lifetime);
   const api = makeDatabase(database, defaultNamespace, embeddedSql(sql), live);
   let http: Promise<HttpService> | undefined;
   const openHttp = async (): Promise<HttpService> => {
     const { serveHttp } = await import('./http.ts');
-    const parts = { database, access, useIds, sql, live, sqlConnections: sessions.connections };
+    const { connections: sqlConnections } = sessions;
+    const parts = { database, access, useIds, sql, live, statements, sqlConnections };
     return await serveHttp(hasFolder ? path : undefined, data, parts, lifetime);
   };
   const backend = localBackend(api, database.store, {
@@ -92,6 +107,7 @@ export async function openEngine(
     ? new FolderOwner(path, { backend, log: env.log, options, onError })
     : undefined;
   access.onChange((_, hasChanged) => live.invalidate(({ principal }) => hasChanged(principal)));
+  let untilMarked: (() => Promise<void>) | undefined;
   const closeData = data.close.bind(data);
   data.close = async () => {
     access.close();
@@ -104,6 +120,8 @@ export async function openEngine(
     await http?.then((service) => service.close()).catch(lifetime.onBug);
     await connections.closePorts();
     for (const { id } of database.queries.running()) database.queries.kill(id);
+    await untilMarked?.();
+    if (guard?.isLost() !== true) await statements.save();
     await closeData()
       .catch((error: unknown) => {
         if (guard?.isLost() !== true) throw error;
@@ -131,7 +149,10 @@ export async function openEngine(
     replica.onRoleChange(({ role, failure }) => role === 'failed' && lifetime.onFault(failure));
   guard?.watch(env, lifetime.onFault);
   try {
+    await statements.load();
+    statements.keepSaving(database.closing);
     await access.refresh();
+    if (hasFolder) untilMarked = markWhenCredentialsExist(access, env);
     // These belong to the connections of an earlier process. A full disk must not prevent the start.
     for (const schema of temporarySchemasOf(database))
       await dropTemporarySchema(sql, schema).catch(() => undefined);

@@ -13,6 +13,8 @@ import { localAddress, type LocalClient } from '../contract/local-clients.ts';
 import { cancelledByUser, shuttingDown, type SqlConnections } from '../contract/sql-connections.ts';
 import { PostgresListener } from '../postgres/listener.ts';
 import { isBug } from '../requests/broken-invariant.ts';
+import { mustReadStatements, type StatementStatistics } from '../telemetry/statement-statistics.ts';
+import { statementBody } from '../telemetry/statement-totals.ts';
 import type { Lifetime } from './lifetime.ts';
 
 /** How long `drain` waits for a statement, whose client may have stopped reading. */
@@ -88,17 +90,26 @@ export class SqlSessions {
 }
 
 /** A superuser sees and signals all connections, and another role its own. */
-export function localMonitor(own: SqlSession): Monitor {
+export function localMonitor(own: SqlSession, statistics: StatementStatistics): Monitor {
   const visible = (): SqlSession[] =>
     [...own.engine.sessions].filter(
       ({ roles }) => own.roles.isSuperuser || roles.loginName === own.roles.loginName,
     );
   return {
-    collect: async () => ({
-      sessions: visible().map((each) => each.describe()),
-      locks: lockRows(own.engine.sessions, own.access.namespace),
-      unreachable: [],
-    }),
+    async collect(kind) {
+      const { caller, database, namespace } = own.access;
+      if (kind === 'statements') {
+        mustReadStatements(caller, database);
+        const catalog = database.store.catalog();
+        const all = statistics.statements(namespace);
+        return { statements: all.map((each) => statementBody(each, catalog)), unreachable: [] };
+      }
+      return {
+        sessions: visible().map((each) => each.describe()),
+        locks: lockRows(own.engine.sessions, namespace),
+        unreachable: [],
+      };
+    },
     pidsIn: async (namespace) =>
       [...own.engine.sessions]
         .filter(({ access }) => access.namespace === namespace)

@@ -89,6 +89,7 @@ import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
 import { FolderVersion } from './storage/folder-version.ts';
+import { mustRequireLoginIfMarked } from './storage/login-marker.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
 import { closeJobs, openJobs } from './jobs.ts';
 import { watchLiveQueries } from '../telemetry/live-metrics.ts';
@@ -113,7 +114,7 @@ export interface NodeWatchdog {
 /** The running parts of an embedded database, around which a node can be built later. */
 export interface EmbeddedParts extends Pick<
   Services,
-  'database' | 'access' | 'sql' | 'live' | 'sqlConnections'
+  'database' | 'access' | 'sql' | 'live' | 'statements' | 'sqlConnections'
 > {
   /** Sets the source of the ids of cursors and transactions. */
   useIds(makeId: () => string): void;
@@ -214,7 +215,7 @@ export class DatabaseNode {
       void closeJobs(this.#services);
       this.#cluster.manager?.close();
     });
-    deps.statements.keepSaving(this.#stopping.signal);
+    if (deps.embedded === undefined) deps.statements.keepSaving(this.#stopping.signal);
     access.onChange((mayContinue) => {
       const authorizer: Authorizer = (who, accessRequest) =>
         database.isAllowed(who, accessRequest) && mayContinue(who, accessRequest);
@@ -403,7 +404,7 @@ export class DatabaseNode {
       audit,
       shards: new ShardAccess({ env, nodes, replicas, shardCount, leaderWaitMs }),
       metrics: new ServerMetrics(),
-      statements: new StatementStatistics({ ...config.query, env, disk: undefined, node: 1 }),
+      statements: embedded.statements,
       recentLog: new RecentLog(env.log, env.clock),
       logging: { level: config.logLevel },
       incidents: new Incidents(data.clock),
@@ -431,10 +432,15 @@ export class DatabaseNode {
   readonly reportFailure = (error: unknown): void =>
     failedInBackground(this.env.log, error, this.#services);
 
-  /** Creates the administrator of the setting `password`, unless the server has users already. */
+  /**
+   * Creates the administrator of the setting `password`, unless the server has users already.
+   *
+   * @throws CONFIG_INVALID if the folder needs an administrator, and has none.
+   */
   async addFirstUser(): Promise<void> {
-    const { config, users } = this.#services;
+    const { config, users, access, env } = this.#services;
     if (config.password !== '') await users.addFirst('postgres', config.password);
+    if (config.engine !== 'memory') await mustRequireLoginIfMarked(access, env, config.data);
   }
 
   /** Serves one request. Never rejects. */
@@ -826,6 +832,7 @@ function makeServices(
     embedded?.sql ??
     new SqlEngine(database, {
       node: cluster.nodes.nodeId,
+      isServer: true,
       connectToPublisher: given.connectToPublisher ?? connectToPostgres,
       onLockWait: statements.recordLockWait,
       parse: (text, sender) => sqlParser.parse(text, sender),

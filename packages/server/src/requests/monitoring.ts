@@ -1,6 +1,6 @@
 // The sessions, statement statistics and sizes of the whole cluster, for the HTTP API and for SQL's system views.
 
-import { allNamespaces, denial, mustBeAllowed } from '@themisdb/database';
+import { allNamespaces, denial } from '@themisdb/database';
 import {
   themisError,
   type CollectionSize,
@@ -11,6 +11,7 @@ import {
 import { shardName } from '@themisdb/sharding';
 import type { Monitor, SessionSignal } from '@themisdb/sql-session';
 import { nodesOfConnection } from '../contract/sql-connections.ts';
+import { mustReadStatements, readsAllStats } from '../telemetry/statement-statistics.ts';
 import { mergeTotals, statementBody } from '../telemetry/statement-totals.ts';
 import { addSizes } from '../telemetry/storage-sizes.ts';
 import { credentialOf, fromAllNodes, type ReportedSession } from './node-reports.ts';
@@ -42,8 +43,7 @@ export function monitorOf(request: ClientRequest): Monitor {
         const { collections, unreachable } = await sizesOf(request);
         return { sizes: collections, unreachable };
       }
-      if (!readsAllStats(request, namespace))
-        mustBeAllowed(request, 'query:manage', services.isAllowed);
+      mustReadStatements(request, services.database);
       const { found, unreachable } = await fromAllNodes(services, 'statements', () => ({
         namespace,
       }));
@@ -54,14 +54,6 @@ export function monitorOf(request: ClientRequest): Monitor {
       };
     },
   };
-}
-
-/** The members of `pg_monitor` and `pg_read_all_stats` see the statements of others, but cannot end them. */
-function readsAllStats({ services, principal }: ClientRequest, namespace: string): boolean {
-  return (
-    services.database.privileges.rolesOf(principal).includes('pg_read_all_stats') &&
-    services.isAllowed(principal, { permission: 'server:observe', namespace })
-  );
 }
 
 /** A caller may see and end the sessions of its own credential, and all those in namespaces whose queries it manages. */
@@ -81,7 +73,14 @@ export async function sessionsOf(request: ClientRequest): Promise<SessionsBody> 
   const { found, unreachable } = await fromAllNodes(request.services, 'sessions');
   const sessions = found
     .flat()
-    .filter((each) => mayManage(request, each) || readsAllStats(request, each.body.namespace))
+    .filter(
+      (each) =>
+        mayManage(request, each) ||
+        readsAllStats(
+          { principal: request.principal, namespace: each.body.namespace },
+          request.services.database,
+        ),
+    )
     .map(({ body }) => body);
   const blockers = new Set(sessions.flatMap(({ blocked_by }) => blocked_by));
   sessions.sort(

@@ -8,7 +8,13 @@ import {
   type Disk,
   type Env,
 } from '@themisdb/base';
-import { allNamespaces, systemNamespace } from '@themisdb/database';
+import {
+  allNamespaces,
+  mustBeAllowed,
+  systemNamespace,
+  type OpenDatabase,
+  type Owner,
+} from '@themisdb/database';
 import type { QueryAdvice, SlowQueryBody } from '@themisdb/protocol';
 import type { FinishedQuery } from '@themisdb/query';
 import { normalizeSql } from '@themisdb/sql';
@@ -262,6 +268,19 @@ export class StatementStatistics {
     if (second !== this.#logged.second) this.#logged = { second, lines: 0 };
     if (this.#logged.lines++ < logLinesPerSecondMax) env.log.write('info', 'slow query', fields);
   }
+}
+
+/** Checks that a caller may read `pg_stat_statements`. @throws PERMISSION_DENIED */
+export function mustReadStatements(caller: Owner, database: OpenDatabase): void {
+  if (!readsAllStats(caller, database)) mustBeAllowed(caller, 'query:manage', database.isAllowed);
+}
+
+/** The members of `pg_monitor` and `pg_read_all_stats` see the statements of others, but cannot end them. */
+export function readsAllStats({ principal, namespace }: Owner, database: OpenDatabase): boolean {
+  return (
+    database.privileges.rolesOf(principal).includes('pg_read_all_stats') &&
+    database.isAllowed(principal, { permission: 'server:observe', namespace })
+  );
 }
 
 function covers(wanted: string, namespace: string): boolean {

@@ -21,6 +21,8 @@ import { CountersByDatabase } from '../system-catalog/database-counters.ts';
 /** The services that a server or an embedded database adds. */
 export interface SqlHost {
   readonly node?: number;
+  /** Unlike an embedded database, a server trusts its clients until it has an administrator. */
+  readonly isServer?: boolean;
   /** Called after a statement whose session has waited for locks. The query engine reports the waits of autocommit writes. */
   onLockWait?(namespace: string, text: string, waitedMs: number): void;
   readonly parse?: ParseSql;

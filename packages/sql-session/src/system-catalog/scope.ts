@@ -33,7 +33,11 @@ export interface SharedState {
   readonly startedMs: number;
   /** Identifies the cluster, or else this running instance of an embedded database. */
   readonly serverId: string;
-  readonly host: { readonly connectToPublisher?: ConnectToPublisher; hasOtherNodes?(): boolean };
+  readonly host: {
+    readonly isServer?: boolean;
+    readonly connectToPublisher?: ConnectToPublisher;
+    hasOtherNodes?(): boolean;
+  };
   isStandby(): boolean;
   readonly cache: { readonly parser: SqlParser };
   /** The open connections of this process. */

@@ -191,11 +191,12 @@ export function createRole(
     for (const group of groups) setMembers(roles, group, [name], true);
     setMembers(roles, name, members, true);
   });
-  if (role.password && ddl.session.caller.principal.type === 'unrestricted')
+  const isOpen = ddl.session.caller.principal.type === 'unrestricted';
+  if (role.password && isOpen && ddl.scope.engine.host.isServer === true)
     ddl.scope.notice(
       'WARNING',
       '01000',
-      'a server of themisdb start asks for no passwords until its first administrator is created with: themisdb user add',
+      'this server asks for no passwords until its first administrator is created with: themisdb user add',
     );
 }
 

@@ -166,10 +166,9 @@ describe('frameworks and bundlers', () => {
   const query = `const db = await open('data');
     const { rows } = await db.sql("SELECT to_tsvector('german', 'die Häuser') AS stem -- " + 'x'.repeat(2e6));
     await db.close();`;
+  const fullEffort = needs('full effort', effort === 'full');
   const stems = `[{"stem":"'haus':2"}]`;
-  beforeAll(() =>
-    install('express@5', 'fastify@5', 'hono@4', '@hono/node-server@1', '@vercel/nft@1'),
-  );
+  beforeAll(() => install('express@5', 'fastify@5', 'hono@4', '@hono/node-server@1'));
 
   test('Express, Fastify and Hono serve a mounted database beside their own routes', async () => {
     const program = readFileSync(join(import.meta.dirname, 'testing/frameworks.mjs'), 'utf8');
@@ -178,7 +177,8 @@ describe('frameworks and bundlers', () => {
     );
   });
 
-  test('the files that @vercel/nft traces work in another folder', async () => {
+  test('the files that @vercel/nft traces work in another folder', fullEffort, async () => {
+    await install('@vercel/nft@1');
     const main = `import { open } from 'themisdb'; ${query} console.log(JSON.stringify(rows));`;
     writeFileSync(join(cwd, 'main.mjs'), main);
     const trace = `import { nodeFileTrace } from '@vercel/nft';
@@ -190,30 +190,26 @@ describe('frameworks and bundlers', () => {
     expect(stdout).toContain(stems);
   });
 
-  test(
-    "Nitro's output works in another folder",
-    needs('full effort', effort === 'full'),
-    async () => {
-      await install('nitropack@2');
-      mkdirSync(join(cwd, 'routes'));
-      writeFileSync(
-        join(cwd, 'routes/index.js'),
-        `import { open } from 'themisdb'; export default defineEventHandler(async () => { ${query} return rows; });`,
-      );
-      await run(join(cwd, 'node_modules/.bin/nitro'), ['build', '--preset', 'node-listener'], {
-        cwd,
-      });
-      const output = join(folder, 'nitro');
-      cpSync(join(cwd, '.output'), output, { recursive: true, verbatimSymlinks: true });
-      const program = `import { createServer } from 'node:http';
+  test("Nitro's output works in another folder", fullEffort, async () => {
+    await install('nitropack@2');
+    mkdirSync(join(cwd, 'routes'));
+    writeFileSync(
+      join(cwd, 'routes/index.js'),
+      `import { open } from 'themisdb'; export default defineEventHandler(async () => { ${query} return rows; });`,
+    );
+    await run(join(cwd, 'node_modules/.bin/nitro'), ['build', '--preset', 'node-listener'], {
+      cwd,
+    });
+    const output = join(folder, 'nitro');
+    cpSync(join(cwd, '.output'), output, { recursive: true, verbatimSymlinks: true });
+    const program = `import { createServer } from 'node:http';
       const { listener } = await import(process.cwd() + '/server/index.mjs');
       const server = createServer(listener).listen(0, '127.0.0.1', async () => {
         console.log(JSON.stringify(await (await fetch('http://127.0.0.1:' + server.address().port)).json()));
         server.close().closeAllConnections();
       });`;
-      expect(await runModule(program, output)).toContain(stems);
-    },
-  );
+    expect(await runModule(program, output)).toContain(stems);
+  });
 });
 
 test('the installed command writes and reads Parquet', async () => {

@@ -1,4 +1,16 @@
-import { allOrFirstError, andThen, assert, awaited, hasCode, perform, rejecting, settle, type Awaitable, type Task, type TimerHandle } from '@themisdb/base';
+import {
+  allOrFirstError,
+  andThen,
+  assert,
+  awaited,
+  hasCode,
+  perform,
+  rejecting,
+  settle,
+  type Awaitable,
+  type Task,
+  type TimerHandle,
+} from '@themisdb/base';
 import {
   stalledCursor,
   type KvCursor,

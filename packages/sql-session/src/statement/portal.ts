@@ -1,4 +1,14 @@
-import { andThen, appended, Cancellation, noItems, throwIfAborted, type Awaitable, type Lease, type Task, type Value } from '@themisdb/base';
+import {
+  andThen,
+  appended,
+  Cancellation,
+  noItems,
+  throwIfAborted,
+  type Awaitable,
+  type Lease,
+  type Task,
+  type Value,
+} from '@themisdb/base';
 import { memoryExhausted } from '@themisdb/protocol';
 import { valueBytes } from '@themisdb/expression';
 import type { ParsedStatement } from '@themisdb/sql';

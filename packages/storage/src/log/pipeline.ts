@@ -1,4 +1,12 @@
-import { awaited, hasCode, perform, type Awaitable, type Env, type Log, type Task } from '@themisdb/base';
+import {
+  awaited,
+  hasCode,
+  perform,
+  type Awaitable,
+  type Env,
+  type Log,
+  type Task,
+} from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import { prepareFiles, type KvBatch } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';

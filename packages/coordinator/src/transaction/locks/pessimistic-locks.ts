@@ -1,4 +1,14 @@
-import { awaited, backOff, hasCode, merge, perform, throwIfAborted, type Awaitable, type Task, type ThemisError } from '@themisdb/base';
+import {
+  awaited,
+  backOff,
+  hasCode,
+  merge,
+  perform,
+  throwIfAborted,
+  type Awaitable,
+  type Task,
+  type ThemisError,
+} from '@themisdb/base';
 import {
   defaultNamespace,
   retryError,

@@ -1,4 +1,13 @@
-import { awaited, equalBytes, makeObject, perform, type Awaitable, type Task, type Value, type ValueObject } from '@themisdb/base';
+import {
+  awaited,
+  equalBytes,
+  makeObject,
+  perform,
+  type Awaitable,
+  type Task,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';

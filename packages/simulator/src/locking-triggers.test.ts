@@ -46,6 +46,26 @@ test.for([1, 3])(
     }),
 );
 
+test('a write outside SQL waits for that lock before its trigger refuses it', longTest, () =>
+  withSqlCluster({}, async ({ cluster, leader, connect }) => {
+    const sql = await connect(leader);
+    await sql.query(`${schema}; ${addTrigger}`);
+    for (const [id, refusal] of ["RAISE 'closed'", 'RETURN NULL'].entries()) {
+      await sql.query(`CREATE OR REPLACE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        IF (SELECT n FROM t WHERE id = NEW.o FOR UPDATE) <> 0 THEN ${refusal}; END IF;
+        RETURN NEW;
+      END $$`);
+      await sql.query('UPDATE t SET n = 1');
+      await sql.query('BEGIN; UPDATE t SET n = 0 WHERE id = 1');
+      const writing = cluster.client().query('INSERT { id: @id, o: 1 } INTO items', { id }).all();
+      await cluster.sleep(300);
+      await sql.query('COMMIT');
+      await writing;
+      expect(await countItems(sql), refusal).toBe(id + 1);
+    }
+  }),
+);
+
 test('a statement that was prepared on another node obeys a new trigger at once', longTest, () =>
   withSqlCluster({ shards: 3 }, async ({ cluster, leader, followers, connect }) => {
     const [sql, other] = [await connect(leader), await connect(followers[0]!)];

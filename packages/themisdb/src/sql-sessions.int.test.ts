@@ -222,6 +222,17 @@ describe.each(Object.keys(subjects))('%s', (name) => {
   const inAql = (tx: Models): Promise<unknown[]> =>
     tx.query('FOR n IN notes SORT n.id RETURN n.id').all();
 
+  test('SQL and entities have the same now() in one transaction', async () => {
+    await db.sql('CREATE TABLE made (id int PRIMARY KEY, at timestamptz DEFAULT now())');
+    await transaction(async (tx) => {
+      await tx.collection('made').insert({ id: 1 });
+      await tx.sql('INSERT INTO made VALUES (2)');
+      await tx.collection('made').insert({ id: 3 });
+    });
+    expect(await values(db, 'SELECT count(DISTINCT at)::int FROM made')).toEqual([1]);
+    await db.sql('DROP TABLE made');
+  });
+
   test('the role, the settings and the savepoints govern AQL and entities', async () => {
     await db.sql(`CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN NEW.tenant := coalesce(NEW.tenant, current_setting('app.tenant')); RETURN NEW; END$$;
       CREATE TRIGGER stamp BEFORE INSERT ON notes FOR EACH ROW EXECUTE FUNCTION stamp()`);

@@ -1,5 +1,5 @@
-// The waits for rows on which a statement keeps no lock; see `StatementState.awaited`. No guarantee depends on them: a
-// statement that does not wait is ordered before the open transaction.
+// The waits for rows on which a statement keeps no lock; see `StatementState.awaited`. A statement that does not wait is
+// ordered before the open transaction.
 
 import type { KeyLock, LockWait, WaitPolicy } from '@themisdb/storage';
 import type { KeyText } from '@themisdb/storage/format';
@@ -11,17 +11,20 @@ import { WantedLocks } from './row-locks.ts';
 
 type Rows = ReadonlyMap<KeyText, LockModes>;
 
-/** For a statement at READ COMMITTED. @throws WRITE_CONFLICT after it has waited for one of the rows. */
+/**
+ * For a statement at READ COMMITTED. Returns whether one of the rows has changed since the snapshot.
+ * @throws WRITE_CONFLICT after it has waited for one of the rows.
+ */
 export async function awaitRows(
   holder: LockHolder,
   view: DistributedView,
   rows: Rows,
   wait: LockWait,
-): Promise<void> {
+): Promise<boolean> {
   const { mark } = holder;
   try {
-    const refused = await findLocked(holder, view, rows, wait);
-    if (refused === undefined) return;
+    const { refused, isChanged } = await probeRows(holder, view, rows, wait);
+    if (refused === undefined) return isChanged;
     await holder.acquire(refused.shard, refused.locks, wait);
     throw restart('row changed');
   } catch (error) {
@@ -56,19 +59,33 @@ export async function awaitUnchangedRows(
   }
 }
 
-/** Takes the locks that are free, until a shard refuses one. Returns that key, and all locks of its shard. */
-export async function findLocked(
+interface Probe {
+  /** The key whose lock was not free, and all locks of its shard. */
+  readonly refused?: {
+    readonly key: KeyText;
+    readonly shard: number;
+    readonly locks: readonly KeyLock[];
+  };
+  /** Whether one of the rows that were locked has changed since the snapshot. */
+  readonly isChanged: boolean;
+}
+
+/** Takes the locks that are free, until a shard refuses one. */
+export async function probeRows(
   holder: LockHolder,
   view: DistributedView,
   rows: Rows,
   wait: LockWait,
-): Promise<{ key: KeyText; shard: number; locks: readonly KeyLock[] } | undefined> {
+): Promise<Probe> {
+  let isChanged = false;
   for (const { shard, locks } of locksOnReadShards(view, rows)) {
     const how = { ...wait, since: view.since(shard), policy: 'skip locked' } as const;
-    const key = (await holder.acquire(shard, locks, how)).skipped.at(-1);
-    if (key !== undefined) return { key, shard, locks };
+    const { status, skipped } = await holder.acquire(shard, locks, how);
+    isChanged ||= status === 'changed';
+    const key = skipped.at(-1);
+    if (key !== undefined) return { refused: { key, shard, locks }, isChanged };
   }
-  return undefined;
+  return { isChanged };
 }
 
 function locksOnReadShards(view: DistributedView, rows: Rows): ReturnType<WantedLocks['byShard']> {

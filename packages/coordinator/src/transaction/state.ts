@@ -106,6 +106,11 @@ export class TransactionState {
     return this.#statements?.awaited !== undefined;
   }
 
+  /** See `StatementState.requested`. */
+  get requestedRows(): StatementState['requested'] {
+    return this.#statements?.requested;
+  }
+
   get origin(): WriteOrigin {
     return (this.#origin ??= { writer: undefined, clock: undefined });
   }

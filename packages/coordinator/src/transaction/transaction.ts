@@ -1,4 +1,4 @@
-import { rejecting, type Awaitable, type Lease } from '@themisdb/base';
+import { preciseNowMs, rejecting, type Awaitable, type Lease } from '@themisdb/base';
 import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
 import type { Catalog, CollectionInfo } from '@themisdb/catalog';
 import { beingChanged } from '@themisdb/storage/catalog';
@@ -134,10 +134,20 @@ export class StoreTransaction implements Transaction {
   validate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
+    // An error, or a result without writes, can depend on a locking read too. No commit will take its locks.
+    const requested = state.requestedRows;
+    if (requested !== undefined && state.options.attempt !== undefined)
+      state.statements.awaitAll(requested);
+    return this.#awaitRowsAndValidate();
+  }
+
+  #awaitRowsAndValidate(): Promise<void> | undefined {
+    const state = this.#state;
+    if (state.status !== 'open') return undefined;
     if (!state.hasAwaitedRows) return state.reads.view.validate();
     const rows = state.statements.takeAwaited()!;
     const waiting = state.locks?.awaitRows(rows) ?? state.deps.retries.mustNotBeLocked(state, rows);
-    return waiting.then(() => this.validate());
+    return waiting.then(() => this.#awaitRowsAndValidate());
   }
 
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
@@ -230,7 +240,8 @@ export class StoreTransaction implements Transaction {
     // Step 1.
     try {
       if (state.writesIfAny?.violations !== undefined) await this.#checkDeferred();
-      if (state.hasAwaitedRows) await this.validate();
+      const onlyLocks = state.requestedRows !== undefined && !state.hasWrites;
+      if (state.hasAwaitedRows || onlyLocks) await this.validate();
       if (state.hasLayers) await keepNetChanges(state);
       state.mustBeOpen();
       // A batch operation may have reported the migration only as the error of one item.
@@ -271,7 +282,7 @@ export class StoreTransaction implements Transaction {
         reads.view.mustBeIntact();
         const hasLocks = (locks ?? queued ?? retries.holderOf(state)) !== undefined;
         try {
-          if (state.statements.requested !== undefined)
+          if (state.requestedRows !== undefined)
             await retries.lockRequestedRows(state, queued ?? state.lockHolder);
           const grants = (queued ?? retries.holderOf(state))?.grants;
           const extras = locks?.commitExtras() ?? (grants && { grants, isPessimistic: false });
@@ -321,6 +332,11 @@ export class StoreTransaction implements Transaction {
 
   writeAs(writer: Writer): void {
     this.#state.origin.writer = writer;
+  }
+
+  fixStartMs(): number {
+    const { origin, deps } = this.#state;
+    return (origin.startMs ??= preciseNowMs(deps.env.clock));
   }
 
   get transactionState(): TransactionState {

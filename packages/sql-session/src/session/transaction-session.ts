@@ -30,7 +30,9 @@ export class TransactionSession extends RequestSession implements TransactionSql
   ) {
     if (transaction.state !== 'open') throw ended();
     super(engine, owner, first, []);
-    const { parameters, block } = this.session;
+    const { activity, parameters, block } = this.session;
+    // Calls outside SQL have the same `now()`.
+    activity.transactionStartMs = transaction.fixStartMs?.();
     parameters.set(
       'transaction_isolation',
       isolation === 'snapshot' ? 'repeatable read' : 'serializable',

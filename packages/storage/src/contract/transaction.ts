@@ -382,6 +382,8 @@ export interface Transaction extends TransactionControl {
    * reads and writes are still validated at the commit. A read-only transaction stays as it is. Wrappers omit this method.
    */
   escalate?(lockSession: string): void;
+  /** Returns `WriteOrigin.startMs`, and sets it if this is its first use. */
+  fixStartMs?(): number;
   /** Returns this transaction with reads that see a snapshot, or else the newest writes. Writes always see the newest. */
   at(snapshot: CommandSnapshot | undefined): Transaction;
   /**

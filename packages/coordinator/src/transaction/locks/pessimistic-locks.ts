@@ -479,8 +479,10 @@ export class PessimisticLocks implements TransactionLocks {
   /** Waits for the rows of `StatementState.awaited`. @throws WRITE_CONFLICT if the statement has to be repeated. */
   async awaitRows(rows: ReadonlyMap<KeyText, LockModes>): Promise<void> {
     if (!this.rows.isActive) return;
-    const awaitAll = this.#isReadCommitted ? awaitRows : awaitUnchangedRows;
-    await awaitAll(this.#holder, this.#view, rows, this.rows.wait);
+    const { wait } = this.rows;
+    if (!this.#isReadCommitted)
+      return await awaitUnchangedRows(this.#holder, this.#view, rows, wait);
+    if (await awaitRows(this.#holder, this.#view, rows, wait)) this.rows.repeatForStaleCheck();
   }
 
   // Savepoints.

@@ -22,7 +22,7 @@ import { keyBytes, type LockWait, type PriorityLock, type ShardStore } from '@th
 import { footprintOf, lockModes, writesInto, type LockModes } from '@themisdb/storage/commit';
 import { isWholeRing, space, spaceOf, type KeyText } from '@themisdb/storage/format';
 import type { TransactionState } from '../state.ts';
-import { awaitUnchangedRows, findLocked } from '../../locks/await-rows.ts';
+import { awaitUnchangedRows, probeRows } from '../../locks/await-rows.ts';
 import {
   areLocksLost,
   isLockError,
@@ -138,7 +138,7 @@ export class RetryWaits {
     try {
       if (attempt === undefined)
         return await awaitUnchangedRows(holder, view, rows, { policy: 'skip locked' });
-      const refused = await findLocked(holder, view, rows, { signal: signal?.() });
+      const { refused } = await probeRows(holder, view, rows, { signal: signal?.() });
       if (refused === undefined) return;
       state.lockedKey = refused.key;
       state.statements.awaitAll(rows);
@@ -160,7 +160,7 @@ export class RetryWaits {
   async lockRequestedRows(state: TransactionState, holder: LockHolder): Promise<void> {
     const rows = state.statements.requested!;
     const { mark } = holder;
-    const refused = await findLocked(holder, state.reads.view, rows, {
+    const { refused } = await probeRows(holder, state.reads.view, rows, {
       signal: state.options.signal?.(),
     });
     if (refused === undefined) return;

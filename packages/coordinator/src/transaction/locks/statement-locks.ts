@@ -46,6 +46,8 @@ import { restart } from '../../locks/restart.ts';
 import { inOrderOf, WantedLocks, type LockScope, type ShardLocks } from '../../locks/row-locks.ts';
 import type { TransactionState } from '../state.ts';
 
+const staleChecksMax = 3;
+
 /** The locking part of the transaction. */
 interface Owner extends Pick<TransactionLocks, 'lockTable'> {
   readonly schema: {
@@ -68,8 +70,8 @@ export class StatementLocks implements TableLocks {
   readonly #owner: Owner;
   /** The start of the writes that are not locked yet. Undefined outside a statement. */
   #unlocked: WriteBufferMark | undefined;
-  /** How often the holder had waited when the attempt began. */
-  #waitsBefore = 0;
+  /** The repetitions of the running statement by `repeatForStaleCheck`. */
+  #staleChecks = 0;
   /** The rows of `request` that are not locked yet, and their tables. */
   #requested:
     | {
@@ -113,6 +115,7 @@ export class StatementLocks implements TableLocks {
     this.wait = wait;
     this.#skipped = this.#settled = undefined;
     this.#hasRemoval = this.#hasAwaitedTable = false;
+    this.#staleChecks = 0;
   }
 
   /** Whether the running statement is nested in another, or has had one nested in it. */
@@ -128,12 +131,14 @@ export class StatementLocks implements TableLocks {
     const [wait, skipped] = [this.wait, this.#skipped];
     const nested = (this.nested ??= { keys: new Set(), depth: 0, hasReturned: false });
     const hasRemoval = this.#hasRemoval;
+    const staleChecks = this.#staleChecks;
     nested.depth++;
     this.endAttempt();
     return () => {
       nested.depth--;
       nested.hasReturned = true;
       this.#hasRemoval = hasRemoval;
+      this.#staleChecks = staleChecks;
       [this.wait, this.#skipped, this.#settled] = [wait, skipped, undefined];
       state.reads.fetched?.setLocked(lockedRow);
       if (awaitedRows !== undefined) state.statements.awaitAll(awaitedRows);
@@ -143,7 +148,6 @@ export class StatementLocks implements TableLocks {
 
   beginAttempt(): void {
     this.#unlocked = this.#state.writes.buffer.position;
-    this.#waitsBefore = this.holder.waits;
   }
 
   endAttempt(): void {
@@ -335,12 +339,31 @@ export class StatementLocks implements TableLocks {
    */
   async lockAfterError(): Promise<void> {
     const state = this.#state;
+    const { waits } = this.holder;
+    const checked: TextRange[] = [];
+    state.reads.constraintReads?.forEach(
+      (key) => checked.push(rangeOfKey(key)),
+      (range) => checked.push(range),
+    );
     // Nothing is going to refer to the targets of its foreign keys.
     state.reads.forgetConstraintReads();
     await this.lockAll();
+    if (state.options.isolation !== 'read committed') return;
     // The holder may also have changed other rows on which the error depends.
-    if (this.holder.waits > this.#waitsBefore && state.options.isolation === 'read committed')
-      throw restart('row changed');
+    if (this.holder.waits > waits) throw restart('row changed');
+    this.#settled = undefined;
+    if (checked.length > 0 && (await this.#checkRanges(checked))) this.repeatForStaleCheck();
+  }
+
+  /**
+   * Called when a constraint has refused a row because of keys that have changed since the snapshot. PostgreSQL checks the
+   * newest state, which a statement can have seen through a wait or through stored code. These keys are not locked, so the
+   * repetitions are limited, and the last one is ordered before the change.
+   *
+   * @throws WRITE_CONFLICT to repeat the statement.
+   */
+  repeatForStaleCheck(): void {
+    if (++this.#staleChecks <= staleChecksMax) throw restart('row changed');
   }
 
   get #view(): DistributedView {

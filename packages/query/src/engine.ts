@@ -47,7 +47,7 @@ import { ResultCache } from './results/result-cache.ts';
 import { requestKey } from './result-cache-key.ts';
 import { catalogKey } from './results/catalog-key.ts';
 import type { ListedQuery, QueryHost, QuerySettings } from './query-host.ts';
-import { mustBeWatchable } from './live-plan.ts';
+import { mustBeWatchable, readsClock } from './live-plan.ts';
 import { SharedSpools, SpooledList } from './exec/spill/value-list.ts';
 import { ReadingQuery } from './reading-query.ts';
 import { WriteAttempts } from './write-attempts.ts';
@@ -215,6 +215,9 @@ class Engine implements QueryEngine {
     throwIfAborted(request.signal);
     const { plan, ast } = prepared;
     if (request.consistency?.isWatched === true) mustBeWatchable(plan, request.consistency);
+    const readFilters = request.transaction?.readFilters;
+    // Only a policy can get here with the clock.
+    if (readFilters !== undefined && readsClock(plan)) readFilters.discard();
     if (plan.modifies && ast.mode !== 'explain') {
       assert(request.transaction !== undefined, 'the caller of a write supplies its transaction');
       if (plan.commitEvery !== undefined) throw batchesInTransaction();

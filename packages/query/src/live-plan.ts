@@ -5,6 +5,7 @@ import { relativeTime, findFunction, childrenOf } from '@themisdb/expression';
 import {
   type Pipeline,
   type Plan,
+  eachNode,
   expressionsOf,
   nestedOf,
   type Expression,
@@ -33,8 +34,14 @@ export function mustBeWatchable({ modifies, root }: Plan, { mayReadClock }: Cons
   checkPipeline(root, mayReadClock === true);
 }
 
+export function readsClock({ root }: Plan): boolean {
+  const isClocked = (node: Expression): boolean =>
+    clockUseOf(node) !== undefined || operandsOf(node).some(isClocked);
+  return eachNode(root).some((node) => expressionsOf(node).some(isClocked));
+}
+
 /** @param use A call such as `now()`, or a literal such as `'today'`. */
-function readsClock(use: string): Error {
+function changesWithClock(use: string): Error {
   return themisError('INVALID_LIVE_QUERY', {
     message: `${use} changes without a commit; give the live query an interval with the option refreshMs (refresh_ms over HTTP), or pass a fixed time as a parameter`,
   });
@@ -47,7 +54,7 @@ export function withoutClock(context: SqlContext, parameter: Value): SqlContext 
   const text = typeof parameter === 'string' ? parameter : stringifyJson(parameter);
   if (!relativeTime.test(text)) return context;
   const refuse = (): never => {
-    throw readsClock(quoted(text));
+    throw changesWithClock(quoted(text));
   };
   return new Proxy(context, {
     get: (target, name) => (name === 'nowMs' ? refuse() : target[name as keyof SqlContext]),
@@ -71,10 +78,13 @@ function checkPipeline(pipeline: Pipeline, mayReadClock: boolean): void {
 function checkExpression(node: Expression, mayReadClock: boolean): void {
   const clockUse = clockUseOf(node);
   if (clockUse === undefined) mustBeRepeatable(node);
-  else if (!mayReadClock) throw readsClock(clockUse);
-  // The other routines use only the time zone of their clock.
-  for (const operand of node.type === 'Call' ? node.arguments : childrenOf(node))
-    checkExpression(operand, mayReadClock);
+  else if (!mayReadClock) throw changesWithClock(clockUse);
+  for (const operand of operandsOf(node)) checkExpression(operand, mayReadClock);
+}
+
+/** Leaves out the clock of a routine. Most routines use only its time zone. */
+function operandsOf(node: Expression): readonly Expression[] {
+  return node.type === 'Call' ? node.arguments : childrenOf(node);
 }
 
 function clockUseOf(node: Expression): string | undefined {

@@ -3,6 +3,7 @@ import type { Transaction } from '@themisdb/storage';
 import type { QueryRequest } from './contract/query-engine.ts';
 import type { Counters, Execution } from './exec/operator.ts';
 import { pastDeadline } from './exec/run.ts';
+import { hasWatchFilters } from './exec/scans/watch-filter.ts';
 import type { Prepared } from './plan-cache.ts';
 import { type ActiveQueryDeps, isProfiled } from './query-host.ts';
 import { type Abandonment, Attempt } from './program/attempt.ts';
@@ -56,6 +57,10 @@ export class ProgramRun {
     const { request, settings } = this.#deps;
     const { program } = this;
     if (program === undefined) return undefined;
+    if (transaction.readFilters !== undefined && hasWatchFilters(this.#query.prepared.plan)) {
+      this.giveUp('the filters of a live query');
+      return undefined;
+    }
     const attempt = new Attempt(transaction, {
       namespace: request.namespace,
       user: request.user ?? null,

@@ -37,12 +37,11 @@ const rowVariable = '#row';
 const workUnitsMax = 1_000_000;
 const bytesMax = 16 * 1024 * 1024;
 
-/** The index kinds of the data models, with persistent indexes that accept expressions, and searches that accept filters. */
-export const indexKindsWithExpressions: readonly PlannedIndexKind[] = indexKinds.map((kind) =>
-  isPersistent(kind)
-    ? persistentIndexWith(indexedExpression)
-    : { ...kind, compileFilter: compileSearchFilter },
-);
+/** The index kinds of the data models, with persistent indexes that accept expressions, and with the compiler of filters. */
+export const indexKindsWithExpressions: readonly PlannedIndexKind[] = indexKinds.map((kind) => ({
+  ...(isPersistent(kind) ? persistentIndexWith(indexedExpression) : kind),
+  compileFilter: compileSearchFilter,
+}));
 
 /** An indexed expression that needs more work than this, about 0.2 ms, gets a time slice of its own. */
 const quickUnitsMax = 10_000;

@@ -336,6 +336,13 @@ export const methods: {
           keys: c.list(key),
           ranges: c.list(c.struct({ gte: key, lt: key })),
           collections: c.list(c.count),
+          filtered: c.list(
+            c.struct({
+              keys: c.list(key),
+              ranges: c.list(c.struct({ gte: key, lt: key })),
+              filter: c.struct({ paths: c.list(c.list(c.text)), condition: c.value }),
+            }),
+          ),
         }),
       ),
       removed: c.list(c.count),

@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { type FragmentReads, type NodeRows, keyText } from '@themisdb/storage';
+import type { ReadSet } from '@themisdb/storage/commit';
 import { rangeOf, space, type TextRange } from '@themisdb/storage/format';
 
 import type { TransactionState } from './state.ts';
@@ -18,10 +19,11 @@ export async function runOnShards(
     hasFixedOrder = false,
   }: Omit<FragmentReads, 'joined'> & { readonly joined: readonly CollectionInfo[] },
   visible?: VisibleWrites,
+  readSet?: ReadSet,
 ): Promise<readonly NodeRows[] | undefined> {
   state.mustBeOpen();
   const { deps } = state;
-  const reads = state.reads.validated;
+  const reads = readSet ?? state.reads.validated;
   const writeBuffer = state.writes.buffer;
   if (state.reads.asOf !== undefined) return undefined;
   // The shards do not know the definitions of a private catalog.

@@ -15,6 +15,7 @@ import {
   CommittedRecord,
   onShard,
 } from '@themisdb/storage/format';
+import type { ReadSet } from '@themisdb/storage/commit';
 import { overlaidRows, type ColumnRows, columnSourceOf } from '@themisdb/storage/mvcc';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
@@ -29,6 +30,7 @@ export async function scanColumns(
   collection: CollectionInfo,
   paths: readonly ColumnPath[],
   visible?: VisibleWrites,
+  readSet?: ReadSet,
 ): Promise<AsyncIterable<ScannedColumns<StoredRecord>> | 'remote' | undefined> {
   state.mustBeOpen();
   const { deps } = state;
@@ -51,7 +53,8 @@ export async function scanColumns(
     scan: AsyncIterable<ColumnRows>,
   ): AsyncIterable<ScannedColumns<StoredRecord>> {
     state.mustBeOpen();
-    const seen = state.reads.validated?.addOpenRange(keyText(range.gte), keyText(range.lt));
+    const reads = readSet ?? state.reads.validated;
+    const seen = reads?.addOpenRange(keyText(range.gte), keyText(range.lt));
     let total = 0;
     try {
       for await (const { lt, owners, vectors } of scan) {
@@ -69,7 +72,7 @@ export async function scanColumns(
       }
       seen?.reachEnd();
     } finally {
-      if (seen !== undefined) state.reads.validated?.closeRange(seen);
+      if (seen !== undefined) reads!.closeRange(seen);
     }
   }
   if (stored === 'remote') return stored;

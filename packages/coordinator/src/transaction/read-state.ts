@@ -2,6 +2,7 @@ import { ReadSet } from '@themisdb/storage/commit';
 import type { Timestamp, TransactionOptions } from '@themisdb/storage';
 import type { KeyText } from '@themisdb/storage/format';
 import { FetchedRows } from './fetched-rows.ts';
+import { FilteredReadSets } from './filtered-read-sets.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
 
 const noKeys: ReadonlySet<KeyText> = new Set();
@@ -18,6 +19,8 @@ export interface GuardedReads {
  */
 export class ReadState implements GuardedReads {
   readonly asOf: Timestamp | undefined;
+  /** Set in a watched transaction, unless its queries may read the clock. */
+  readonly filtered: FilteredReadSets | undefined;
   #view: DistributedView;
   #after: Timestamp;
   #validated: ReadSet | undefined;
@@ -33,6 +36,8 @@ export class ReadState implements GuardedReads {
     this.#after = options.after ?? 0n;
     if ((isSerializable && !readOnly) || options.isWatched === true)
       this.#validated = new ReadSet();
+    if (options.isWatched === true && options.mayReadClock !== true)
+      this.filtered = new FilteredReadSets();
     this.#view = view;
   }
 

@@ -40,7 +40,7 @@ import {
   type KeyRange,
 } from '@themisdb/storage/indexes';
 import { rowsPerRead, sizedScan } from '@themisdb/storage/mvcc';
-import { mergeScan } from '@themisdb/storage/commit';
+import { mergeScan, type ReadSet } from '@themisdb/storage/commit';
 import { keptRowsMax, type ViewCache } from './fetched-rows.ts';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
@@ -51,14 +51,20 @@ const mustFetch = Symbol('must fetch');
 const laterRowsMin = 32;
 const noValue = new Uint8Array(0);
 
+export interface RecordedScan extends ScanRequest {
+  /** Records the scanned range instead of the transaction's read set. */
+  readonly readSet?: ReadSet;
+}
+
 export function readRecord(
   state: TransactionState,
   collection: CollectionInfo,
   uuid: Uuid,
   visible?: VisibleWrites,
+  readSet?: ReadSet,
 ): Awaitable<AnyRecord | undefined> {
   const place = state.placeOf(collection, uuid);
-  const known = recordAtHand(state, collection, place, visible);
+  const known = recordAtHand(state, collection, place, visible, readSet);
   if (known !== mustFetch) return known;
   const reading = state.stored(visible).getOne(place.key);
   if (!(reading instanceof Promise))
@@ -73,6 +79,7 @@ function recordAtHand(
   collection: CollectionInfo,
   place: RecordPlace,
   visible: VisibleWrites | undefined,
+  readSet: ReadSet | undefined,
 ): AnyRecord | undefined | typeof mustFetch {
   const { key } = place;
   const { validated, fetched } = state.reads;
@@ -80,7 +87,8 @@ function recordAtHand(
     const pending = (visible ?? state.writes.buffer).records.get(place.text);
     if (pending !== undefined) return pending.afterIn(collection);
   }
-  if (validated !== undefined) state.noteRead(place.text);
+  if (readSet !== undefined) readSet.addKey(place.text);
+  else if (validated !== undefined) state.noteRead(place.text);
   if (fetched !== undefined) {
     const { locked } = fetched;
     if (locked !== undefined && equalBytes(locked.recordKey, key)) return locked;
@@ -136,6 +144,7 @@ export function readRecords(
   collection: CollectionInfo,
   uuids: readonly Uuid[],
   visible?: VisibleWrites,
+  readSet?: ReadSet,
 ): Awaitable<(AnyRecord | undefined)[]> {
   const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(uuids.length).fill(
     undefined,
@@ -145,7 +154,7 @@ export function readRecords(
   const places: RecordPlace[] = [];
   for (let i = 0; i < uuids.length; i++) {
     const place = state.placeOf(collection, uuids[i]!);
-    const known = recordAtHand(state, collection, place, visible);
+    const known = recordAtHand(state, collection, place, visible, readSet);
     if (known !== mustFetch) {
       out[i] = known;
       continue;
@@ -170,7 +179,7 @@ export function readRecords(
 export function scanRecords(
   state: TransactionState,
   collection: CollectionInfo,
-  request: ScanRequest,
+  request: RecordedScan,
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
   if (request.ringRanges !== undefined)
@@ -182,7 +191,7 @@ export function scanRecords(
 async function* scanRingRanges(
   state: TransactionState,
   collection: CollectionInfo,
-  request: ScanRequest,
+  request: RecordedScan,
   ringRanges: readonly TokenRange[],
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
@@ -207,7 +216,7 @@ function scanRecordRange(
   state: TransactionState,
   collection: CollectionInfo,
   range: KeyRange,
-  request: ScanRequest,
+  request: RecordedScan,
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
   const rowBytes = state.deps.catalogShard.columns.rowBytes(collection.id);
@@ -224,7 +233,7 @@ export async function* scanEntries(
   state: TransactionState,
   given: IndexInfo,
   indexRange: IndexRange,
-  request: ScanRequest,
+  request: RecordedScan,
   visible?: VisibleWrites,
 ): AsyncIterableIterator<IndexEntry[]> {
   const index = mustBeUsable(state, given);
@@ -417,16 +426,13 @@ interface ScanSources<Own extends { readonly text: KeyText }, Out> {
 async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
   state: TransactionState,
   range: KeyRange,
-  request: ScanRequest,
+  request: RecordedScan,
   parts: ScanSources<Own, Out>,
 ): AsyncIterableIterator<Out[]> {
   state.mustBeOpen();
   if (compareBytes(range.gte, range.lt) >= 0) return;
-  const seen = state.reads.validated?.addOpenRange(
-    keyText(range.gte),
-    keyText(range.lt),
-    request.reverse,
-  );
+  const readSet = request.readSet ?? state.reads.validated;
+  const seen = readSet?.addOpenRange(keyText(range.gte), keyText(range.lt), request.reverse);
   const { rowsAtOnce } = parts;
   const stored = state.stored(parts.visible);
   const options = {
@@ -461,7 +467,7 @@ async function* trackedScan<Own extends { readonly text: KeyText }, Out>(
     }
     seen?.reachEnd();
   } finally {
-    if (seen !== undefined) state.reads.validated?.closeRange(seen);
+    if (seen !== undefined) readSet!.closeRange(seen);
   }
 }
 

@@ -10,6 +10,7 @@ import {
   type RunContent,
   type SearchHit,
   type SearchRequest,
+  type PlainFilter,
   type PointRange,
   type PointTotals,
   type Points,
@@ -23,6 +24,7 @@ import {
   type TableReader,
   regions,
 } from '@themisdb/storage';
+import type { ReadSet } from '@themisdb/storage/commit';
 import { sentFileBytes } from '@themisdb/storage/format';
 import { StoredEntry } from '@themisdb/storage/indexes';
 import * as asOf from './as-of.ts';
@@ -44,11 +46,28 @@ export class StoreTableReader implements TableReader {
   readonly #table: CollectionInfo;
   /** The writes of the transaction that the reads see. Default: all. */
   readonly #snapshot: VisibleWrites | undefined;
+  /** Records the scans and fetched rows instead of the transaction's read set. See `filteredBy`. */
+  readonly #readSet: ReadSet | undefined;
 
-  constructor(state: TransactionState, table: CollectionInfo, snapshot: VisibleWrites | undefined) {
+  constructor(
+    state: TransactionState,
+    table: CollectionInfo,
+    snapshot: VisibleWrites | undefined,
+    readSet?: ReadSet,
+  ) {
     this.#state = state;
     this.#table = table;
     this.#snapshot = snapshot;
+    this.#readSet = readSet;
+  }
+
+  filteredBy(filter: PlainFilter): TableReader {
+    const readSet = this.#state.reads.filtered?.of(filter);
+    return readSet ? new StoreTableReader(this.#state, this.#table, this.#snapshot, readSet) : this;
+  }
+
+  #recorded(request: ScanRequest): reader.RecordedScan {
+    return this.#readSet === undefined ? request : { ...request, readSet: this.#readSet };
   }
 
   uuidOf(key: string): Uuid {
@@ -59,7 +78,7 @@ export class StoreTableReader implements TableReader {
     try {
       this.#state.mustBeOpen();
       return this.#state.reads.asOf === undefined
-        ? reader.readRecord(this.#state, this.#table, uuid, this.#snapshot)
+        ? reader.readRecord(this.#state, this.#table, uuid, this.#snapshot, this.#readSet)
         : asOf.readRecord(this.#state, this.#table, uuid);
     } catch (error) {
       return Promise.reject(error as Error);
@@ -70,7 +89,7 @@ export class StoreTableReader implements TableReader {
     return rejecting(() => {
       this.#state.mustBeOpen();
       return this.#state.reads.asOf === undefined
-        ? reader.readRecords(this.#state, this.#table, uuids, this.#snapshot)
+        ? reader.readRecords(this.#state, this.#table, uuids, this.#snapshot, this.#readSet)
         : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, this.#table, uuid)));
     });
   }
@@ -113,12 +132,12 @@ export class StoreTableReader implements TableReader {
   scan(request: ScanRequest = {}): AsyncIterableIterator<StoredRecord[]> {
     this.#state.mustBeOpen();
     return this.#state.reads.asOf === undefined
-      ? reader.scanRecords(this.#state, this.#table, request, this.#snapshot)
+      ? reader.scanRecords(this.#state, this.#table, this.#recorded(request), this.#snapshot)
       : asOf.scanRecords(this.#state, this.#table, request);
   }
 
   scanColumns(paths: readonly ColumnPath[]): ReturnType<TableReader['scanColumns']> {
-    return scanColumns(this.#state, this.#table, paths, this.#snapshot);
+    return scanColumns(this.#state, this.#table, paths, this.#snapshot, this.#readSet);
   }
 
   scanIndex(
@@ -127,7 +146,7 @@ export class StoreTableReader implements TableReader {
     request: ScanRequest = {},
   ): AsyncIterableIterator<IndexEntry[]> {
     this.#state.mustBeOpen();
-    return reader.scanEntries(this.#state, index, range, request, this.#snapshot);
+    return reader.scanEntries(this.#state, index, range, this.#recorded(request), this.#snapshot);
   }
 
   async edges(request: EdgeRequest, valueOf?: LinkValueOf): Promise<EdgeLists> {
@@ -166,6 +185,7 @@ export class StoreTableReader implements TableReader {
       fragment,
       { ...reads, joined: tables },
       this.#snapshot,
+      this.#readSet,
     );
   }
 

@@ -102,6 +102,11 @@ export class StoreTransaction implements Transaction {
     return this.#state.readOnly;
   }
 
+  get readFilters(): Transaction['readFilters'] {
+    const { filtered } = this.#state.reads;
+    return filtered?.isDiscarded === false ? filtered : undefined;
+  }
+
   get indexesReadable(): boolean {
     return this.#state.reads.asOf === undefined;
   }

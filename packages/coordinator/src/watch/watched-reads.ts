@@ -1,8 +1,9 @@
 import { assert } from '@themisdb/base';
 import { type Registration, keyBytes, ownedPrefixBytes } from '@themisdb/storage';
-import { mergeOverlapping } from '@themisdb/storage/commit';
+import { mergeOverlapping, type ReadSet } from '@themisdb/storage/commit';
 import { textOnShard, tokenOfKey, type KeyText, type TextRange } from '@themisdb/storage/format';
 import { type TransactionState } from '../transaction/state.ts';
+import type { DistributedView } from '../read/distributed-view.ts';
 import { partsOf } from '../read/shard-reads.ts';
 
 /** Beyond this many keys and ranges on a shard, each collection and index is watched as one range. */
@@ -19,33 +20,58 @@ export function registrationsOf(
   id: number,
   shards: Iterable<number>,
 ): Map<number, Registration> {
-  assert(state.reads.validated !== undefined, 'a watched transaction records its reads');
-  const { view } = state.reads;
-  const byShard = new Map<number, Parts>();
-  for (const shard of shards) if (view.hasRead(shard)) byShard.set(shard, { keys: [], ranges: [] });
-  state.reads.validated.forEach(
-    (key) => {
-      const shard = view.shardOf(tokenOfKey(keyBytes(key))!);
-      byShard.get(shard)?.keys.push(textOnShard(key, shard));
-    },
-    ({ gte, lt }) => {
-      if (gte >= lt) return;
-      const parts = view.isDistributed
-        ? partsOf(view.fixed!.map, { gte, lt })
-        : [...byShard.keys()].map((shard) => ({
-            shard,
-            gte: textOnShard(gte, shard),
-            lt: textOnShard(lt, shard),
-          }));
-      for (const { shard, ...part } of parts) byShard.get(shard)?.ranges.push(part);
-    },
-  );
+  const { view, validated, filtered } = state.reads;
+  assert(validated !== undefined, 'a watched transaction records its reads');
+  const read = [...shards].filter((shard) => view.hasRead(shard));
+  const sets = [...(filtered?.sets ?? [])];
+  const isFiltered = filtered?.isDiscarded === false;
+  const plain = divide([validated, ...(isFiltered ? [] : sets.map(([, set]) => set))], view, read);
+  const byFilter = (isFiltered ? sets : []).map(([filter, set]) => ({
+    filter,
+    byShard: divide([set], view, read),
+  }));
   const collections = [...view.schema.keys()];
   const registrations = new Map<number, Registration>();
-  for (const [shard, parts] of byShard)
-    if (parts.keys.length + parts.ranges.length > 0)
-      registrations.set(shard, { id, since: view.since(shard), collections, ...bounded(parts) });
+  for (const [shard, parts] of plain) {
+    const own = byFilter
+      .map(({ filter, byShard }) => ({ filter, ...bounded(byShard.get(shard)!) }))
+      .filter(hasReads);
+    if (!hasReads(parts) && own.length === 0) continue;
+    const since = view.since(shard);
+    registrations.set(shard, { id, since, collections, ...bounded(parts), filtered: own });
+  }
   return registrations;
+}
+
+function hasReads({ keys, ranges }: Parts): boolean {
+  return keys.length + ranges.length > 0;
+}
+
+function divide(
+  sets: readonly ReadSet[],
+  view: DistributedView,
+  shards: readonly number[],
+): Map<number, Parts> {
+  const byShard = new Map(
+    shards.map((shard): [number, Parts] => [shard, { keys: [], ranges: [] }]),
+  );
+  const addKey = (key: KeyText): void => {
+    const shard = view.shardOf(tokenOfKey(keyBytes(key))!);
+    byShard.get(shard)?.keys.push(textOnShard(key, shard));
+  };
+  const addRange = ({ gte, lt }: TextRange): void => {
+    if (gte >= lt) return;
+    const parts = view.isDistributed
+      ? partsOf(view.fixed!.map, { gte, lt })
+      : shards.map((shard) => ({
+          shard,
+          gte: textOnShard(gte, shard),
+          lt: textOnShard(lt, shard),
+        }));
+    for (const { shard, ...part } of parts) byShard.get(shard)?.ranges.push(part);
+  };
+  for (const set of sets) set.forEach(addKey, addRange);
+  return byShard;
 }
 
 function bounded({ keys, ranges }: Parts): Parts {

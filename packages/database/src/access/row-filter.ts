@@ -40,6 +40,7 @@ import {
   type IndexRange,
   type InsertOptions,
   type LoadOptions,
+  type PlainFilter,
   type PutOptions,
   type RefusedRow,
   type RowLoader,
@@ -58,10 +59,10 @@ import {
   type TableReader,
 } from '@themisdb/storage';
 import { derivedAttributes, printStored } from '@themisdb/planner';
-import { guardedBy, type QueryRun } from '@themisdb/query';
+import { guardedBy, isWatchable, type QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 import { privilege } from './privileges.ts';
-import type { ReadPolicy, VisibleRows } from './visible-rows.ts';
+import type { PolicyFilter, ReadPolicy, VisibleRows } from './visible-rows.ts';
 
 type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes' | 'estimate'>;
 
@@ -154,10 +155,13 @@ export class RowFilter implements TableReader, ReadPolicy {
   readonly #all: TableReader;
   /** The commands whose policies a row must satisfy to be read. */
   readonly #reading: string;
+  /** See `filteredBy`. */
+  readonly #queryFilter: PlainFilter | undefined;
 
-  constructor(deps: RowFilterDeps) {
+  constructor(deps: RowFilterDeps, queryFilter?: PlainFilter) {
     const { use } = deps.collection;
     this.#deps = deps;
+    this.#queryFilter = queryFilter;
     this.#inner = deps.inner;
     this.#table = entryOf(deps.collection);
     this.#all = deps.inner.reader(this.#table);
@@ -247,6 +251,22 @@ export class RowFilter implements TableReader, ReadPolicy {
     return records.map((record) => (record && isVisible[next++]! ? record : undefined));
   }
 
+  filteredBy(filter: PlainFilter): TableReader {
+    return new RowFilter(this.#deps, filter);
+  }
+
+  /** Returns a reader of all rows. A live query ignores the writes to those that the policy hides, or that fail its own filter. */
+  async #watchedRows(): Promise<TableReader> {
+    const known = this.#table.encryption === undefined ? this.#deps.visibleRows() : undefined;
+    const policy = await known?.filter(this);
+    if (policy === undefined) return this.#all;
+    const { guard, isWhole } = policy;
+    const filter = isWhole && this.#queryFilter ? guardedBy(guard, this.#queryFilter) : guard;
+    return filter.paths.length > 0 && isWatchable(filter)
+      ? this.#all.filteredBy(filter)
+      : this.#all;
+  }
+
   async get(uuid: Uuid): Promise<StoredRecord | undefined> {
     return (await this.#masked([await this.#all.get(uuid)]))[0];
   }
@@ -322,7 +342,8 @@ export class RowFilter implements TableReader, ReadPolicy {
     const passed = new Set<Uuid>();
     let skipped = 0;
     let few: ReadonlySet<Uuid> | undefined;
-    for await (const entries of inParts(this.#all.scanIndex(index, range, unlimited(request)))) {
+    const all = this.#inner.readFilters === undefined ? this.#all : await this.#watchedRows();
+    for await (const entries of inParts(all.scanIndex(index, range, unlimited(request)))) {
       const listed = await this.#deps.visibleRows()?.list(this);
       const isCheaperToSort =
         listed !== undefined &&
@@ -335,6 +356,7 @@ export class RowFilter implements TableReader, ReadPolicy {
       }
       const visible = await this.#withRecords(
         listed === undefined ? entries : entries.filter(({ uuid }) => listed.has(uuid)),
+        all,
       );
       skipped += entries.length - visible.length;
       if (passed.size < sortedRowsMax) for (const { uuid } of visible) passed.add(uuid);
@@ -344,13 +366,13 @@ export class RowFilter implements TableReader, ReadPolicy {
     const uuids = [...few].filter((uuid) => !passed.has(uuid));
     const rest = await entriesIn(this.#table, index, range, uuids, this.#all);
     for await (const entries of inParts([request.reverse === true ? rest.reverse() : rest]))
-      yield await this.#withRecords(entries);
+      yield await this.#withRecords(entries, all);
   }
 
   /** Returns the visible entries. Their records spare the reader a second test, but only `getMany` decrypts. */
-  async #withRecords(entries: readonly IndexEntry[]): Promise<IndexEntry[]> {
+  async #withRecords(entries: readonly IndexEntry[], all: TableReader): Promise<IndexEntry[]> {
     const isPlain = !hasServerKeys(this.#table);
-    const records = await this.getMany(entries.map(({ uuid }) => uuid));
+    const records = await this.#masked(await all.getMany(entries.map(({ uuid }) => uuid)));
     return entries.flatMap((entry, i) => {
       const record = records[i];
       if (record === undefined) return [];
@@ -396,23 +418,31 @@ export class RowFilter implements TableReader, ReadPolicy {
    * expression of the query may see a hidden row, so these need the whole policy as their guard.
    */
   async #filtersFor(index: IndexInfo, { filters = [] }: SearchRequest): Promise<SearchFilter[]> {
+    const policy = await this.asFilter();
+    if (policy === undefined) return [];
+    // A text search has its own candidates, which are usually fewer than the rows.
+    const guard = { ...policy.guard, isSelective: index.type === vectorIndex.type ? null : false };
+    return [
+      ...(guard.paths.length > 0 ? [guard] : []),
+      ...(policy.isWhole ? filters.map((filter) => guardedBy(guard, filter)) : []),
+    ];
+  }
+
+  async asFilter(): Promise<PolicyFilter | undefined> {
     let row: Value[] = [];
     try {
       for await (const { vectors } of this.#deps.matches(this.#condition, [], { asFilter: true }))
         row = vectors.map((vector) => vector.at(0));
     } catch (error) {
-      // A part of the policy may fail that no row would reach. Any other error recurs when the hits are tested.
+      // A part of the policy may fail that no row would reach. Any other error recurs when the rows are tested.
       if (!isThemisError(error) || error.retryable) throw error;
     }
     const [paths, condition, isWhole] = row;
-    if (condition === undefined || valueBytes(condition) > filterBytesMax) return [];
-    // A text search has its own candidates, which are usually fewer than the rows.
-    const isSelective = index.type === vectorIndex.type ? null : false;
-    const guard = { paths: paths as SearchFilter['paths'], condition, isSelective };
-    return [
-      ...(guard.paths.length > 0 ? [guard] : []),
-      ...(isWhole === true ? filters.map((filter) => guardedBy(guard, filter)) : []),
-    ];
+    if (condition === undefined || valueBytes(condition) > filterBytesMax) return undefined;
+    return {
+      guard: { paths: paths as PlainFilter['paths'], condition },
+      isWhole: isWhole === true,
+    };
   }
 
   async #decisiveAttributes(): Promise<readonly AttributePath[] | undefined> {

@@ -30,6 +30,10 @@ export abstract class TransactionWrapper implements TransactionControl {
     return this.inner.readOnly;
   }
 
+  get readFilters(): Transaction['readFilters'] {
+    return this.inner.readFilters;
+  }
+
   get indexesReadable(): boolean {
     return this.inner.indexesReadable;
   }

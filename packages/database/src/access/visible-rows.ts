@@ -9,9 +9,16 @@ import { thresholds, type Awaitable } from '@themisdb/base';
 import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import { identityKey } from '@themisdb/expression';
 import type { Uuid } from '@themisdb/protocol';
-import type { StoredRecord } from '@themisdb/storage';
+import type { PlainFilter, StoredRecord } from '@themisdb/storage';
 
 type Records = readonly (StoredRecord | undefined)[];
+
+/** Those conditions of a policy that a shard can test. */
+export interface PolicyFilter {
+  readonly guard: PlainFilter;
+  /** Whether the policy has no other conditions. */
+  readonly isWhole: boolean;
+}
 
 /** The policy for reading one table. */
 export interface ReadPolicy {
@@ -28,6 +35,7 @@ export interface ReadPolicy {
   }>;
   /** Returns all visible rows, or else the estimated cost of that if it exceeds `costMax`. */
   list(costMax: number): Promise<ReadonlySet<Uuid> | number>;
+  asFilter(): Promise<PolicyFilter | undefined>;
 }
 
 /** The `VisibleRows` of a query, by the uses of its tables. */
@@ -67,6 +75,11 @@ export class VisibleRows {
   #hiddenRows = 0;
   #listCost = 0;
   #list: Promise<ReadonlySet<Uuid> | undefined> | undefined;
+  #filter: Promise<PolicyFilter | undefined> | undefined;
+
+  filter(policy: ReadPolicy): Promise<PolicyFilter | undefined> {
+    return (this.#filter ??= policy.asFilter());
+  }
 
   /** Replaces the hidden records by undefined. */
   mask(records: Records, policy: ReadPolicy): Awaitable<(StoredRecord | undefined)[]> {

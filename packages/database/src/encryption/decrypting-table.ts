@@ -8,6 +8,7 @@ import type {
   IndexRange,
   InsertOptions,
   LoadOptions,
+  PlainFilter,
   PutOptions,
   RefusedRow,
   RowLoader,
@@ -54,6 +55,13 @@ export class DecryptingReader implements TableReader {
   constructor(inner: TableReader, decryption: Decryption) {
     this.#inner = inner;
     this.#decryption = decryption;
+  }
+
+  /** The shards cannot test the attributes that only this reader decrypts. */
+  filteredBy(filter: PlainFilter): TableReader {
+    return hasServerKeys(this.#decryption.table)
+      ? this
+      : new DecryptingReader(this.#inner.filteredBy(filter), this.#decryption);
   }
 
   async get(uuid: Uuid): Promise<StoredRecord | undefined> {

@@ -7,12 +7,14 @@ import { openColumns, streamOf } from './chain.ts';
 import type { Fragment, FragmentProgram, FragmentSummary } from './fragment.ts';
 import type { Layout, ProjectedAttribute } from './layout.ts';
 import type { AnyBatches, Batches, ColumnOperator, Origin, Row, Execution } from './operator.ts';
+import type { OpenReader } from './scans/watch-filter.ts';
 
 export interface GatherDeps extends Pick<
   Fragment,
   'body' | 'position' | 'variables' | 'projections' | 'keys' | 'isConsumed'
 > {
-  readonly collection: CollectionInfo;
+  /** Opens the scanned collection. */
+  readonly openReader: OpenReader;
   readonly reads: { readonly joined: readonly CollectionInfo[]; readonly isFullScan: boolean };
   /** The variables that the fragment reads from the input row. */
   readonly inputs: readonly { readonly name: string; readonly read: (row: Row) => Value }[];
@@ -68,7 +70,7 @@ async function* gatherRows(
   run: Execution,
   { wantedKeys }: Origin,
 ): AnyBatches {
-  const { collection, reads, registers } = deps;
+  const { openReader, reads, registers } = deps;
   // The order of a join depends on its batches, and on whether it spills.
   const hasFixedOrder = deps.isInScanOrder && reads.isFullScan && reads.joined.length === 0;
   for await (const batch of input)
@@ -81,9 +83,9 @@ async function* gatherRows(
       );
       const { transaction } = run;
       const joined = reads.joined.map((each) => transaction.reader(each));
-      const nodes = await transaction
-        .reader(collection)
-        .runOnShards(fragment, { ...reads, joined, hasFixedOrder });
+      const nodes = await (
+        await openReader(outer, run)
+      ).runOnShards(fragment, { ...reads, joined, hasFixedOrder });
       for await (const vectors of nodes === undefined
         ? runLocally(outer, deps, run)
         : fromNodes(nodes, nodeId, deps, run)) {

@@ -61,6 +61,7 @@ import { makeSubquery, type SubqueryDeps } from './subquery.ts';
 import { withStatementTriggers } from './writes/statement-writes.ts';
 import { makeUpsert, firstResult, upsertDepsOf } from './writes/upsert.ts';
 import { windowClause } from './grouping/window-clause.ts';
+import { lowerReader, type OpenReader } from './scans/watch-filter.ts';
 import { makeWordCount } from './scans/word-count.ts';
 import { Calculation } from './vectors/calculation.ts';
 
@@ -415,12 +416,13 @@ class Lowering implements LoweringTools {
   #lowerGather(node: GatherNode, isConsumed: boolean): ColumnOperator {
     const { layout } = this;
     const inputs = this.#inputsOf(node.body);
+    const openReader = lowerReader(node.body[0] as ScanNode, (part) => this.compile(part));
     const registers = [
       ...node.variables.map((name) => layout.declare(name)),
       ...node.projections.map(({ variable, steps }) => layout.declareProjection(variable, steps)),
       layout.declare(node.position),
     ];
-    return this.#gather({ ...node, keys: [], isConsumed }, inputs, registers);
+    return this.#gather({ ...node, keys: [], isConsumed }, { inputs, registers, openReader });
   }
 
   innerSide(join: ScanNode, scan: AnyOperator): AnyOperator {
@@ -433,6 +435,7 @@ class Lowering implements LoweringTools {
     scan: ScanNode,
     fields: readonly Field[],
     joinKeys: readonly Expression[],
+    openReader: OpenReader,
   ): (() => ColumnOperator) | undefined {
     const { id, collection, variable } = scan;
     const keys = joinKeys.map((_, k) => `#key${k}`);
@@ -454,8 +457,7 @@ class Lowering implements LoweringTools {
     return () =>
       this.#gather(
         { id, collection, body, position, variables: [], projections, keys, isConsumed: true },
-        inputs,
-        fields.map(({ register }) => register),
+        { inputs, registers: fields.map(({ register }) => register), openReader },
       );
   }
 
@@ -468,8 +470,7 @@ class Lowering implements LoweringTools {
 
   #gather(
     node: Omit<GatherNode, 'type' | 'shards'> & Pick<Fragment, 'keys' | 'isConsumed'>,
-    inputs: GatherDeps['inputs'],
-    registers: readonly number[],
+    { inputs, registers, openReader }: Pick<GatherDeps, 'inputs' | 'registers' | 'openReader'>,
   ): ColumnOperator {
     const { catalog, indexKinds } = this;
     const { body, position, variables, projections, keys, isConsumed } = node;
@@ -478,7 +479,7 @@ class Lowering implements LoweringTools {
     const last = body.findLast(({ type }) => type !== 'materialize')!;
     let local: FragmentProgram | undefined;
     return makeGather(node.id, {
-      collection: node.collection,
+      openReader,
       reads: {
         joined: joins.map(({ collection }) => collection),
         isFullScan: scan!.access.type === 'full',

@@ -164,6 +164,27 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
       await env.timers.sleep(1000);
       expect(stream.take()).toMatchObject({ result: { lines: '7' } });
     }));
+
+  test.each([
+    { n: 1, runs: 2, lines: '7' },
+    { n: 2, runs: 1, lines: '' },
+  ])('such a write causes a run only if it passes the filter: n = $n', ({ n, runs, lines }) =>
+    withLive(shards, async ({ db, stream, env, live }) => {
+      const query = 'FOR r IN t FILTER r.n == 1 RETURN r.id';
+      const source = querySource({ query }, undefined as never);
+      stream.subscribe('a', () => ({
+        ...source,
+        async run(...given) {
+          const rows = await source.run(...given);
+          if (live.stats.runs === 1) await db.sql(`INSERT INTO t VALUES (7, ${n})`);
+          return rows;
+        },
+      }));
+      await env.timers.sleep(1000);
+      expect(stream.take()).toMatchObject({ result: { lines } });
+      expect(live.stats.runs).toBe(runs);
+    }),
+  );
 });
 
 test('equal subscriptions share a run, and a subscriber that does not read gets only the newest result', () =>

@@ -1,6 +1,8 @@
+import type { Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { IndexInfo } from '@themisdb/catalog';
 import type { IndexKind } from '../contract/index-kind.ts';
+import type { FilterTest } from '../contract/search-index.ts';
 import { persistentIndex } from './persistent-index.ts';
 
 /**
@@ -35,6 +37,11 @@ export class IndexKinds {
 
   isSearched({ type }: Pick<IndexInfo, 'type'>): boolean {
     return this.#byType.get(type)?.segments !== undefined;
+  }
+
+  /** Returns the test for the condition of a `PlainFilter`, unless the store was opened without expressions. */
+  compileFilter(condition: Value): FilterTest | undefined {
+    return this.#byType.get(persistentIndex.type)!.compileFilter?.(condition);
   }
 
   /** Returns the kind of an existing index. @throws NOT_IMPLEMENTED if a newer version created it. */

@@ -168,10 +168,13 @@ export interface SearchRequest {
 }
 
 /** A pure condition on some attributes, as plain data. */
-export interface SearchFilter {
+export interface PlainFilter {
   readonly paths: readonly (readonly string[])[];
   /** The input of `IndexKind.compileFilter`. */
   readonly condition: Value;
+}
+
+export interface SearchFilter extends PlainFilter {
   /** Whether so few entities pass that it is faster to test all of them first than to test the hits. With null, a sample decides. */
   readonly isSelective: boolean | null;
 }

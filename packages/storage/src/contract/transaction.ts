@@ -18,7 +18,7 @@ import type {
   WaitPolicy,
   LockIntent,
 } from './locks.ts';
-import type { SearchHit, SearchRequest } from './search-index.ts';
+import type { PlainFilter, SearchHit, SearchRequest } from './search-index.ts';
 import type {
   PointRange,
   Points,
@@ -49,7 +49,7 @@ type Only<Mode> = Mode & {
   ]?: undefined;
 };
 
-interface CommonOptions extends Omit<Consistency, 'mayReadClock'> {
+interface CommonOptions extends Consistency {
   /** Default `serializable`. */
   readonly isolation?: Isolation | undefined;
   readonly readOnly?: boolean | undefined;
@@ -244,6 +244,11 @@ export interface IndexBound {
   readonly inclusive: boolean;
 }
 
+export interface ReadFilters {
+  /** Makes all reads of the transaction count as unfiltered, because a filter may have become outdated without a commit. */
+  discard(): void;
+}
+
 /** The data that a query fragment reads, besides the collection that it scans first. */
 export interface FragmentReads {
   /** Opened by the same transaction, which has checked their privileges. */
@@ -404,6 +409,11 @@ interface OpenTable {
 
 /** The reads of one collection in a transaction. Wrappers filter or decrypt them. */
 export interface TableReader extends OpenTable {
+  /**
+   * Returns a reader for a caller that ignores all rows which fail `filter`. It reads the same rows as this one, but a
+   * watch on its reads need not report a change to a row that fails the filter both before and after that change.
+   */
+  filteredBy(filter: PlainFilter): TableReader;
   get(uuid: Uuid): Awaitable<StoredRecord | undefined>;
   /** Returns the records in the same order as `uuids`. */
   getMany(uuids: readonly Uuid[]): Awaitable<(StoredRecord | undefined)[]>;
@@ -590,6 +600,8 @@ export interface TransactionControl {
    */
   readonly provisionalVersion: Timestamp;
   readonly readOnly: boolean;
+  /** Set as long as `TableReader.filteredBy` has an effect, which it has only in a watched transaction. */
+  readonly readFilters: ReadFilters | undefined;
   /** False for `asOf` transactions, because indexes have no history. Use `scan` instead. */
   readonly indexesReadable: boolean;
   readonly state: 'open' | 'committed' | 'rolled-back';

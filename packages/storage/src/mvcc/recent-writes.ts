@@ -262,6 +262,18 @@ export class RecentWrites {
     return keys;
   }
 
+  /** Returns the commits after `index`. Undefined if they have more than `keysMax` keys. */
+  commitsSince(index: number, keysMax: number): Pick<Commit, 'written' | 'ranges'>[] | undefined {
+    const commits: Pick<Commit, 'written' | 'ranges'>[] = [];
+    for (let i = this.#commits.length - 1, keys = 0; i >= this.#head; i--) {
+      const { index: at, count, written, ranges } = this.#commits[i]!;
+      if (at <= index) break;
+      if ((keys += count) > keysMax) return undefined;
+      commits.push({ written, ranges });
+    }
+    return commits.reverse();
+  }
+
   #someRange(index: number, test: (range: TextRange) => boolean): boolean {
     return this.#withRanges.some((commit) => commit.index > index && commit.ranges.some(test));
   }

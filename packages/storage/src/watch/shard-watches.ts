@@ -1,12 +1,15 @@
 import { toHex, type TimerHandle } from '@themisdb/base';
+import type { ShardContext } from '../commit/context.ts';
 import { keyText, metaName } from '../format/keys.ts';
-import type { BuiltCommand, ShardState } from '../mvcc/shard-state.ts';
+import type { BuiltCommand } from '../mvcc/shard-state.ts';
+import { FilteredWatches, type FilteredReads, type FilteredWatch } from './filtered-reads.ts';
 import { WatchIndex, type WatchedReads } from './watch-index.ts';
 
 export interface Registration extends WatchedReads {
   readonly id: number;
   /** The log index of the snapshot that was read. */
   readonly since: number;
+  readonly filtered: readonly FilteredReads[];
 }
 
 /** Idempotent, except that each request without `watcher` creates one. */
@@ -28,6 +31,8 @@ export interface WatchResult {
 /** A watcher polls at least this often. */
 export const watchKeepAliveMs = 2000;
 const watcherIdleMsMax = 8 * watchKeepAliveMs;
+/** If more keys were written between a snapshot and its registration, no filter is applied to them. */
+const recentKeysMax = 1000;
 
 interface Watcher {
   readonly id: string;
@@ -40,13 +45,15 @@ interface Watcher {
 interface Entry extends WatchedReads {
   readonly id: number;
   readonly watcher: Watcher;
+  readonly filtered: readonly FilteredWatch[];
 }
 
 /**
  * The read sets of live queries at the leader of a shard. Each node that has some is a watcher.
  *
  * 1. Register. A read set arrives with the log index of its snapshot, and is checked against `RecentWrites`.
- * 2. Match. In a later task than their commit, applied commands are matched against all read sets.
+ * 2. Match. In a later task than their commit, applied commands are matched against all read sets. A write into
+ *    filtered reads counts only if its old or its new row passes their filter (`FilteredWatches`).
  * 3. Report. The watcher's poll returns the read sets that step 1 or 2 has found changed.
  *
  * Nothing is persisted. A change of leader or of ownership, or a missed keep-alive, drops the watcher, which then
@@ -58,13 +65,15 @@ interface Entry extends WatchedReads {
  * 3. No commit waits for a watcher. Without watchers, the commit pipeline does not call this class.
  */
 export class ShardWatches {
-  readonly #shard: ShardState;
+  readonly #shard: ShardContext;
   readonly #watchers = new Map<string, Watcher>();
   readonly #index = new WatchIndex<Entry>();
+  readonly #filtered: FilteredWatches;
   #unmatched: BuiltCommand[] = [];
 
-  constructor(shard: ShardState) {
+  constructor(shard: ShardContext) {
     this.#shard = shard;
+    this.#filtered = new FilteredWatches(shard.env, shard.indexKinds);
   }
 
   /** The number of valid registrations. */
@@ -103,9 +112,11 @@ export class ShardWatches {
   readonly #match = (): void => {
     if (this.#unmatched.length === 0) return;
     const found = new Set<Entry>();
-    for (const command of this.#unmatched) this.#index.collect(command, found);
+    const commands = this.#unmatched;
     this.#unmatched = [];
+    for (const command of commands) this.#index.collect(command, found);
     for (const entry of found) this.#invalidate(entry);
+    this.#filtered.match(commands);
   };
 
   #open(): Watcher {
@@ -116,32 +127,55 @@ export class ShardWatches {
     return watcher;
   }
 
-  #register(watcher: Watcher, { id, since, keys, ranges, collections }: Registration): void {
+  #register(watcher: Watcher, registration: Registration): void {
+    const { id, since, keys, ranges, collections } = registration;
     const { recent, pipeline, clock } = this.#shard;
-    const entry = { id, watcher, keys, ranges, collections };
-    watcher.entries.set(id, entry);
+    const isWritten = (reads: FilteredReads | Registration): boolean =>
+      reads.keys.some((key) => recent.changedSince(key, since)) ||
+      reads.ranges.some((range) => recent.rangeChangedSince(range, since));
+    const missed = registration.filtered.some(isWritten)
+      ? recent.commitsSince(since, recentKeysMax)
+      : [];
     const hasChanged =
+      missed === undefined ||
       recent.isForgotten(since) ||
       recent.changedSince(keyText(this.#shard.keys.meta(metaName.ownedRanges)), since) ||
-      keys.some((key) => recent.changedSince(key, since)) ||
-      ranges.some((range) => recent.rangeChangedSince(range, since));
-    if (!hasChanged) return this.#index.add(entry);
-    const report = (): void => this.#invalidate(entry);
-    Promise.resolve(pipeline.visibleUpTo(clock.last)).then(report, report);
+      isWritten(registration);
+    const visible = Promise.allSettled(
+      hasChanged || missed.length > 0 ? [pipeline.visibleUpTo(clock.last)] : [],
+    );
+    const report = (): void => void visible.then(() => this.#invalidate(entry));
+    const filtered = registration.filtered.map((each) => ({
+      ...each,
+      keys: [...each.keys],
+      collections,
+      onChange: report,
+    }));
+    const entry: Entry = { id, watcher, keys, ranges, collections, filtered };
+    watcher.entries.set(id, entry);
+    if (hasChanged) return report();
+    this.#index.add(entry);
+    for (const watch of filtered) this.#filtered.add(watch, missed);
   }
 
   #invalidate(entry: Entry): void {
     const { watcher, id } = entry;
-    this.#index.delete(entry);
+    if (watcher.entries.get(id) !== entry) return;
+    this.#unindex(entry);
     watcher.invalid.add(id);
     watcher.endPoll?.();
   }
 
   #remove({ entries, invalid }: Watcher, id: number): void {
     const entry = entries.get(id);
-    if (entry !== undefined) this.#index.delete(entry);
+    if (entry !== undefined) this.#unindex(entry);
     entries.delete(id);
     invalid.delete(id);
+  }
+
+  #unindex(entry: Entry): void {
+    this.#index.delete(entry);
+    for (const watch of entry.filtered) this.#filtered.delete(watch);
   }
 
   #drop(watcher: Watcher): void {

@@ -10,6 +10,8 @@ export interface WatchedReads {
   readonly collections: readonly number[];
 }
 
+export type Writes = Pick<BuiltCommand, 'written' | 'ranges'>;
+
 /** Finds the read sets into which a command writes. */
 export class WatchIndex<Reads extends WatchedReads> {
   /** Most keys have one reader, which needs no set. */
@@ -23,17 +25,27 @@ export class WatchIndex<Reads extends WatchedReads> {
   }
 
   add(reads: Reads): void {
-    for (const key of reads.keys) {
-      const others = this.#keys.get(key);
-      if (others instanceof Set) others.add(reads);
-      else this.#keys.set(key, others === undefined ? reads : new Set([others, reads]));
-    }
+    for (const key of reads.keys) this.#link(key, reads);
     for (const id of reads.collections)
       this.#collections.set(id, (this.#collections.get(id) ?? new Set<Reads>()).add(reads));
     this.#entries.set(
       reads,
       reads.ranges.map((range) => this.#ranges.add(range, reads)),
     );
+  }
+
+  /** Adds a key to a read set of this index, unless it has that already. */
+  extend(reads: Reads & { readonly keys: KeyText[] }, key: KeyText): void {
+    const readers = this.#keys.get(key);
+    if (readers === reads || (readers instanceof Set && readers.has(reads))) return;
+    reads.keys.push(key);
+    this.#link(key, reads);
+  }
+
+  #link(key: KeyText, reads: Reads): void {
+    const others = this.#keys.get(key);
+    if (others instanceof Set) others.add(reads);
+    else this.#keys.set(key, others === undefined ? reads : new Set([others, reads]));
   }
 
   /** Idempotent. */
@@ -46,7 +58,7 @@ export class WatchIndex<Reads extends WatchedReads> {
     for (const id of reads.collections) unlink(this.#collections, id, reads);
   }
 
-  collect({ written, ranges }: BuiltCommand, found: Set<Reads>): void {
+  collect({ written, ranges }: Writes, found: Set<Reads>): void {
     for (const { text, all } of written) {
       if (all === undefined) this.#collectKey(text, found);
       else if (this.#mayReadCollectionOf(text)) all.forEach((key) => this.#collectKey(key, found));

@@ -1,6 +1,5 @@
 import { thresholds } from '@themisdb/base';
 import { Columns, Numbers, sequence } from '@themisdb/columnar';
-import type { CollectionInfo } from '@themisdb/catalog';
 import type { ScannedColumns, StoredRecord } from '@themisdb/storage';
 import type {
   AnyBatch,
@@ -11,12 +10,13 @@ import type {
   Execution,
 } from '../operator.ts';
 import { recordReader, type Field } from './read-record.ts';
+import type { OpenReader } from './watch-filter.ts';
 import { filterBatch, type Conditions } from '../filter.ts';
 import { asRows, rowsOf } from '../batches.ts';
 import { openOperator } from '../chain.ts';
 
 export interface ColumnScanDeps {
-  readonly collection: CollectionInfo;
+  readonly openReader: OpenReader;
   readonly fields: readonly Field[];
   readonly conditions: Conditions;
   /** The same scan over records. See `TableReader.scanColumns` for its uses. */
@@ -34,7 +34,7 @@ const isColumn = ({ steps }: Field): boolean =>
 
 /** A full scan through the column cache. Returns undefined if every record would have to be read anyway. */
 export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined {
-  const { collection, fields, conditions, byRecords, position } = deps;
+  const { openReader, fields, conditions, byRecords, position } = deps;
   const late = fields.filter(({ early }) => !early);
   const needsRecords =
     !late.every(isColumn) || (late.length > thresholds.lateColumnsMax && conditions.length > 0);
@@ -89,7 +89,8 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
     async *open(input, run, origin) {
       for await (const outers of asRows(input, run))
         for (const [i, outer] of outers.entries()) {
-          const parts = await run.transaction.reader(collection).scanColumns(paths, needsRecords);
+          const table = await openReader(outer, run);
+          const parts = await table.scanColumns(paths, needsRecords);
           if (parts === undefined || parts === 'remote') {
             yield* openOperator(
               (parts && (remote ??= deps.remote?.())) ?? byRecords,

@@ -1,7 +1,7 @@
 import { thresholds } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { StoredRecord } from '@themisdb/storage';
+import type { StoredRecord, TableReader } from '@themisdb/storage';
 import type { EntityLocation } from '../entity-id.ts';
 import type { Execution } from '../operator.ts';
 
@@ -47,13 +47,13 @@ export async function fetchPart(
   uuids: readonly Uuid[],
   start: number,
   { transaction }: Pick<Execution, 'transaction'>,
+  reader: TableReader = transaction.reader(collection),
 ): Promise<(StoredRecord | undefined)[]> {
   // A transaction that can write keeps the result of `getMany`, for the writes and locks that follow.
-  if (uuids.length === 1 && transaction.readOnly)
-    return [await transaction.reader(collection).get(uuids[0]!)];
-  const records = await transaction
-    .reader(collection)
-    .getMany(uuids.slice(start, start + (partRows.get(collection) ?? firstPartRows)));
+  if (uuids.length === 1 && transaction.readOnly) return [await reader.get(uuids[0]!)];
+  const records = await reader.getMany(
+    uuids.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
+  );
   let [count, bytes] = [0, 1];
   // If the records are larger than expected, the rest is read again later.
   while (count < records.length && bytes < 2 * thresholds.fetchedBytes)

@@ -1,13 +1,14 @@
 import { equalValues, isArray, type Value } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
-import type { IndexEntry, IndexRange, StoredRecord } from '@themisdb/storage';
+import type { IndexEntry, IndexRange, StoredRecord, TableReader } from '@themisdb/storage';
 import { type Evaluate, sortInSteps } from '@themisdb/expression';
 import type { FieldOrder } from '@themisdb/planner';
 import { after, compareInOrder, isEmpty, readInOrder, type ReadRange } from './index-order.ts';
 import type { Row, Execution } from '../operator.ts';
 import { firstBatchRows, inGrowingBatches, type Source } from './scan.ts';
 import { fetchPart } from './fetch-records.ts';
+import type { OpenReader } from './watch-filter.ts';
 
 /** A range of an index whose values are computed from the outer row. */
 export interface RangeCode {
@@ -24,6 +25,7 @@ interface BoundCode {
 
 export interface IndexScanDeps {
   readonly collection: CollectionInfo;
+  readonly openReader: OpenReader;
   readonly ranges: readonly RangeCode[];
   readonly order: readonly FieldOrder[];
   /** See `ScanNode.firstRows`. */
@@ -34,38 +36,42 @@ export interface IndexScanDeps {
 
 /** Scans the entries of the index ranges, one range after another, each in the wanted order. */
 export function entryScan(deps: IndexScanDeps): Source<IndexEntry> {
-  return {
-    async *open(outer, run, limit, ringRanges) {
-      const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
-      const { collection, order, firstRows } = deps;
-      const onReadAhead = (change: number): void => void (run.counters.scannedIndex += change);
-      for (const code of deps.ranges) {
-        const scan = (range: IndexRange, reverse: boolean, most: number | undefined): Entries => {
-          const batchRows = most === undefined ? firstBatchRows(firstRows ?? limit) : undefined;
-          const request = { ringRanges, reverse, limit: most, batchRows, onReadAhead };
-          return run.transaction.reader(collection).scanIndex(code.index, range, request);
-        };
-        const enough = seen === undefined ? limit : undefined;
-        const read: ReadRange = (range, reverse, readsAhead) =>
-          counted(scan(range, reverse, readsAhead ? undefined : enough), run);
-        for await (const range of rangesOf(code, order, outer, run, scan)) {
-          const isPlain = order.length === 0;
-          for await (const all of isPlain
-            ? scan(range, false, enough)
-            : readInOrder(range, order, read)) {
-            if (isPlain) run.counters.scannedIndex += all.length;
-            const entries = seen
-              ? all.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid))
-              : all;
-            if (entries.length > 0) yield entries;
-          }
-          // Check the time slice here, because the usual check happens once per batch. Empty ranges
-          // produce no batches, so a long list of them would block the event loop.
-          if (run.checkpoint()) await run.pause();
-        }
+  return { open: (...given) => scanEntries(deps, undefined, ...given) };
+}
+
+async function* scanEntries(
+  deps: IndexScanDeps,
+  opened: TableReader | undefined,
+  ...[outer, run, limit, ringRanges]: Parameters<Source<IndexEntry>['open']>
+): Entries {
+  const opening = opened ?? deps.openReader(outer, run);
+  const reader = opening instanceof Promise ? await opening : opening;
+  const seen = deps.deduplicate ? new Set<Uuid>() : undefined;
+  const { order, firstRows } = deps;
+  const onReadAhead = (change: number): void => void (run.counters.scannedIndex += change);
+  for (const code of deps.ranges) {
+    const scan = (range: IndexRange, reverse: boolean, most: number | undefined): Entries => {
+      const batchRows = most === undefined ? firstBatchRows(firstRows ?? limit) : undefined;
+      const request = { ringRanges, reverse, limit: most, batchRows, onReadAhead };
+      return reader.scanIndex(code.index, range, request);
+    };
+    const enough = seen === undefined ? limit : undefined;
+    const read: ReadRange = (range, reverse, readsAhead) =>
+      counted(scan(range, reverse, readsAhead ? undefined : enough), run);
+    for await (const range of rangesOf(code, order, outer, run, scan)) {
+      const isPlain = order.length === 0;
+      for await (const all of isPlain
+        ? scan(range, false, enough)
+        : readInOrder(range, order, read)) {
+        if (isPlain) run.counters.scannedIndex += all.length;
+        const entries = seen ? all.filter(({ uuid }) => !seen.has(uuid) && seen.add(uuid)) : all;
+        if (entries.length > 0) yield entries;
       }
-    },
-  };
+      // Check the time slice here, because the usual check happens once per batch. Empty ranges
+      // produce no batches, so a long list of them would block the event loop.
+      if (run.checkpoint()) await run.pause();
+    }
+  }
 }
 
 /** Fetching so few records together takes hardly longer than fetching one. */
@@ -73,11 +79,12 @@ const fetchedRowsMin = 4;
 
 /** Fetches the records of the index entries in batches. */
 export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
-  const entries = entryScan(deps);
   return {
     async *open(outer, run, limit, ringRanges) {
       const first = limit ?? (deps.firstRows && Math.max(deps.firstRows, fetchedRowsMin));
-      const batches = entries.open(outer, run, limit, ringRanges);
+      const opening = deps.openReader(outer, run);
+      const reader = opening instanceof Promise ? await opening : opening;
+      const batches = scanEntries(deps, reader, outer, run, limit, ringRanges);
       for await (const batch of inGrowingBatches(batches, first)) {
         if (batch.every(({ record }) => record !== undefined)) {
           run.counters.documentLookups += batch.length;
@@ -86,7 +93,7 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
         }
         const uuids = batch.map((entry) => entry.uuid);
         for (let start = 0; start < uuids.length;) {
-          const records = await fetchPart(deps.collection, uuids, start, run);
+          const records = await fetchPart(deps.collection, uuids, start, run, reader);
           start += records.length;
           run.counters.documentLookups += records.length;
           yield records.filter((record) => record !== undefined);

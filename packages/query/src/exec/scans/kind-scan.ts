@@ -6,6 +6,7 @@ import { type Evaluate, settle } from '@themisdb/expression';
 import { searchGin } from './gin-scan.ts';
 import type { Row, Execution } from '../operator.ts';
 import { fullScan, type Source } from './scan.ts';
+import { unfilteredReader } from './watch-filter.ts';
 import { searchHits } from './search-scan.ts';
 
 export interface KindScanDeps {
@@ -67,6 +68,6 @@ function sourceOf(
       for await (const hits of searchHits(deps, { ...request, ringRanges }, run))
         yield hits.map(({ record }) => record);
     },
-    all: () => fullScan(collection).open(outer, run, undefined, ringRanges),
+    all: () => fullScan(unfilteredReader(collection)).open(outer, run, undefined, ringRanges),
   };
 }

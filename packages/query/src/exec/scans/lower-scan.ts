@@ -47,6 +47,7 @@ import { unionScan, unscored, type UnionPart } from './union-scan.ts';
 import { makeAdaptiveJoin } from '../joins/adaptive-join.ts';
 import type { Calculation } from '../vectors/calculation.ts';
 import { tryColumnScan } from './column-scan.ts';
+import { lowerReader, unfilteredReader, type OpenReader } from './watch-filter.ts';
 
 /** The services shared while lowering plan nodes to operators. */
 export interface LoweringTools {
@@ -64,6 +65,7 @@ export interface LoweringTools {
     scan: ScanNode,
     fields: readonly Field[],
     keys: readonly Expression[],
+    openReader: OpenReader,
   ): (() => ColumnOperator) | undefined;
   compile(expression: Expression): Evaluate;
   calculate(expression: Expression): Calculation;
@@ -119,15 +121,15 @@ function readsPointColumns(node: ScanNode, { ends }: PointsAccess): boolean {
 /** Uses the column cache for a scan of everything. One that may end early fills no segment. */
 function scanOf(
   node: ScanNode,
-  open: (fields: readonly Field[]) => AnyReading,
+  { readingOf, openReader }: LoweredAccess,
   fields: readonly Field[],
   lowering: LoweringTools,
   keys: readonly number[] = [],
   keyValues: readonly Expression[] = [],
 ): AnyOperator {
   const { layout } = lowering;
-  const { collection, firstRows, isFirstMatch } = node;
-  const reading = open(fields);
+  const { firstRows, isFirstMatch } = node;
+  const reading = readingOf(fields);
   const conditions = node.filters.map((filter) => lowering.calculate(filter));
   const limit = lowering.maybe(node.limit);
   const byRecords = makeScan(node.id, {
@@ -147,11 +149,11 @@ function scanOf(
   const isRead = (register: number): boolean => keys.includes(register) || layout.isRead(register);
   return (
     tryColumnScan({
-      collection,
+      openReader,
       fields,
       conditions,
       byRecords,
-      remote: lowering.remoteScan(node, fields, keyValues),
+      remote: lowering.remoteScan(node, fields, keyValues, openReader),
       position: layout.allocate(),
       isRead,
     }) ?? byRecords
@@ -213,18 +215,25 @@ interface AnyReading {
   readonly reader: Reader<unknown>;
 }
 
+interface LoweredAccess {
+  readonly readingOf: (fields: readonly Field[]) => AnyReading;
+  readonly openReader: OpenReader;
+}
+
 function routedSourceOf(
   node: ScanNode,
   access: Exclude<Access, { type: 'hash' | 'primary' }>,
   lowering: LoweringTools,
-): (fields: readonly Field[]) => AnyReading {
+): LoweredAccess {
   const route = routeOf(node);
   const code = route && { ...route, value: lowering.compile(route.value) };
-  const open = sourceOf(node, access, lowering);
-  return (fields) => {
+  const openReader = lowerReader(node, (part) => lowering.compile(part));
+  const open = sourceOf(node, access, lowering, openReader);
+  const readingOf: LoweredAccess['readingOf'] = (fields) => {
     const { source, reader } = open(fields) as AnyReading;
     return { source: code === undefined ? source : routedSource(source, code), reader };
   };
+  return { readingOf, openReader };
 }
 
 /** Compiles the access path, and then declares the variable and pairs the source with a reader. */
@@ -232,10 +241,11 @@ function sourceOf(
   node: ScanNode,
   access: Exclude<Access, { type: 'hash' | 'primary' }>,
   lowering: LoweringTools,
+  openReader: OpenReader,
 ): (fields: readonly Field[]) => Reading {
   if (access.type === 'full') {
     return (fields) => ({
-      source: fullScan(node.collection, node.firstRows),
+      source: fullScan(openReader, node.firstRows),
       reader: recordReader(fields),
     });
   }
@@ -270,7 +280,7 @@ function sourceOf(
       return { source: pointsScan(deps), reader: deps.reader };
     };
   }
-  const deps = indexParts(node, access, lowering);
+  const deps = { ...indexParts(node, access, lowering), openReader };
   if (!access.covering) {
     return (fields) => ({ source: recordScan(deps), reader: recordReader(fields) });
   }
@@ -389,7 +399,7 @@ function pointsParts(
 ): (fields: readonly Field[]) => PointsScanDeps {
   const series =
     access.series.type === 'full'
-      ? fullScan(node.collection)
+      ? fullScan(unfilteredReader(node.collection))
       : recordScan(indexParts(node, access.series, lowering));
   const times = access.times.map(({ kind, value, inclusive }) => ({
     kind,
@@ -411,6 +421,7 @@ function pointsParts(
 function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools): IndexScanDeps {
   return {
     collection: node.collection,
+    openReader: unfilteredReader(node.collection),
     order: access.order ?? [],
     firstRows: access === node.access ? node.firstRows : undefined,
     deduplicate: access.deduplicate,

@@ -1,10 +1,10 @@
-import type { CollectionInfo } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import { type TokenRange } from '@themisdb/sharding';
 import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
 import { limitValue } from '../limit.ts';
 import type { Batch, Batches, Operator, Origin, Row, Execution } from '../operator.ts';
+import type { OpenReader } from './watch-filter.ts';
 
 /** Produces the items of a scan (records or index entries) for one outer row. */
 export interface Source<Item> {
@@ -124,9 +124,11 @@ async function* scanRows<Item>(
   if (out.length > 0) yield out;
 }
 
-export function fullScan(collection: CollectionInfo, firstRows?: number): Source<StoredRecord> {
+export function fullScan(openReader: OpenReader, firstRows?: number): Source<StoredRecord> {
   const source: Source<StoredRecord> = {
-    async *open(_outer, run, limit, ringRanges) {
+    async *open(outer, run, limit, ringRanges) {
+      const opening = openReader(outer, run);
+      const reader = opening instanceof Promise ? await opening : opening;
       const batchRows = limit === undefined ? firstBatchRows(firstRows) : Math.min(limit, 1000);
       // A scan with any limit starts on one shard.
       const request = {
@@ -135,7 +137,7 @@ export function fullScan(collection: CollectionInfo, firstRows?: number): Source
         ringRanges,
         onReadAhead: (change: number): void => void (run.counters.scannedFull += change),
       };
-      for await (const records of run.transaction.reader(collection).scan(request)) {
+      for await (const records of reader.scan(request)) {
         run.counters.scannedFull += records.length;
         yield records;
       }

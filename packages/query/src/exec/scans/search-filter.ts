@@ -13,7 +13,7 @@ import {
   type Expression,
   type IndexFilter,
 } from '@themisdb/planner';
-import type { FilterTest, SearchFilter } from '@themisdb/storage';
+import type { FilterTest, PlainFilter, SearchFilter } from '@themisdb/storage';
 import type { Row } from '../operator.ts';
 
 /**
@@ -45,11 +45,11 @@ export function lowerSearchFilter(
 }
 
 /** Returns a filter that is evaluated only for the rows that pass `guard`, and rejects the others. */
-export function guardedBy(guard: SearchFilter, filter: SearchFilter): SearchFilter {
+export function guardedBy<Filter extends PlainFilter>(guard: PlainFilter, filter: Filter): Filter {
   return {
+    ...filter,
     paths: [...guard.paths, ...filter.paths],
     condition: [...(guard.condition as readonly Step[]), ...(filter.condition as readonly Step[])],
-    isSelective: filter.isSelective,
   };
 }
 

@@ -254,6 +254,8 @@ const decisiveFields =
     ' ',
   );
 
+const decisiveTexts = new WeakMap<Principal, string>();
+
 const hasAny = (held: string, wanted: string): boolean =>
   Array.from(wanted).some((each) => held.includes(each));
 
@@ -317,7 +319,9 @@ export class Privileges {
     if (given.version !== catalog.version || roles.size === 0) return compute(given);
     if ((this.#memos.get(roles)?.size ?? memosMax) >= memosMax) this.#memos.set(roles, new Map());
     const memos = this.#memos.get(roles)!;
-    const key = namespace + JSON.stringify(principal, decisiveFields);
+    if (!decisiveTexts.has(principal))
+      decisiveTexts.set(principal, JSON.stringify(principal, decisiveFields));
+    const key = namespace + decisiveTexts.get(principal)!;
     const last = memos.get(key);
     if (last?.catalog === catalog) return last.value;
     const holdsAny = this.#holdsAny(principal, namespace);

@@ -5,13 +5,15 @@ import { strategyOf } from '../plan/strategy.ts';
 import { nestedOf } from '../plan/variables.ts';
 
 const lengthMax = 2000;
+const knownLines = new WeakMap<Plan, readonly string[]>();
 
 /**
  * Describes a plan with one line per operator. Unlike EXPLAIN, it prints no expression, only operators and names from
  * the catalog. It therefore cannot reveal a literal or the value of a bind parameter.
  */
 export function outlineOf(plan: Plan, shards: number): string {
-  const lines = linesOf(plan.root, '');
+  if (!knownLines.has(plan)) knownLines.set(plan, linesOf(plan.root, ''));
+  const lines = [...knownLines.get(plan)!];
   const strategy = shards === 1 ? undefined : strategyOf(plan);
   if (strategy !== undefined) lines.push(`strategy: ${strategy}`);
   let length = 0;

@@ -416,6 +416,8 @@ function compileSort(
   return (next) => {
     const rows: Row[] = [];
     let wanted = Infinity;
+    /** The last of the wanted rows, when they were last sorted. */
+    let cutoff: Row | undefined;
     const stage = input((row, attempt) => {
       for (let i = 0; i < values.length; i++)
         row[registers[i]!] = attempt.comparable(values[i]!(row, attempt.context));
@@ -426,7 +428,11 @@ function compileSort(
         compare(row, rows[wanted - 1]!, presorted) !== 0
       )
         return true;
-      rows.push(row.slice());
+      if (cutoff !== undefined && byAllKeys(row, cutoff) >= 0) return false;
+      if (rows.push(row.slice()) >= 2 * wanted && presorted === 0) {
+        rows.sort(byAllKeys).length = wanted;
+        cutoff = rows[wanted - 1];
+      }
       return false;
     });
     return (row, attempt) => {
@@ -442,6 +448,7 @@ function compileSort(
         return false;
       } finally {
         rows.length = 0;
+        cutoff = undefined;
       }
     };
   };

@@ -66,8 +66,9 @@ export class IndexStatisticsCache {
 
   /** Returns the statistics of several shards together. A key that occurs in more than one counts once. */
   static combined(caches: readonly IndexStatisticsCache[], index: IndexInfo): IndexStatistics {
-    const sketch = new Sketch();
-    for (const cache of caches) sketch.merge(cache.#sketches.get(index.id));
+    const parts = caches.flatMap((cache) => cache.#sketches.get(index.id) ?? []);
+    const sketch = parts.length === 1 ? parts[0]! : new Sketch();
+    if (parts.length > 1) for (const part of parts) sketch.merge(part);
     if (sketch.added === 0) return { entries: 0, selectivity: 1 };
     return {
       entries: sketch.entries,
@@ -116,6 +117,8 @@ class Sketch {
   entries = 0;
   added = 0;
   readonly #registers: Uint8Array;
+  /** Undefined after a register has changed. */
+  #distinct: number | undefined;
 
   constructor(registers: Uint8Array = new Uint8Array(registerCount)) {
     this.#registers = registers;
@@ -124,18 +127,25 @@ class Sketch {
   add(hash: number): void {
     const register = hash >>> (32 - registerBits);
     const rank = Math.clz32((hash << registerBits) | (1 << (registerBits - 1))) + 1;
-    if (rank > this.#registers[register]!) this.#registers[register] = rank;
+    if (rank <= this.#registers[register]!) return;
+    this.#registers[register] = rank;
+    this.#distinct = undefined;
   }
 
   merge(other: Sketch | undefined): void {
     if (other === undefined) return;
     this.entries += other.entries;
     this.added += other.added;
+    this.#distinct = undefined;
     for (let i = 0; i < registerCount; i++)
       this.#registers[i] = Math.max(this.#registers[i]!, other.#registers[i]!);
   }
 
   distinct(): number {
+    return (this.#distinct ??= this.#estimate());
+  }
+
+  #estimate(): number {
     let sum = 0;
     let empty = 0;
     for (const rank of this.#registers) {

@@ -262,6 +262,8 @@ export interface CatalogReader {
   readonly role: string | undefined;
   /** Whether row-level security hides rows of a collection, and therefore also its statistics. */
   isFiltered(collection: CollectionInfo): boolean;
+  /** The costliest thing that those policies do for a row. */
+  policyWorkOn(collection: CollectionInfo): 'comparison' | 'subquery' | 'call';
   /** Whether the reader may read every row. Otherwise no estimate or error may depend on the values. */
   readsAllOf(collection: CollectionInfo): boolean;
   /** @param isNamed Whether the client has named the function, and so also needs USAGE on its schema. */

@@ -369,6 +369,7 @@ export class PlanCache {
       shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
       statistics: concealing(statistics, start),
       repeats: 1,
+      mayReplan: start.isSql === true && request.joinsSubqueries !== true,
       warn: (code, message) => bound.warn(code, message),
     });
     // Planning involves only the shards that the query reads anyway. A step is planned without waiting for samples.
@@ -453,6 +454,11 @@ function withConcealed(plan: Plan, { reader }: Catalog, { sql }: QueryRequest): 
     ...plan,
     concealed: new Map(
       hidden.map((each) => [each.id, reader.isFiltered(each) ? 'rows' : 'values']),
+    ),
+    policyWork: new Map(
+      hidden
+        .filter((each) => reader.isFiltered(each))
+        .map((each) => [each.id, reader.policyWorkOn(each)]),
     ),
   };
 }

@@ -12,6 +12,8 @@ import {
   type CatalogReader,
   type CollectionInfo,
   type GraphInfo,
+  entryWithOid,
+  oidsIn,
 } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import { everyCollection, mustBeAllowed } from './permission.ts';
@@ -149,6 +151,16 @@ class VisibleCatalog implements Catalog, CatalogReader {
 
   isFiltered(collection: CollectionInfo): boolean {
     return this.#privileges.filtered(this.#owner.principal, collection) !== undefined;
+  }
+
+  policyWorkOn(collection: CollectionInfo): ReturnType<CatalogReader['policyWorkOn']> {
+    const used = (this.#privileges.policiesOn(this.#owner.principal, collection) ?? [])
+      .flatMap(({ using }) => (using === undefined ? [] : [...oidsIn(using)]))
+      .filter((oid) => oid !== collection.oid)
+      .map((oid) => entryWithOid(this.#all, collection.namespace, oid));
+    // A function without parameters runs once.
+    if (used.some((entry) => (entry?.sql?.routine?.parameters.length ?? 0) > 0)) return 'call';
+    return used.some((entry) => entry?.columns !== undefined) ? 'subquery' : 'comparison';
   }
 
   readsAllOf(collection: CollectionInfo): boolean {

@@ -34,6 +34,9 @@ export const costs = {
   scanMin: 200,
 } as const;
 
+/** Testing one row against a policy. Rows that agree in the deciding columns share a result, so few of them cause a call. */
+export const policyCosts = { comparison: 0.1, subquery: 2, call: 10 } as const;
+
 /** Default selectivities of conditions. */
 export const shares = {
   equality: 0.1,

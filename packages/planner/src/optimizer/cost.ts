@@ -81,7 +81,10 @@ export function estimateNode(node: PlanNode, input: Estimate, statistics: Statis
     case 'count': {
       const readsAll = node.words.some(({ index }) => index === undefined);
       const read = readsAll ? statistics.approximateCount(node.collection) : 1;
-      return plus(rows, read * costs.row);
+      const policy = statistics.policyCost?.(node.collection) ?? 0;
+      // Under a policy, the rows have to be read.
+      const tested = policy === 0 ? 0 : statistics.approximateCount(node.collection);
+      return plus(rows, read * costs.row + tested * (1 + policy));
     }
     case 'sort': {
       const kept = node.top === undefined ? rows : Math.min(rows, limitOf(node.top));
@@ -115,7 +118,8 @@ function estimateScan(node: ScanNode, input: Estimate, statistics: Statistics): 
   const repeated = node.access.type === 'hash' ? 1 : input.rows;
   const probes = node.access.type === 'hash' ? input.rows * costs.hash : 0;
   let rows = (node.fanOut ?? out) * input.rows;
-  let work = one.cost * repeated + probes + rows * costs.row;
+  const tests = one.rows * (statistics.policyCost?.(node.collection) ?? 0);
+  let work = (one.cost + tests) * repeated + probes + rows * costs.row;
   if (node.limit !== undefined) {
     const kept = Math.min(rows, limitOf(node.limit));
     if (rows > 0) work *= kept / rows;

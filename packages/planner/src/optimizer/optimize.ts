@@ -5,6 +5,7 @@ import type { Pipeline, Plan, PlanNode } from '../plan/node.ts';
 import { isUncorrelated } from '../plan/variables.ts';
 import { mapNested, type Rule, type RuleContext } from './rule.ts';
 import { choosePaths, switchesFor } from './joins/choose-paths.ts';
+import { hasNoEffects } from './joins/join-graph.ts';
 import { normalizations, refinements } from './rules/index.ts';
 
 export interface OptimizedPlan {
@@ -31,7 +32,9 @@ export function* optimize(
   given: Omit<RuleContext, 'isOn'>,
 ): Generator<void, OptimizedPlan, void> {
   const names = ruleNames(given.indexKinds);
-  const context = { ...given, isOn: ruleSwitch(names, selection, given) };
+  // An effect cannot be repeated.
+  const mayReplan = given.mayReplan === true && plan.root.every(hasNoEffects);
+  const context = { ...given, mayReplan, isOn: ruleSwitch(names, selection, given) };
   const used = new Set<string>();
   function* applyAll(rules: readonly Rule[], start: Pipeline): Generator<void, Pipeline, void> {
     let root = start;

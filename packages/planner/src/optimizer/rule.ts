@@ -2,6 +2,7 @@ import type { Value } from '@themisdb/base';
 import type { PlannedIndexKind } from '@themisdb/models';
 import type { CollectionInfo, IndexInfo, IndexStatistics } from '@themisdb/catalog';
 import { type Pipeline, type Plan, type PlanNode } from '../plan/node.ts';
+import { policyCosts } from './cost-factors.ts';
 import type { Parameters } from './statistics/parameters.ts';
 import type { Sample } from './statistics/samples.ts';
 
@@ -30,6 +31,8 @@ export interface RuleContext {
   readonly shards: number;
   /** The estimated number of executions of this pipeline: one at the top level, and one per outer row in a subquery. */
   readonly repeats: number;
+  /** Whether the query can start again with another plan if an array outgrows its memory. See `SubqueryNode.isJoinable`. */
+  readonly mayReplan?: boolean;
   warn(code: string, message: string): void;
 }
 
@@ -46,6 +49,8 @@ export interface Statistics {
   sample?(collection: CollectionInfo): Sample | undefined;
   /** See `Plan.concealed`. */
   readonly concealed?: Plan['concealed'];
+  /** The cost of testing one row against the policies of the reader. */
+  policyCost?(collection: CollectionInfo): number;
 }
 
 /** The pipeline with `change` applied to the pipelines inside its nodes. */
@@ -80,11 +85,15 @@ export function mapNested(
 const concealedRows = 10_000;
 
 /** Replaces the statistics of some collections by constants, so that neither a plan nor its estimates depend on their rows. */
-export function concealing(statistics: Statistics, { concealed, reads, writes }: Plan): Statistics {
+export function concealing(
+  statistics: Statistics,
+  { concealed, policyWork, reads, writes }: Plan,
+): Statistics {
   if (concealed === undefined) return statistics;
   return {
     ...statistics,
     concealed,
+    policyCost: ({ id }) => (policyWork?.has(id) === true ? policyCosts[policyWork.get(id)!] : 0),
     approximateCount: (collection) =>
       concealed.get(collection.id) === 'rows'
         ? concealedRows

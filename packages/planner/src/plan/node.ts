@@ -1,7 +1,7 @@
 import type { Awaitable, Value } from '@themisdb/base';
 import type { IndexPlan } from '@themisdb/models';
 import type { CodeCaller, Transaction } from '@themisdb/storage';
-import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { CatalogReader, CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import type { SqlAggregate } from '@themisdb/expression';
 import type { Expression } from './expression.ts';
 import type { AnalysisNode } from './graph/analysis.ts';
@@ -186,6 +186,8 @@ export interface IndexRangePlan {
   readonly skipped?: number | undefined;
   readonly lower: RangeBound | undefined;
   readonly upper: RangeBound | undefined;
+  /** Set for the index of an exclusion constraint. The range then also has the last entry before `lower`. */
+  readonly isOverlap?: boolean | undefined;
 }
 export interface EqualBound {
   readonly value: Expression;
@@ -334,8 +336,11 @@ export interface LetNode extends NodeBase {
   ) => Awaitable<Value>;
   /** Whether the number of its evaluations may change, although the value cannot move. */
   readonly isCrossable?: boolean;
-  /** Whether `through` has the same result for identical arguments, as long as snapshot, role and settings stay. */
-  readonly isStable?: boolean;
+  /**
+   * Set if `through` has the same result for identical arguments, as long as snapshot, role and settings stay. It is the
+   * id of the first node that calls the same function with the same types.
+   */
+  readonly stableCall?: number | undefined;
   /** Whether such results are remembered. */
   readonly reusesResults?: boolean;
 }
@@ -544,6 +549,8 @@ export interface Plan {
   readonly isSql?: boolean;
   /** By id, the collections whose values must not affect the plan. With `rows`, not even their number may. */
   readonly concealed?: ReadonlyMap<number, 'values' | 'rows'>;
+  /** By id, what the policies of a collection do for each row that is read. */
+  readonly policyWork?: ReadonlyMap<number, ReturnType<CatalogReader['policyWorkOn']>>;
   readonly warnings: readonly PlanWarning[];
 }
 export interface PlanWarning {

@@ -299,6 +299,8 @@ export class BindContext {
   readonly prelude: PlanNode[] = [];
   /** The functions that it calls, except for those that are inlined. */
   readonly routines: Set<CollectionInfo> = new Set();
+  /** The first call of each stable function with each list of types. See `LetNode.stableCall`. */
+  readonly stableCalls: { readonly call: RoutineCall; readonly id: number }[] = [];
   /** The functions that are being inlined, outermost first. */
   readonly inlining: CollectionInfo[] = [];
   /** For the variable of a set-returning call in a select list: the nodes that follow the call. */

@@ -6,7 +6,7 @@ import { type Evaluate, identityKey, valueBytes } from '@themisdb/expression';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 import { rowsOf } from './batches.ts';
-import { RememberedResults } from './remembered-results.ts';
+import { resultsOf } from './remembered-results.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
 /** LET: puts a value computed from the row into a register. */
@@ -110,17 +110,13 @@ export function makeCallingLet(node: LetNode, register: number, value: Evaluate)
 
 async function* callForRows(
   input: Batches,
-  { id, through, reusesResults }: LetNode,
+  node: LetNode,
   register: number,
   value: Evaluate,
   run: Execution,
 ): Batches {
   const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run)];
-  // Without a snapshot, a function sees the writes of the query.
-  const remembered =
-    reusesResults === true && (run.transaction.readOnly || caller.snapshot !== undefined)
-      ? run.shared(id, () => new RememberedResults(run.memory))
-      : undefined;
+  const remembered = resultsOf(node, run);
   /** The rows that have got their result without a call. */
   const ready: Row[] = [];
   try {
@@ -146,7 +142,7 @@ async function* callForRows(
         }
         if (ready.length > 0) yield ready.splice(0);
         remembered?.enter(run.transaction.code.environmentOf(caller));
-        row[register] = given === null ? null : await through!(given, run.transaction, caller);
+        row[register] = given === null ? null : await node.through!(given, run.transaction, caller);
         if (key !== undefined) remembered!.set(key, row[register]);
         held.charge(run.memory.takeTransient() + valueBytes(row[register]));
         if (run.checkpoint()) await run.pause();

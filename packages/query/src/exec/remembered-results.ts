@@ -1,13 +1,26 @@
 import { thresholds, type Value } from '@themisdb/base';
 import { valueBytes } from '@themisdb/expression';
+import type { LetNode } from '@themisdb/planner';
 import { HeldMemory } from './memory.ts';
-import type { MemoryMeter } from './operator.ts';
+import type { Execution, MemoryMeter } from './operator.ts';
 
 const resultBytesMax = 4096;
 /** Results are remembered only while the query uses less than this share of its memory. */
 const memoryShareMax = 1 / 8;
 
-/** The results of one call of a stable function within one execution, by the `identityKey` of their arguments. */
+/** Returns the results that the calls of a node's function have had in an execution, if they may be reused. */
+export function resultsOf(
+  { stableCall, reusesResults }: LetNode,
+  run: Execution,
+): RememberedResults | undefined {
+  const { readOnly, snapshot } = run.transaction;
+  // Without a snapshot, a function sees the writes of the query.
+  return reusesResults === true && (readOnly || snapshot !== undefined)
+    ? run.shared(stableCall!, () => new RememberedResults(run.memory))
+    : undefined;
+}
+
+/** The results of a stable function within one execution, by the `identityKey` of their arguments. */
 export class RememberedResults {
   readonly #results = new Map<string, Value>();
   readonly #memory: MemoryMeter;

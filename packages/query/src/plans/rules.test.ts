@@ -99,6 +99,8 @@ describe('every rule', () => {
       'sort-by-attribute',
       'merge-lateral-lookups',
       'reuse-function-results',
+      'replace-exists-with-in',
+      'use-exclusion-index',
     ];
     expect(names.sort()).toEqual(rules.toSorted());
   });

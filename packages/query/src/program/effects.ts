@@ -10,7 +10,7 @@ import {
   isArray,
   perform,
 } from '@themisdb/base';
-import { type Evaluate, type Row, compileCode, truthy } from '@themisdb/expression';
+import { type Evaluate, type Row, compileCode, truthy, identityKey } from '@themisdb/expression';
 import {
   type Effects,
   type Expression,
@@ -22,6 +22,7 @@ import {
   type LetNode,
 } from '@themisdb/planner';
 import { codeCallerOf } from '../exec/let.ts';
+import { resultsOf } from '../exec/remembered-results.ts';
 import { type Execution, addCounts } from '../exec/operator.ts';
 import {
   type ModifyDeps,
@@ -74,7 +75,7 @@ export function compileSteps(
         return eachRow(
           node.through === undefined
             ? assigning(compile(node.value), layout.declare(node.variable), node.awaits === true)
-            : calling(compile(node.value), layout.declare(node.variable), node.through),
+            : calling(compile(node.value), layout.declare(node.variable), node),
         );
       case 'return':
         return eachRow(assigning(compile(node.value), (result = layout.allocate()), false));
@@ -130,13 +131,20 @@ function assigning(value: Evaluate, register: number, awaits: boolean): RowStep 
     andThen(awaits ? value(row, run.context) : run.evaluateFor(value, row), stored, row, register);
 }
 
-function calling(
-  value: Evaluate,
-  register: number,
-  through: NonNullable<LetNode['through']>,
-): RowStep {
-  const call = (given: Value, run: Execution): Awaitable<Value> =>
-    given === null ? null : through(given, run.transaction, codeCallerOf(run));
+function calling(value: Evaluate, register: number, node: LetNode): RowStep {
+  const call = (given: Value, run: Execution): Awaitable<Value> => {
+    if (given === null) return null;
+    const [caller, remembered] = [codeCallerOf(run), resultsOf(node, run)];
+    const key = remembered && identityKey(given as Value[]);
+    if (key === undefined) return node.through!(given, run.transaction, caller);
+    remembered!.enter(run.transaction.code.environmentOf(caller));
+    const known = remembered!.get(key);
+    if (known !== undefined) return known;
+    return andThen(node.through!(given, run.transaction, caller), (result) => {
+      remembered!.set(key, result);
+      return result;
+    });
+  };
   return (row, run) =>
     andThen(andThen(run.evaluateFor(value, row), call, run), stored, row, register);
 }

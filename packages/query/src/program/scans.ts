@@ -475,11 +475,12 @@ interface RangeCode {
 }
 
 function compileRange(
-  { index, equal, skipped, lower, upper }: IndexRangePlan,
+  { index, equal, skipped, lower, upper, isOverlap }: IndexRangePlan,
   order: readonly FieldOrder[],
   compiler: Compiler,
 ): RangeCode {
   if (skipped !== undefined) unsupported('a skip scan');
+  if (isOverlap === true) unsupported('the index of an exclusion constraint');
   if (index.type !== 'persistent') unsupported(`an index of the type ${index.type}`);
   const values = equal.map(({ value }) => compiler.pure(value));
   const hasLists = equal.some(({ many }) => many);

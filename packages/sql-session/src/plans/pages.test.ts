@@ -1,7 +1,9 @@
 // The statements that ORMs send for the pages of an application. Each test counts what they read or call.
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { CommittedRecord } from '@themisdb/storage/format';
 import { withThresholds } from '@themisdb/testing';
 import { countRecordReads, withCountingSql, type CountingSql } from '../testing/rows-read.ts';
+import { TestSql } from '../testing/sql.ts';
 
 /** A call of `is_member` reads one row of `members`. Person 7 is in team 7, and has written 3 notes. */
 const schema = [
@@ -70,6 +72,49 @@ test('EXISTS under OR is evaluated once', () =>
     expect(plan.find((line) => line.includes('on replies'))).toContain('rows=6 loops=1)');
   }));
 
+test.each([1, 3])('EXISTS under OR can use a union of indexes, on %i shards', (shards) =>
+  withNotes(async ({ measure, sql }) => {
+    await sql.rows('INSERT INTO replies VALUES (601, NULL, 7), (602, 7, 7), (603, 9999, 7)');
+    const involving = (test: string): string =>
+      `SELECT id FROM notes n WHERE author = 8 OR ${test} ORDER BY rank DESC LIMIT 20`;
+    const exists = 'EXISTS (SELECT FROM replies WHERE note = n.id AND author = 7';
+    expect((await sql.rows(involving(`${exists})`))).join()).toBe(
+      '507,408,407,307,208,207,107,8,7',
+    );
+    expect((await measure(involving(`${exists})`))).rowsRead).toBeLessThan(30);
+    expect((await sql.rows(involving(`${exists} AND n.rank > 300)`))).join()).toBe(
+      '507,408,407,307,208,8',
+    );
+    expect(await sql.rows(involving(`NOT ${exists})`))).toHaveLength(20);
+  }, shards),
+);
+
+test('EXISTS under OR has the same result if its keys do not fit into memory', async () => {
+  const text = `SELECT count(*), sum(id) FROM notes n
+    WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE author < 50 AND id = n.rank)`;
+  await withCountingSql(
+    1,
+    async ({ sql }) => {
+      await sql.rows(...schema);
+      expect(await sql.rows(text)).toEqual(['300|82950']);
+      expect((await sql.rows(`EXPLAIN ANALYZE ${text}`)).join('\n')).toMatch(/Hash Left Join/);
+    },
+    { thresholds: { spillThresholdBytes: 1000 } },
+  );
+});
+
+test('a page of a join decodes the other columns only for the rows that it keeps', () =>
+  withNotes(async ({ sql }) => {
+    await sql.rows('ALTER TABLE notes ADD a int, ADD b int', 'CREATE INDEX ON notes (team)');
+    const text = `SELECT n.* FROM members m JOIN notes n ON n.team = m.team
+      WHERE m.person = 7 ORDER BY n.rank DESC LIMIT 2`;
+    await sql.rows(text);
+    const decoded = vi.spyOn(CommittedRecord.prototype, 'document');
+    expect(await sql.rows(text)).toEqual(['597|7|197|597|597||', '587|7|187|587|587||']);
+    expect(decoded).toHaveBeenCalledTimes(2);
+    decoded.mockRestore();
+  }));
+
 test.each([1, 3])('the rows before an OFFSET are not fetched, on %i shards', (shards) =>
   withNotes(async ({ measure, sql }) => {
     const text = 'SELECT * FROM notes WHERE created % 2 = 0 ORDER BY created LIMIT 2 OFFSET 30';
@@ -89,6 +134,53 @@ test('a stable function is called once for identical arguments', () =>
     );
     await sql.rows('ALTER FUNCTION is_member VOLATILE');
     expect((await measure(text)).rowsRead).toBe(600 + 600);
+  }));
+
+test('the calls of a stable function share their results, also in a select list', () =>
+  withNotes(async ({ measure }) => {
+    const twice = 'SELECT is_member(team), is_member(id % 10) FROM notes';
+    expect((await measure(twice)).rowsRead).toBe(600 + 10);
+    expect((await measure(`${twice} WHERE author = 7`)).rowsRead).toBe(3 + 1);
+  }));
+
+test.each(['STABLE', 'IMMUTABLE'])(
+  'a function that is wrongly declared %s gives no caller the rows of another',
+  (volatility) =>
+    withNotes(async ({ sql, open }) => {
+      await sql.rows(
+        'CREATE ROLE other',
+        'GRANT app TO other',
+        `CREATE FUNCTION team_of(int) RETURNS int ${volatility} LANGUAGE plpgsql AS $$BEGIN
+           RETURN (SELECT team FROM members WHERE person = CASE current_user WHEN 'app' THEN 7 ELSE 8 END);
+         END$$`,
+        'CREATE POLICY own ON notes USING (team = team_of(0))',
+        `CREATE FUNCTION teams_of_other() RETURNS text ${volatility} SECURITY DEFINER LANGUAGE sql
+         AS $$SELECT string_agg(DISTINCT team || '/' || team_of(0), ',') FROM notes$$`,
+        'ALTER FUNCTION teams_of_other OWNER TO other',
+      );
+      const second = new TestSql(open);
+      const text = 'SELECT DISTINCT team, team_of(0), teams_of_other(), team_of(0) FROM notes';
+      expect(await sql.rows('BEGIN READ ONLY', 'SET ROLE app', text)).toEqual(['7|7|8/8|7']);
+      expect(await second.rows('SET ROLE other', text)).toEqual(['8|8|8/8|8']);
+      expect(await sql.rows('SET ROLE other', text)).toEqual(['8|8|8/8|8']);
+    }),
+);
+
+test('the estimated cost of a scan grows with the work of its policy', () =>
+  withNotes(async ({ sql }) => {
+    const costs: number[][] = [];
+    await sql.rows('CREATE POLICY own ON notes USING (true)');
+    for (const policy of ['author = 7', 'team IN (SELECT team FROM members)', 'is_member(team)']) {
+      await sql.rows('RESET ROLE', `ALTER POLICY own ON notes USING (${policy})`, 'SET ROLE app');
+      const row: number[] = [];
+      for (const text of ['count(*) FROM notes', '* FROM notes WHERE author = 7'])
+        row.push(Number(/cost=([\d.]+)/.exec((await sql.rows(`EXPLAIN SELECT ${text}`))[0]!)![1]));
+      costs.push(row);
+    }
+    for (const at of [0, 1]) {
+      expect(costs[1]![at]).toBeGreaterThan(costs[0]![at]!);
+      expect(costs[2]![at]).toBeGreaterThan(costs[1]![at]!);
+    }
   }));
 
 test('a policy calls its function once for identical arguments, in each statement', () =>

@@ -19,7 +19,7 @@ import type {
   PlanSortKey,
   ReturnNode,
 } from '../../plan/node.ts';
-import { inlined, mapPipeline, substitute } from '../../plan/rewrite.ts';
+import { disjuncts, inlined, mapPipeline, substitute } from '../../plan/rewrite.ts';
 import {
   definitionsOf,
   isUncorrelated,
@@ -44,6 +44,7 @@ type Alternative = (pipeline: Pipeline, at: number, context: RuleContext) => Pip
 export const alternatives: Readonly<Record<string, Alternative>> = {
   'join-subqueries': joinSubquery,
   'reverse-semi-joins': reverseSemiJoin,
+  'replace-exists-with-in': listSubquery,
   'hash-subqueries': hashSubquery,
   'optimize-min-max': readExtremes,
   'push-limit-into-subqueries': pushTopRows,
@@ -155,6 +156,45 @@ function hashSubquery(pipeline: Pipeline, at: number, context: RuleContext): Pip
   ];
 }
 
+/**
+ * Turns `a || EXISTS (… WHERE key == row.x)` into `a || row.x IN (SELECT key …)`. The list is computed before the rows are
+ * read, so that a union of indexes can find them.
+ */
+function listSubquery(pipeline: Pipeline, at: number, context: RuleContext): Pipeline | undefined {
+  const node = pipeline[at]!;
+  if (node.type !== 'subquery' || node.once || node.when !== undefined) return undefined;
+  if (context.mayReplan !== true) return undefined;
+  const [user, ...others] = pipeline.filter((each) => variablesOfNode(each).has(node.variable));
+  if (user?.type !== 'filter' || others.length > 0) return undefined;
+  const sides = disjuncts(user.condition);
+  const [test, ...more] = sides.filter((side) => variablesOf(side).has(node.variable));
+  const matches = withoutLimit(node.body.slice(0, -1));
+  if (sides.length < 2 || more.length > 0 || emptinessTest(test!)?.isEmpty !== false)
+    return undefined;
+  const split = matches.every(isRowByRow) ? splitAtKeys(matches) : undefined;
+  if (split?.keys.length !== 1) return undefined;
+  const { inner, outer } = split.keys[0]!;
+  const body = [...split.body, returnOf(inner, context, true)];
+  const list: PlanNode = { ...node, body, once: true, isJoinable: true };
+  const row = asAccess(outer)?.variable;
+  const scan = pipeline.findIndex((each) => each.type === 'scan' && each.variable === row);
+  const skipped = pipeline.slice(scan, at);
+  const inputs = variablesOfNode(list);
+  if (scan < 0 || !isUncorrelated(list) || !skipped.every(isRowByRow)) return undefined;
+  if (skipped.flatMap(definitionsOf).some((name) => inputs.has(name))) return undefined;
+  const found = split.outside.reduce<Expression>(
+    (all, { condition }) => binary('&&', condition, all),
+    binary('IN', outer, reference(node.variable, outer.span)),
+  );
+  const condition = sides
+    .map((side) => (side === test ? found : side))
+    .reduce((all, side) => binary('||', all, side));
+  return pipeline
+    .map((each) => (each === user ? { ...user, condition } : each))
+    .toSpliced(at, 1)
+    .toSpliced(scan, 0, list);
+}
+
 /** Replaces the tests of whether an array is empty by tests of whether `match` is null. */
 function testingMatch(expression: Expression, array: string, match: string): Expression {
   if (!variablesOf(expression).has(array)) return expression;
@@ -174,12 +214,41 @@ function joinWithKeys(
   variable: string,
   context: RuleContext,
 ): Pipeline | undefined {
+  const split = splitAtKeys(matches);
+  if (split === undefined || split.keys.length === 0) return undefined;
+  const elements = split.keys.map(({ inner }) => inner);
+  const { span } = elements[0]!;
+  const body = [...split.body, returnOf({ type: 'Array', span, elements }, context, true)];
+  const derived: PlanNode = { type: 'derived', id: context.id(), variable, bodies: [body] };
+  const joining = split.keys.map(({ outer }, i) => {
+    const index = valueToExpression(i, span);
+    const key: Expression = { type: 'Index', span, object: reference(variable, span), index };
+    return filterOf(binary('==', outer, key), context);
+  });
+  return isUncorrelated(derived) ? [derived, ...split.outside, ...joining] : undefined;
+}
+
+/** The body of a correlated subquery, in three parts. */
+interface SplitBody {
+  /** The nodes that do not concern the outer row, and the filters that concern only that. */
+  readonly body: Pipeline;
+  readonly outside: readonly FilterNode[];
+  /** The equalities between the two. */
+  readonly keys: readonly { readonly inner: Expression; readonly outer: Expression }[];
+}
+
+/** Returns undefined if a filter concerns both sides and is no equality. */
+function splitAtKeys(matches: Pipeline): SplitBody | undefined {
   const own = new Set(matches.flatMap(definitionsOf));
   const isInner = (part: Expression): boolean =>
     rowVariablesOf(part).every((name) => own.has(name));
   const isOuter = (part: Expression): boolean =>
     !rowVariablesOf(part).some((name) => own.has(name));
-  const [body, outside, keys]: [PlanNode[], PlanNode[], Expression[]] = [[], [], []];
+  const [body, outside, keys]: [PlanNode[], FilterNode[], SplitBody['keys'][number][]] = [
+    [],
+    [],
+    [],
+  ];
   for (const each of matches) {
     if (each.type !== 'filter' || isInner(each.condition)) body.push(each);
     else if (isOuter(each.condition)) outside.push(each);
@@ -191,26 +260,10 @@ function joinWithKeys(
           : [];
       const [inner, outer] = [sides.find(isInner), sides.find(isOuter)];
       if (inner === undefined || outer === undefined) return undefined;
-      const { span } = inner;
-      const index = valueToExpression(keys.push(inner) - 1, span);
-      const key: Expression = {
-        type: 'Index',
-        span,
-        object: reference(variable, span),
-        index,
-      };
-      outside.push(filterOf(binary('==', outer, key), context));
+      keys.push({ inner, outer });
     }
   }
-  if (keys.length === 0) return undefined;
-  body.push(returnOf({ type: 'Array', span: keys[0]!.span, elements: keys }, context, true));
-  const derived: PlanNode = {
-    type: 'derived',
-    id: context.id(),
-    variable,
-    bodies: [body],
-  };
-  return isUncorrelated(derived) ? [derived, ...outside] : undefined;
+  return { body, outside, keys };
 }
 
 const extremesMax = 16;

@@ -38,6 +38,7 @@ export function switchesFor(indexKinds: readonly PlannedIndexKind[]): readonly s
     'use-text-index-for-sort',
     'use-time-series',
     'use-indexes',
+    'use-exclusion-index',
     'hash-join',
     'hash-derived-tables',
     ...kinds('forSort', '-for-sort'),

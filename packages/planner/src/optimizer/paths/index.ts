@@ -4,6 +4,7 @@ import { conditionsOf } from '../condition.ts';
 import { costs } from '../cost-factors.ts';
 import { estimateAccess } from '../cost.ts';
 import type { AccessPath, PathRequest, PathSource } from './access-path.ts';
+import { exclusionPaths } from './exclusion.ts';
 import { ginPaths } from './gin.ts';
 import { kindPaths } from './kind.ts';
 import { persistentPaths, uniquePaths } from './persistent.ts';
@@ -17,6 +18,7 @@ const filterSources: readonly PathSource[] = [
   primaryPaths,
   uniquePaths,
   persistentPaths,
+  exclusionPaths,
   kindPaths,
   ginPaths,
   textPaths,
@@ -30,6 +32,13 @@ const sources: readonly PathSource[] = [
 
 /** Lists the ways to read a scan's rows. At least one has no order. @throws AQL_INDEX_HINT */
 export function accessPaths(request: PathRequest): readonly AccessPath[] {
+  const paths = pathsWithoutPolicy(request);
+  const perRow = request.context.statistics.policyCost?.(request.scan.collection) ?? 0;
+  if (perRow === 0) return paths;
+  return paths.map((path) => ({ ...path, totalCost: path.totalCost + path.rows * perRow }));
+}
+
+function pathsWithoutPolicy(request: PathRequest): readonly AccessPath[] {
   const { scan, context } = request;
   const { type } = scan.access;
   const paths: AccessPath[] = [];

@@ -1,5 +1,6 @@
 import { thresholds } from '@themisdb/base';
 import type { Pipeline, PlanNode, ScanNode, SearchAccess } from '../../plan/node.ts';
+import { estimatePipeline } from '../cost.ts';
 import { hasNoEffects, isLoop } from '../joins/join-graph.ts';
 import { hasPolicies, type Rule, type RuleContext } from '../rule.ts';
 import { canBeColumns, isTextSearch } from '../search/index-columns.ts';
@@ -29,7 +30,7 @@ export const lateDocumentMaterialization: Rule = {
       const searches = searchesOf(node).filter((each) =>
         hasManyHits(each, node, pipeline[sort]!, context),
       );
-      const mayBeWide = context.shards === 1 && isFetchingFirst(node, pipeline);
+      const mayBeWide = context.shards === 1 && isFetching(node, pipeline, context);
       if (!canWait(node) && !mayBeWide && searches.length === 0) return node;
       const { variable } = node;
       const between = Usage.of(variable, before.slice(i + 1));
@@ -82,16 +83,21 @@ function largeSortIn(pipeline: Pipeline, { shards, statistics }: RuleContext): n
   return isLarge && shards === 1 && sort?.type === 'sort' ? pipeline.indexOf(sort) : -1;
 }
 
-/** Whether a scan fetches records through an index, and is the first loop. Other scans can read cached columns instead. */
-function isFetchingFirst(scan: ScanNode, pipeline: Pipeline): boolean {
+/** For more outer rows, a join may turn to cached columns when it runs. */
+const outerRowsMax = 32;
+
+/** Whether a scan fetches records through an index, as the first loop or for a few outer rows. */
+function isFetching(scan: ScanNode, pipeline: Pipeline, { statistics }: RuleContext): boolean {
+  const outerRows = (): number =>
+    estimatePipeline(pipeline.slice(0, pipeline.indexOf(scan)), statistics).at(-1)!.rows;
   const { access, output, collection } = scan;
   const paths = output.projections.map(({ steps }) => steps);
   return (
-    scan === pipeline.find(isLoop) &&
     access.type === 'index' &&
     output.document === 'none' &&
     collection.encryption === undefined &&
-    !isCovered(scan, access, paths)
+    !isCovered(scan, access, paths) &&
+    (scan === pipeline.find(isLoop) || outerRows() <= outerRowsMax)
   );
 }
 

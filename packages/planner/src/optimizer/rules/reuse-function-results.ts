@@ -6,7 +6,9 @@ export const reuseFunctionResults: Rule = {
   name: 'reuse-function-results',
   apply(pipeline) {
     const out = pipeline.map((node): PlanNode =>
-      node.type === 'let' && node.isStable === true ? { ...node, reusesResults: true } : node,
+      node.type === 'let' && node.stableCall !== undefined
+        ? { ...node, reusesResults: true }
+        : node,
     );
     return out.every((node, i) => node === pipeline[i]) ? pipeline : out;
   },

@@ -22,6 +22,7 @@ import { sameExpression } from '../../plan/show.ts';
 import { eachNode } from '../../plan/strategy.ts';
 import { nestedOf } from '../../plan/variables.ts';
 import { orderKeysOf } from '../joins/goal.ts';
+import { overlappedRange } from '../paths/exclusion.ts';
 import { indexesOf } from '../paths/index-match.ts';
 import { aliasOf, SqlText } from './sql-text.ts';
 
@@ -328,7 +329,8 @@ class TreeBuilder {
   }
 
   #ranges({ ranges }: IndexAccess, scan: ScanNode): string | undefined {
-    const texts = ranges.flatMap(({ index, equal, skipped, lower, upper }) => {
+    const texts = ranges.flatMap((range) => {
+      const { index, equal, skipped, lower, upper } = range;
       const { fields } = indexesOf(scan).find((each) => each.index === index)!;
       const conditions = equal.flatMap(({ value, many }, i) => {
         const { subject, expandAfter } = fields[i]!;
@@ -336,6 +338,12 @@ class TreeBuilder {
         return i === skipped ? [] : binary(many ? 'IN' : '==', subject, value);
       });
       const next = fields[equal.length]?.subject;
+      const overlapped = range.isOverlap === true ? overlappedRange(range) : undefined;
+      if (overlapped !== undefined) {
+        const overlap = `(${this.#text.of(next!)} && ${this.#text.of(overlapped)})`;
+        const group = this.#text.all(conditions);
+        return group === undefined ? overlap : `(${group} AND ${overlap})`;
+      }
       if (lower !== undefined)
         conditions.push(
           lower.value.type === 'Null'

@@ -1,3 +1,4 @@
+import { isArray, type Value } from '@themisdb/base';
 import { columnOfAttribute, stringifyJson } from '@themisdb/protocol';
 import { quoteIdentifier, quoteLiteral, sortKeyRoutine, types, conversions } from '@themisdb/sql';
 import { type CollectionInfo, parseAttributePath, isCompiled } from '@themisdb/catalog';
@@ -64,6 +65,20 @@ function withoutKeys(node: Expression): Expression {
   if (node.type !== 'Array' || node.elements.length === 0) return node;
   const isKey = ['Number', 'Unary', 'String'].includes(node.elements[0]!.type);
   return isKey ? node.elements[0]! : { ...node, elements: node.elements.map(withoutKeys) };
+}
+
+/** Prints an argument that is a constant range. Its value is a list of bounds, each with a step that is 0 if it is included. */
+function rangeConstant(node: SqlNode, at: number): string | undefined {
+  if (node.type !== 'Call' || node.routine.parameterTypes[at]?.subtype === undefined)
+    return undefined;
+  const range = literalValue(node.arguments[at]!);
+  if (!isArray(range)) return undefined;
+  if (range.length === 0) return "'empty'";
+  const [lower, upper] = range as readonly (readonly [value: Value, step: number])[];
+  const [from, to] = [lower![0], upper![0]].map((value) =>
+    value === null ? '' : typeof value === 'string' ? value : stringifyJson(value),
+  );
+  return quoteLiteral(`${lower![1] === 0 ? '[' : '('}${from},${to}${upper![1] === 0 ? ']' : ')'}`);
 }
 
 /** The name that the statement gave to a table or a subquery. */
@@ -268,7 +283,7 @@ export class SqlText {
     const attribute = attributeWithText(node);
     if (attribute?.type === 'Member')
       return `(${this.of(attribute.object)} ->> ${quoteLiteral(attribute.name)})`;
-    const texts = node.arguments.map((each) => this.of(each));
+    const texts = node.arguments.map((each, i) => rangeConstant(node, i) ?? this.of(each));
     const [first, second] = texts;
     if (isCallOf(node, ...invisible)) return first!;
     if (node.type === 'Call' && node.routine.signature === conversions.cast)

@@ -275,19 +275,36 @@ function emitCall(
   );
   const target = (isFixed ? '@' : '') + context.variable(name);
   context.routines.add(entry);
-  context.placeOfCall(target, value, isFixed ? context.prelude : site.nodes).push({
+  const place = context.placeOfCall(target, value, isFixed ? context.prelude : site.nodes);
+  const id = context.id();
+  // Each call opens a cursor of its own.
+  const isStable = volatility !== 'volatile' && returnsSet !== true && !holdsCursor(result.type);
+  place.push({
     type: 'let',
-    id: context.id(),
+    id,
     variable: target,
     value,
     through: (values, { code }, caller) => code.call(call, values as readonly Value[], caller),
     effect: volatility === 'volatile' ? 'code' : undefined,
-    // Each call opens a cursor of its own.
-    isStable: volatility !== 'volatile' && returnsSet !== true && !holdsCursor(result.type),
+    stableCall: isStable ? firstCallLike(call, id, context) : undefined,
     // The whole statement can read a value of the prelude, also after an aggregate of no rows.
     isCrossable: !isFixed && (isCondition || volatility !== 'volatile'),
   });
   return typed(variable(target), result.type, [], { location, declared: result.domain });
+}
+
+/** Returns the id of the first node that makes an equal call, which is `id` if there is none yet. */
+function firstCallLike(call: RoutineCall, id: number, { stableCalls }: BindContext): number {
+  const { entry, parameters, result, aggregate } = call;
+  if (aggregate !== undefined) return id;
+  const first = stableCalls.find(
+    ({ call: other }) =>
+      other.entry === entry &&
+      other.result.type === result.type &&
+      other.parameters.every(({ type }, i) => type === parameters[i]!.type),
+  );
+  if (first === undefined) stableCalls.push({ call, id });
+  return first?.id ?? id;
 }
 
 function holdsCursor({ name, element, fields = [] }: SqlType): boolean {

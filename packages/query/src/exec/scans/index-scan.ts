@@ -15,6 +15,8 @@ export interface RangeCode {
   readonly index: IndexInfo;
   readonly equal: readonly { readonly value: Evaluate; readonly many: boolean }[];
   readonly skipped: number | undefined;
+  /** See `IndexRangePlan`. */
+  readonly isOverlap: boolean;
   readonly lower: BoundCode | undefined;
   readonly upper: BoundCode | undefined;
 }
@@ -58,7 +60,8 @@ async function* scanEntries(
     const enough = seen === undefined ? limit : undefined;
     const read: ReadRange = (range, reverse, readsAhead) =>
       counted(scan(range, reverse, readsAhead ? undefined : enough), run);
-    for await (const range of rangesOf(code, order, outer, run, scan)) {
+    for await (const given of rangesOf(code, order, outer, run, scan)) {
+      const range = code.isOverlap ? await withPrevious(given, code.index, deps, run) : given;
       const isPlain = order.length === 0;
       for await (const all of isPlain
         ? scan(range, false, enough)
@@ -72,6 +75,27 @@ async function* scanEntries(
       if (run.checkpoint()) await run.pause();
     }
   }
+}
+
+/** Extends a range of the index of an exclusion constraint to the entries before it that may overlap its start. */
+async function withPrevious(
+  range: IndexRange,
+  index: IndexInfo,
+  { collection }: IndexScanDeps,
+  run: Execution,
+): Promise<IndexRange> {
+  const { equal, lower } = range;
+  const afterEmpty = { value: [], inclusive: false };
+  // The constraint exempts rows with a null, and may not have checked the writes of this transaction yet.
+  if (equal.includes(null) || run.transaction.writes > 0) return { ...range, lower: afterEmpty };
+  const earlier = { equal, lower: afterEmpty, upper: { value: lower!.value, inclusive: false } };
+  if (isEmpty(earlier)) return range;
+  // The scan depends on this entry even if its row fails the filters, so it is not read through them.
+  const reader = run.transaction.reader(collection);
+  for await (const [entry] of reader.scanIndex(index, earlier, { reverse: true, limit: 1 }))
+    if (entry !== undefined)
+      return { ...range, lower: { value: entry.values[equal.length]!, inclusive: true } };
+  return range;
 }
 
 /** Fetching so few records together takes hardly longer than fetching one. */

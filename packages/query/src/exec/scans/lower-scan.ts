@@ -425,9 +425,10 @@ function indexParts(node: ScanNode, access: IndexAccess, lowering: LoweringTools
     order: access.order ?? [],
     firstRows: access === node.access ? node.firstRows : undefined,
     deduplicate: access.deduplicate,
-    ranges: access.ranges.map(({ index, equal, skipped, lower, upper }) => ({
+    ranges: access.ranges.map(({ index, equal, skipped, lower, upper, isOverlap }) => ({
       index,
       skipped,
+      isOverlap: isOverlap === true,
       equal: equal.map(({ value, many }) => ({ value: lowering.compile(value), many })),
       lower: lower && { value: lowering.compile(lower.value), inclusive: lower.inclusive },
       upper: upper && { value: lowering.compile(upper.value), inclusive: upper.inclusive },

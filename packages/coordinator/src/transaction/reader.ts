@@ -142,18 +142,18 @@ function seesAllLayers({ layers }: TransactionState, visible: VisibleWrites | un
 export function readRecords(
   state: TransactionState,
   collection: CollectionInfo,
-  uuids: readonly Uuid[],
+  names: readonly (Uuid | IndexEntry)[],
   visible?: VisibleWrites,
   readSet?: ReadSet,
 ): Awaitable<(AnyRecord | undefined)[]> {
-  const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(uuids.length).fill(
+  const out: (AnyRecord | undefined)[] = new Array<AnyRecord | undefined>(names.length).fill(
     undefined,
   );
   const missing: Uint8Array[] = [];
   const positions: number[] = [];
   const places: RecordPlace[] = [];
-  for (let i = 0; i < uuids.length; i++) {
-    const place = state.placeOf(collection, uuids[i]!);
+  for (let i = 0; i < names.length; i++) {
+    const place = placeOf(state, collection, names[i]!);
     const known = recordAtHand(state, collection, place, visible, readSet);
     if (known !== mustFetch) {
       out[i] = known;
@@ -174,6 +174,18 @@ export function readRecords(
     });
     return out;
   });
+}
+
+function placeOf(
+  state: TransactionState,
+  collection: CollectionInfo,
+  name: Uuid | IndexEntry,
+): RecordPlace {
+  if (!(name instanceof StoredEntry))
+    return state.placeOf(collection, typeof name === 'string' ? name : name.uuid);
+  // The entry ends with the token and the uuid, so nothing is hashed.
+  const key = state.deps.keys.recordOfEntry(collection.id, name.key);
+  return new RecordPlace(collection.id, name.uuid, key);
 }
 
 export function scanRecords(

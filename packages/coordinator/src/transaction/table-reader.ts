@@ -85,12 +85,20 @@ export class StoreTableReader implements TableReader {
     }
   }
 
-  getMany(uuids: readonly Uuid[]): Awaitable<(StoredRecord | undefined)[]> {
+  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
     return rejecting(() => {
       this.#state.mustBeOpen();
       return this.#state.reads.asOf === undefined
-        ? reader.readRecords(this.#state, this.#table, uuids, this.#snapshot, this.#readSet)
-        : Promise.all(uuids.map((uuid) => asOf.readRecord(this.#state, this.#table, uuid)));
+        ? reader.readRecords(this.#state, this.#table, names, this.#snapshot, this.#readSet)
+        : Promise.all(
+            names.map((name) =>
+              asOf.readRecord(
+                this.#state,
+                this.#table,
+                typeof name === 'string' ? name : name.uuid,
+              ),
+            ),
+          );
     });
   }
 

@@ -281,8 +281,8 @@ export class RowFilter implements TableReader, ReadPolicy {
     return undefined;
   }
 
-  async getMany(uuids: readonly Uuid[]): Promise<(StoredRecord | undefined)[]> {
-    return await this.#masked(await this.#all.getMany(uuids));
+  async getMany(names: readonly (Uuid | IndexEntry)[]): Promise<(StoredRecord | undefined)[]> {
+    return await this.#masked(await this.#all.getMany(names));
   }
 
   scan(request: ScanRequest = {}): AsyncIterableIterator<StoredRecord[]> {
@@ -372,7 +372,7 @@ export class RowFilter implements TableReader, ReadPolicy {
   /** Returns the visible entries. Their records spare the reader a second test, but only `getMany` decrypts. */
   async #withRecords(entries: readonly IndexEntry[], all: TableReader): Promise<IndexEntry[]> {
     const isPlain = !hasServerKeys(this.#table);
-    const records = await this.#masked(await all.getMany(entries.map(({ uuid }) => uuid)));
+    const records = await this.#masked(await all.getMany(entries));
     return entries.flatMap((entry, i) => {
       const record = records[i];
       if (record === undefined) return [];

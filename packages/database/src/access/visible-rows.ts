@@ -59,6 +59,7 @@ export class PolicyResults {
 const wholeRecordsMax = 8;
 /** The cost of fetching a row through an index, and of testing it. See `costs` in the planner. */
 const hiddenRowCost = 20;
+const hiddenPerVisibleMin = 12;
 
 export class VisibleRows {
   /** For the tables that the policy itself reads. */
@@ -73,6 +74,7 @@ export class VisibleRows {
     | { readonly records: StoredRecord[]; readonly visible: Promise<ReadonlySet<StoredRecord>> }
     | undefined;
   #hiddenRows = 0;
+  #passedRows = 0;
   #listCost = 0;
   #list: Promise<ReadonlySet<Uuid> | undefined> | undefined;
   #filter: Promise<PolicyFilter | undefined> | undefined;
@@ -87,9 +89,11 @@ export class VisibleRows {
     const open = records.filter((_, i): _ is StoredRecord => verdicts[i] === undefined);
     const masked = (visible?: ReadonlySet<StoredRecord>): (StoredRecord | undefined)[] =>
       records.map((record, i) => {
-        if (record === undefined || (verdicts[i] ?? visible!.has(record))) return record;
-        this.#hiddenRows++;
-        return undefined;
+        if (record === undefined) return undefined;
+        const isVisible = verdicts[i] ?? visible!.has(record);
+        if (isVisible) this.#passedRows++;
+        else this.#hiddenRows++;
+        return isVisible ? record : undefined;
       });
     // The policy runs even without rows, so that its errors do not reveal whether there are any.
     return open.length === 0 && this.#hasTested
@@ -103,7 +107,10 @@ export class VisibleRows {
    */
   list(policy: ReadPolicy): Promise<ReadonlySet<Uuid> | undefined> | undefined {
     const spent = this.#hiddenRows * hiddenRowCost;
-    const isDue = this.#hiddenRows >= thresholds.hiddenRowsMin && spent >= this.#listCost;
+    // The estimate is that of an average reader. If this one sees many rows, the list is much longer.
+    const seesMany = this.#passedRows * hiddenPerVisibleMin > this.#hiddenRows;
+    const hiddenRowsMin = thresholds.hiddenRowsMin * (seesMany ? 32 : 1);
+    const isDue = this.#hiddenRows >= hiddenRowsMin && spent >= this.#listCost;
     if (!isDue || this.#attributes === undefined) return this.#list;
     return (this.#list ??= policy.list(spent).then((result) => {
       if (typeof result !== 'number') return result;

@@ -68,8 +68,8 @@ export class DecryptingReader implements TableReader {
     return this.#decryption.decrypted(await this.#inner.get(uuid));
   }
 
-  async getMany(uuids: readonly Uuid[]): Promise<(StoredRecord | undefined)[]> {
-    return (await this.#inner.getMany(uuids)).map((record) => this.#decryption.decrypted(record));
+  async getMany(names: readonly (Uuid | IndexEntry)[]): Promise<(StoredRecord | undefined)[]> {
+    return (await this.#inner.getMany(names)).map((record) => this.#decryption.decrypted(record));
   }
 
   fetch(entry: IndexEntry): Promise<StoredRecord | undefined> {

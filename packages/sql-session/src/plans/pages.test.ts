@@ -208,6 +208,21 @@ test('an index scan that meets mostly hidden rows asks the policy for the visibl
     expect(reads.count).toBeLessThan(100);
   }));
 
+test('a reader who sees many rows gets a page without a list of them all', () =>
+  withNotes(async (scene) => {
+    const { sql } = scene;
+    await sql.rows(
+      "CREATE POLICY own ON notes USING (author = current_setting('app.me')::int)",
+      'UPDATE notes SET author = 7 WHERE id % 4 = 0',
+      'SET ROLE app',
+    );
+    const text = 'SELECT id FROM notes ORDER BY created DESC LIMIT 30';
+    await sql.rows(text);
+    const reads = countRecordReads(scene);
+    expect(await sql.rows(text)).toHaveLength(30);
+    expect(reads.count).toBeLessThan(150);
+  }));
+
 test('EXPLAIN shows the policy of each scan', () =>
   withNotes(async ({ sql }) => {
     await sql.rows('CREATE POLICY own ON notes USING (is_member(team))');

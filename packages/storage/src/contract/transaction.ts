@@ -415,8 +415,8 @@ export interface TableReader extends OpenTable {
    */
   filteredBy(filter: PlainFilter): TableReader;
   get(uuid: Uuid): Awaitable<StoredRecord | undefined>;
-  /** Returns the records in the same order as `uuids`. */
-  getMany(uuids: readonly Uuid[]): Awaitable<(StoredRecord | undefined)[]>;
+  /** Returns the records in the same order. An entry of one of the collection's indexes is cheaper than its uuid. */
+  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]>;
   /** Returns the record to which an entry of one of the collection's indexes belongs. */
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined>;
   /** Returns the entry that has these values in all fields of a unique index. They must pass `isUniqueLookup`. */

@@ -1,7 +1,7 @@
 import { thresholds } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
-import type { StoredRecord, TableReader } from '@themisdb/storage';
+import type { IndexEntry, StoredRecord, TableReader } from '@themisdb/storage';
 import type { EntityLocation } from '../entity-id.ts';
 import type { Execution } from '../operator.ts';
 
@@ -41,18 +41,21 @@ const firstPartRows = 100;
 /** The number of records that make up `thresholds.fetchedBytes`, judging by those last read. */
 const partRows = new WeakMap<CollectionInfo, number>();
 
-/** Reads the records of the uuids from `start` on, but no more than a few megabytes of them. */
+/** Reads the records of the uuids or index entries from `start` on, but no more than a few megabytes of them. */
 export async function fetchPart(
   collection: CollectionInfo,
-  uuids: readonly Uuid[],
+  names: readonly (Uuid | IndexEntry)[],
   start: number,
   { transaction }: Pick<Execution, 'transaction'>,
   reader: TableReader = transaction.reader(collection),
 ): Promise<(StoredRecord | undefined)[]> {
   // A transaction that can write keeps the result of `getMany`, for the writes and locks that follow.
-  if (uuids.length === 1 && transaction.readOnly) return [await reader.get(uuids[0]!)];
+  if (names.length === 1 && transaction.readOnly) {
+    const name = names[0]!;
+    return [await reader.get(typeof name === 'string' ? name : name.uuid)];
+  }
   const records = await reader.getMany(
-    uuids.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
+    names.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
   );
   let [count, bytes] = [0, 1];
   // If the records are larger than expected, the rest is read again later.

@@ -115,9 +115,8 @@ export function recordScan(deps: IndexScanDeps): Source<StoredRecord> {
           yield batch.map(({ record }) => record!);
           continue;
         }
-        const uuids = batch.map((entry) => entry.uuid);
-        for (let start = 0; start < uuids.length;) {
-          const records = await fetchPart(deps.collection, uuids, start, run, reader);
+        for (let start = 0; start < batch.length;) {
+          const records = await fetchPart(deps.collection, batch, start, run, reader);
           start += records.length;
           run.counters.documentLookups += records.length;
           yield records.filter((record) => record !== undefined);

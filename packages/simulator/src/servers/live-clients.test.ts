@@ -61,6 +61,25 @@ test('idle subscriptions run no query, and send one keep-alive to each other nod
   }),
 );
 
+test('the leader of a shard tests the filter of a subscription on another node', longTest, () =>
+  withSqlCluster({}, async ({ cluster, followers: [follower] }) => {
+    const client = cluster.client({ urls: [urlOf(follower!.id)] });
+    const results = client.live('SELECT id FROM t WHERE n = $1', [5]);
+    await results.next();
+    const runs = async (): Promise<number> => {
+      await cluster.sleep(3000);
+      const metrics = await follower!.serve({ method: 'GET', path: '/metrics', headers: {} });
+      return Number(/^themis_live_runs_total (\d+)/m.exec(await metrics.text())![1]);
+    };
+    const before = await runs();
+    await client.sql('UPDATE t SET n = 4 WHERE id = 1');
+    expect(await runs()).toBe(before);
+    await client.sql('UPDATE t SET n = 5 WHERE id = 1');
+    expect((await results.next()).value).toEqual([{ id: 1 }]);
+    await client.close();
+  }),
+);
+
 test('a subscriber of a node that is cut off moves to another one', longTest, () =>
   withSqlCluster({}, async ({ cluster, leader, followers }) => {
     const client = cluster.client({

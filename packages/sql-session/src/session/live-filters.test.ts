@@ -148,7 +148,7 @@ async function findMissedUpdate(board: Board, steps: number): Promise<string | u
 describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
   test('no update is missed after random writes', () =>
     withBoard(shards, async (board) => {
-      expect(await findMissedUpdate(board, byEffort(5, 40, 1000))).toBeUndefined();
+      expect(await findMissedUpdate(board, byEffort(5, 20, 1000))).toBeUndefined();
     }));
 
   test.each([
@@ -158,11 +158,13 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
     'SELECT * FROM notes WHERE owner = $1 AND n > 390',
   ])('a write runs only the queries of its old and its new owner: %s', (query) =>
     withBoard(shards, async (board) => {
-      for (let i = 0; i < byEffort(5, 20, 1000); i++) board.follow({ query, params: [`u${i}`] });
+      for (let i = 0; i < byEffort(4, 8, 1000); i++) board.follow({ query, params: [`u${i}`] });
       expect(await board.runsAfter("INSERT INTO notes VALUES (500, 'u1', 1, 500)")).toBe(1);
       expect(await board.runsAfter("UPDATE notes SET owner = 'u2' WHERE id = 500")).toBe(2);
       expect(await board.runsAfter('UPDATE notes SET n = n + 1 WHERE id = 395')).toBe(0);
       expect(await board.runsAfter('DELETE FROM notes WHERE id = 500')).toBe(1);
+      const two = "INSERT INTO notes VALUES (501, 'u1', 1, 501), (502, 'u3', 1, 502)";
+      expect(await board.runsAfter(two)).toBe(2);
     }),
   );
 

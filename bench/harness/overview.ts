@@ -1,5 +1,5 @@
 // docs/performance.md: the results that matter to a user, in plain words. bench/results/README.md has all of them.
-import { plot } from './plot.ts';
+import { plot, plotRatios } from './plot.ts';
 import { ratioOf, isOurs, table, verdictOf, withUnit } from './report.ts';
 import { load } from './stored.ts';
 import type { Result } from './workload.ts';
@@ -36,11 +36,13 @@ const plotted: readonly Case[] = [
 const topics: readonly Topic[] = [
   {
     title: 'The queries of applications',
-    text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications with up to 20,000 rows in a table. A third of them also run under each of three policies. Each runs only six times, on a server that has just started.',
+    text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications with up to 20,000 rows in a table. A third of them also run under each of three policies. Each runs only six times, on a server that has just started. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms.\n\n![The ratios of all cases](images/applications.svg)',
     cases: [
       ['Geometric mean', 'applications', 'geometric mean'],
       ['Geometric mean without policies', 'applications', 'without a policy'],
       ['Worst statement', 'applications', 'worst statement'],
+      ['Cases', 'applications', 'statements'],
+      ['Cliffs', 'applications', 'cliffs'],
     ],
   },
   {
@@ -210,6 +212,12 @@ export function overviewPlot(): string {
     .flatMap(withPostgres)
     .map(({ label, result, peer }) => ({ label, ratio: ratioOf(result, peer!) }));
   return plot('One node, compared with PostgreSQL on two cores', bars);
+}
+
+export function applicationsPlot(): string {
+  const { samples = '' } = compare(['', 'applications', 'statements'])[0]?.result ?? {};
+  const ratios = samples.split(' ').map(Number);
+  return plotRatios('The CPU time of each statement, relative to PostgreSQL', ratios);
 }
 
 /** Replaces the rows of the README's table of speeds. */

@@ -34,6 +34,38 @@ export function plot(title: string, bars: readonly { label: string; ratio: numbe
   ]);
 }
 
+/** Draws a thin bar for each ratio of CPU times, from the lowest to the highest, on a logarithmic scale. */
+export function plotRatios(title: string, ratios: readonly number[]): string {
+  const area = { left: 60, width: width - 80, height: 220 };
+  const low = Math.floor(Math.log2(Math.min(1, ...ratios)));
+  const high = Math.ceil(Math.log2(Math.max(2, ...ratios)));
+  const yOf = (ratio: number): number =>
+    Math.round(top + (area.height * (high - Math.log2(ratio))) / (high - low));
+  const pitch = area.width / ratios.length;
+  const bars = ratios
+    .toSorted((a, b) => a - b)
+    .map((ratio, n) => ({
+      isWin: ratio < 1,
+      path: `M${(area.left + pitch * (n + 0.5)).toFixed(1)} ${yOf(1)}V${yOf(ratio)}`,
+    }));
+  const barsOf = (isWin: boolean, colour: string): string => {
+    const paths = bars.filter((bar) => bar.isWin === isWin).map(({ path }) => path);
+    return `<path d="${paths.join('')}" stroke="${colour}" stroke-width="${(pitch * 1.2).toFixed(1)}"/>`;
+  };
+  const grid = Array.from({ length: high - low + 1 }, (_, n) => 2 ** (low + n)).flatMap((ratio) => [
+    `<path d="M${area.left} ${yOf(ratio)}h${area.width}" stroke="${ratio === 1 ? '#555' : '#ddd'}"/>`,
+    text(area.left - 6, yOf(ratio) + 5, `${ratio}×`, ' text-anchor="end"'),
+  ]);
+  const bottom = top + area.height;
+  return svg(bottom + 36, [
+    text(12, 28, title, ' font-weight="bold"'),
+    ...grid,
+    barsOf(true, '#0072b2'),
+    barsOf(false, '#d55e00'),
+    text(area.left, bottom + 24, `${ratios.length} cases, from the best to the worst`),
+  ]);
+}
+
 /** Draws a panel for each series of points, two in a row. Both axes begin at zero. */
 export function plotLines(
   series: ReadonlyMap<string, readonly (readonly [number, number])[]>,

@@ -28,6 +28,8 @@ export interface Result {
   /** The server's CPU time per query. Unlike a rate, it remains valid on a busy machine. */
   readonly cpuMs?: number;
   readonly note?: string;
+  /** For a plot: the values that this one summarizes, separated by spaces. */
+  readonly samples?: string;
 }
 
 interface Described {

@@ -77,7 +77,8 @@ function lineOf(measured: Measured): string {
 }
 
 function* summaryOf(worstFirst: readonly Measured[], suffix: string): Generator<Result> {
-  yield ours(`statements${suffix}`, worstFirst.length, '');
+  const samples = worstFirst.map((each) => ratioOf(each).toPrecision(3)).join(' ');
+  yield { ...ours(`statements${suffix}`, worstFirst.length, ''), samples };
   yield ours(`cliffs${suffix}`, worstFirst.filter(isCliff).length, '');
   yield* relative(`geometric mean${suffix}`, geometricMean(worstFirst.map(ratioOf)));
   yield* relative(`worst statement${suffix}`, ratioOf(worstFirst[0]!));

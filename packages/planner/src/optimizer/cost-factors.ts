@@ -24,6 +24,8 @@ export const costs = {
   subquery: 5,
   /** Calling a function that is not inlined. */
   call: 50,
+  /** Starting a scan under a policy, which is tested by a query of its own. */
+  policyScan: 30,
   /** Starting a search of a text, vector or geo index. */
   search: 100,
   /** One hit of a ranked search. It is less than a fetch, because it saves computing the score or the distance. */

@@ -183,6 +183,19 @@ test('the estimated cost of a scan grows with the work of its policy', () =>
     }
   }));
 
+test('a table with a policy is scanned once rather than for each row of another', () =>
+  withNotes(async ({ sql }) => {
+    await sql.rows(
+      'INSERT INTO members SELECT i, 0 FROM generate_series(100, 197) i',
+      'CREATE INDEX ON notes (author, created)',
+      'CREATE POLICY own ON notes USING (team = 7)',
+      'SET ROLE app',
+    );
+    const plan = await sql.rows(`EXPLAIN ANALYZE SELECT person, n FROM members
+      LEFT JOIN (SELECT author, count(*) n FROM notes GROUP BY author) counts ON author = person`);
+    expect(plan.find((line) => line.includes('on notes'))).toContain('loops=1)');
+  }));
+
 test('a policy calls its function once for identical arguments, in each statement', () =>
   withNotes(async ({ measure, sql }) => {
     await sql.rows('CREATE POLICY own ON notes USING (is_member(team))', 'SET ROLE app');

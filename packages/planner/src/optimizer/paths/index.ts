@@ -35,7 +35,12 @@ export function accessPaths(request: PathRequest): readonly AccessPath[] {
   const paths = pathsWithoutPolicy(request);
   const perRow = request.context.statistics.policyCost?.(request.scan.collection) ?? 0;
   if (perRow === 0) return paths;
-  return paths.map((path) => ({ ...path, totalCost: path.totalCost + path.rows * perRow }));
+  return paths.map((path) => {
+    // Lookups by key are tested together.
+    const start = path.access.type === 'primary' ? 0 : costs.policyScan;
+    const totalCost = path.totalCost + start + path.rows * perRow;
+    return { ...path, startupCost: path.startupCost + start, totalCost };
+  });
 }
 
 function pathsWithoutPolicy(request: PathRequest): readonly AccessPath[] {

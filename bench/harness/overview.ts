@@ -36,7 +36,7 @@ const plotted: readonly Case[] = [
 const topics: readonly Topic[] = [
   {
     title: 'The queries of applications',
-    text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications with up to 20,000 rows in a table. A third of them also run under each of three policies. Each runs only six times, on a server that has just started. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms.\n\n![The ratios of all cases](images/applications.svg)',
+    text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications with up to 20,000 rows in a table. A third of them also run under each of three policies. Each runs only six times, on one shard of a server that has just started. Other work kept the machine busy during this run. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms.\n\n![The ratios of all cases](images/applications.svg)',
     cases: [
       ['Geometric mean', 'applications', 'geometric mean'],
       ['Geometric mean without policies', 'applications', 'without a policy'],

@@ -142,7 +142,7 @@ export class ShardWatches {
       recent.changedSince(keyText(this.#shard.keys.meta(metaName.ownedRanges)), since) ||
       isWritten(registration);
     const visible = Promise.allSettled(
-      hasChanged || missed.length > 0 ? [pipeline.visibleUpTo(clock.last)] : [],
+      hasChanged || missed.length > 0 ? [Promise.resolve(pipeline.visibleUpTo(clock.last))] : [],
     );
     const report = (): void => void visible.then(() => this.#invalidate(entry));
     const filtered = registration.filtered.map((each) => ({

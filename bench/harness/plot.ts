@@ -36,7 +36,7 @@ export function plot(title: string, bars: readonly { label: string; ratio: numbe
 
 /** Draws a thin bar for each ratio of CPU times, from the lowest to the highest, on a logarithmic scale. */
 export function plotRatios(title: string, ratios: readonly number[]): string {
-  const area = { left: 60, width: width - 80, height: 220 };
+  const area = { left: 80, width: width - 100, height: 220 };
   const low = Math.floor(Math.log2(Math.min(1, ...ratios)));
   const high = Math.ceil(Math.log2(Math.max(2, ...ratios)));
   const yOf = (ratio: number): number =>

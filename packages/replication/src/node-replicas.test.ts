@@ -43,9 +43,9 @@ test('the shards of a node recover independently from crashes and partitions', l
     group.heal();
     for (const shard of shards) {
       await expectEqual(group, nodes, shard);
-      const replica = group.replica(1, shard);
-      await replica.awaitReadable(strong, soon);
-      expect([await get(replica, 'k'), await get(replica, 'n')]).toEqual([10 * shard, 100 * shard]);
+      await group.replica(1, shard).awaitReadable(strong, soon);
+      const leader = await group.leader(nodes, shard);
+      expect([await get(leader, 'k'), await get(leader, 'n')]).toEqual([10 * shard, 100 * shard]);
     }
   }),
 );

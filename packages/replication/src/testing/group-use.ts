@@ -44,7 +44,7 @@ export function put({ store }: Replica, key: string, n: number): Promise<bigint>
   });
 }
 
-/** Reads the state of the replica, whether or not it is the leader. */
+/** Reads the state of a replica. Except on shard 1, it must be the leader, because a routed read addresses shard 1. */
 export function get({ store }: Replica, key: string): Promise<unknown> {
   return withCoordinator(store, async (all) => {
     const t = all.begin({ readOnly: true });

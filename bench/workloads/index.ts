@@ -46,6 +46,7 @@ import { memory } from './operations/memory.ts';
 import { restart } from './operations/restart.ts';
 import { securityCost } from './security/cost.ts';
 import { securityDrills } from './security/drills.ts';
+import { hostilePerson } from './security/hostile-person.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
@@ -138,6 +139,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     restart,
     securityCost,
     securityDrills,
+    hostilePerson,
     channelCost,
     raft,
   ].map((workload) => [workload.name, workload]),

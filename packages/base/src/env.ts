@@ -110,8 +110,10 @@ export interface Timers {
   /**
    * The milliseconds for which this turn of the event loop has lasted, at least since the first call in it. Absent in a
    * simulation, where computing takes no time.
+   *
+   * @param isExact If false, the call is cheaper, but the measurement may begin only with the next one.
    */
-  turnMs?(): number;
+  turnMs?(isExact: boolean): number;
 }
 
 export interface Random {

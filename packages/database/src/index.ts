@@ -30,6 +30,7 @@ export {
   type QueryGrant,
 } from './access/principal.ts';
 export { allowedForBrowsers, refusedForBrowsers, type TokenLimits } from './access/browsers.ts';
+export { StatementSlots } from './access/statement-slots.ts';
 export {
   allNamespaces,
   Rights,

@@ -120,6 +120,64 @@ describe('with retry priority after a conflict', () => {
       expect(env.clock.monotonicMs() - start).toBeLessThan(5000);
     }));
 
+  test.each([
+    [false, ['retry', 'price', 'order']],
+    [true, ['price', 'retry', 'order']],
+  ])('with locksOnlyWrittenRows %s, the order of commits is %j', (locksOnlyWrittenRows, expected) =>
+    withStore(4, async ({ store, env }) => {
+      const c = await store.createCollection('default', { name: 'c' });
+      await write(store, (t) =>
+        t.writer(c).insertMany([doc({ _key: 'price' }), doc({ _key: 'order' })]),
+      );
+      const order: string[] = [];
+      const change = (key: string): Promise<unknown> =>
+        write(store, (t) => t.writer(c).update(idOf(c, key), doc({ at: order.length })));
+      const first = store.begin({ locksOnlyWrittenRows });
+      await first.reader(c).get(idOf(c, 'price'));
+      await first.writer(c).update(idOf(c, 'order'), doc({ by: 'first' }));
+      await change('price');
+      await expect(first.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+      const priorityLock = await store.acquirePriority(first);
+      const others = ['price', 'order'].map((key) => change(key).then(() => order.push(key)));
+      await env.timers.sleep(500);
+      order.push('retry');
+      priorityLock.end();
+      await Promise.all(others);
+      expect(order).toEqual(expected);
+    }),
+  );
+
+  test.each([
+    [false, 'waits'],
+    [true, 'removed'],
+  ])(
+    'with locksOnlyWrittenRows %s, a retry that has queued for a row that it reads: the next removal %s',
+    (locksOnlyWrittenRows, expected) =>
+      withStore(4, async ({ store }) => {
+        const c = await store.createCollection('default', { name: 'c' });
+        await write(store, (t) => t.writer(c).insert(doc({ _key: 'price' })));
+        const remove = (t: Transaction): Promise<string> =>
+          Promise.resolve(
+            t.locks!.runStatement(() => t.writer(c).remove(idOf(c, 'price')), { timeoutMs: 100 }),
+          ).then(
+            () => 'removed',
+            () => 'waits',
+          );
+        const first = store.begin({ locksOnlyWrittenRows, attempt: 1 });
+        await first.reader(c).get(idOf(c, 'price'));
+        await first.writer(c).insert(doc({ _key: 'order' }));
+        const earlier = store.begin({ lockSession: 'earlier' });
+        await remove(earlier);
+        await expect(first.commit()).rejects.toMatchObject({ code: 'WRITE_CONFLICT' });
+        earlier.rollback();
+        const priorityLock = await store.acquirePriority(first);
+        const later = store.begin({ lockSession: 'later' });
+        expect(await remove(later)).toBe(expected);
+        later.rollback();
+        priorityLock.end();
+      }),
+  );
+
   test('a waiting commit fails when its signal aborts', () =>
     withStore(4, async ({ store }) => {
       const c = await store.createCollection('default', { name: 'c' });

@@ -15,6 +15,7 @@ import type {
   Timestamp,
   TransactionOptions,
   WriteOrigin,
+  WriterScheduler,
   CollectionRules,
   CatalogView,
 } from '@themisdb/storage';
@@ -50,6 +51,8 @@ export class TransactionState {
   readonly options: TransactionOptions;
   readonly readOnly: boolean;
   readonly priorityLock: PriorityHolder | undefined;
+  /** Set if the transaction works for a caller. */
+  scheduler: WriterScheduler | undefined;
   readonly reads: ReadState;
   /** The part that locks rows. Undefined while the transaction is optimistic. */
   locks: PessimisticLocks | undefined;
@@ -187,7 +190,7 @@ export class TransactionState {
   }
 
   get tableLocks(): TableLocks {
-    if (this.options.mayLockTables === false)
+    if (this.options.locksOnlyWrittenRows === true)
       throw themisError('LIMIT_EXCEEDED', {
         message:
           'a write of this size would lock its whole table, which this caller may not; write fewer rows at a time',
@@ -218,6 +221,8 @@ export class TransactionState {
   timeSlice(lengthMs?: number): TimeSlice {
     const wait = async (yielding: Promise<void>): Promise<void> => {
       await this.waitFor(yielding);
+      const turn = this.scheduler?.awaitTurn();
+      if (turn !== undefined) await this.waitFor(turn);
       this.mustBeOpen();
     };
     return new TimeSlice(this.deps.env, wait, lengthMs, true);

@@ -15,6 +15,7 @@ import {
   type Timestamp,
   type Transaction,
   type Writer,
+  type WriterScheduler,
   type TableReader,
   type TableWriter,
   type TransactionConstraints,
@@ -335,7 +336,8 @@ export class StoreTransaction implements Transaction {
     this.#state.chargeTo(memory);
   }
 
-  writeAs(writer: Writer): void {
+  writeAs(writer: Writer, scheduler?: WriterScheduler): void {
+    this.#state.scheduler = scheduler;
     this.#state.origin.writer = writer;
   }
 

@@ -15,7 +15,7 @@ export function isBrowser(owner: Owner, isAllowed: Authorizer): boolean {
 }
 
 /**
- * The time limits of a browser, in milliseconds. None of its options or settings can raise them. The reference describes them
+ * The limits of a browser. None of its options or settings can raise them. The reference describes them
  * as the settings `limits.token…`.
  */
 export interface TokenLimits {
@@ -24,6 +24,8 @@ export interface TokenLimits {
   /** Also the longest time for which a lock is held. */
   readonly tokenTransactionMs: number;
   readonly tokenIdleMs: number;
+  /** See `StatementSlots`. */
+  readonly tokenConcurrencyMax: number;
 }
 
 const listOf = (...lines: string[]): ReadonlySet<string> => new Set(lines.join(', ').split(', '));

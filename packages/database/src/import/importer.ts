@@ -22,6 +22,7 @@ import {
   runTransaction,
   type RowEncoder,
   type RowEncoderOptions,
+  type RunOptions,
   type Store,
   type Transaction,
 } from '@themisdb/storage';
@@ -539,8 +540,9 @@ export class Importer implements NdjsonSink {
     this.#options.memory?.add(-batch.bytes);
   }
 
-  get #transactionOptions(): { isolation: 'snapshot'; lockTimeoutMs: number | undefined } {
-    return { isolation: 'snapshot', lockTimeoutMs: this.#options.lockTimeoutMs };
+  get #transactionOptions(): RunOptions {
+    const { lockTimeoutMs, mayLockTable } = this.#options;
+    return { isolation: 'snapshot', lockTimeoutMs, locksOnlyWrittenRows: mayLockTable === false };
   }
 
   async #prepare(part: ImportPart, lastLine: number): Promise<Prepared> {

@@ -96,6 +96,10 @@ export class LiveQuery implements Rerun {
     return callerNameOf(this.owner.principal);
   }
 
+  get runningMax(): number | undefined {
+    return this.#host.database.tokenLimitsOf(this.owner)?.tokenConcurrencyMax;
+  }
+
   get isClosed(): boolean {
     return this.#state === 'closed';
   }

@@ -21,7 +21,24 @@ test.each([
       });
     const startMs = env.clock.monotonicMs();
     const flood = Array.from({ length: 150 }, () => add('eve'));
-    expect((await add('ann')) - startMs).toBeLessThan(3 * runMs);
+    expect((await add('ann')) - startMs).toBeLessThan(runMs);
     await Promise.all(flood);
   }),
 );
+
+test('a browser runs only a few of its queries at once', () =>
+  withDatabase({}, async ({ env }) => {
+    const queue = new RerunQueue(env, new AbortController().signal);
+    const boundary = new BugBoundary(env, () => undefined);
+    let started = 0;
+    const run = (): Promise<void> => {
+      started++;
+      return env.timers.sleep(1000);
+    };
+    for (let i = 0; i < 5; i++)
+      queue.add({ caller: 'eve', costMs: 0, runningMax: 3, boundary, run });
+    await env.timers.sleep(500);
+    expect(started).toBe(3);
+    await env.timers.sleep(2000);
+    expect(started).toBe(5);
+  }));

@@ -5,6 +5,7 @@ import { loadSqlParser, type SqlParser } from '@themisdb/sql';
 import type { CollectionSpec } from '@themisdb/catalog';
 import type { ChangeFeed, Store } from '@themisdb/storage';
 import { isBrowser, type TokenLimits } from '../access/browsers.ts';
+import { StatementSlots } from '../access/statement-slots.ts';
 import { takeOverRule } from '../access/may-take-over.ts';
 import { isAllowed, type Authorizer } from '../access/permission.ts';
 import type { Owner } from '../access/principal.ts';
@@ -75,6 +76,7 @@ export class OpenDatabase {
   readonly limits: DatabaseLimits;
   readonly transactions: OpenTransactions;
   readonly cursors: Cursors;
+  readonly statementSlots: StatementSlots;
   readonly calls: Readonly<Record<'cursor' | 'transaction', AbandonedCalls>> = {
     cursor: new AbandonedCalls((matches) => this.cursors.closeOf(matches)),
     transaction: new AbandonedCalls((matches) => this.transactions.rollbackOf(matches)),
@@ -129,6 +131,7 @@ export class OpenDatabase {
       makeId,
       onFailure,
     });
+    this.statementSlots = new StatementSlots(env.timers, (owner) => this.tokenLimitsOf(owner));
     this.idempotency = new Idempotency(store, cipher, this.isAllowed);
   }
 

@@ -179,7 +179,7 @@ export class OpenTransactions {
       namespace,
       priorityLock: turn,
       lockTimeoutMs: tokenLimits?.tokenLockWaitMs,
-      mayLockTables: tokenLimits === undefined,
+      locksOnlyWrittenRows: tokenLimits !== undefined,
       isLongLived: true,
       signal: () => entry.committer?.signal,
     };
@@ -246,6 +246,12 @@ export class OpenTransactions {
   /** Returns the SQL session of a transaction that is open on this node. @throws The errors of `find`. */
   sqlOf(id: string, user: Owner): OpenTransaction['sql'] {
     return this.#open.get(id)?.sql && this.#find(id, user).sql;
+  }
+
+  /** Returns a transaction of `user` that is open on this node, without counting as a use of it. */
+  peek(id: string, user: Owner): Transaction | undefined {
+    const entry = this.#open.get(id);
+    return entry !== undefined && isOwner(entry.owner, user) ? entry.live : undefined;
   }
 
   /** Runs `work` after all earlier requests in this transaction have finished. @throws TRANSACTION_ENDED */

@@ -187,7 +187,9 @@ export class Session implements TransactionSource {
     const given = merge(this.caller.consistency, options);
     const lockTimeoutMs = this.database.tokenLimitsOf(this.caller)?.tokenLockWaitMs;
     const all =
-      lockTimeoutMs === undefined ? given : merge(given, { lockTimeoutMs, mayLockTables: false });
+      lockTimeoutMs === undefined
+        ? given
+        : merge(given, { lockTimeoutMs, locksOnlyWrittenRows: true });
     return this.authorize(this.database.store.begin(all));
   }
 
@@ -203,7 +205,7 @@ export class Session implements TransactionSource {
     // The server's own records, such as logins, must be writable when callers have used up the memory.
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
       transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
-    transaction.writeAs?.(caller);
+    transaction.writeAs?.(caller, this);
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
     return caller.principal.type === 'unrestricted' &&
@@ -264,6 +266,9 @@ export class Session implements TransactionSource {
         const result = working instanceof Promise ? await working : working;
         const validating = transaction.validate();
         if (validating !== undefined) await validating;
+        // Reads that have waited for the disk end together, and the caller goes on to encode the result.
+        const turn = working instanceof Promise ? this.awaitTurn() : undefined;
+        if (turn !== undefined) await turn;
         return result;
       } catch (thrown) {
         throw await validatedError(transaction, thrown);
@@ -340,9 +345,14 @@ export class Session implements TransactionSource {
     );
   }
 
-  /** See `QueryEngine.admit`. The wait ends with an error once the caller's deadline has passed. */
+  /** See `QueryEngine.admit`. */
+  awaitTurn(): Promise<void> | undefined {
+    return this.database.queries.admit(holderOf(this.caller.principal));
+  }
+
+  /** Like `awaitTurn`, but the wait ends with an error once the caller's deadline has passed. */
   admit(): Promise<void> | undefined {
-    const turn = this.database.queries.admit(holderOf(this.caller.principal));
+    const turn = this.awaitTurn();
     return turn && this.caller.wait(turn);
   }
 

@@ -258,6 +258,8 @@ const parametersMax = 65_535;
 const nodesMax = 10_000;
 /** Binding cannot be interrupted, and this many characters take it about a second. */
 const expandedMax = 2_000_000;
+/** The same limits for a browser, which must not keep the others waiting for that long. */
+const forBrowsers = { queriesMax: 1000, expandedMax: 400_000 };
 /** A column of an item of FROM costs about as much as so many characters. */
 export const columnWeight = 20;
 
@@ -343,6 +345,8 @@ export class BindContext {
   readonly #attributesRead = new Map<string, Set<string>>();
   #nextId = 1;
   #queries = 0;
+  readonly #queriesMax: number;
+  readonly #expandedMax: number;
   #expanded = 0;
 
   constructor(
@@ -356,6 +360,9 @@ export class BindContext {
     this.binders = binders;
     this.parameterTypes = [...parameterTypes];
     this.values = values;
+    const isBrowser = schema.context.catalog.hasTokenLimits === true;
+    this.#queriesMax = isBrowser ? forBrowsers.queriesMax : nodesMax;
+    this.#expandedMax = isBrowser ? forBrowsers.expandedMax : expandedMax;
   }
 
   id(): number {
@@ -422,18 +429,18 @@ export class BindContext {
   /** Counts a query. Views and WITH queries are bound again for each reference, which can take exponential time. */
   countQuery(): void {
     this.caller?.countQuery();
-    if (++this.#queries > nodesMax) throw tooComplex();
+    if (++this.#queries > this.#queriesMax) throw tooComplex();
   }
 
   /** Counts the text that a name stands for, such as the query of a view or the body of a function. @throws 54001 */
   countExpansion(characters: number): void {
     this.caller?.countExpansion(characters);
-    if ((this.#expanded += characters) > expandedMax) throw tooComplex();
+    if ((this.#expanded += characters) > this.#expandedMax) throw tooComplex();
   }
 
   /** Whether an optional expansion leaves enough for the rest of the statement. */
   canExpand(characters: number): boolean {
-    return this.#expanded + characters < expandedMax / 2;
+    return this.#expanded + characters < this.#expandedMax / 2;
   }
 
   /** Returns a new variable. `hint` makes it recognizable in EXPLAIN. */

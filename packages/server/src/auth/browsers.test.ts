@@ -181,6 +181,22 @@ describe.each(Object.entries(kinds))('with %s', (_, issue) => {
     expect(acquire).not.toHaveBeenCalled();
   });
 
+  test('a write that the server may repeat gets priority only over the rows that it writes', async () => {
+    const begin = vi.spyOn(Coordinator.prototype, 'begin');
+    onTestFinished(() => begin.mockRestore());
+    await post(token, '/query/aql', {
+      query: 'FOR p IN prices INSERT { id: 101, author: "eve" } INTO notes',
+    });
+    await post(token, '/entity/notes', { id: 102, author: 'eve' });
+    await server.send('POST', '/collections/notes/import', {
+      body: '{"id": 103, "author": "eve"}',
+      headers: { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' },
+    });
+    expect((await sql('DELETE FROM notes WHERE id > 100')).json.command_tag).toBe('DELETE 3');
+    const writes = begin.mock.calls.filter(([options]) => options?.readOnly !== true);
+    expect(writes.filter(([options]) => options?.locksOnlyWrittenRows !== true)).toEqual([]);
+  });
+
   test('it can create a temporary table once its role was granted that by name', async () => {
     await admin.query('GRANT TEMPORARY ON DATABASE "default" TO web');
     onTestFinished(

@@ -308,6 +308,12 @@ describe('the holder of a token', () => {
     expect(await outcomeOf((await connect(ann)).query(text))).toBe('54000');
   });
 
+  test('has a smaller budget for binding a statement', async () => {
+    const text = `SELECT FROM t WHERE ${'EXISTS (SELECT) AND '.repeat(1001)} true`;
+    expect(await outcomeOf((await connect(ann)).query(text))).toBe('54001');
+    await admin.query(`PREPARE large AS ${text}`);
+  });
+
   test.each([
     'RETURN LENGTH(NOOPT(1..1250001))',
     'RETURN LENGTH(ZIP(1..12501, 1..12501))',

@@ -366,6 +366,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     max: 86_400_000,
     summary: 'Idle time after which a transaction of such a caller is rolled back.',
   },
+  'limits.tokenConcurrencyMax': {
+    type: 'integer',
+    default: 8,
+    min: 1,
+    max: 10_000,
+    summary:
+      'Maximum number of statements that such a caller runs on a node at once. The others wait for up to half of `limits.tokenStatementMs`.',
+  },
   'limits.changefeedWaitMs': {
     type: 'duration',
     default: 60_000,

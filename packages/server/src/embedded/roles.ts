@@ -36,6 +36,7 @@ export function withRoles(
       tokenLockWaitMs: serverDefault('tokenLockWaitMs'),
       tokenTransactionMs: serverDefault('tokenTransactionMs'),
       tokenIdleMs: serverDefault('tokenIdleMs'),
+      tokenConcurrencyMax: serverDefault('tokenConcurrencyMax'),
     },
     isAllowed: (principal, request) => access.isAllowed(trusted(principal), request),
     roles: {

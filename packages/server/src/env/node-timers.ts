@@ -31,17 +31,17 @@ export const nodeTimers: Timers = {
     return new Promise((resolve) => void setImmediate(resolve));
   },
   defer: (run) => void setImmediate(runShared, run),
-  turnMs() {
+  turnMs(isExact) {
     const nowMs = performance.now();
     if (probeStartMs !== undefined) return nowMs - probeStartMs;
-    if (nowMs - probeEndMs < probeIntervalMs) return 0;
+    if (!isExact && nowMs - probeEndMs < probeIntervalMs) return 0;
     probeStartMs = nowMs;
     setImmediate(endProbe);
     return 0;
   },
 };
 
-/** `turnMs` waits for an immediate. Short requests share one, so the result can be too low by this much. */
+/** `turnMs` waits for an immediate. Short requests share one, unless the result must be exact. */
 const probeIntervalMs = 2;
 let probeStartMs: number | undefined;
 let probeEndMs = -Infinity;

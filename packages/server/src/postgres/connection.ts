@@ -43,6 +43,7 @@ import {
   type SqlRow,
   type SqlSessionOptions,
 } from '@themisdb/sql-session';
+import type { Transaction } from '@themisdb/storage';
 import { cancelledByUser, shuttingDown, sqlOperation } from '../contract/sql-connections.ts';
 import { sessionStateParameter } from '../contract/local-clients.ts';
 import { brokenInvariant, isBug } from '../requests/broken-invariant.ts';
@@ -67,6 +68,8 @@ const credentialEnded = (): Error =>
 const noTurn = (): void => undefined;
 /** The types of the messages that a client may send after its login. */
 export const knownTypes = 'QPBDECSHXFdcf';
+/** The messages that need one of the `StatementSlots`. */
+const statementTypes = 'QPBE';
 
 export type Login = Pick<
   SqlSessionOptions,
@@ -255,17 +258,21 @@ export class Connection implements Batch<SqlServices> {
       if ('dcf'.includes(frame.type) || (this.#isSkipping && frame.type !== 'S')) continue;
       if (!this.#isInBatch) this.arrivedMs = this.services.env.clock.monotonicMs();
       this.#isInBatch = true;
-      const turn = frame.type === 'S' ? undefined : this.#awaitTurn();
-      if (turn !== undefined) yield turn;
-      if (wire.isClosed) return;
       const endsBatch = frame.type === 'Q' || frame.type === 'S' || frame.type === 'F';
       let hasFailed = false;
       try {
+        const entering = statementTypes.includes(frame.type) ? this.#takeSlot() : undefined;
+        if (entering !== undefined) yield entering;
+        const turn = frame.type === 'S' ? undefined : this.#awaitTurn();
+        if (turn !== undefined) yield turn;
+        if (wire.isClosed) return;
         const handling = this.#handle(frame);
         if (handling !== undefined) yield handling;
       } catch (error) {
         this.#fail(error);
         hasFailed = true;
+      } finally {
+        this.services.database.statementSlots.leave(this);
       }
       this.#isSkipping = hasFailed && !endsBatch;
       const mustFlush = hasFailed || frame.type === 'H' || wire.out.length >= flushBytes;
@@ -280,6 +287,18 @@ export class Connection implements Batch<SqlServices> {
       // A mere yield from a socket's callback would resume before the next poll for I/O.
       if (frame.length >= longMessageBytes) yield this.services.env.timers.sleep(1);
     }
+  }
+
+  get openTransaction(): Transaction | undefined {
+    return this.session.block.transaction;
+  }
+
+  /** The client can cancel the wait, as it can cancel a statement. */
+  #takeSlot(): Awaitable<void> {
+    const entering = this.services.database.statementSlots.enter(this, this.session.access.caller);
+    if (entering === undefined) return undefined;
+    this.#source = undefined;
+    return this.session.work(() => entering);
   }
 
   readonly #awaitTurn = (): Promise<void> | undefined =>

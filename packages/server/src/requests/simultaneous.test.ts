@@ -74,6 +74,23 @@ test('requests over HTTP take turns', async () => {
 });
 
 test.each([
+  ['sql', 'SELECT repeat($1, 500000) FROM generate_series(1, 4)', ['x']],
+  ['aql', 'FOR i IN 1..4 RETURN REPEAT(@a, 500000)', { a: 'x' }],
+])('the encoding of long results of %s takes turns', async (language, query, params) => {
+  const from = Buffer.from.bind(Buffer) as (...given: unknown[]) => Buffer;
+  vi.spyOn(Buffer, 'from').mockImplementation(((...given: unknown[]) => {
+    if (typeof given[0] === 'string' && given[0].includes('x'.repeat(100))) hold();
+    return from(...given);
+  }) as never);
+  await Promise.all(
+    Array.from({ length: clients }, () =>
+      server.send('POST', `/query/${language}`, { json: { query, params } }),
+    ),
+  );
+  expectTurns();
+});
+
+test.each([
   ['binding', 'SELECT 1 AS c#', slowDownBinding],
   ['the first time slice', `SELECT ${slowCall}`, slowDownCall],
   [

@@ -1,6 +1,6 @@
 // No caller holds the event loop for a second. Each input grows until the server refuses it, or until it fills a request,
-// and the server measures the longest turn of its loop in processor time. The files `stalls.test.ts` in `sql` and
-// `expression` do so for the built-in functions of SQL and AQL.
+// and the server measures the longest turn of its loop in processor time. Each input is then sent 50 times at once. The files
+// `stalls.test.ts` in `sql` and `expression` do so for the built-in functions of SQL and AQL.
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -51,6 +51,9 @@ import { readResponse, type TestResponse } from '../testing/test-server.ts';
 const turnMsMax = 1000;
 /** Work that has paused regularly for this much processor time is cancelled. */
 const workMsMax = { input: 5000, widest: 2000, hostile: 400 };
+const copies = 50;
+/** An input of this cost stalls the server for two seconds, unless its copies take turns. */
+const copyMs = (2 * turnMsMax) / copies;
 const requestBytesMax = 16_700_000;
 const inWork = { 'x-themis-namespace': 'work' };
 let running: ServerProcess | undefined;
@@ -122,12 +125,18 @@ async function withCpuLimit<Result>(cpuMsMax: number, sending: Promise<Result>):
 /** Sends an input, and returns the reason if it is refused. */
 type Send = (text: string) => Promise<string | undefined>;
 
-/** Returns the longest turn for any size of an input, or the first that is too long. */
+/** The longest turn for an input with a number of repetitions. */
+interface Turn {
+  readonly ms: number;
+  readonly count: number;
+}
+
+/** Returns the longest turn for any size of an input, or the first that is too long, and that of the largest accepted size. */
 async function longestTurn(
   template: string,
   setUp: () => Promise<void>,
   send: Send,
-): Promise<{ ms: number; count: number }> {
+): Promise<{ longest: Turn; accepted: Turn }> {
   const countMax = countFor(template, requestBytesMax);
   let longest = { ms: 0, count: 0 };
   let accepted = longest;
@@ -154,13 +163,43 @@ async function longestTurn(
     const growth = gap < Infinity ? Math.sqrt(gap) : Math.min(16, (2 * turnMsMax) / accepted.ms);
     count = Math.round(accepted.count * growth);
   }
-  return longest;
+  return { longest, accepted };
 }
 
-async function expectShortTurns(...input: Parameters<typeof longestTurn>): Promise<void> {
-  const { ms, count } = await longestTurn(...input);
+/** Sends an input several times at once, and returns the longest turn. The copies may conflict with each other. */
+async function turnOfCopies(count: number, send: () => ReturnType<Send>): Promise<number> {
+  await takeTurnMs();
+  const sending = Promise.all(Array.from({ length: count }, send));
+  const refusals = await withCpuLimit(workMsMax.widest, sending);
+  expect(refusals.join()).not.toMatch(/XX000|INTERNAL|closed/);
+  return takeTurnMs();
+}
+
+async function expectShortTurns(
+  template: string,
+  setUp: () => Promise<void>,
+  send: Send,
+  sendCopy: Send = send,
+): Promise<void> {
+  const { longest, accepted } = await longestTurn(template, setUp, send);
+  const { ms, count } = longest;
   console.info(`${Math.round(ms)} ms with ${count} repetitions`);
   expect(ms, `with ${count} repetitions`).toBeLessThan(turnMsMax);
+  // At full size, the copies would take a minute.
+  const smaller = Math.max(
+    2,
+    Math.floor(
+      Math.min(
+        accepted.count * Math.min(1, copyMs / accepted.ms),
+        countFor(template, requestBytesMax / 10),
+      ),
+    ),
+  );
+  const text = expand(template, smaller);
+  await setUp();
+  const togetherMs = await turnOfCopies(copies, () => sendCopy(text));
+  console.info(`${Math.round(togetherMs)} ms for ${copies} copies with ${smaller} repetitions`);
+  expect(togetherMs, `${copies} copies with ${smaller} repetitions`).toBeLessThan(turnMsMax);
 }
 
 async function sendStatement(text: string): ReturnType<Send> {
@@ -173,6 +212,10 @@ async function sendStatement(text: string): ReturnType<Send> {
     await client.end();
   }
 }
+
+/** Definitions are rolled back, because 50 of them on one table would be a larger input. */
+const sendCopyOfStatement: Send = (text) =>
+  sendStatement(/^(CREATE|ALTER)/.test(text) ? `BEGIN; ${text}; ROLLBACK` : text);
 
 async function sendMessages(...messages: readonly Uint8Array[]): ReturnType<Send> {
   const client = new RawClient(Number(new URL(server.url).port));
@@ -213,6 +256,13 @@ async function slowOnesOf(
     const ms = await takeTurnMs();
     if (ms >= turnMsMax) slow.push(`${request.name.slice(0, 200)}: ${Math.round(ms)} ms`);
     turns.push(ms);
+    // The copies of a cheaper request cannot fill a turn, and fewer copies of a costlier one suffice.
+    if (ms < turnMsMax / copies || ms >= turnMsMax) continue;
+    const count = Math.min(copies, Math.ceil((copies * copyMs) / ms) + 1);
+    const togetherMs = await turnOfCopies(count, () => sendRequest(request));
+    // A piece of work may begin in a turn that another one has not yet been found to fill.
+    if (togetherMs >= turnMsMax + ms)
+      slow.push(`${count} × ${request.name.slice(0, 200)}: ${Math.round(togetherMs)} ms`);
   }
   console.info(`${Math.round(Math.max(...turns))} ms in ${turns.length} requests`);
   return slow;
@@ -444,7 +494,7 @@ describe('the longest turn of the event loop is below a second', onLinux, () => 
   });
 
   test.each(statements)('for the statement %s', (template) =>
-    expectShortTurns(template, newTables, sendStatement),
+    expectShortTurns(template, newTables, sendStatement, sendCopyOfStatement),
   );
 
   test.each(messages)('for the message %s', (_, template, encode) =>
@@ -513,9 +563,9 @@ describe('the longest turn of the event loop is below a second', onLinux, () => 
   });
 
   test.each(Object.entries(grpc))('for the gRPC method %s', (_, [template, call]) => {
-    const db = connectGrpc(server.url);
+    // One connection does not buffer 50 large messages.
     return expectShortTurns(template, newCollections, (text) =>
-      call(db, text).then(() => undefined, String),
+      call(connectGrpc(server.url), text).then(() => undefined, String),
     );
   });
 

@@ -43,6 +43,8 @@ export class Listener implements Subscriber {
   #committed = none;
   #queue: (readonly [Notification, Timestamp])[] = [];
   #queuedBytes = 0;
+  /** The largest transaction since the queue was empty. It arrives at once, so it does not show that the client is behind. */
+  #largestBytes = 0;
   /** Defined while the listener is subscribed. */
   #memory: Lease | undefined;
   #hasSent = false;
@@ -59,9 +61,11 @@ export class Listener implements Subscriber {
 
   /** The share of its queue that is in use. */
   get usage(): number {
-    return (
-      this.#queuedBytes / Math.min(queuedBytesMax, this.#session.database.queries.memory.max / 16)
-    );
+    return Math.min(1, this.#queuedBytes / this.#bytesMax);
+  }
+
+  get #bytesMax(): number {
+    return Math.min(queuedBytesMax, this.#session.database.queries.memory.max / 16);
   }
 
   get hasQueued(): boolean {
@@ -134,17 +138,20 @@ export class Listener implements Subscriber {
   }
 
   receive(notifications: readonly Notification[], committed: Timestamp): void {
-    for (const each of notifications) {
-      if (!this.#channels.has(each.channel) && !this.#committed.has(each.channel)) continue;
-      this.#queuedBytes += bytesOf(each);
-      if (this.usage > 1 || !this.#memory!.tryAdd(bytesOf(each)))
-        return this.fail(
-          sqlError('54000', 'too many notifications in the NOTIFY queue', {
-            hint: 'A listener must read its notifications, and must not stay in a transaction.',
-          }),
-        );
-      this.#queue.push([each, committed]);
-    }
+    const wanted = notifications.filter(
+      ({ channel }) => this.#channels.has(channel) || this.#committed.has(channel),
+    );
+    const bytes = wanted.reduce((sum, each) => sum + bytesOf(each), 0);
+    this.#largestBytes = Math.max(bytes, this.hasQueued ? this.#largestBytes : 0);
+    this.#queuedBytes += bytes;
+    const isBehind = this.#queuedBytes - this.#largestBytes > this.#bytesMax;
+    if (isBehind || (bytes > 0 && !this.#memory!.tryAdd(bytes)))
+      return this.fail(
+        sqlError('54000', 'too many notifications in the NOTIFY queue', {
+          hint: 'A listener must read its notifications, and must not stay in a transaction.',
+        }),
+      );
+    for (const each of wanted) this.#queue.push([each, committed]);
     if (this.hasQueued) this.#owner!.notified?.();
   }
 

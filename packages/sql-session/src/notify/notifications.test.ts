@@ -52,6 +52,18 @@ test('LISTEN and UNLISTEN are transactional, and bad arguments are refused', () 
     expect(await sql.must('SELECT pg_listening_channels()')).toBe('');
   }));
 
+test('a listener receives a transaction that is larger than its queue, and the next one', () =>
+  withDatabase({ queryLimits: { memoryBytesTotalMax: 4_000_000 } }, async ({ open }) => {
+    const worker = new TestConnection(open);
+    await worker.must('LISTEN c');
+    await worker.must(
+      "SELECT pg_notify('c', i || repeat('x', 7000)) FROM generate_series(1, 50) i",
+    );
+    await worker.must('NOTIFY c');
+    expect(worker.session.listener.take()).toHaveLength(51);
+    worker.session.close();
+  }));
+
 test('a listener that never reads is closed, and the others go on', () =>
   withDatabase({ queryLimits: { memoryBytesTotalMax: 4_000_000 } }, async ({ open }) => {
     const [sender, deaf] = [new TestConnection(open), new TestConnection(open)];

@@ -75,9 +75,7 @@ export class CallStack {
   constructor(env: Env, session: HeapConsumer & Pick<CodeSession, 'access'>) {
     this.#session = session;
     this.#env = env;
-    const { caller, database } = session.access;
-    const admit = (): Promise<void> | undefined =>
-      database.queries.admit(holderOf(caller.principal));
+    const admit = (): Promise<void> | undefined => session.access.awaitTurn();
     this.#slice = new TimeSlice(env, (yielding) => yielding.then(admit), sliceMs, true);
   }
 

@@ -115,7 +115,8 @@ export class StatementPreparer implements Preparer {
         all.reduce((sum, { treeBytes = 0 }) => sum + treeBytes, 0),
         'syntax trees',
       );
-      return all;
+      // The replies of the parser's thread can follow each other within one turn of the event loop.
+      return andThen(this.#session.access.admit(), () => all);
     });
   }
 

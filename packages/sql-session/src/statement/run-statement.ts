@@ -309,6 +309,8 @@ export class StatementRunner {
     const owner = this.#owner;
     const parsed = portal.statement.parsed!;
     await owner.access.database.store.syncCatalog();
+    const turn = owner.access.admit();
+    if (turn !== undefined) await turn;
     if (!isImmediate(parsed.tree, owner.catalog, this.isAlone))
       return await perform(this.#startInBlock(portal));
     await owner.commits?.beforeEffects('immediate');

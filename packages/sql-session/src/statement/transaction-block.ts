@@ -364,7 +364,7 @@ export class TransactionBlock implements ConstraintModes {
       lockSession: readOnly && !isReadCommitted ? undefined : lockSession,
       advisoryLocks,
       isLongLived: this.isExplicit,
-      mayLockTables: !database.isBrowser(caller),
+      locksOnlyWrittenRows: database.isBrowser(caller),
       signal: () => caller.signal,
       keepsPrivileges: (before, after) =>
         access.privileges.keepsAll(caller.principal, before, after),

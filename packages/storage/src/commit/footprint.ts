@@ -77,6 +77,18 @@ export function footprintOf(effects: Effects, space: KeySpace): Footprint {
   return new Footprint(keys, ranges);
 }
 
+/** Returns only the keys that a transaction writes. It leaves out a bulk insert, which would cover its whole collection. */
+export function footprintOfWrites(effects: Effects, space: KeySpace): Footprint {
+  const keys = new Set<KeyText>();
+  forEachWritten(
+    effects,
+    space,
+    (key) => keys.add(key),
+    () => undefined,
+  );
+  return new Footprint(keys, []);
+}
+
 /** Whether the transaction writes to any key in the footprint. */
 export function writesInto(effects: Effects, space: KeySpace, footprint: Footprint): boolean {
   let isTouched = false;

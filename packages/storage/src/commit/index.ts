@@ -5,7 +5,7 @@ export { type KeyChoice, keyExists, keyOfNew, mergePatch, toStored } from './doc
 export { changeOf } from './effects-writer.ts';
 export { RowBatch, rowFields } from './encoded-rows.ts';
 export { EntrySorter, lineBytes, lineOf } from './entry-sorter.ts';
-export { Footprint, footprintOf, writesInto } from './footprint.ts';
+export { Footprint, footprintOf, footprintOfWrites, writesInto } from './footprint.ts';
 export { addRecords, mustExist, notUnique } from './index-build.ts';
 export {
   conflictsOf,

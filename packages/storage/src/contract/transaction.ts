@@ -71,8 +71,11 @@ interface CommonOptions extends Consistency {
    * It then survives the restart of other nodes, but they take no share of its queries.
    */
   readonly isLongLived?: boolean | undefined;
-  /** If false, a statement fails where it would lock a whole table because of its size. Default: true. */
-  readonly mayLockTables?: boolean | undefined;
+  /**
+   * For an untrusted caller. A statement fails where it would lock a whole table because of its size, and a retry has no
+   * priority over the writers of what it has only read.
+   */
+  readonly locksOnlyWrittenRows?: boolean | undefined;
 }
 
 /** The consistency that a request demands. */
@@ -398,7 +401,7 @@ export interface Transaction extends TransactionControl {
    */
   chargeTo?(memory: Lease): void;
   /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
-  writeAs?(writer: Writer): void;
+  writeAs?(writer: Writer, scheduler?: WriterScheduler): void;
 }
 
 /** A table or another collection, as a transaction has opened it. */
@@ -666,6 +669,11 @@ export interface StatementClock {
 /** The `Caller` of the package `database` who uses a transaction. Triggers have its permissions. */
 export interface Writer {
   readonly principal: { readonly type: string; readonly name?: string };
+}
+
+/** Lets the time slices of a long write take turns with the work of other callers. */
+export interface WriterScheduler {
+  awaitTurn(): Promise<void> | undefined;
 }
 
 /** The circumstances of a write on which a default or a check may depend. */

@@ -112,7 +112,7 @@ export async function tryLockTable(
   state: TransactionState,
   { id }: CollectionInfo,
 ): Promise<boolean> {
-  if (state.options.mayLockTables === false) return false;
+  if (state.options.locksOnlyWrittenRows === true) return false;
   try {
     await state.tableLocks.lock(id, optionalLockMs);
     return true;

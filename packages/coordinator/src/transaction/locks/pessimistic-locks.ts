@@ -252,6 +252,8 @@ export class PessimisticLocks implements TransactionLocks {
             (retries ??= { conflicts: 0, migrationLimit: undefined }),
           );
           this.#deps.counts.repeats++;
+          // Statements that have waited for the same cause continue together.
+          yield* awaited(state.scheduler?.awaitTurn());
         }
       }
     } finally {

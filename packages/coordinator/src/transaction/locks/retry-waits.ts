@@ -10,6 +10,9 @@
  * | Another commit, for the second time, if a client drives the transaction | the locks on the rows that it writes, because priority would not let it pass SQL transactions; then priority |
  * | A migration of a collection | the end of the migration; then priority |
  *
+ * With `locksOnlyWrittenRows`, priority covers only the keys that it writes, and it waits for the lock on a row that it has only
+ * read without keeping that lock. Such a transaction can starve.
+ *
  * A client's transaction is not retried by the server. If a lock refuses its commit, the commit itself waits for that lock, and is
  * sent once more (`queueToCommit`).
  *
@@ -19,7 +22,13 @@
 import { hasCode, toHex, waitUntil, type Env } from '@themisdb/base';
 import { retryError } from '@themisdb/protocol';
 import { keyBytes, type LockWait, type PriorityLock, type ShardStore } from '@themisdb/storage';
-import { footprintOf, lockModes, writesInto, type LockModes } from '@themisdb/storage/commit';
+import {
+  footprintOf,
+  footprintOfWrites,
+  lockModes,
+  writesInto,
+  type LockModes,
+} from '@themisdb/storage/commit';
 import { isWholeRing, space, spaceOf, type KeyText } from '@themisdb/storage/format';
 import type { TransactionState } from '../state.ts';
 import { awaitUnchangedRows, probeRows } from '../../locks/await-rows.ts';
@@ -181,7 +190,8 @@ export class RetryWaits {
     signal: SignalOf,
   ): Promise<PriorityHolder> {
     const { context, participant } = this.#deps.catalogStore;
-    const footprint = footprintOf(refused.effects(anySnapshot), context.keys);
+    const measure = refused.options.locksOnlyWrittenRows === true ? footprintOfWrites : footprintOf;
+    const footprint = measure(refused.effects(anySnapshot), context.keys);
     const wait = waitUntil(signal);
     // The commit that caused the conflict may not be applied yet. Until it is, every retry would read the old state
     // and conflict again. With several shards, `#backOff` serves that purpose.
@@ -242,6 +252,8 @@ async function queueForLocks(
     wanted.addAll(statements.awaited);
   }
   const groups = wanted.byShard(reads.view);
+  /** The lock that is released as soon as it has been granted. */
+  let passing: (typeof groups)[number] | undefined;
   if (
     lockedKey !== undefined &&
     !groups.some(({ locks }) => locks.some(({ key }) => key === lockedKey))
@@ -250,6 +262,7 @@ async function queueForLocks(
     const modes = spaceOf(bytes) === space.meta ? lockModes.intent : lockModes['key share'];
     const shard = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
     groups.unshift({ shard, locks: [{ key: lockedKey, modes }], tables: [] });
+    if (options.locksOnlyWrittenRows === true && modes !== lockModes.intent) passing = groups[0];
   }
   const { clock } = deps.env;
   const endMs = clock.monotonicMs() + (options.lockTimeoutMs ?? Infinity);
@@ -261,9 +274,12 @@ async function queueForLocks(
     const holder = new LockHolder(deps, { isRestartable: true });
     try {
       for (const id of tables) await excludeWriters(holder, id, within(Infinity));
-      for (const { shard, locks } of groups) {
-        if (holder.mark === 0) await holder.acquire(shard, locks.slice(0, 1), within(Infinity));
+      for (const group of groups) {
+        const { shard, locks } = group;
+        const { mark } = holder;
+        if (mark === 0) await holder.acquire(shard, locks.slice(0, 1), within(Infinity));
         await holder.acquire(shard, locks, within(timeoutMs));
+        if (group === passing) holder.releaseTo(mark);
       }
       return holder;
     } catch (error) {

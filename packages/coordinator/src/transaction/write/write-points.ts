@@ -2,7 +2,7 @@ import {
   hasCode,
   isNumber,
   isObject,
-  TimeSlice,
+  type TimeSlice,
   type Value,
   type ValueObject,
 } from '@themisdb/base';
@@ -63,7 +63,7 @@ export async function putPoints(
   create: CreateSeries,
 ): Promise<SeriesWritten> {
   const oldest = oldestKept(collection, state.nowMs);
-  const slice = new TimeSlice(state.deps.env);
+  const slice = state.timeSlice();
   const tooOld: { readonly series: number; readonly point: number }[] = [];
   const targets: Target[] = [];
   const writes: Points[][] = [];
@@ -204,7 +204,7 @@ export async function insertPoints(
   });
   state.mustFit(pointBytes * documents.length, groups.targets.length);
   await ensureSeries(state, collection, groups.targets, create);
-  const slice = new TimeSlice(state.deps.env);
+  const slice = state.timeSlice();
   for (const { target, points } of groups.all()) {
     const own = rows.get(target)!;
     const times = own.map((row) => documents[row]!['time']!);

@@ -284,13 +284,16 @@ export class Listener {
     const stallMs = config.limits.receiveTimeoutMs;
     const after = ctx.boundary.after.bind(ctx.boundary);
     const { principal } = ctx;
+    const isEvents = response.contentType === eventStreamType;
     // A stream of events reports the expiry itself.
     const expiry =
-      'endsMs' in principal && response.contentType !== eventStreamType
+      'endsMs' in principal && !isEvents
         ? after(Math.max(0, principal.endsMs - env.clock.nowMs()), () => transport.abort())
         : undefined;
-    return sendStream(transport, response, { ...options, stallMs, after }).finally(() =>
-      expiry?.cancel(),
+    const awaitClient =
+      isEvents || !this.#services.database.isBrowser(ctx) ? undefined : ctx.withoutSlot.bind(ctx);
+    return sendStream(transport, response, { ...options, stallMs, after }, awaitClient).finally(
+      () => expiry?.cancel(),
     );
   }
 

@@ -4,6 +4,7 @@ import {
   Cancellation,
   hasCode,
   BugBoundary,
+  TimeSlice,
   type Awaitable,
   type InvariantError,
   type Lease,
@@ -37,7 +38,7 @@ import {
   type Problem,
   type JsonLimits,
 } from '@themisdb/protocol';
-import type { Consistency } from '@themisdb/storage';
+import type { Consistency, Transaction } from '@themisdb/storage';
 import { tokenText } from '@themisdb/sharding';
 import { recordFailure, type ClientRequest } from '../../requests/pipeline.ts';
 import type { AcceptedRequest } from '../../signed-requests/signed-requests.ts';
@@ -409,12 +410,40 @@ export class RequestContext implements Caller, ClientRequest {
     return this.services.database.queries.admit(holderOf(this.principal));
   }
 
+  /** Begins time slices that take turns. Unlike those of the session, they outlast the deadline, as a response may. */
+  timeSlice(): TimeSlice {
+    return new TimeSlice(this.services.env, (yielding) => yielding.then(() => this.awaitTurn()));
+  }
+
+  /** See `QueryEngine.preparse`. */
+  preparse(text: string): Promise<void> | undefined {
+    const { namespace, principal, services } = this;
+    return services.database.queries.preparse({ text, namespace, holder: holderOf(principal) });
+  }
+
+  get openTransaction(): Transaction | undefined {
+    const { transactionId: id, services } = this;
+    return id === undefined ? undefined : services.database.transactions.peek(id, this);
+  }
+
+  /** Frees the request's slot. See `StatementSlots`. */
+  leaveSlot(): void {
+    this.services.database.statementSlots.leave(this);
+  }
+
+  /** A streamed result needs no slot while it waits for the client, which may send other statements before it reads on. */
+  async withoutSlot(waiting: Promise<unknown>): Promise<void> {
+    this.leaveSlot();
+    await waiting;
+    await this.services.database.statementSlots.enter(this, { signal: this.presence }, true);
+  }
+
   /** Parses a JSON body. Yields to the event loop while parsing a long one. */
   parse(body: Uint8Array, limits: JsonLimits = this.services.jsonLimits): Awaitable<Value> {
     const charge = (bytes: number): void => chargeBody(this.memory, bytes);
     return body.length <= longJsonText
       ? andThen(this.awaitTurn(), () => parseJson(body, limits, charge))
-      : inTurns(parseJsonInSteps(body, limits, charge), this.services.env);
+      : inTurns(parseJsonInSteps(body, limits, charge), this);
   }
 
   /** The body that was received, if there is one. */
@@ -448,6 +477,7 @@ export class RequestContext implements Caller, ClientRequest {
     this.#streamSlot?.close();
     this.#memory?.close();
     this.endTurn?.();
+    this.leaveSlot();
   }
 
   /**
@@ -486,12 +516,12 @@ function fingerprintOf(request: RequestContext): string {
 }
 
 /** Yields to the event loop after each step. */
-async function inTurns(
-  steps: Iterator<unknown, Value>,
-  { timers }: Services['env'],
-): Promise<Value> {
+async function inTurns(steps: Iterator<unknown, Value>, request: RequestContext): Promise<Value> {
+  const slice = request.timeSlice();
+  const turn = request.awaitTurn();
+  if (turn !== undefined) await turn;
   for (let next = steps.next(); ; next = steps.next()) {
     if (next.done === true) return next.value;
-    await timers.yield();
+    await slice.pause();
   }
 }

@@ -19,6 +19,7 @@ import {
   takeTurn,
   type OperationKind,
 } from '../../requests/pipeline.ts';
+import { eventStreamType } from '../transport/media-type.ts';
 import { withHeaders, type HttpResponse } from '../transport/response.ts';
 import { replayedResponse } from '../transport/write-response.ts';
 import { auditedPart } from './audited-fields.ts';
@@ -63,7 +64,9 @@ export async function runRoute(
   }
   const authorizing = authorize(ctx, permission, route.isAlwaysServed);
   if (authorizing !== undefined) await authorizing;
-  if (permission !== 'public' && ctx.services.database.isBrowser(ctx)) mustBeForBrowsers(route);
+  const isBrowser = permission !== 'public' && ctx.services.database.isBrowser(ctx);
+  if (isBrowser) mustBeForBrowsers(route);
+  const needsSlot = isBrowser && !freesResources(route);
   const grants = signedScopeOf(ctx.principal)?.queries;
   if (grants !== undefined) mustBeRouteOfQueries(route, ctx);
   ctx.permission = permission;
@@ -78,10 +81,7 @@ export async function runRoute(
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
   const execute = (): Awaitable<HttpResponse> =>
-    withInput((given) => {
-      const turn = route.isAlwaysServed === true ? undefined : ctx.awaitTurn();
-      return andThen(turn, () => runHandler(route, ctx, given));
-    });
+    withInput((given) => (needsSlot ? runInSlot : runInTurn)(route, ctx, given));
   const runs = transactionOf(route, ctx) ?? route.runs;
   const placing =
     typeof runs === 'function' ? withInput((given) => runs(ctx, given as never)) : runs;
@@ -156,6 +156,31 @@ function mustBeForBrowsers({ method, path, permission }: Route): void {
   const name = `${method} ${path}`;
   if (!allowedForBrowsers.routes.has(name) && !serverWide.has(permission))
     throw refusedForBrowsers(name);
+}
+
+/** These routes never wait behind the statements of their sender. */
+function freesResources({ method, path }: Route): boolean {
+  if (method === 'DELETE') return path.startsWith('/cursor/') || path.startsWith('/calls/');
+  return path === '/transaction/commit' || path === '/transaction/rollback';
+}
+
+/** The slot is kept until the response has been sent. A stream of events needs none, because it mostly waits. */
+async function runInSlot(route: Route, ctx: RequestContext, input: Input): Promise<HttpResponse> {
+  try {
+    await ctx.services.database.statementSlots.enter(ctx, ctx);
+    const response = await runInTurn(route, ctx, input);
+    if (response.contentType === eventStreamType) ctx.leaveSlot();
+    return response;
+  } catch (error) {
+    // The request may now be forwarded, and wait for a slot on another node.
+    ctx.leaveSlot();
+    throw error;
+  }
+}
+
+function runInTurn(route: Route, ctx: RequestContext, input: Input): Awaitable<HttpResponse> {
+  const turn = route.isAlwaysServed === true ? undefined : ctx.awaitTurn();
+  return andThen(turn, () => runHandler(route, ctx, input));
 }
 
 /** Runs a request on the node of an earlier transaction. Returns undefined if that node is unavailable. */

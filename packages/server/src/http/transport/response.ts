@@ -85,17 +85,20 @@ export function sendWhole(
 /**
  * Sends a streamed response, holding at most one piece in memory besides the transport's buffer. Closes the
  * source when the client disconnects or stalls.
+ *
+ * @param awaitClient Surrounds each wait for a client that has yet to take a piece.
  */
 export async function sendStream(
   transport: RequestTransport,
   response: HttpResponse,
   options: SendOptions & WriteTimeout,
+  awaitClient: (taken: Promise<unknown>) => Promise<unknown> = (taken) => taken,
 ): Promise<void> {
   transport.begin(response.status, headOf(response, options));
   for await (const piece of response.stream!) {
     if (transport.isDisconnected) return;
     const taken = transport.write(piece, options);
-    if (taken !== undefined) await taken;
+    if (taken !== undefined) await awaitClient(taken);
     if (transport.isDisconnected) return;
   }
   transport.finish();

@@ -1,4 +1,4 @@
-import { throwIfAborted, TimeSlice, utf8Encode } from '@themisdb/base';
+import { throwIfAborted, utf8Encode } from '@themisdb/base';
 import type { Importer } from '@themisdb/database';
 import { chargeBody } from '@themisdb/protocol';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -17,7 +17,7 @@ export async function* arrowLines(
     messageBytesMax: bodyBytesMax,
     charge: (bytes) => (bytes > 0 ? chargeBody(ctx.memory, bytes) : ctx.memory.add(bytes)),
   });
-  const slice = new TimeSlice(ctx.services.env);
+  const slice = ctx.timeSlice();
   let line = 0;
   for await (const chunk of body) {
     for (const batch of reader.push(chunk)) {

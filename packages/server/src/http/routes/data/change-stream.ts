@@ -24,9 +24,14 @@ export async function* streamChanges(
   try {
     yield pulse.sent(remark('changes follow', page.changes.length === 0 ? page.next : undefined));
     for (;;) {
-      for (const piece of piecesOf(page)) yield pulse.sent(piece);
+      for (const piece of piecesOf(page)) {
+        yield pulse.sent(piece);
+        if (piece.length >= pieceLength) await ctx.awaitTurn();
+      }
       if (page.changes.length === 0)
         await pulse.wait((signal) => ctx.services.database.store.waitForChange(page.next, signal));
+      const turn = ctx.awaitTurn();
+      if (turn !== undefined) await turn;
       if (pulse.isOver) return;
       mustNotHaveExpired(ctx);
       if (pulse.isDue) yield pulse.sent(remark('still here', page.next));

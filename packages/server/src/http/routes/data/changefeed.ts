@@ -80,11 +80,13 @@ export const changefeedRoutes: readonly Route[] = [
       let page = await readChanges(session, filter, from);
       if (wait_ms > 0 && page.changes.length === 0) {
         ctx.takeStreamSlot();
+        ctx.leaveSlot();
         const waiting = waitingFor(ctx, wait_ms);
         const { signal } = waiting;
         try {
           while (page.changes.length === 0) {
             await session.database.store.waitForChange(page.next, signal);
+            await ctx.awaitTurn();
             page = await readChanges(session, filter, page.next);
           }
         } catch (error) {

@@ -1,5 +1,5 @@
 import type * as Arrow from '@themisdb/arrow';
-import { concatBytes, TimeSlice } from '@themisdb/base';
+import { concatBytes } from '@themisdb/base';
 import { problemText } from '../../../requests/problem.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { arrowType } from '../../transport/media-type.ts';
@@ -28,7 +28,7 @@ export async function arrowResponse<Row>(
 ): Promise<HttpResponse> {
   ctx.takeStreamSlot();
   const arrow = await import('@themisdb/arrow');
-  const slice = new TimeSlice(ctx.services.env);
+  const slice = ctx.timeSlice();
   const head = { status: 200, contentType: arrowType };
   let writer: Arrow.ArrowWriter<Row>;
   let pipe: Pipe | undefined;

@@ -79,6 +79,8 @@ export const graphqlRoutes: readonly Route[] = [
 
 async function placementOf(ctx: RequestContext, request: GraphqlRequest): Promise<Placement> {
   const { engine } = await ctx.services.graphql.load();
+  const turn = ctx.awaitTurn();
+  if (turn !== undefined) await turn;
   try {
     return engine.typeOf(request) === 'mutation' ? dataWrite : dataRead;
   } catch (error) {
@@ -94,6 +96,8 @@ async function respond(ctx: RequestContext, request: GraphqlRequest): Promise<Ht
     session,
   } = ctx;
   const { engine, runQuery, runMutation } = await graphql.load();
+  const turn = ctx.awaitTurn();
+  if (turn !== undefined) await turn;
   const mediaType = negotiate(ctx.header('accept'), mediaTypes);
   const send = (text: string, status = 200): HttpResponse => ({
     status,

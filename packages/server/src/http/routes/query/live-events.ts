@@ -56,6 +56,9 @@ async function* pieces(
       const timer = env.timers.after(Math.max(1, waitMs), stream.wake);
       if (!stopping.aborted) await stream.wait();
       timer.cancel();
+      // One commit can wake many streams, each of which compares and encodes its results.
+      const turn = ctx.awaitTurn();
+      if (turn !== undefined) await turn;
       if (stopping.aborted) return;
       mustNotHaveExpired(ctx);
       mustBeAllowed(ctx, 'query:run', isAllowed);

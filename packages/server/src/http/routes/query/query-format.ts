@@ -61,7 +61,7 @@ async function recordBatches(
   columns: QueryBody['columns'],
 ): Promise<HttpResponse> {
   const { queries } = ctx.services.database;
-  await queries.preparse({ text: query.text, namespace: ctx.namespace });
+  await ctx.preparse(query.text);
   // A result might not fit its column, and the request would then fail after its commit.
   if (queries.modifies(query.text))
     throw themisError('NOT_ACCEPTABLE', {
@@ -92,24 +92,22 @@ export function pagesOrStream(ctx: RequestContext): ResultFormat<HttpResponse> {
 }
 
 function pages(ctx: RequestContext): ResultFormat<HttpResponse> {
-  const { env } = ctx.services;
   const { cursors, calls } = ctx.services.database;
   return {
     async begin(run) {
       const page = await cursors.start(run, ctx, ctx.memory.used);
       if (page.cursor !== undefined) await calls.cursor.mustNotBeAbandoned(ctx);
-      return andThen(pageResponse(env, page), (response) =>
+      return andThen(pageResponse(ctx, page), (response) =>
         withRoutingParameter(ctx, run, withOwner(ctx, page.cursor, response)),
       );
     },
     whole: async (run) =>
-      runText(env, run, pageBody({ run, rows: await run.all(), cursor: undefined })),
-    read: (text) => textResponse(env, text, '\n'),
+      runText(ctx, run, pageBody({ run, rows: await run.all(), cursor: undefined })),
+    read: (text) => textResponse(ctx, text, '\n'),
   };
 }
 
 function lines(ctx: RequestContext): ResultFormat<HttpResponse> {
-  const { env } = ctx.services;
   ctx.takeStreamSlot();
   return {
     begin: (run) =>
@@ -118,8 +116,8 @@ function lines(ctx: RequestContext): ResultFormat<HttpResponse> {
         contentType: ndjsonType,
         stream: streamRun(ctx, run),
       }),
-    whole: (run) => collectText(env, streamRun(ctx, run), run.commitTimestamp),
-    read: async (text) => ({ ...(await textResponse(env, text, '')), contentType: ndjsonType }),
+    whole: (run) => collectText(ctx, streamRun(ctx, run), run.commitTimestamp),
+    read: async (text) => ({ ...(await textResponse(ctx, text, '')), contentType: ndjsonType }),
   };
 }
 
@@ -128,10 +126,9 @@ export function wholeFormat(
   ctx: RequestContext,
   bodyOf: (run: QueryRun) => Promise<object>,
 ): ResultFormat<HttpResponse> {
-  const { env } = ctx.services;
   return {
-    begin: async (run) => runResponse(env, run, await bodyOf(run)),
-    whole: async (run) => runText(env, run, await bodyOf(run)),
-    read: (text) => textResponse(env, text, '\n'),
+    begin: async (run) => runResponse(ctx, run, await bodyOf(run)),
+    whole: async (run) => runText(ctx, run, await bodyOf(run)),
+    read: (text) => textResponse(ctx, text, '\n'),
   };
 }

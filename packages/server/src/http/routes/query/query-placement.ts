@@ -51,7 +51,7 @@ export function placementOfQuery(ctx: RequestContext, { body }: QueryInput): Awa
     return read;
   };
   try {
-    const reading = queries.preparse({ text: body.query, namespace: ctx.namespace });
+    const reading = ctx.preparse(body.query);
     return reading === undefined ? ofText() : reading.then(ofText).catch(ofInvalid);
   } catch (error) {
     return ofInvalid(error);

@@ -1,4 +1,4 @@
-import { TimeSlice, type Awaitable, type Value } from '@themisdb/base';
+import type { Awaitable, TimeSlice, Value } from '@themisdb/base';
 import type { Page, ResultText } from '@themisdb/database';
 import {
   isOnePiece,
@@ -13,7 +13,11 @@ import { formatTimestamp, type Timestamp } from '@themisdb/storage';
 import type { HttpResponse } from '../../transport/response.ts';
 
 type Stringify = (value: unknown) => string;
-type SliceEnv = ConstructorParameters<typeof TimeSlice>[0];
+
+/** The request for which a response is encoded. */
+interface Requester {
+  timeSlice(): TimeSlice;
+}
 
 /** The body of a response is copied in one step. */
 const bodyBytesMax = 256 * 2 ** 20;
@@ -26,22 +30,22 @@ const joinedBytesMax = 2 ** 20;
  * @throws LIMIT_EXCEEDED
  */
 export function resultsResponse(
-  env: SliceEnv,
+  ctx: Requester,
   body: object,
   stringify: Stringify,
   commit: Timestamp | undefined,
 ): Awaitable<HttpResponse> {
   if (isOnePiece(body as Value)) return { status: 200, body: `${stringify(body)}\n` };
-  return longResponse(env, jsonPieces(body as Value, stringify), '\n', commit);
+  return longResponse(ctx, jsonPieces(body as Value, stringify), '\n', commit);
 }
 
 async function longResponse(
-  env: SliceEnv,
+  ctx: Requester,
   texts: Iterable<string>,
   end: string,
   commit: Timestamp | undefined,
 ): Promise<HttpResponse> {
-  const slice = new TimeSlice(env);
+  const slice = ctx.timeSlice();
   const pieces: Uint8Array[] = [];
   let length = 0;
   for (const text of texts) {
@@ -80,11 +84,11 @@ export function* rowLines(rows: readonly Value[], stringify: Stringify): Generat
 
 /** Collects the pieces of a response in time slices. @throws LIMIT_EXCEEDED */
 export async function collectText(
-  env: SliceEnv,
+  ctx: Requester,
   texts: Iterable<string> | AsyncIterable<string>,
   commit: Timestamp | undefined,
 ): Promise<ResultText> {
-  const slice = new TimeSlice(env);
+  const slice = ctx.timeSlice();
   const pieces: string[] = [];
   let length = 0;
   for await (const text of texts) {
@@ -97,20 +101,20 @@ export async function collectText(
 }
 
 /** The JSON of a `runResponse`, for `textResponse`. */
-export function runText(env: SliceEnv, run: QueryRun, body: object): Awaitable<ResultText> {
+export function runText(ctx: Requester, run: QueryRun, body: object): Awaitable<ResultText> {
   const stringify = writerOf(run);
   if (isOnePiece(body as Value)) return stringify(body);
-  return collectText(env, jsonPieces(body as Value, stringify), run.commitTimestamp);
+  return collectText(ctx, jsonPieces(body as Value, stringify), run.commitTimestamp);
 }
 
 /** Returns a collected text, followed by `end`. A long one is encoded in time slices. */
 export function textResponse(
-  env: SliceEnv,
+  ctx: Requester,
   text: ResultText,
   end: string,
 ): Awaitable<HttpResponse> {
   if (typeof text === 'string') return { status: 200, body: text + end };
-  return longResponse(env, text, end, undefined);
+  return longResponse(ctx, text, end, undefined);
 }
 
 /** The function that writes the results of a query. */
@@ -119,12 +123,12 @@ export function writerOf({ signedZeros }: QueryRun): Stringify {
 }
 
 /** Like `resultsResponse`, for a query of AQL. */
-export function runResponse(env: SliceEnv, run: QueryRun, body: object): Awaitable<HttpResponse> {
-  return resultsResponse(env, body, writerOf(run), run.commitTimestamp);
+export function runResponse(ctx: Requester, run: QueryRun, body: object): Awaitable<HttpResponse> {
+  return resultsResponse(ctx, body, writerOf(run), run.commitTimestamp);
 }
 
-export function pageResponse(env: SliceEnv, page: Page): Awaitable<HttpResponse> {
-  return runResponse(env, page.run, pageBody(page));
+export function pageResponse(ctx: Requester, page: Page): Awaitable<HttpResponse> {
+  return runResponse(ctx, page.run, pageBody(page));
 }
 
 export function pageBody({ run, rows, cursor }: Page): object {

@@ -1,4 +1,3 @@
-import { TimeSlice } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
 import type { QueryRun } from '@themisdb/query';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -25,7 +24,7 @@ export function streamRun(ctx: RequestContext, run: QueryRun): AsyncIterable<str
 
 async function* piecesOf(ctx: RequestContext, run: QueryRun): AsyncGenerator<string> {
   const stringify = writerOf(run);
-  const slice = new TimeSlice(ctx.services.env);
+  const slice = ctx.timeSlice();
   let piece = '';
   try {
     for await (const batch of run.batches()) {

@@ -119,7 +119,7 @@ export const queryRoutes: readonly Route[] = [
     errors: ['AQL_PARSE'],
     async handle(ctx, { body }) {
       const { queries } = ctx.services.database;
-      await queries.preparse({ text: body.query, namespace: ctx.namespace });
+      await ctx.preparse(body.query);
       const { ast, collections, bindParameters } = queries.parse(body.query);
       return json(200, { ast, collections, bind_parameters: bindParameters });
     },
@@ -221,7 +221,7 @@ function nextPage(method: 'GET' | 'POST', summary: string): Route {
     async handle(ctx, { params }) {
       const { cursors } = ctx.services.database;
       const id = params['id']!;
-      return pageResponse(ctx.services.env, await cursors.next(id, ctx, ctx.signal));
+      return pageResponse(ctx, await cursors.next(id, ctx, ctx.signal));
     },
   });
 }

@@ -17,7 +17,7 @@ export function runAql<Result>(
 
 async function audit(ctx: RequestContext, query: Query): Promise<void> {
   const { queries } = ctx.services.database;
-  await queries.preparse({ text: query.text, namespace: ctx.namespace });
+  await ctx.preparse(query.text);
   const { modifies, reads, writes } = queries.access(query);
   await auditOperation(ctx, modifies ? 'write' : 'read', () => ({
     statement: normalizeStatement(query.text),

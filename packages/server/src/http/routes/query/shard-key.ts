@@ -1,6 +1,5 @@
 import { z } from 'zod';
 import { looksLikeSql, sqlObjects, type SqlResponse } from '@themisdb/protocol';
-import { TimeSlice } from '@themisdb/base';
 import { clientMap } from '../../routing/client-map.ts';
 import { consistencyLevels } from '../../routing/consistency.ts';
 import { planningCatalog, here } from '../../routing/placement.ts';
@@ -195,7 +194,7 @@ export const shardKeyRoutes: readonly Route[] = [
 const rowsPerStep = 1_000;
 
 async function objectsInSlices(ctx: RequestContext, response: SqlResponse): Promise<object[]> {
-  const slice = new TimeSlice(ctx.services.env);
+  const slice = ctx.timeSlice();
   const objects: object[] = [];
   for (let start = 0; start < response.rows.length; start += rowsPerStep) {
     const rows = response.rows.slice(start, start + rowsPerStep);

@@ -1,4 +1,4 @@
-import { TimeSlice, utf8Encode, type Value } from '@themisdb/base';
+import { utf8Encode, type Value } from '@themisdb/base';
 import { sqlJsonWriter, stringifyJson, type SqlResponse } from '@themisdb/protocol';
 import { runJsonStatement, type SqlRequest } from '@themisdb/sql-session';
 import { problemText } from '../../../requests/problem.ts';
@@ -19,7 +19,7 @@ export function sqlLines(ctx: RequestContext, request: SqlRequest): Promise<Http
   let pipe: Pipe | undefined;
   let begin: (response: HttpResponse) => void;
   const begun = new Promise<HttpResponse>((resolve) => (begin = resolve));
-  const slice = new TimeSlice(ctx.services.env);
+  const slice = ctx.timeSlice();
   const linesOf = (
     columns: SqlResponse['columns'],
     rows: SqlResponse['rows'],

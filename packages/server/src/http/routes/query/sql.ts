@@ -142,7 +142,7 @@ export async function respondToSql(
   const written = await runJsonStatement(ctx.services.sql, ctx.session, statementOf(ctx, body));
   const { value, commit } = written;
   const responding = andThen(bodyOf(value), (results) =>
-    resultsResponse(ctx.services.env, results, sqlJsonWriter(value.columns), commit),
+    resultsResponse(ctx, results, sqlJsonWriter(value.columns), commit),
   );
   return andThen(responding, (response) => responseToWrite(written, () => response));
 }

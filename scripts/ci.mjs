@@ -109,7 +109,7 @@ async function run(step, [program, ...args], variables = {}) {
   const print = (line) => {
     console.log(`[${step}] ${line}`);
     const text = stripVTControlCharacters(line).trim();
-    const isFailure = text.startsWith('FAIL ');
+    const isFailure = /^FAIL |^⎯+ Unhandled /.test(text);
     if (isFailure || isAfterFailure) failures.push(`[${step}] ${text}`);
     isAfterFailure = isFailure;
   };

@@ -106,7 +106,7 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
     metrics: new ServerMetrics(),
     access: { snapshot: { isOpen: true } },
     authenticator: { authenticate: () => unrestricted },
-    database: { isBrowser: () => false, queries: { admit() {} } },
+    database: { isBrowser: () => false, queries: { admit() {} }, statementSlots: { leave() {} } },
     isAllowed,
     cluster: { shards: new Map(), nodes: { regionOf: () => undefined } },
     data: { replica: { isAlone: true }, shards: new Map() },

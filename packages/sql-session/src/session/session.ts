@@ -405,10 +405,11 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
     if (releasing === undefined && recovery === undefined) return undefined;
     return new Promise((resolve) => {
       const timer = env.timers.after(releaseWaitMsMax, resolve);
-      void Promise.allSettled([releasing, recovery]).then(() => {
+      const end = (): void => {
         timer.cancel();
         resolve();
-      });
+      };
+      Promise.all([releasing, recovery]).then(end, end);
     });
   };
 

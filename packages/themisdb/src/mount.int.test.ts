@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { connect, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -173,6 +173,22 @@ describe.each(Object.entries(subjects))('%s', (_, openSubject) => {
     await db.close();
     expect((await fetch(`${url}/collections`, { headers })).status).toBe(503);
   });
+});
+
+test('a header that Node.js would refuse to pass on does not end the process', async () => {
+  const mount = closing(await openInMemory()).mount('/db');
+  for (const listener of [mount.handle, adapted(mount)]) {
+    const { port } = new URL(await serve(listener));
+    for (const [method, rest] of [
+      ['GET', '\r\n'],
+      ['POST', 'content-length: 2\r\n\r\n{}'],
+    ]) {
+      const socket = connect(Number(port), '127.0.0.1');
+      socket.write(`${method} /db/query/sql HTTP/1.1\r\nhost: x\r\ntrailer: x\r\n${rest}`);
+      expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 4/);
+      socket.destroy();
+    }
+  }
 });
 
 test('a token can be restricted to queries of Drizzle and Kysely, whose rows keep their types', async () => {

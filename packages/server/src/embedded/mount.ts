@@ -19,7 +19,7 @@ import { problemOf, problemText } from '../requests/problem.ts';
 import type { Mount } from './types.ts';
 
 /** These concern one connection. */
-const hopByHop = /^(connection|keep-alive|transfer-encoding|upgrade|expect)$/;
+const hopByHop = /^(connection|keep-alive|transfer-encoding|te|trailer|upgrade|expect)$/;
 /** A browser adds these automatically. Only a token counts here, so it does not matter from which page a request comes. */
 const ambient = /^(cookie|origin|sec-fetch-.*)$/;
 
@@ -57,15 +57,22 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
     const outgoing = send(method, rest, {
       ...without(hopByHop, headers),
       ...(isChunked && { 'transfer-encoding': 'chunked' }),
+      ...(body === undefined && { 'content-length': '0' }),
     });
     const end = (): void => void outgoing.destroy();
     signal.addEventListener('abort', end);
     outgoing.once('close', () => signal.removeEventListener('abort', end));
-    if (body === undefined) outgoing.end();
-    else body.on('error', end).pipe(outgoing);
-    return await new Promise((resolve, reject) =>
-      outgoing.on('response', resolve).on('error', reject),
-    );
+    return await new Promise((resolve, reject) => {
+      outgoing.on('response', resolve).on('error', reject);
+      try {
+        // Node.js can refuse the headers as it writes them. Within `pipe`, that error would end the process.
+        outgoing.flushHeaders();
+      } catch (error) {
+        return void outgoing.destroy(error as Error);
+      }
+      if (body === undefined) outgoing.end();
+      else body.on('error', end).pipe(outgoing);
+    });
   }
 
   async function serve(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -158,6 +158,18 @@ test.each<[string, (db: Database) => Promise<unknown>]>([
   expect((await fetch(`${server.url}/collections`)).status).toBe(401);
 });
 
+test('an application that has made its first token as a guest marks the folder as its owner', async () => {
+  const data = join(root, 'first a guest');
+  const start = () => startServer(makeConfig({ port: 0, data, processes: 1, logLevel: 'error' }));
+  const server = await start();
+  const client = closing(new ThemisClient(server.url));
+  await client.sql('CREATE ROLE member');
+  await client.tokenFor({ role: 'member', claims: { sub: 'ann' } });
+  await server.stop();
+  await (await open(data)).close();
+  await expect(start()).rejects.toThrow('themisdb user add root');
+});
+
 test('only a server warns that it does not ask for a password', async () => {
   const create = `CREATE USER ann PASSWORD 'correct horse'`;
   expect((await closing(await openInMemory()).sql(create)).notices).toEqual([]);

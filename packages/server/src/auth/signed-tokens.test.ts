@@ -160,6 +160,8 @@ test('a token that is altered, unsigned, expired or for another database is refu
   const other = await startTestServer();
   onTestFinished(() => other.stop());
   await expectRefused(sql(token, 'SELECT', {}, other), 'another database');
+  const login = { user: 'token', password: token };
+  expect(await outcomeOf(connectSql(other.running.port, login))).toBe('28P01');
 });
 
 describe('a token that is restricted to given queries', () => {

@@ -29,7 +29,8 @@ export async function logIn(
   client: ClientFacts,
   user: string,
 ): Promise<Principal> {
-  if (services.access.snapshot.isOpen) {
+  // Even on an open server, a signed token stands for its role or for nothing.
+  if (services.access.snapshot.isOpen && user !== tokenUser) {
     // The first user may have been created on another node just now.
     await services.access.catchUp().catch(() => undefined);
     const principal = await services.authenticator.authenticate(undefined);

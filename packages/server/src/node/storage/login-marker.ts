@@ -12,14 +12,18 @@ export function markWhenCredentialsExist(
   { disk, log }: Env,
 ): () => Promise<void> {
   let marking: Promise<void> | undefined;
-  access.onChange(() => {
-    const { snapshot } = access;
-    const hasPassword = snapshot.users().some(({ password }) => password !== undefined);
-    if (!hasPassword && snapshot.signingKey === undefined) return;
+  const mark = (): void => {
     marking ??= replaceTextFile(disk, file, '').catch((error: unknown) => {
       marking = undefined;
       log.write('warn', `the file ${file} could not be written`, { error: String(error) });
     });
+  };
+  // The application may have made its first token as the guest of a server.
+  if (access.snapshot.signingKey !== undefined) mark();
+  access.onChange(() => {
+    const { snapshot } = access;
+    const hasPassword = snapshot.users().some(({ password }) => password !== undefined);
+    if (hasPassword || snapshot.signingKey !== undefined) mark();
   });
   return async () => await marking;
 }

@@ -233,6 +233,42 @@ describe.each(Object.keys(subjects))('%s', (name) => {
     await db.sql('DROP TABLE made');
   });
 
+  test.each(['before', 'after'])(
+    'the settings of a trigger last until the transaction ends, unless their call fails, %s the first SQL',
+    async (when) => {
+      await db.sql(`CREATE TABLE made (id int PRIMARY KEY, previous text);
+        CREATE FUNCTION chain() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          NEW.previous := current_setting('app.last', true);
+          PERFORM set_config('app.last', NEW.id::text, true);
+          IF NEW.id < 0 THEN RAISE 'negative'; END IF;
+          RETURN NEW;
+        END $$;
+        CREATE TRIGGER chain BEFORE INSERT ON made FOR EACH ROW EXECUTE FUNCTION chain()`);
+      await transaction(async (tx) => {
+        const made = tx.collection('made');
+        if (when === 'after') await tx.sql('SELECT');
+        expect(await sqlstate(made.insert({ id: -1 }))).toBe('P0001');
+        await made.insert({ id: 1 });
+        await made.insert({ id: 2 });
+        expect(await sqlstate(made.insert({ id: 1 }))).toBe('KEY_EXISTS');
+        await tx
+          .query('FOR id IN [3, -2, 4] INSERT { id } INTO made OPTIONS { ignoreErrors: true }')
+          .all();
+        await tx.sql('INSERT INTO made VALUES (5)');
+      });
+      await transaction((tx) => tx.collection('made').insert({ id: 6 }));
+      expect(await values(db, 'SELECT previous FROM made ORDER BY id')).toEqual([
+        null,
+        '1',
+        '2',
+        '3',
+        '4',
+        null,
+      ]);
+      await db.sql('DROP TABLE made; DROP FUNCTION chain');
+    },
+  );
+
   test('the role, the settings and the savepoints govern AQL and entities', async () => {
     await db.sql(`CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN NEW.tenant := coalesce(NEW.tenant, current_setting('app.tenant')); RETURN NEW; END$$;
       CREATE TRIGGER stamp BEFORE INSERT ON notes FOR EACH ROW EXECUTE FUNCTION stamp()`);

@@ -108,7 +108,7 @@ export function makeDatabase(
         const inside = new Session(open, caller, begin(options), client);
         try {
           // The callback can wait for anything, and must not keep its locks once the signal has aborted.
-          const result = await unlessAborted(work(operationsIn(inside, runSql)), signal);
+          const result = await unlessAborted(work(operationsIn(inside, client, runSql)), signal);
           await inside.inTurn((transaction, { sql }) => {
             check();
             return sql?.commit(caller, () => transaction.commit()) ?? transaction.commit();
@@ -170,7 +170,11 @@ export function makeDatabase(
 }
 
 /** SQL can change the role, the settings and the schema, so no query of the transaction is left running across a statement. */
-function operationsIn(session: Session, runSql: SqlRunner | undefined): DatabaseTransaction {
+function operationsIn(
+  session: Session,
+  client: ClientTransaction,
+  runSql: SqlRunner | undefined,
+): DatabaseTransaction {
   let running: BufferedRun[] = [];
   let hasSql = false;
   const materialize = async (): Promise<void> => {
@@ -185,7 +189,7 @@ function operationsIn(session: Session, runSql: SqlRunner | undefined): Database
             await executeQuery(session, query, params, options, transaction),
           );
           running = [...running.filter(({ run }) => run.state === 'running'), buffered];
-          if (hasSql) await materialize();
+          if (client.sql !== undefined) await materialize();
           return buffered.run;
         }),
       ),

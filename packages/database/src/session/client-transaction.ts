@@ -1,6 +1,6 @@
 import type { Awaitable } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { Isolation, Timestamp, Transaction } from '@themisdb/storage';
+import type { Isolation, SessionSettings, Timestamp, Transaction } from '@themisdb/storage';
 import type { Caller } from '../access/caller.ts';
 import type { Owner } from '../access/principal.ts';
 
@@ -8,7 +8,7 @@ import type { Owner } from '../access/principal.ts';
 export interface ClientTransaction {
   readonly owner: Owner;
   readonly isolation: Isolation | undefined;
-  /** Set by the first SQL statement. All later calls go through it, whatever their language. */
+  /** Set by the first SQL statement, or once stored code has changed a setting. All later calls go through it, whatever their language. */
   sql: TransactionSql | undefined;
 }
 
@@ -30,6 +30,13 @@ export interface TransactionSql {
   /** Waits briefly until other nodes can take the locks that the transaction has given up. */
   awaitReleases(): Promise<void> | undefined;
 }
+
+/** Opens the SQL session of a client's transaction, with the settings that its stored code has made so far. */
+export type OpenTransactionSql = (
+  transaction: Transaction,
+  client: ClientTransaction,
+  settings: SessionSettings,
+) => TransactionSql;
 
 /** The error of the calls that follow a failed SQL statement. */
 export function abortedTransaction(): Error {

@@ -16,6 +16,7 @@ import { DocumentCipher } from '../encryption/document-cipher.ts';
 import { Idempotency } from '../idempotency/idempotency.ts';
 import { checkColumnExpressions } from '../lookup/check-expressions.ts';
 import { AbandonedCalls } from './abandoned-calls.ts';
+import type { OpenTransactionSql } from './client-transaction.ts';
 import { Cursors } from './cursors.ts';
 import { KeyedLock } from './keyed-lock.ts';
 import { OpenTransactions } from './open-transactions.ts';
@@ -88,6 +89,8 @@ export class OpenDatabase {
   runPolicy: PolicyRunner = ({ table }) => {
     throw cannotFilter(table, 'a database without SQL');
   };
+  /** Supplied by the SQL engine, without which no stored code runs. */
+  openTransactionSql: OpenTransactionSql | undefined;
   /** Serialises writes to the same entity, which would otherwise conflict. */
   readonly entityLocks: KeyedLock = new KeyedLock();
   readonly #deps: DatabaseDeps;

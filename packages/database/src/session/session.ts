@@ -19,6 +19,7 @@ import {
   type Consistency,
   type RetryOptions,
   type SchemaEditor,
+  type SessionSettings,
   type Timestamp,
   type Transaction,
   type OptimisticTransactionOptions,
@@ -176,9 +177,24 @@ export class Session implements TransactionSource {
   #inClientTransaction<Result>(
     work: (transaction: Transaction) => Awaitable<Result>,
   ): Promise<Result> {
-    return this.inTurn(async (transaction, { sql }) =>
-      sql === undefined ? work(this.authorize(transaction)) : sql.run(this.caller, work),
-    );
+    return this.inTurn(async (transaction, client) => {
+      if (client.sql !== undefined) return await client.sql.run(this.caller, work);
+      const takeSettings = (): SessionSettings | undefined =>
+        transaction.state === 'open' && hasStoredCode(transaction.catalog, this.namespace)
+          ? transaction.code.takeSettings()
+          : undefined;
+      try {
+        const result = await work(this.authorize(transaction));
+        // The settings that stored code has made last until the transaction ends, unless their call fails.
+        const settings = takeSettings();
+        if (settings !== undefined)
+          client.sql = this.database.openTransactionSql!(transaction, client, settings);
+        return result;
+      } catch (error) {
+        takeSettings();
+        throw error;
+      }
+    });
   }
 
   /** Begins an authorized transaction.  @throws SHUTTING_DOWN */

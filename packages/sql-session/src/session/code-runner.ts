@@ -12,6 +12,7 @@ import type { RoutineCall } from '@themisdb/planner';
 import type {
   CodeCaller,
   CodeRunner,
+  SessionSettings,
   StatementTriggers,
   Transaction,
   WriteOrigin,
@@ -20,6 +21,7 @@ import type {
 import type { CollectionInfo } from '@themisdb/catalog';
 import { invokeRoutine } from '../routines/invoke.ts';
 import { Triggers } from '../routines/triggers.ts';
+import type { SettingValues } from '../settings/settings.ts';
 import { watchFixedSettings } from '../system-catalog/fixed-settings.ts';
 import type { StatementContext } from '../system-catalog/names/binding-schema.ts';
 import type { SqlEngine } from './engine.ts';
@@ -34,14 +36,20 @@ const unattendedTimeout = '10s';
 /** The login for such a trigger on a server with users, where `unrestricted` is not valid. The code runs as the table's owner. */
 const unattended: Principal = { type: 'operator', name: 'postgres', certificate: '' };
 
+/** The session of a writer that has none. */
+interface OwnSession {
+  readonly session: SqlSession;
+  readonly request: Caller | undefined;
+  readonly initialSettings: SettingValues;
+  isBusy: boolean;
+}
+
 /** Runs the functions and triggers of one transaction. A writer without an SQL session gets one, with default settings. */
 export class SessionCodeRunner implements CodeRunner {
   readonly #engine: SqlEngine;
   readonly #transaction: Transaction;
   readonly #origin: WriteOrigin;
-  #own:
-    | { readonly session: SqlSession; readonly request: Caller | undefined; isBusy: boolean }
-    | undefined;
+  #own: OwnSession | undefined;
 
   constructor(engine: SqlEngine, transaction: Transaction, origin: WriteOrigin) {
     this.#engine = engine;
@@ -72,6 +80,21 @@ export class SessionCodeRunner implements CodeRunner {
     return [caller.snapshot, session?.parameters.values, session?.roles.current];
   }
 
+  markSettings(): () => void {
+    const own = this.#own?.request === this.#origin.writer ? this.#own : undefined;
+    const session = this.#clientSession ?? own?.session;
+    return session?.parameters.mark() ?? (() => this.close());
+  }
+
+  takeSettings(): SessionSettings | undefined {
+    const own = this.#own;
+    if (own === undefined || own.session.parameters.values === own.initialSettings)
+      return undefined;
+    const settings = own.session.parameters.export();
+    this.close();
+    return settings;
+  }
+
   defaultOf(
     { collection, isCascaded }: WriteEvent,
     column: string,
@@ -96,6 +119,13 @@ export class SessionCodeRunner implements CodeRunner {
     );
   }
 
+  /** The AQL and entity calls of a client's transaction have the settings of its SQL. */
+  get #clientSession(): SqlSession | undefined {
+    const { writer } = this.#origin;
+    const session = writer instanceof StatementCaller ? (writer.scope as SqlSession) : undefined;
+    return session?.block.isBorrowed === true && !session.block.isNested ? session : undefined;
+  }
+
   #inSession<Result>(
     caller: CodeCaller,
     object: CollectionInfo,
@@ -109,15 +139,10 @@ export class SessionCodeRunner implements CodeRunner {
         : work(scope);
     if (this.#own?.isBusy === true) return work(this.#own.session);
     const request = this.#origin.writer as Caller | undefined;
-    // The AQL and entity calls of a client's transaction have the settings of its SQL.
-    const shared = request instanceof StatementCaller ? (request.scope as SqlSession) : undefined;
-    if (shared?.block.isBorrowed === true && !shared.block.isNested) return work(shared);
+    const shared = this.#clientSession;
+    if (shared !== undefined) return work(shared);
     if (this.#own?.request !== request) this.close();
-    const own = (this.#own ??= {
-      request,
-      session: this.#open(object.namespace, request),
-      isBusy: false,
-    });
+    const own = (this.#own ??= this.#open(object.namespace, request));
     const { session } = own;
     const signal = request?.cancellation ?? request?.signal;
     const cancel = (): void => session.cancel(signal!.reason as Error);
@@ -139,7 +164,7 @@ export class SessionCodeRunner implements CodeRunner {
     );
   }
 
-  #open(namespace: string, request: Caller | undefined): SqlSession {
+  #open(namespace: string, request: Caller | undefined): OwnSession {
     const { isAllowed } = this.#engine.database.privileges;
     const principal =
       request?.principal ??
@@ -157,7 +182,7 @@ export class SessionCodeRunner implements CodeRunner {
       onNotice() {},
     });
     session.block.borrow(this.#transaction, { type: 'operation' });
-    return session;
+    return { session, request, initialSettings: session.parameters.values, isBusy: false };
   }
 
   close(): void {

@@ -13,6 +13,7 @@ import type { SharedState } from '../system-catalog/scope.ts';
 import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
 import { statementTimedOut } from './statement-timeout.ts';
+import { TransactionSession } from './transaction-session.ts';
 import { TransactionIds } from '../system-catalog/transaction-ids.ts';
 import type { Monitor } from '../system-catalog/monitor.ts';
 import { compileBody } from '../plpgsql/compile-body.ts';
@@ -60,6 +61,8 @@ export class SqlEngine implements SharedState {
       new SessionCodeRunner(this, transaction, origin);
     this.startedMs = Math.floor(database.env.clock.nowMs());
     database.runPolicy = (query) => this.#runPolicy(query);
+    database.openTransactionSql = (transaction, client, settings) =>
+      new TransactionSession(this, transaction, client, { text: '' }, settings);
     database.closing.addEventListener('abort', () => {
       for (const session of this.sessions) session.abort(database.closing.reason as Error);
     });

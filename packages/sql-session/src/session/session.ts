@@ -95,7 +95,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
   readonly portals: PortalRegistry;
   readonly activity: Activity;
   readonly timeout: StatementTimeout;
-  readonly monitor: Monitor;
+  monitor: Monitor;
   readonly counters: DatabaseCounters;
   readonly runner: StatementRunner;
   readonly preparer: StatementPreparer = new StatementPreparer(this);

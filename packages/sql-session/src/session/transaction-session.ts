@@ -7,7 +7,7 @@ import {
 } from '@themisdb/database';
 import { themisError, type SqlResponse } from '@themisdb/protocol';
 import { sqlError, sqlstateOf } from '@themisdb/sql';
-import type { Timestamp, Transaction } from '@themisdb/storage';
+import type { SessionSettings, Timestamp, Transaction } from '@themisdb/storage';
 import type { SqlEngine } from './engine.ts';
 import { boundaryOf, runScript, statementsOf } from './json-script.ts';
 import { RequestSession, settingsOf, type SqlRequest } from './request-session.ts';
@@ -22,15 +22,18 @@ export class TransactionSession extends RequestSession implements TransactionSql
   /** The conflict that has ended the transaction. If the caller catches it, the next call must still cause a retry. */
   #conflict: Error | undefined;
 
+  /** @param settings Those that stored code has left behind in earlier calls. */
   constructor(
     engine: SqlEngine,
     transaction: Transaction,
     { owner, isolation }: ClientTransaction,
     first: SqlRequest,
+    settings?: SessionSettings,
   ) {
     if (transaction.state !== 'open') throw ended();
     super(engine, owner, first, []);
     const { activity, parameters, block } = this.session;
+    if (settings !== undefined) parameters.adopt(settings);
     // Calls outside SQL have the same `now()`.
     activity.transactionStartMs = transaction.fixStartMs?.();
     parameters.set(
@@ -61,6 +64,8 @@ export class TransactionSession extends RequestSession implements TransactionSql
   async runSql(caller: Caller, request: SqlRequest): Promise<SqlResponse> {
     const { session } = this;
     this.#mustBeOpen();
+    // A session that stored code has opened gets its monitor from the first statement.
+    session.monitor = request.monitor ?? session.monitor;
     return await this.serve(caller, request, async () => {
       try {
         const all = await statementsOf(session, request);
@@ -96,10 +101,12 @@ export class TransactionSession extends RequestSession implements TransactionSql
       await runner.materializeCursors();
       const transaction = block.transaction!;
       const { writes } = transaction;
+      const undoSettings = parameters.mark();
       let result: Result;
       try {
         result = await block.run(work);
       } catch (error) {
+        undoSettings();
         throw this.#reported(error);
       }
       if (transaction.writes === writes || parameters.get('transaction_read_only') !== 'on')

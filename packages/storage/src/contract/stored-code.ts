@@ -74,11 +74,21 @@ export interface CodeRunner {
   ): Awaitable<Value>;
   /** The settings and the role with which a call would run now. While these objects stay the same, so does a stable function. */
   environmentOf(caller: CodeCaller): readonly unknown[];
+  /** Returns the function that undoes the changes that code makes to settings from now on, for a write outside SQL. */
+  markSettings(): () => void;
+  /**
+   * Returns the settings, if code has changed any for a writer without an SQL session. Later code for such a writer
+   * begins with the defaults again.
+   */
+  takeSettings(): SessionSettings | undefined;
   triggers(caller: CodeCaller): StatementTriggers;
   /** Computes the default of a column, in its stored form. */
   defaultOf(write: WriteEvent, column: string, caller: CodeCaller): Awaitable<Value>;
   close(): void;
 }
+
+/** The names and values of the settings of an SQL session. */
+export type SessionSettings = readonly (readonly [name: string, value: string])[];
 
 /** Without `open`, a write to a table with triggers fails. */
 export interface StoredCodeHost {
@@ -86,7 +96,10 @@ export interface StoredCodeHost {
 }
 
 /** The stored code of a transaction, as its users see it. */
-export interface TransactionCode extends Pick<CodeRunner, 'call' | 'environmentOf'> {
+export interface TransactionCode extends Pick<
+  CodeRunner,
+  'call' | 'environmentOf' | 'takeSettings'
+> {
   /** Notes the action of a foreign key or a write in WITH, whose statement triggers fire even if it finds no row. */
   announce(write: WriteEvent): Awaitable<void>;
   /** Notes the last row of a write, in a statement that has several. */

@@ -17,6 +17,7 @@ import {
   type RowEvent,
   type StatementTriggers,
   type TransactionCode,
+  type SessionSettings,
   type WriteEvent,
   alreadyModified,
   type InsertOptions,
@@ -72,6 +73,14 @@ export class StoredCode implements TransactionCode {
 
   environmentOf(caller: CodeCaller): readonly unknown[] {
     return this.#runner.environmentOf(caller);
+  }
+
+  markSettings(): () => void {
+    return this.#runner.markSettings();
+  }
+
+  takeSettings(): SessionSettings | undefined {
+    return this.#runner.takeSettings();
   }
 
   defaultOf(write: WriteEvent, column: string): Awaitable<Value> {

@@ -12,6 +12,7 @@ import { stringifyJson, themisError } from '@themisdb/protocol';
 import {
   type WriteEvent,
   runsCode,
+  type Savepoint,
   type StatementTriggers,
   hasTransitionTable,
   type CodeCaller,
@@ -43,6 +44,7 @@ interface StatementHost {
   readonly locksRows: boolean;
   readonly code: {
     triggers(caller: CodeCaller): StatementTriggers;
+    markSettings(): () => void;
     /** Runs stored code while the statement is suspended. */
     apart<Result>(work: () => Awaitable<Result>): Awaitable<Result>;
   };
@@ -62,7 +64,7 @@ const hasTriggers = ({ collection }: WriteEvent): boolean => runsCode(collection
  *
  * Invariants:
  * S1. No action runs before its time, whatever the size of the statement. A long queue spills instead.
- * S2. Outside SQL, a statement or row that fails leaves no write behind, because its transaction can go on.
+ * S2. Outside SQL, a statement or row that fails leaves no write or setting behind, because its transaction can go on.
  */
 export class WriteStatement {
   readonly command: number;
@@ -83,6 +85,9 @@ export class WriteStatement {
   #triggers: StatementTriggers | undefined;
   #writes: readonly OpenWrite[] = noItems;
   #hasSucceeded = false;
+  /** For S2. Set by the first trigger of the statement, and by the first of the running row. */
+  #undoSettings: (() => void) | undefined;
+  #undoSettingsOfRow: (() => void) | undefined;
 
   constructor(state: TransactionState, writer: StatementHost, options: StatementOptions) {
     this.command = state.statements.nextCommand();
@@ -123,7 +128,7 @@ export class WriteStatement {
       this.#hasSucceeded = true;
       return result;
     } catch (error) {
-      if (state.status === 'open') savepoint?.rollback();
+      this.#undo(savepoint, this.#undoSettings);
       throw error;
     } finally {
       savepoint?.release();
@@ -137,13 +142,14 @@ export class WriteStatement {
     this.isQueueing = true;
     // Invariant S2.
     const savepoint = state.writes.savepoint();
+    this.#undoSettingsOfRow = undefined;
     try {
       const result = yield* write;
       yield this.#drain();
       for (const row of this.#late?.ofRow ?? noItems) this.#late!.queue.add(row);
       return result;
     } catch (error) {
-      if (state.status === 'open') savepoint.rollback();
+      this.#undo(savepoint, this.#undoSettingsOfRow);
       throw error;
     } finally {
       savepoint.release();
@@ -153,6 +159,12 @@ export class WriteStatement {
       this.#done = this.queued;
       this.isQueueing = false;
     }
+  }
+
+  #undo(savepoint: Savepoint | undefined, undoSettings: (() => void) | undefined): void {
+    if (this.#state.status !== 'open') return;
+    savepoint?.rollback();
+    undoSettings?.();
   }
 
   /**
@@ -190,6 +202,10 @@ export class WriteStatement {
     work: (triggers: StatementTriggers) => Awaitable<Result>,
   ): Awaitable<Result> {
     const { code } = this.#writer;
+    if (!this.isSql) {
+      this.#undoSettingsOfRow ??= code.markSettings();
+      this.#undoSettings ??= this.#undoSettingsOfRow;
+    }
     return code.apart(() => work((this.#triggers ??= code.triggers(this.options))));
   }
 

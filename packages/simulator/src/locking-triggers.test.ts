@@ -66,6 +66,29 @@ test('a write outside SQL waits for that lock before its trigger refuses it', lo
   }),
 );
 
+test('a write outside SQL waits for its own row before a trigger refuses it', longTest, () =>
+  withSqlCluster({}, async ({ cluster, leader, connect }) => {
+    const sql = await connect(leader);
+    for (const refusal of ["RAISE 'closed'", 'RETURN NULL']) {
+      await sql.query(`UPDATE t SET n = 1 WHERE id = 1;
+        CREATE OR REPLACE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          IF OLD.n = 1 AND NEW.n = 5 THEN ${refusal}; END IF;
+          RETURN NEW;
+        END $$;
+        CREATE OR REPLACE TRIGGER guard BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION guard()`);
+      await sql.query('BEGIN; UPDATE t SET n = 0 WHERE id = 1');
+      const writing = cluster
+        .client()
+        .query('FOR r IN t FILTER r.id == 1 UPDATE r WITH { n: 5 } IN t')
+        .all();
+      await cluster.sleep(300);
+      await sql.query('COMMIT');
+      await writing;
+      expect(Number((await sql.query('SELECT n FROM t WHERE id = 1')).rows[0]), refusal).toBe(5);
+    }
+  }),
+);
+
 test('a statement that was prepared on another node obeys a new trigger at once', longTest, () =>
   withSqlCluster({ shards: 3 }, async ({ cluster, leader, followers, connect }) => {
     const [sql, other] = [await connect(leader), await connect(followers[0]!)];

@@ -26,7 +26,7 @@ import {
   keyText,
 } from '@themisdb/storage';
 import { BufferedRecord, type AnyRecord } from '@themisdb/storage/format';
-import { lockModes, modeOfAssignment } from '@themisdb/storage/commit';
+import { lockModes, modeOfAssignment, type LockModes } from '@themisdb/storage/commit';
 import type { TransactionState } from '../state.ts';
 import { isStagingDue, stageLargest } from '../bulk/stage-writes.ts';
 import { readRecord } from '../reader.ts';
@@ -120,17 +120,17 @@ export class StoredCode implements TransactionCode {
     const writes = state.writes.count;
     // As in PostgreSQL, a row is locked before its BEFORE triggers see it.
     if (write.before !== undefined && hasBeforeRowTrigger(write))
-      state.statements.choose(
-        state.placeOf(collection, write.before.uuid).text,
-        write.event === 'delete' ? lockModes.update : modeOfAssignment(collection, write.columns),
-      );
+      state.statements.choose(state.placeOf(collection, write.before.uuid).text, modeOf(write));
     this.#rowsInProgress++;
     try {
       const row =
         step === 'accept'
           ? write.new
           : yield* awaited(statement.withTriggers((triggers) => triggers.beforeRow(write)));
-      if (row === undefined) return this.#skipped(write);
+      if (row === undefined) {
+        this.#awaitRefused(write);
+        return this.#skipped(write);
+      }
       let { before } = write;
       if (before !== undefined && state.writes.count !== writes)
         before = yield* this.#reread(collection, before);
@@ -143,9 +143,23 @@ export class StoredCode implements TransactionCode {
       if (step !== 'propose' && !hasMoved)
         yield* statement.queueTriggers(write, { collection, before, after }, position);
       return result;
+    } catch (error) {
+      this.#awaitRefused(write);
+      throw error;
     } finally {
       this.#rowsInProgress--;
     }
+  }
+
+  /** Outside SQL, only a row that is written gets a lock. Code that has refused a row must not overtake its holder either. */
+  #awaitRefused(write: TriggeredWrite): void {
+    const state = this.#state;
+    const isOptimistic = state.status === 'open' && state.locks === undefined;
+    if (write.before === undefined || !isOptimistic || state.statements.writing?.isSql !== false)
+      return;
+    const { text } = state.placeOf(write.collection, write.before.uuid);
+    state.reads.guard(text);
+    state.statements.request(text, modeOf(write));
   }
 
   /** Reads a row again after its triggers have written, which can have staged it. @throws 27000 if they have changed it. */
@@ -211,6 +225,10 @@ export class StoredCode implements TransactionCode {
       state.origin.writer = writer;
     }
   }
+}
+
+function modeOf({ collection, event, columns }: WriteEvent): LockModes {
+  return event === 'delete' ? lockModes.update : modeOfAssignment(collection, columns);
 }
 
 function hasBeforeRowTrigger({ collection, event }: WriteEvent): boolean {

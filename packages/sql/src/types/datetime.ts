@@ -91,7 +91,22 @@ export const time: SqlType = defineType<string>({
   applyModifier: (value, precision) => timeValue(roundMicros(microsOf(value), precision)),
 });
 
+/** The form that drivers send, in UTC or without a zone. February 29 is left to the general parser. */
+const isoDate = String.raw`[1-9]\d{3}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1\d|2[0-8])|(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)`;
+const isoTimestamp = new RegExp(
+  String.raw`^(${isoDate})[T ]((?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d)(?:\.(\d{1,6}))?(Z|\+00(?::00)?)?$`,
+);
+
+function tryIsoTimestamp(text: string, hasZone: boolean): string | undefined {
+  const match = isoTimestamp.exec(text);
+  if (match === null) return undefined;
+  const [, day, clock, fraction = '', zone] = match;
+  return hasZone && zone === undefined ? undefined : `${day}T${clock}.${fraction.padEnd(6, '0')}Z`;
+}
+
 function parseTimestamp(text: string, hasZone: boolean, context: SqlContext): string {
+  const iso = tryIsoTimestamp(text, hasZone);
+  if (iso !== undefined) return iso;
   const infinity = tryInfinity(text);
   if (infinity !== undefined) return infinity;
   const type = hasZone ? 'timestamp with time zone' : 'timestamp';

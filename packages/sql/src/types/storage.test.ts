@@ -52,3 +52,39 @@ test('assignment refuses a string that is too long, except for its spaces', () =
     'too long for type character varying(3)',
   );
 });
+
+test('a timestamp in the form of ISO 8601 is read as the general parser reads it', () => {
+  const days = [
+    '0001-01-01',
+    '1999-12-31',
+    '2021-02-28',
+    '2021-02-29',
+    '2024-02-29',
+    '2021-04-31',
+    '9999-12-31',
+  ];
+  const clocks = [
+    'T00:00:00',
+    ' 23:59:59.999999',
+    'T12:30:45.1',
+    ' 24:00:00',
+    'T01:02:60',
+    'T01:02:03.1234567',
+  ];
+  const inTokyo = { ...context, timeZone: 'Asia/Tokyo' };
+  const outcome = (type: SqlType, text: string): unknown => {
+    try {
+      return type.input(text, inTokyo);
+    } catch (error) {
+      return (error as { code: string }).code;
+    }
+  };
+  for (const type of [types.timestamp, types.timestamptz])
+    for (const day of days)
+      for (const clock of clocks)
+        for (const zone of ['', 'Z', '+00', '+00:00', '+00:30']) {
+          const text = day + clock + zone;
+          // Only the general parser takes a leading space.
+          expect(outcome(type, text), text).toBe(outcome(type, ` ${text}`));
+        }
+});

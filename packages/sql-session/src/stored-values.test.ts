@@ -29,6 +29,20 @@ test('setval outlasts the blocks of other nodes, and waits only if there can be 
     expect(await waits(true, 200n)).toBe(false);
   }));
 
+test('a batch draws the values of its sequence in one commit', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    for (const count of [30, 3000]) {
+      const rows = Array.from({ length: count }, (_, n) => `(${n})`).join();
+      await sql.must(`CREATE TABLE t${count} (id serial PRIMARY KEY, n int)`);
+      const sequence = open.store.catalog().find('default', `t${count}_id_seq`)!;
+      await sql.must(`INSERT INTO t${count} (n) VALUES ${rows}`);
+      // Leases that double in size would end at a power of two.
+      const other = new LeasedSequences(open.store, open.env, () => false);
+      expect((await other.position(sequence)).next).toBe(BigInt(count + 1));
+    }
+  }));
+
 test('a new sequence refuses RESTART WITH', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);

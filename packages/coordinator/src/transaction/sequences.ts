@@ -28,6 +28,8 @@ const entriesMax = 10_000;
 const blockMax = 1024n;
 /** A block that is used up within this time is followed by one of twice the size. */
 const busyMs = 100;
+/** A statement that expects to draw this many values gets a block for all of them. */
+const batchMin = 8n;
 /** A lease is checked against `setval` in other processes this often. */
 const trustedMs = 1000;
 /** Allows for clocks that run at different rates. */
@@ -107,9 +109,10 @@ export class LeasedSequences implements Sequences {
   ): Promise<Numeric> {
     for (;;) {
       const entry = this.#entryOf(sequence);
-      if (!(await user.wait((entry.renewing ??= this.#tryRenew(entry)))))
+      const expected = BigInt(user.expectedDraws?.() ?? 1);
+      if (!(await user.wait((entry.renewing ??= this.#tryRenew(entry, expected)))))
         await this.#install(() =>
-          this.#runLocking(sequence, user, (each) => this.#renew(entry, each)),
+          this.#runLocking(sequence, user, (each) => this.#renew(entry, expected, each)),
         );
       const value = this.#tryDraw(sequence, askedMs);
       if (value !== undefined) return value;
@@ -192,10 +195,12 @@ export class LeasedSequences implements Sequences {
     return lease !== undefined && lease.left > 0n && askedMs - lease.checkedMs <= trustedMs;
   }
 
-  async #tryRenew(entry: Entry): Promise<boolean> {
+  async #tryRenew(entry: Entry, expected: bigint): Promise<boolean> {
     try {
       await this.#install(() =>
-        runTransaction(this.#store, { attemptsMax: 1 }, (each) => this.#renew(entry, each)),
+        runTransaction(this.#store, { attemptsMax: 1 }, (each) =>
+          this.#renew(entry, expected, each),
+        ),
       );
       return true;
     } catch (error) {
@@ -206,19 +211,17 @@ export class LeasedSequences implements Sequences {
     }
   }
 
-  /** Returns the present lease if it is still valid, and otherwise takes a new one. */
-  async #renew(entry: Entry, transaction: Transaction): Promise<Lease> {
+  /** Returns the present lease if it is still valid, and otherwise takes a new one for the `expected` draws. */
+  async #renew(entry: Entry, expected: bigint, transaction: Transaction): Promise<Lease> {
     const sequence = currentIn(transaction.catalog, entry.sequence);
     const state = await readSequence(transaction, sequence);
     const { lease } = this.#entryFor(sequence);
     if (lease?.epoch === state.epoch && lease.left > 0n) return lease;
     const cache = BigInt(sequence.sql!.sequence!.cache ?? 1);
     const isBusy = lease?.epoch === state.epoch && this.#nowMs() - lease.takenMs! < busyMs;
-    const { first, size, after } = drawValues(
-      sequence,
-      state,
-      isBusy && cache < blockMax ? min(2n * lease.size, blockMax) : cache,
-    );
+    const usual = isBusy && cache < blockMax ? min(2n * lease.size, blockMax) : cache;
+    const isBatch = expected >= batchMin && expected > usual;
+    const { first, size, after } = drawValues(sequence, state, isBatch ? expected : usual);
     await writeSequence(transaction, sequence, after);
     return {
       sequence,

@@ -63,6 +63,7 @@ import { endsFailure, prepareCommand, type CommandTarget } from './session-comma
 import { sessionContext } from './session-context.ts';
 import type { SqlSessionOptions } from './session-options.ts';
 import { SessionIds } from '../system-catalog/transaction-ids.ts';
+import { batchRowsOf } from '../statement/batch-rows.ts';
 import { StatementCaller } from './statement-caller.ts';
 import { StatementRegistry } from './statement-registry.ts';
 import { StatementTimeout } from './statement-timeout.ts';
@@ -238,6 +239,11 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   markStatement(): StatementMark {
     return new StatementMark(this);
+  }
+
+  insertedRows(): number {
+    const { running } = this.portals;
+    return running === undefined ? 1 : batchRowsOf(running);
   }
 
   lockWait(): LockWait {

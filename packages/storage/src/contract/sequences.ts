@@ -15,6 +15,8 @@ export interface SequenceWaiter {
   /** The limits of a wait for a transaction that changes the sequence. */
   lockWait(): LockWait;
   wait(renewal: Promise<boolean>): Promise<boolean>;
+  /** The number of values that the caller's statement is likely to draw, so that one lease can serve it. Default: 1. */
+  expectedDraws?(): number;
 }
 
 /** The sequences of SQL. They change outside the transactions that use them. */

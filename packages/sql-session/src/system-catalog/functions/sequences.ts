@@ -42,6 +42,8 @@ export interface SequenceUser {
   readonly lockSession: string;
   /** The limits of the running statement for a wait. */
   lockWait(): LockWait;
+  /** Estimates how many rows the running statement inserts. */
+  insertedRows(): number;
 }
 
 /** Whether the present role may learn the values of a sequence. A permission on a table includes its sequences, but a privilege does not. */
@@ -88,6 +90,7 @@ export class SessionSequences {
       lockSession: () => user.lockSession,
       lockWait: () => user.lockWait(),
       wait: (renewal) => user.access.caller.wait(renewal),
+      expectedDraws: () => user.insertedRows(),
     };
   }
 

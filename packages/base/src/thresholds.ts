@@ -11,11 +11,11 @@ export interface Thresholds {
   readonly stagedItems: number;
   /** A statement that is its own transaction stages its writes at this many rows. See `stage-writes.ts` for the conditions. */
   readonly stagedRowsMin: number;
-  /** An update or a removal decodes all columns of a larger row. */
+  /** An update, a removal or a rewrite decodes all columns of a larger row. */
   readonly partialRowBytesMax: number;
   /** An INSERT continues as a bulk load after this many rows. */
   readonly loadedRowsMin: number;
-  /** The values of a foreign key that a bulk load remembers as checked. */
+  /** The values of a foreign key that a bulk load or a validation remembers as checked. */
   readonly checkedValuesMax: number;
   /** Bulk work on less data writes single keys instead of sorted runs. */
   readonly bulkBytesMin: number;

@@ -53,6 +53,7 @@ export {
   encryptionAfter,
   needsSql,
   type CollectionChange,
+  type Conversion,
 } from './collections/collection-change.ts';
 export { Collections, refuseTransaction } from './collections/collections.ts';
 export { Expiry } from './collections/expiry.ts';

@@ -88,7 +88,7 @@ export {
 } from './relational/sql-rules.ts';
 export { columnRules, mustHaveColumn } from './relational/column-rules.ts';
 export { convertValue } from './relational/convert-value.ts';
-export { checkReferences } from './relational/foreign-keys.ts';
+export { referenceValidator } from './relational/foreign-keys.ts';
 export { tryStoredTimestamp } from './relational/timestamps.ts';
 export type * from './contract/row-expressions.ts';
 export { tryStored, tryStoredBytes } from './relational/column-types.ts';

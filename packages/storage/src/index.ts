@@ -25,6 +25,7 @@ export {
   findColumn,
   isUniqueOn,
 } from './catalog/keys.ts';
+export { SeenReferences } from './catalog/seen-references.ts';
 export {
   hasDistinctNulls,
   isPersistent,

@@ -685,6 +685,7 @@ export class RowFilter implements TableReader, ReadPolicy {
     return {
       add,
       addJson: () => false,
+      addRewritten: () => false,
       async addRows(rows, lines) {
         for (let i = 0; i < rows.count; i++) await add(rows.document(i), lines[i]!);
       },

@@ -3,9 +3,11 @@ import {
   isThemisError,
   makeObject,
   retentionNowMs,
+  thresholds,
+  type Awaitable,
   type ValueObject,
 } from '@themisdb/base';
-import { checkReferences, columnRules, convertValue, schemaRule } from '@themisdb/models';
+import { columnRules, convertValue, referenceValidator, schemaRule } from '@themisdb/models';
 import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
@@ -14,6 +16,7 @@ import {
   parseAttributePath,
   tokensAt,
   type CollectionInfo,
+  type ForeignKeySpec,
   type SqlDefinition,
 } from '@themisdb/catalog';
 import {
@@ -34,6 +37,7 @@ import type { Session } from '../session/session.ts';
 import { planChange, type ChangePlan, type CollectionChange } from './collection-change.ts';
 import { tokenKeysOf } from '../encryption/keyrings.ts';
 import { mustKeepDependents } from './dependents.ts';
+import { PartialRewrite } from './partial-rewrite.ts';
 
 /**
  * Converts and validates the existing rows when a collection is altered. The session's schema transaction
@@ -89,7 +93,9 @@ export class Alteration {
       ? { ...declared, encryption: { ...declared.encryption!, keyring } }
       : declared;
     if (!rewrites) await this.#removeExpiredPoints();
-    const needsCheck = this.#needsCheck();
+    const checksRows = this.#hasUnprovenRowRules();
+    const checksKeys = declared.foreignKeys?.some((key) => this.#isUnproven(key)) === true;
+    const needsCheck = checksRows || checksKeys;
     const comparesTokens = indexes.some(
       ({ unique, fields }) =>
         unique &&
@@ -110,7 +116,8 @@ export class Alteration {
         await (target.model === 'timeseries'
           ? this.#copyPoints(target)
           : this.#copy(target, rules));
-      if (needsCheck) await this.#check(target, rules);
+      if (checksRows) await this.#checkRows(target, rules);
+      if (checksKeys) await this.#checkReferences(target);
     };
     return schemaTransaction!.schema!.migrateCollection(this.#old, {
       spec,
@@ -126,12 +133,12 @@ export class Alteration {
 
   /**
    * Whether the existing rows need a separate validation pass. They do if the new definition adds a
-   * constraint that is not already checked while the rows are copied.
+   * constraint on single rows that is not already checked while they are copied.
    */
-  #needsCheck(): boolean {
+  #hasUnprovenRowRules(): boolean {
     const old = this.#old;
-    const { spec, rewrites, kept, changed } = this.#plan;
-    const { schema, columns = [], foreignKeys = [] } = spec;
+    const { spec, rewrites, kept } = this.#plan;
+    const { schema, columns = [] } = spec;
     const isSameSchema =
       stringifyJson((schema ?? null) as never) === stringifyJson((old.schema ?? null) as never);
     const wasNotNull = (name: string): boolean =>
@@ -140,13 +147,17 @@ export class Alteration {
     return (
       (!rewrites && this.#unprovenChecks().length > 0) ||
       (schema?.level === 'strict' && (!isSameSchema || columns.length > 0)) ||
-      foreignKeys.some(
-        (key) =>
-          (!key.isNotValid &&
-            !isKnownToHold(key, old, { spec, keptColumns: kept, changedColumns: changed })) ||
-          (rewrites && key.references.collection === spec.name),
-      ) ||
       (!rewrites && columns.some(({ name, notNull }) => notNull === true && !wasNotNull(name)))
+    );
+  }
+
+  /** Whether a foreign key is new or has a changed column. A rewrite can also change the targets of one within its table. */
+  #isUnproven(key: ForeignKeySpec): boolean {
+    if (key.isNotValid === true) return false;
+    const { spec, rewrites, kept, changed } = this.#plan;
+    return (
+      (rewrites && key.references.collection === spec.name) ||
+      !isKnownToHold(key, this.#old, { spec, keptColumns: kept, changedColumns: changed })
     );
   }
 
@@ -181,7 +192,7 @@ export class Alteration {
   /** Visits all entities in batches. The caller's deadline cancels the change. */
   async #scan(
     collection: CollectionInfo,
-    visit: (transaction: Transaction, rows: readonly StoredRecord[]) => Promise<void>,
+    visit: (transaction: Transaction, rows: readonly StoredRecord[]) => Awaitable<void>,
   ): Promise<void> {
     const { database, caller, schemaTransaction } = this.#session;
     const transaction = schemaTransaction!;
@@ -213,21 +224,33 @@ export class Alteration {
     const { database, schemaTransaction } = this.#session;
     if ((await schemaTransaction!.reader(this.#old).count()) === 0) return;
     const context = { operation: 'insert', origin: this.#origin } as const;
+    const partial = PartialRewrite.tryCreate(this.#old, this.#plan, rules);
     const add = async (loader: Loader, rows: readonly StoredRecord[]): Promise<void> => {
       for (const row of rows) {
-        const old = this.#plaintext(this.#old, row);
-        const document = Object.assign(makeObject(), this.#converted(old));
-        for (const [name, convert] of this.#plan.conversions ?? [])
-          document[name] = await convert(old);
+        const isPartial = partial !== undefined && row.byteLength <= thresholds.partialRowBytesMax;
+        const inputs = isPartial ? partial.inputsOf(row) : this.#plaintext(this.#old, row);
+        const converted = makeObject();
+        for (const [name, conversion] of this.#plan.conversions ?? []) {
+          const value = conversion.compute(inputs);
+          converted[name] = value instanceof Promise ? await value : value;
+        }
         try {
+          const computed = isPartial
+            ? partial.tryPrepare(inputs, converted, this.#origin)
+            : undefined;
+          const copying = computed !== undefined && loader.addRewritten(row, computed);
+          if (copying instanceof Promise ? await copying : copying) continue;
+          const old = isPartial ? this.#plaintext(this.#old, row) : inputs;
+          const document = Object.assign(makeObject(), this.#converted(old), converted);
           await loader.add(rules?.prepare(document, context) ?? document, 0);
         } catch (error) {
-          throw this.#refusal(error, old);
+          throw this.#refusal(error, this.#plaintext(this.#old, row));
         }
       }
     };
     await runTransaction(database.store, { isolation: 'snapshot' }, async (transaction) => {
       const loader = transaction.writer(target).beginLoad({
+        rewrites: partial?.source,
         refusal: (error, _, document) => this.#refusal(error, document),
       });
       try {
@@ -277,26 +300,31 @@ export class Alteration {
     return row;
   }
 
-  async #check(target: CollectionInfo, ofColumns: CollectionRules | undefined): Promise<void> {
+  #checkRows(target: CollectionInfo, ofColumns: CollectionRules | undefined): Promise<void> {
     const { schema } = target;
     const origin = this.#origin;
     const rules = [
       ofColumns,
       schema?.level === 'strict' ? compileRules([schemaRule(target, schema)]) : undefined,
     ];
-    const checkRow = async (transaction: Transaction, row: StoredRecord): Promise<void> => {
-      const before = this.#plaintext(target, row);
-      rules.reduce(
-        (document, each) =>
-          each?.prepare(document, { operation: 'update', before, origin }) ?? document,
-        before,
-      );
-      await checkReferences(transaction, target, row);
-    };
-    await this.#scan(target, async (transaction, rows) => {
-      const results = await Promise.allSettled(rows.map((row) => checkRow(transaction, row)));
-      for (const [n, result] of results.entries())
-        if (result.status === 'rejected') throw this.#refusal(result.reason, rows[n]!.document());
+    return this.#scan(target, (_, rows) => {
+      for (const row of rows) {
+        const before = this.#plaintext(target, row);
+        const context = { operation: 'update', before, origin } as const;
+        try {
+          rules.reduce((document, each) => each?.prepare(document, context) ?? document, before);
+        } catch (error) {
+          throw this.#refusal(error, row.document());
+        }
+      }
+    });
+  }
+
+  #checkReferences(target: CollectionInfo): Promise<void> {
+    const findViolation = referenceValidator(target, (key) => this.#isUnproven(key));
+    return this.#scan(target, async (transaction, rows) => {
+      const violation = await findViolation(transaction, rows);
+      if (violation !== undefined) throw this.#refusal(violation.error, violation.row.document());
     });
   }
 

@@ -43,12 +43,19 @@ export interface CollectionChange {
   readonly sql?: SqlChange | undefined;
 }
 
+/** Computes the new value of a column from the old row. */
+export interface Conversion {
+  /** The columns of the old row that `compute` needs. */
+  readonly reads: readonly string[];
+  compute(row: ValueObject): Awaitable<Value>;
+}
+
 export interface SqlChange {
   readonly definition: SqlDefinition;
   /** The columns that get other values although their stored type stays. `_key` stands for a new primary key. */
   readonly changedColumns?: readonly string[];
-  /** For some columns, the function that computes the new value from the old row. */
-  readonly conversions?: ReadonlyMap<string, (row: ValueObject) => Awaitable<Value>>;
+  /** By the name of the column. */
+  readonly conversions?: ReadonlyMap<string, Conversion>;
   /** The value of the existing rows in new columns, if it is not the column's default. */
   readonly missingValues?: ReadonlyMap<string, Value>;
   /** The session for which the checks are evaluated. */

@@ -1,5 +1,5 @@
-import { equalValues, hasCode } from '@themisdb/base';
-import { checkReferences } from '@themisdb/models';
+import { equalValues } from '@themisdb/base';
+import { referenceValidator } from '@themisdb/models';
 import {
   isUniqueFor,
   type IndexEntry,
@@ -68,17 +68,13 @@ async function orphansIn(
   collection: CollectionInfo,
   signal: AbortSignal,
 ): Promise<readonly VerifyFault[]> {
-  for await (const batch of transaction.reader(collection).scan())
-    for (const row of batch) {
-      signal.throwIfAborted();
-      try {
-        await checkReferences(transaction, collection, row);
-      } catch (error) {
-        if (!hasCode(error, 'FOREIGN_KEY_VIOLATION')) throw error;
-        return [
-          { collection: collection.name, what: `the entity ${row.uuid} violates ${error.message}` },
-        ];
-      }
-    }
+  const findViolation = referenceValidator(collection, (key) => key.isNotValid !== true);
+  for await (const batch of transaction.reader(collection).scan()) {
+    signal.throwIfAborted();
+    const violation = await findViolation(transaction, batch);
+    if (violation === undefined) continue;
+    const what = `the entity ${violation.row.uuid} violates ${violation.error.message}`;
+    return [{ collection: collection.name, what }];
+  }
   return [];
 }

@@ -14,6 +14,7 @@ import {
   columnPairsOf,
   isPersistent,
   keyOfPrimaryKey,
+  SeenReferences,
   shardKeyPosition,
   type Rule,
   type StoredRecord,
@@ -97,19 +98,42 @@ export function foreignKeyRule(collection: CollectionInfo, catalog: Catalog): Ru
   };
 }
 
+interface Violation {
+  readonly row: StoredRecord;
+  readonly error: Error;
+}
+
 /**
- * Checks the foreign keys of an existing row. During a schema change, `from` may be the hidden
- * collection into which the rows are being copied.
- * @throws FOREIGN_KEY_VIOLATION
+ * Returns a function that validates some foreign keys of a table against its existing rows, a batch at a time. It decodes
+ * only the columns of those keys, and looks up each distinct value once. During a schema change, `from` may be the hidden
+ * collection into which the rows have been copied.
  */
-export async function checkReferences(
-  transaction: Transaction,
+export function referenceValidator(
   from: CollectionInfo,
-  row: StoredRecord,
-): Promise<void> {
-  for (const key of keysOf(from, transaction.catalog))
-    if (key.spec.isNotValid !== true && !(await hasTarget(transaction, key, undefined, row)))
-      throw missingTarget(key, row);
+  isSelected: (spec: ForeignKeySpec) => boolean,
+): (transaction: Transaction, rows: readonly StoredRecord[]) => Promise<Violation | undefined> {
+  const seen = new Map(
+    from.foreignKeys?.filter(isSelected).map((spec) => [spec, new SeenReferences(from, spec)]),
+  );
+  return async (transaction, rows) => {
+    for (const key of keysOf(from, transaction.catalog)) {
+      const references = seen.get(key.spec);
+      if (references === undefined) continue;
+      const unseen = rows.filter((row) => {
+        row.readPaths(references.reader, references.values);
+        return references.addValues();
+      });
+      const open = new Set<StoredRecord>();
+      await findTargets(transaction, key, unseen, open);
+      const doubtful = [...open];
+      const found = await Promise.all(
+        doubtful.map((row) => hasTarget(transaction, key, undefined, row)),
+      );
+      const row = doubtful[found.indexOf(false)];
+      if (row !== undefined) return { row, error: missingTarget(key, row) };
+    }
+    return undefined;
+  };
 }
 
 function oidOfKey({ from, spec }: ForeignKey): number {

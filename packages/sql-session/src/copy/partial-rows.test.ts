@@ -1,6 +1,8 @@
 import { expect, test, vi } from 'vitest';
+import type { Thresholds } from '@themisdb/base';
 import { withDatabase } from '@themisdb/database/testing';
 import { verify } from '@themisdb/storage';
+import { CommittedRecord } from '@themisdb/storage/format';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -30,31 +32,92 @@ const statements = [
   'ALTER TABLE t DROP id; UPDATE t SET top = top + 1',
 ];
 
+const rewrites = [
+  `ALTER TABLE t DROP gone, ADD added int DEFAULT 7, ADD absent text; INSERT INTO t (id, low, added) VALUES (md5('')::uuid, 31, NULL)`,
+  'ALTER TABLE t ALTER high TYPE numeric(8,1) USING high + added / 4.0',
+  'ALTER TABLE t ADD n serial, ADD constant numeric DEFAULT 1.50; UPDATE t SET n = low',
+  'ALTER TABLE t ALTER high TYPE int USING high - 30',
+  'ALTER TABLE t ALTER price TYPE int',
+  'ALTER TABLE t ALTER low TYPE int USING nullif(low, 9)',
+  'ALTER TABLE t ALTER note TYPE varchar(3)',
+  'ALTER TABLE t ALTER note TYPE varchar(3) USING left(note, 3), ADD CHECK (parent < 30)',
+  'ALTER TABLE t ALTER note TYPE varchar(3) USING left(note, 3), ADD CHECK (parent < 31)',
+  'ALTER TABLE t ALTER parent TYPE bigint USING -parent',
+  'ALTER TABLE t DROP CONSTRAINT t_pkey; ALTER TABLE t ALTER doc TYPE text',
+  'ALTER TABLE t ADD PRIMARY KEY (parent)',
+  'ALTER TABLE t ADD PRIMARY KEY (constant)',
+  'ALTER TABLE t ADD PRIMARY KEY (constant, n)',
+  'ALTER TABLE t ADD twice int GENERATED ALWAYS AS (2 * n) STORED',
+  'ALTER TABLE t ALTER at TYPE date',
+  `CREATE TYPE mood AS ENUM ('a'); ALTER TABLE t ADD mood mood DEFAULT 'a'; ALTER TYPE mood RENAME VALUE 'a' TO 'b'`,
+];
+
+/** Runs the statements with each of the thresholds, expects equal results, and returns the errors. */
+async function errorsOf(
+  texts: readonly string[],
+  variants: readonly Partial<Thresholds>[],
+): Promise<string[]> {
+  const outcomes: string[][] = [];
+  for (const thresholds of variants)
+    await withDatabase({ thresholds }, async ({ open, stores }) => {
+      const sql = new TestConnection(open);
+      const seen: string[] = [];
+      await sql.must(schema);
+      for (const text of texts)
+        seen.push(
+          await sql.query(text),
+          sql.lastMessage,
+          await sql.must('SELECT _key, * FROM t ORDER BY _key'),
+        );
+      expect((await verify(...stores.values())).faults).toEqual([]);
+      outcomes.push(seen);
+    });
+  for (const outcome of outcomes.slice(1)) expect(outcome).toEqual(outcomes[0]);
+  return outcomes[0]!.filter((each) => each.startsWith('ERROR ')).map((each) => each.slice(6));
+}
+
 test(
   'updates and deletions that decode some columns have the results and errors of those that decode all',
   longTest,
   async () => {
-    const outcomes: string[][] = [];
-    for (const thresholds of [{ partialRowBytesMax: 0 }, {}, { stagedRowsMin: 3 }])
-      await withDatabase({ thresholds }, async ({ open, stores }) => {
-        const sql = new TestConnection(open);
-        const seen: string[] = [];
-        await sql.must(schema);
-        for (const text of statements)
-          seen.push(
-            await sql.query(text),
-            sql.lastMessage,
-            await sql.must('SELECT _key, * FROM t'),
-          );
-        expect((await verify(...stores.values())).faults).toEqual([]);
-        outcomes.push(seen);
-      });
-    expect(outcomes[0]!.filter((each) => each.startsWith('ERROR'))).toEqual(
-      ['23514', '23502', '23505', '23503', '23514'].map((code) => `ERROR ${code}`),
-    );
-    expect(outcomes.slice(1)).toEqual([outcomes[0], outcomes[0]]);
+    const variants = [{ partialRowBytesMax: 0 }, {}, { stagedRowsMin: 3 }];
+    expect(await errorsOf(statements, variants)).toEqual([
+      '23514',
+      '23502',
+      '23505',
+      '23503',
+      '23514',
+    ]);
   },
 );
+
+test(
+  'rewrites that copy fields have the results and errors of those that decode all',
+  longTest,
+  async () => {
+    expect(await errorsOf(rewrites, [{ partialRowBytesMax: 0 }, {}])).toEqual([
+      '23514',
+      '23502',
+      '22001',
+      '23514',
+      '23503',
+      '23502',
+      '23505',
+    ]);
+  },
+);
+
+test('a rewrite and the validation of a foreign key decode no whole row', () =>
+  withDatabase({}, async ({ open }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`${schema}; ALTER TABLE t DROP CONSTRAINT t_pkey; INSERT INTO p VALUES (50)`);
+    const decoded = vi.spyOn(CommittedRecord.prototype, 'document');
+    await sql.must('ALTER TABLE t ADD PRIMARY KEY (gone), ADD CHECK (price > 0)');
+    await sql.must('ALTER TABLE t ALTER price TYPE float8');
+    await sql.must('ALTER TABLE t ADD FOREIGN KEY (high) REFERENCES p');
+    expect(decoded).not.toHaveBeenCalled();
+    decoded.mockRestore();
+  }));
 
 test.each(byEffort([3], [1, 3]))(
   'a load checks its references together, and locks their targets, on %i shards',

@@ -1,6 +1,6 @@
 import type { Awaitable, Value, ValueObject } from '@themisdb/base';
-import type { IndexInfo } from '@themisdb/catalog';
-import type { StatementClock } from './transaction.ts';
+import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import type { StatementClock, StoredRecord } from './transaction.ts';
 
 /** The records of a collection, the entries of an index, or its claims or global entries (`isPlaced`). */
 export type RunContent = 'records' | { readonly index: IndexInfo; readonly isPlaced: boolean };
@@ -28,7 +28,16 @@ export interface TextColumn {
   parse(bytes: Uint8Array, start: number, end: number): Value;
 }
 
+/** The table from whose rows a rewrite makes those of a new one. */
+export interface RewriteSource {
+  readonly table: CollectionInfo;
+  /** Maps the new name of each column that keeps its values to the old name. */
+  readonly unchanged: ReadonlyMap<string, string>;
+}
+
 export interface LoadOptions {
+  /** The source of `addRewritten`. */
+  readonly rewrites?: RewriteSource | undefined;
   /** Set if SQL has computed the values, which then need no further check of their types. */
   readonly session?: StatementClock | undefined;
   /** Whether rows that fit into the write buffer go there, so that a shared table stays open to other writers. See also `prefersStaging`. */
@@ -63,6 +72,11 @@ export interface Loader {
     },
     line: number,
   ): Awaitable<void>;
+  /**
+   * Adds a row of `LoadOptions.rewrites` without decoding it. `computed` has the stored values of the columns that do not
+   * keep theirs. No rule applies but NOT NULL. Returns false if the caller has to decode the row, and call `add`.
+   */
+  addRewritten(row: StoredRecord, computed: ValueObject): Awaitable<boolean>;
   /**
    * Adds a file of `TableReader.scanRuns`, unchecked. The collection must be empty, and have the name, the placement
    * and the layout of the source. All its records and index entries must be added this way.

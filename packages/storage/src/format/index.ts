@@ -9,8 +9,15 @@ export {
   encodeString,
 } from './codec/encode.ts';
 export { getU16, getU32, setU32, setU64 } from './codec/integers.ts';
-export { decodeField, fieldAt, PackedRowWriter } from './codec/packed-row.ts';
-export { decodeBody, derivedKey, encodeColumn, RowCodec, rowCodecOf } from './codec/row-codec.ts';
+export { decodeField, fieldAt, noField, PackedRowWriter } from './codec/packed-row.ts';
+export {
+  copyField,
+  decodeBody,
+  derivedKey,
+  encodeColumn,
+  RowCodec,
+  rowCodecOf,
+} from './codec/row-codec.ts';
 export { skipValue } from './codec/skip.ts';
 export { decodeText } from './codec/text.ts';
 export { CommandWriter, operationsOf, timestampOfCommand } from './command.ts';

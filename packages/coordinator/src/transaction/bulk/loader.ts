@@ -15,11 +15,10 @@ import {
   viewOf,
 } from '@themisdb/base';
 import { copyBytes, describeRun, entriesOfBlock, readRun } from '@themisdb/kv';
-import { stringifyJson, themisError, writeUuid } from '@themisdb/protocol';
+import { themisError, writeUuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
 import type { CollectionInfo } from '@themisdb/catalog';
 import {
-  columnPairsOf,
   deferrableOn,
   type LoadOptions,
   type RunContent,
@@ -29,8 +28,10 @@ import {
   rowRuleKinds,
   type EncodedRows,
   type RowLoader,
+  type StoredRecord,
   type Transaction,
   PathReader,
+  SeenReferences,
 } from '@themisdb/storage';
 import {
   setU64,
@@ -40,6 +41,7 @@ import {
   ownerBytes,
   space,
   tokenBytes,
+  type AnyRecord,
   type CommittedRecord,
 } from '@themisdb/storage/format';
 import { keyExists, RowBatch, lineBytes, lineOf } from '@themisdb/storage/commit';
@@ -49,6 +51,7 @@ import { valueTaken } from '../write/value-taken.ts';
 import type { TransactionWriter } from '../write/writer.ts';
 import { JsonRowWriter } from './json-row.ts';
 import { ownerWriter, type OwnerWriter } from './owner.ts';
+import { RowCopier } from './row-copier.ts';
 import { SortedRows, type Duplicate } from './sorted-rows.ts';
 import { prefersStaging, stageCollection, tryLockTable } from './stage-writes.ts';
 import type { StagedLayer } from './staged-layer.ts';
@@ -94,6 +97,7 @@ export class BulkLoader implements RowLoader {
   readonly #writeOwner: OwnerWriter;
   readonly #text: TextRowWriter | undefined;
   readonly #json: JsonRowWriter | undefined;
+  readonly #copier: RowCopier | undefined;
   /** The layer that the transaction has not taken over yet. */
   #layer: StagedLayer | undefined;
   /** Whether the write buffer has room for the rows. */
@@ -116,6 +120,8 @@ export class BulkLoader implements RowLoader {
     this.#writeOwner = ownerWriter(collection);
     this.#text =
       options.columns && new TextRowWriter(collection, options.columns, this.#rules, host.state);
+    this.#copier =
+      options.rewrites && RowCopier.tryCreate(collection, options.rewrites, deps.limits);
     const isPlain =
       collection.type === 'document' &&
       (collection.layout ?? collection.shardKey) === undefined &&
@@ -175,6 +181,21 @@ export class BulkLoader implements RowLoader {
     if (text.hasChecks && this.#rows.slice.isOver) this.#sinceBreath = Infinity;
     this.#writeOwner(text.key.bytes, 0, text.key.length, out.bytes, start);
     return this.#end(start, line);
+  }
+
+  addRewritten(row: StoredRecord, computed: ValueObject): Awaitable<boolean> {
+    const copier = this.#copier;
+    if (copier === undefined) return false;
+    const { out } = this.#rows.records;
+    const start = this.#begin();
+    if (!copier.write(out, row as AnyRecord, computed)) {
+      out.length = start;
+      return false;
+    }
+    // The caller's conversions can be slow.
+    if (this.#rows.slice.isOver) this.#sinceBreath = Infinity;
+    this.#writeOwner(copier.key.bytes, 0, copier.key.length, out.bytes, start);
+    return thenReturn(this.#end(start, 0), true);
   }
 
   async addRows(rows: EncodedRows, lines: readonly number[]): Promise<void> {
@@ -430,7 +451,7 @@ export class BulkLoader implements RowLoader {
   async #checkReferences(): Promise<void> {
     const { state } = this.#host;
     const collection = this.#collection;
-    const { foreignKeys = [], shardKey, layout } = collection;
+    const { foreignKeys = [], layout } = collection;
     if (this.#rules?.afterWrite === undefined) return;
     const checksAll = !hasOnly(this.#rules, [
       ...rowRuleKinds,
@@ -439,17 +460,7 @@ export class BulkLoader implements RowLoader {
       'foreign keys',
     ]);
     let isFirst = true;
-    const keys = foreignKeys.map((key) => {
-      const names = [
-        ...columnPairsOf(key).map(({ column }) => column),
-        ...(key.includesShardKey === true ? [shardKey!] : []),
-      ];
-      return {
-        reader: new PathReader(names.map((name) => ({ steps: [name] }))),
-        values: [] as Value[],
-        checked: new Set<Value>(),
-      };
-    });
+    const keys = foreignKeys.map((key) => new SeenReferences(collection, key));
     const prefix = state.deps.keys.owned(space.record, collection.id);
     const lines = new Map<CommittedRecord, number>();
     let batchBytes = 0;
@@ -458,14 +469,9 @@ export class BulkLoader implements RowLoader {
       for (let at = 0; at < places.length; at += 4) {
         let isNew = checksAll || isFirst;
         isFirst = false;
-        for (const { reader, values, checked } of keys) {
-          reader.read(bytes, places[at + 2]! + envelopeBytes, values, 0, layout);
-          if (checked.size > thresholds.checkedValuesMax) checked.clear();
-          if (
-            checked.size <
-            checked.add(values.length === 1 ? values[0]! : stringifyJson(values)).size
-          )
-            isNew = true;
+        for (const seen of keys) {
+          seen.reader.read(bytes, places[at + 2]! + envelopeBytes, seen.values, 0, layout);
+          if (seen.addValues()) isNew = true;
         }
         if (!isNew) continue;
         const after = state.recordOf(

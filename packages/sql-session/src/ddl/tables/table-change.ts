@@ -1,4 +1,5 @@
-import { equalValues, type Value, type ValueObject } from '@themisdb/base';
+import { equalValues, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
+import type { Conversion } from '@themisdb/database';
 import { domainOf, sqlColumnType, storedFrom } from '@themisdb/models';
 import {
   sqlNameOf,
@@ -64,8 +65,9 @@ export async function createSequencesOf({
   }
 }
 
-/** Computes the new value of a column from the old row. */
-type Conversion = (row: ValueObject) => Value | Promise<Value>;
+function withoutInputs(compute: () => Awaitable<Value>): Conversion {
+  return { reads: [], compute };
+}
 
 /** One atomic change of a table, which the store carries out as a migration. */
 export class TableChange {
@@ -287,7 +289,10 @@ export class TableChange {
     if (column.generated !== undefined) return;
     // Existing rows get the default of this command, even if a later one sets another.
     if ((sequence ?? expression) === undefined)
-      return void this.#constants.set(column.name, () => null);
+      return void this.#constants.set(
+        column.name,
+        withoutInputs(() => null),
+      );
     const {
       text,
       constant,
@@ -295,7 +300,11 @@ export class TableChange {
     } = sequence === undefined
       ? draft.compile(expression!, { kind: 'DEFAULT expression', column })
       : {};
-    if (constant !== undefined) return void this.#constants.set(column.name, () => constant);
+    if (constant !== undefined)
+      return void this.#constants.set(
+        column.name,
+        withoutInputs(() => constant),
+      );
     const values = isVolatile ? this.#conversions : this.#constants;
     if (text !== undefined) return void values.set(column.name, this.#evaluator(text));
     // Only a session can compute this default.
@@ -303,10 +312,13 @@ export class TableChange {
     const query = ddl.parseStored(
       `SELECT (${sequence === undefined ? ddl.names.print(expression!) : nextvalText(sequence, draft.schema)})::${castName(type)}`,
     );
-    values.set(column.name, async () => {
-      const value = (await ddl.run(query)).rows[0]![0]!;
-      return value === null ? null : storedFrom(value, column);
-    });
+    values.set(
+      column.name,
+      withoutInputs(async () => {
+        const value = (await ddl.run(query)).rows[0]![0]!;
+        return value === null ? null : storedFrom(value, column);
+      }),
+    );
   }
 
   #setType(name: string, { typeName, collClause, raw_default: using }: pg.ColumnDef): void {
@@ -372,14 +384,15 @@ export class TableChange {
   /** Many writes compute a generated column again, so a converted value would not last unless it is the computed one. */
   #asGenerated(name: string, convert: Conversion): Conversion {
     const generate = this.#evaluator(compileColumn(this.draft, this.draft.column(name)).generated!);
-    return async (row) => {
-      const value = await convert(row);
-      if (equalValues(value, await generate(row))) return value;
+    const compute = async (row: ValueObject): Promise<Value> => {
+      const value = await convert.compute(row);
+      if (equalValues(value, await generate.compute(row))) return value;
       throw unsupported(
         `a type in which the stored values of the generated column "${name}" differ from its expression`,
         'Drop the column, and add it again.',
       );
     };
+    return { reads: [...convert.reads, ...generate.reads], compute };
   }
 
   /** Whether USING is absent, or only casts the column to its new type, as migration tools write it. */
@@ -401,7 +414,10 @@ export class TableChange {
       this.#old.columns!,
     );
     const origin = this.#origin;
-    return (row) => evaluate(row, { units: 0, bytes: 0 }, origin);
+    return {
+      reads: evaluate.attributes,
+      compute: (row) => evaluate(row, { units: 0, bytes: 0 }, origin),
+    };
   }
 
   get #origin(): WriteOrigin {
@@ -440,7 +456,8 @@ export class TableChange {
       primaryKey?.columns.map((name) => this.renamed[name] ?? name).join();
     const isRekeyed = sql.primaryKey !== undefined && keyOf(sql) !== keyOf(old.sql);
     const missingValues = new Map<string, Value>();
-    for (const [name, compute] of this.#constants) missingValues.set(name, await compute({}));
+    for (const [name, constant] of this.#constants)
+      missingValues.set(name, await constant.compute({}));
     const conversions = [...this.#conversions].filter(([name]) =>
       columns.some((column) => column.name === name),
     );

@@ -236,7 +236,7 @@ async function changeType(
     const change = new TableChange(ddl.collections.get(user.name), ddl);
     change.draft.adopt({ columns, sql });
     for (const { name } of relabel === undefined ? [] : columns.filter(hasType))
-      change.convert(name, (row) => relabel!(row[name] ?? null));
+      change.convert(name, { reads: [name], compute: (row) => relabel!(row[name] ?? null) });
     await change.commit(false);
   }
   for (const { name, foreignKeys } of referring) {

@@ -172,7 +172,8 @@ export class RowCodec {
   }
 }
 
-function copyField(out: ByteWriter, bytes: Uint8Array, start: number, field: number): void {
+/** Appends a field of the packed row at `start`, if it has that field. */
+export function copyField(out: ByteWriter, bytes: Uint8Array, start: number, field: number): void {
   const at = fieldAt(bytes, start, field);
   if (at < 0) return;
   const length = fieldLength(bytes, start, field);

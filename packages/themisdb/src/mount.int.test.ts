@@ -2,16 +2,18 @@
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
-import { connect, type AddressInfo } from 'node:net';
+import { connect, type AddressInfo, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { decodeResponse, encodeRequest } from '@themisdb/protocol';
 import { eq } from 'drizzle-orm';
 import { integer, pgTable, timestamp } from 'drizzle-orm/pg-core';
 import { drizzle } from 'drizzle-orm/pg-proxy';
 import { Kysely, PostgresDialect } from 'kysely';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import {
   drizzleProxy,
@@ -189,6 +191,77 @@ test('a header that Node.js would refuse to pass on does not end the process', a
       socket.destroy();
     }
   }
+});
+
+describe('a client that misbehaves', () => {
+  let db: Database;
+  let mount: Mount;
+  beforeAll(async () => {
+    db = await openInMemory();
+    await db.sql(schema);
+    mount = db.mount('/db');
+  });
+  afterAll(() => db.close());
+
+  const connectTo = (url: string): Socket => connect(Number(new URL(url).port), '127.0.0.1');
+  const upgradeElsewhere =
+    'GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: h2c\r\n\r\n';
+  const post = (path: string, token: string, body: string): string =>
+    `POST /db${path} HTTP/1.1\r\nhost: x\r\nauthorization: Bearer ${token}\r\n` +
+    `content-type: application/json\r\ncontent-length: ${body.length}\r\n\r\n${body}`;
+
+  test('is refused an upgrade that no listener takes', async () => {
+    const socket = connectTo(await serve(mount.handle, mount.upgrade));
+    socket.write(upgradeElsewhere);
+    expect(await text(socket)).toMatch(/^HTTP\/1.1 400/);
+  });
+
+  test('can reset an upgrade that is left to the application', async () => {
+    const wasTaken = await new Promise((resolve) => {
+      let client: Socket;
+      const upgrade: Mount['upgrade'] = (request, socket, head) => {
+        const isTaken = mount.upgrade(request, socket, head);
+        socket.once('close', () => resolve(isTaken));
+        client.resetAndDestroy();
+        return isTaken;
+      };
+      void serve(mount.handle, upgrade).then((url) =>
+        (client = connectTo(url)).write(upgradeElsewhere),
+      );
+    });
+    expect(wasTaken).toBe(false);
+  });
+
+  test('can abort the body of a request that is not passed on', async () => {
+    const { readable, writable } = new TransformStream();
+    const init = { method: 'POST', body: readable, duplex: 'half' } as const;
+    expect((await mount.fetch(new Request('http://app.example/db', init))).status).toBe(404);
+    await writable.abort(new Error('aborted'));
+    await setImmediate();
+  });
+
+  test('can finish a long body after its refusal', async () => {
+    for (const listener of [mount.handle, adapted(mount)]) {
+      const socket = connectTo(await serve(listener));
+      const request = post('/query/sql', 'expired', ' '.repeat(12_000_000));
+      expect(await new Promise((resolve) => socket.write(request, resolve))).toBeFalsy();
+      expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 401/);
+      socket.destroy();
+    }
+  });
+
+  test('leaves none of its pipelined streams behind', async () => {
+    const { httpUrl, password } = await db.listen();
+    const headers = { authorization: `Bearer ${password}` };
+    const metrics = async (): Promise<string> =>
+      (await fetch(`${httpUrl}/metrics`, { headers })).text();
+    const socket = connectTo(await serve(mount.handle));
+    const body = JSON.stringify({ subscribe: [{ id: 'a', query: 'TABLE tasks' }] });
+    socket.write(post('/live', await db.tokenFor(ann), body).repeat(3));
+    await expect.poll(metrics).toContain('themis_live_subscriptions 3');
+    socket.destroy();
+    await expect.poll(metrics).toContain('themis_live_subscriptions 0');
+  });
 });
 
 test('a token can be restricted to queries of Drizzle and Kysely, whose rows keep their types', async () => {

@@ -3,6 +3,7 @@
  * process, as a reverse proxy would do it, so it also reaches a database that another process owns. The database itself decides
  * what such a connection may do; see `LocalPort.isMounted`.
  */
+import { EventEmitter } from 'node:events';
 import type {
   ClientRequest,
   IncomingHttpHeaders,
@@ -61,7 +62,11 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
     });
     const end = (): void => void outgoing.destroy();
     signal.addEventListener('abort', end);
-    outgoing.once('close', () => signal.removeEventListener('abort', end));
+    outgoing.once('close', () => {
+      signal.removeEventListener('abort', end);
+      // A refusal can precede the end of the body, and a browser reads no response until it has sent all.
+      body?.unpipe(outgoing).resume();
+    });
     return await new Promise((resolve, reject) => {
       outgoing.on('response', resolve).on('error', reject);
       try {
@@ -83,8 +88,15 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
         message:
           'the application has read the body already; mount the database before any parser of bodies',
       });
+    // The client may have left during an earlier middleware.
+    if (request.socket.destroyed) return;
     const gone = new AbortController();
-    response.once('close', () => gone.abort());
+    const leave = (): void => {
+      running.delete(leave);
+      gone.abort();
+    };
+    const running = requestsOn(request.socket).add(leave);
+    response.once('close', leave);
     const reply = await forward(
       method!,
       urlOf(request),
@@ -110,7 +122,8 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
       const { pathname, search } = new URL(request.url);
       const { method, headers, body, signal } = request;
       try {
-        const given = body === null ? undefined : Readable.fromWeb(body as NodeStream);
+        // The body can fail even if the request is never passed on.
+        const given = body ? Readable.fromWeb(body as NodeStream).on('error', ignore) : undefined;
         const reply = await forward(
           method,
           pathname + search,
@@ -131,15 +144,17 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
       }
     },
 
-    upgrade(request, socket, head) {
+    upgrade(this: unknown, request, socket, head) {
+      // Node.js has removed its own listener, so a reset by the client would end the process.
+      socket.on('error', ignore);
       const rest = restOf(urlOf(request));
-      if (rest === undefined) return false;
+      const isOnlyListener = this instanceof EventEmitter && this.listenerCount('upgrade') === 1;
+      if (rest === undefined && !isOnlyListener) return false;
       const refuse = (): void =>
         void socket.end(
           'HTTP/1.1 400 Bad Request\r\nconnection: close\r\ncontent-length: 0\r\n\r\n',
           () => socket.destroy(),
         );
-      socket.on('error', ignore);
       try {
         if (rest === socketPath) tunnel(send('GET', rest, request.headers), socket, head, refuse);
         else refuse();
@@ -152,13 +167,32 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
   };
 }
 
+const requestsBySocket = new WeakMap<Socket, Set<() => void>>();
+
+/**
+ * Returns the functions that end the running requests of a connection, and calls them when it closes. In Node.js 20, a
+ * response that waits behind another one does not learn of that.
+ */
+function requestsOn(socket: Socket): Set<() => void> {
+  const known = requestsBySocket.get(socket);
+  if (known !== undefined) return known;
+  const requests = new Set<() => void>();
+  requestsBySocket.set(socket, requests);
+  socket.once('close', () => {
+    for (const end of requests) end();
+  });
+  return requests;
+}
+
 /** Completes the handshake of a WebSocket, and then passes the bytes of both sides on. */
 function tunnel(outgoing: ClientRequest, socket: Duplex, head: Buffer, refuse: () => void): void {
-  socket.once('close', () => outgoing.destroy());
+  const giveUp = (): void => void outgoing.destroy();
+  socket.once('close', giveUp);
   outgoing.on('error', refuse).on('response', refuse);
   outgoing.on('upgrade', ({ headers }, inner, innerHead) => {
     const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
+    socket.off('close', giveUp);
     inner.unshift(innerHead);
     socket.unshift(head);
     pipeline(socket, inner, socket, () => {

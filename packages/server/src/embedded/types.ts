@@ -92,7 +92,8 @@ export interface Mount {
   readonly handle: (request: IncomingMessage, response: ServerResponse, next?: () => void) => void;
   /**
    * A listener for the event `upgrade` of `node:http`, which serves live queries over WebSockets. Without it, they use HTTP.
-   * It returns false, and leaves the socket alone, if the request is for another path.
+   * It returns false if the request is for another path, and leaves it to the other listeners or to its caller. As the
+   * only listener, it refuses such a request.
    */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
   /** Serves a request of the Fetch API, as Next.js and Hono have them. The response is streamed. */

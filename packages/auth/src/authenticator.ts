@@ -46,7 +46,7 @@ export class Authenticator {
   /**
    * Returns the principal that a credential identifies. The result is synchronous if the credential is
    * cached. If the server has no users, certificates or issuer, every caller is `unrestricted`, unless it
-   * logs in as a role of SQL. Otherwise, a caller without a credential is `anonymous`.
+   * logs in as a role of SQL, or sends a token once the server has signed one. Otherwise, a caller without a credential is `anonymous`.
    *
    * @param requiresLogin Treats the caller as if the server had users.
    * @throws UNAUTHENTICATED if the credential is invalid.
@@ -77,10 +77,11 @@ export class Authenticator {
     return this.#tryMethods(credential);
   }
 
-  /** On an open server, the login of a role must not turn into unrestricted access when it expires. */
+  /** On an open server, a credential that was meant for a role must not turn into unrestricted access when it is expired or garbled. */
   #namesRole(credential: Credential | undefined): boolean {
     const { snapshot } = this.#state;
     if (credential?.type === 'password') return snapshot.user(credential.user) !== undefined;
+    if (credential !== undefined && snapshot.signingKey !== undefined) return true;
     const isLogin =
       credential?.type === 'session' ||
       (credential?.type === 'bearer' && isLoginToken(credential.token));

@@ -90,6 +90,8 @@ export class LiveConnection {
       // The next attempt renews an expired credential, or fails before its stream opens.
       const isTransient =
         (isThemisError(cause) && cause.retryable) ||
+        // This is how `fetch` reports a network error in the application's function that gets a token.
+        cause instanceof TypeError ||
         (stream.id !== undefined &&
           hasCode(cause, 'UNAUTHENTICATED', 'CURSOR_NOT_FOUND', 'CURSOR_LOST'));
       for (const subscription of this.#subscriptions.values())

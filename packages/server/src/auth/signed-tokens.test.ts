@@ -162,6 +162,17 @@ test('a token that is altered, unsigned, expired or for another database is refu
   await expectRefused(sql(token, 'SELECT', {}, other), 'another database');
   const login = { user: 'token', password: token };
   expect(await outcomeOf(connectSql(other.running.port, login))).toBe('28P01');
+
+  // Once it signs tokens itself, a page that sends a garbled one must not get past the policies.
+  const json = { query: `CREATE ROLE member` };
+  await other.send('POST', '/query/sql', { json });
+  await sql('any', `SELECT themis_token('member', '{"sub": "ann"}')`, {}, other);
+  for (const garbled of ['undefined', '[object Promise]', `"${token}"`])
+    expect((await sql(garbled, 'SELECT', {}, other)).status, garbled).toBe(401);
+  expect(await outcomeOf(connectSql(other.running.port, { ...login, password: 'x' }))).toBe(
+    '28P01',
+  );
+  expect((await other.send('GET', '/collections')).status).toBe(200);
 });
 
 describe('a token that is restricted to given queries', () => {
@@ -227,6 +238,12 @@ describe('a token that is restricted to given queries', () => {
     expect((await post(path, body, headers)).status).toBe(403);
   });
 
+  test('can send a text that only looks like the escape of U+0000', async () => {
+    const send = async (to: string): Promise<number> =>
+      (await post('/query/aql', { query: range, params: { from: 1, to } })).status;
+    expect([await send('\\u0000'), await send('\\\0')]).toEqual([200, 403]);
+  });
+
   test('has no other route or protocol', async () => {
     const headers = { authorization: `Bearer ${token}` };
     for (const { method, path } of routes) {
@@ -278,13 +295,14 @@ test('a new key ends the old tokens and their live queries, and a client renews 
 });
 
 // This test comes last, because it moves the server's clock.
-test('a live query goes on after its token has expired, and misses no change', async () => {
+test('a live query goes on after its token has expired and a renewal has failed, and misses no change', async () => {
   await admin.query('CREATE TABLE steps (n int); GRANT SELECT ON steps TO member');
   const issue = (): Promise<string> => root.tokenFor({ role: 'member', claims });
   const renew = vi.fn(async () => {
     await admin.query('INSERT INTO steps VALUES (2)');
     return await issue();
   });
+  renew.mockRejectedValueOnce(new TypeError('Failed to fetch'));
   const page = new ThemisClient({ url: server.url, auth: { token: await issue(), renew } });
   onTestFinished(() => page.close());
   const steps = page.live('SELECT n FROM steps ORDER BY n');
@@ -297,5 +315,5 @@ test('a live query goes on after its token has expired, and misses no change', a
   expect((await steps.next()).value).toEqual([{ n: 1 }, { n: 2 }]);
   await admin.query('INSERT INTO steps VALUES (3)');
   expect((await steps.next()).value).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }]);
-  expect(renew).toHaveBeenCalledOnce();
+  expect(renew).toHaveBeenCalledTimes(2);
 });

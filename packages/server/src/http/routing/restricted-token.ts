@@ -46,7 +46,7 @@ export async function mustHaveGrantedQueries(
   const isLive = path.startsWith('/live');
   if (!isLive && !path.startsWith('/query/')) return;
   // The parser marks exact numbers with this character, so an object that has it could pass for such a number.
-  if (Buffer.from(ctx.received!).includes('\\u0000')) throw restricted('the character U+0000');
+  if (hasEscapedNul(Buffer.from(ctx.received!))) throw restricted('the character U+0000');
   const limits = { ...ctx.services.jsonLimits, keepsDigits: true };
   const body = (await ctx.parse(ctx.received!, limits)) as unknown as Body;
   const language = path === '/query/sql' ? 'sql' : 'aql';
@@ -59,4 +59,9 @@ export async function mustHaveGrantedQueries(
     if (!isGranted(grants, sent)) throw restricted('this text with these parameters');
     await slice.next();
   }
+}
+
+/** Escaped backslashes are removed first, because they begin no further escape. */
+function hasEscapedNul(json: Buffer): boolean {
+  return json.includes('\\u0000') && json.toString().replaceAll('\\\\', '').includes('\\u0000');
 }

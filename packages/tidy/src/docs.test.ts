@@ -64,14 +64,20 @@ test('the indexes for users and for contributors lead to every page', () => {
   expect(lost).toEqual([]);
 });
 
-test.each(['nextjs', 'login'])('the code of the guide %s is that of the task list', (guide) => {
-  const blocks = blocksOf(`docs/how-to/${guide}.md`, '(?:tsx?|sql)');
-  expect(blocks.length).toBeGreaterThan(3);
+test('the guides to Next.js show whole files of the task list, and link those that they import', () => {
+  const guides = ['docs/how-to/nextjs.md', 'docs/how-to/login.md'];
+  const blocks = guides.flatMap((guide) => blocksOf(guide, '(?:tsx?|sql)'));
+  const text = guides.map(read).join();
+  expect(blocks.length).toBeGreaterThan(6);
   for (const block of blocks) {
     // The first line is a comment with the name of the file.
     const [comment, ...lines] = block.split('\n');
-    const source = read(`examples/tasks/${comment!.split(' ')[1]}`);
-    expect(lines.filter((line) => !source.includes(line.trim()))).toEqual([]);
+    const file = comment!.split(' ')[1]!;
+    // The example has one more setting, because it is within this repository.
+    if (file === 'next.config.ts') continue;
+    expect(lines.join('\n').trim()).toBe(read(`examples/tasks/${file}`).trim());
+    for (const [, path] of block.matchAll(/ from '(\..*)';/g))
+      expect(text).toMatch(new RegExp(`${posix.join(file, '..', path!)}(/index)?\\.ts`));
   }
 });
 

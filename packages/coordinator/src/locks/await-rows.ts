@@ -2,7 +2,7 @@
 // ordered before the open transaction.
 
 import type { KeyLock, LockWait, WaitPolicy } from '@themisdb/storage';
-import type { KeyText } from '@themisdb/storage/format';
+import { textOnShard, virtualShard, type KeyText } from '@themisdb/storage/format';
 import type { LockModes } from '@themisdb/storage/commit';
 import type { DistributedView } from '../read/distributed-view.ts';
 import type { LockHolder } from './lock-holder.ts';
@@ -86,6 +86,14 @@ export async function probeRows(
     if (key !== undefined) return { refused: { key, shard, locks }, isChanged };
   }
   return { isChanged };
+}
+
+export function rowsNotHeld(holder: LockHolder, view: DistributedView, rows: Rows): Rows {
+  const rest = new Map(rows);
+  for (const { shard, locks } of locksOnReadShards(view, rows))
+    for (const { key, modes } of locks)
+      if (holder.holds(shard, key, modes)) rest.delete(textOnShard(key, virtualShard));
+  return rest;
 }
 
 function locksOnReadShards(view: DistributedView, rows: Rows): ReturnType<WantedLocks['byShard']> {

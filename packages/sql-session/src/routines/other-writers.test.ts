@@ -216,3 +216,32 @@ test('AQL fills the transition tables of a partitioned table', () =>
     await database.query('FOR row IN t FILTER row.id < 3 REMOVE row IN t').all();
     expect(await sql.must('TABLE log')).toBe('DELETE|20, INSERT|6, UPDATE|30');
   }));
+
+test.each([1, 3])(
+  'writers that wait for one lock each get the verdict of their trigger, on %i shards',
+  (shards) =>
+    withDatabase({ shards }, async ({ env, open, database }) => {
+      const sql = new TestConnection(open);
+      await sql.must(`CREATE TABLE shows (id int PRIMARY KEY, seats int); INSERT INTO shows VALUES (1, 1);
+        CREATE TABLE tickets (id int PRIMARY KEY);
+        CREATE FUNCTION sell() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          IF (SELECT seats FROM shows WHERE id = 1 FOR UPDATE) > 0 THEN RETURN NEW; END IF;
+          IF NEW.id < 3 THEN RAISE 'sold out'; END IF;
+          RETURN NULL;
+        END $$;
+        CREATE TRIGGER sell BEFORE INSERT ON tickets FOR EACH ROW EXECUTE FUNCTION sell()`);
+      await sql.must('BEGIN; UPDATE shows SET seats = 0');
+      const outcomes = [1, 2, 3, 4].map((id) =>
+        database
+          .collection('tickets')
+          .insert({ id })
+          .then(
+            (result) => result['_skipped'],
+            (error: Error) => error.message,
+          ),
+      );
+      await env.timers.sleep(300);
+      await sql.must('COMMIT');
+      expect(await Promise.all(outcomes)).toEqual(['sold out', 'sold out', true, true]);
+    }),
+);

@@ -31,7 +31,7 @@ import {
 } from '@themisdb/storage/commit';
 import { isWholeRing, space, spaceOf, type KeyText } from '@themisdb/storage/format';
 import type { TransactionState } from '../state.ts';
-import { awaitUnchangedRows, probeRows } from '../../locks/await-rows.ts';
+import { awaitUnchangedRows, probeRows, rowsNotHeld } from '../../locks/await-rows.ts';
 import {
   areLocksLost,
   isLockError,
@@ -141,13 +141,15 @@ export class RetryWaits {
   ): Promise<void> {
     const { attempt, isolation, signal } = state.options;
     if (attempt === undefined && isolation !== 'snapshot') return;
-    const session = this.holderOf(state)?.session;
-    const holder = new LockHolder(this.#deps, { isRestartable: true, session });
+    const own = this.holderOf(state);
+    const holder = new LockHolder(this.#deps, { isRestartable: true, session: own?.session });
     const { view } = state.reads;
     try {
       if (attempt === undefined)
         return await awaitUnchangedRows(holder, view, rows, { policy: 'skip locked' });
-      const { refused } = await probeRows(holder, view, rows, { signal: signal?.() });
+      // A second request for a lock that this attempt holds would be refused because of those who wait for it.
+      const others = own === undefined ? rows : rowsNotHeld(own, view, rows);
+      const { refused } = await probeRows(holder, view, others, { signal: signal?.() });
       if (refused === undefined) return;
       state.lockedKey = refused.key;
       state.statements.awaitAll(rows);

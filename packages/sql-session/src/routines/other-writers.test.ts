@@ -245,3 +245,13 @@ test.each([1, 3])(
       expect(await Promise.all(outcomes)).toEqual(['sold out', 'sold out', true, true]);
     }),
 );
+
+test('a refused row takes back the settings that its defaults and checks have made', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE FUNCTION chain(link text) RETURNS text LANGUAGE sql
+        AS $$ SELECT set_config('app.links', concat(current_setting('app.links', true), link), true) $$;
+      CREATE TABLE t (id int PRIMARY KEY CHECK (chain('c') <> '' AND id > 0), links text DEFAULT chain('d'))`);
+    await database.collection('t').insertMany([-1, 1, -2, 2, 2, 3].map((id) => ({ id })));
+    expect(await sql.must('TABLE t')).toBe('1|d, 2|dcd, 3|dcdcd');
+  }));

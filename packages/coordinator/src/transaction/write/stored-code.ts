@@ -211,6 +211,7 @@ export class StoredCode implements TransactionCode {
     // In a cascade, reads would count as those of a constraint, and be locked.
     const wasChecking = state.reads.setChecking(false);
     const statement = state.statements.leave();
+    statement?.markSettings();
     const { catalog } = state;
     try {
       const result = yield* awaited(work());

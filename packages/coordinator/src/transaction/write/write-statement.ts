@@ -85,7 +85,7 @@ export class WriteStatement {
   #triggers: StatementTriggers | undefined;
   #writes: readonly OpenWrite[] = noItems;
   #hasSucceeded = false;
-  /** For S2. Set by the first trigger of the statement, and by the first of the running row. */
+  /** For S2. Set before the first stored code of the statement, and before the first of the running row. */
   #undoSettings: (() => void) | undefined;
   #undoSettingsOfRow: (() => void) | undefined;
 
@@ -197,15 +197,18 @@ export class WriteStatement {
     this.#enqueue(this.#actionFor(constraint, { isCheck: true, run }), row);
   }
 
+  /** Establishes S2 for settings. Call it before stored code runs. */
+  markSettings(): void {
+    if (this.isSql) return;
+    this.#undoSettingsOfRow ??= this.#writer.code.markSettings();
+    this.#undoSettings ??= this.#undoSettingsOfRow;
+  }
+
   /** Calls the triggers, while this statement is suspended. */
   withTriggers<Result>(
     work: (triggers: StatementTriggers) => Awaitable<Result>,
   ): Awaitable<Result> {
     const { code } = this.#writer;
-    if (!this.isSql) {
-      this.#undoSettingsOfRow ??= code.markSettings();
-      this.#undoSettings ??= this.#undoSettingsOfRow;
-    }
     return code.apart(() => work((this.#triggers ??= code.triggers(this.options))));
   }
 

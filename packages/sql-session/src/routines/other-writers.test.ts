@@ -255,3 +255,23 @@ test('a refused row takes back the settings that its defaults and checks have ma
     await database.collection('t').insertMany([-1, 1, -2, 2, 2, 3].map((id) => ({ id })));
     expect(await sql.must('TABLE t')).toBe('1|d, 2|dcd, 3|dcdcd');
   }));
+
+test('a trigger can change the mode of a constraint', () =>
+  withDatabase({}, async ({ open, database }) => {
+    const sql = new TestConnection(open);
+    await sql.must(`CREATE TABLE t (id int PRIMARY KEY);
+      CREATE TABLE log (id int CONSTRAINT logged REFERENCES t DEFERRABLE);
+      CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        SET CONSTRAINTS logged DEFERRED; INSERT INTO log VALUES (abs(NEW.id)); RETURN NEW; END $$;
+      CREATE TRIGGER note BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION note()`);
+    const table = database.collection('t');
+    await table.insert({ id: 1 });
+    await database.query('INSERT {id: 2} INTO t').all();
+    await database.transaction(async (own) => {
+      for (const id of [3, 4]) await own.collection('t').insert({ id });
+    });
+    await expect(table.insert({ id: -5 })).rejects.toMatchObject({
+      details: { sqlstate: '23503' },
+    });
+    expect(await sql.must('TABLE log')).toBe('1, 2, 3, 4');
+  }));

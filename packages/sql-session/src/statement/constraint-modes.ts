@@ -16,11 +16,12 @@ function keyOf(table: CollectionInfo, name: string): string {
   return `${table.name} ${name}`;
 }
 
-export function isDeferred(
-  { table, name, deferrable }: TableConstraint,
+/** Returns whether a constraint is deferred, or undefined if no statement has set its mode. */
+export function overrideOf(
+  { table, name }: TableConstraint,
   { all, named }: ConstraintOverrides,
-): boolean {
-  return named?.get(keyOf(table, name)) ?? all ?? deferrable === 'deferred';
+): boolean | undefined {
+  return named?.get(keyOf(table, name)) ?? all;
 }
 
 /** Applies SET CONSTRAINTS. A name means all constraints of that name in the first schema that has one. */

@@ -37,7 +37,7 @@ import type { SqlScope } from '../system-catalog/scope.ts';
 import type { SessionCatalog } from '../system-catalog/session-catalog.ts';
 import type { Portal } from './portal.ts';
 import type { PortalRegistry } from './portal-registry.ts';
-import { isDeferred, noOverrides, overridesAfter } from './constraint-modes.ts';
+import { noOverrides, overrideOf, overridesAfter } from './constraint-modes.ts';
 import type { PreparedStatement } from './statement.ts';
 import { IdleTimer } from './idle-timer.ts';
 import { stateAfter, type TransactionEvent, type TransactionState } from './transaction-state.ts';
@@ -134,6 +134,8 @@ export class TransactionBlock implements ConstraintModes {
   /** By the identifiers of the snapshots. */
   #exported: Map<string, Exported> | undefined;
   #lender: Lender | undefined;
+  /** The modes of the lending operation, while SET CONSTRAINTS in its stored code overrides them. */
+  #lenderModes: ConstraintModes | undefined;
   /** The monotonic time at which the block of a token's holder is rolled back. */
   #tokenDeadlineMs = Infinity;
 
@@ -232,12 +234,21 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   isDeferred(constraint: TableConstraint): boolean {
-    return isDeferred(constraint, this.#overrides);
+    return (
+      overrideOf(constraint, this.#overrides) ??
+      this.#lenderModes?.isDeferred(constraint) ??
+      constraint.deferrable === 'deferred'
+    );
   }
 
   /** Carries out SET CONSTRAINTS. */
   setConstraints(statement: pg.ConstraintsSetStmt, catalog: SessionCatalog): Awaitable<void> {
     this.#overrides = overridesAfter(this.#overrides, statement, catalog);
+    if (this.isNested) {
+      const { constraints } = this.#begun!.transaction;
+      this.#lenderModes ??= constraints.modes;
+      constraints.modes = this;
+    }
     return this.#checkDeferred('immediate');
   }
 
@@ -655,6 +666,8 @@ export class TransactionBlock implements ConstraintModes {
     if (begun !== undefined) {
       this.#begun = access.schemaTransaction = undefined;
       if (!this.isNested) begun.transaction.rollback();
+      else if (begun.transaction.constraints.modes === this)
+        begun.transaction.constraints.modes = this.#lenderModes!;
       if (begun.transaction.schema?.hasStaged === true) this.#recoverSchema();
       begun.slot?.close();
       memory.release(begun.lockBytes);

@@ -120,6 +120,8 @@ export class RequestSession {
     this.#caller = caller;
     this.#request = request ?? this.#request;
     this.notices = [];
+    // Each call in a client's transaction has its own `statement_timestamp()`.
+    if (this.session.block.isBorrowed) this.session.activity.begin('');
     signal.addEventListener('abort', cancel);
     try {
       return await this.session.work(work);

@@ -89,3 +89,16 @@ test('a transaction that loses a deadlock is run again', () =>
     await Promise.all([cross(1, 2), cross(2, 1)]);
     expect((await db.sql('SELECT n FROM t')).rows).toEqual([{ n: 2 }, { n: 2 }]);
   }));
+
+test('each statement of a transaction has its own statement_timestamp()', () =>
+  withDatabase({}, async ({ env, open }) => {
+    const db = makeDatabase(open, 'default', embeddedSql(new SqlEngine(open)));
+    const ages = await db.transaction(async (tx) => {
+      const age = async (): Promise<unknown> =>
+        (await tx.sql('SELECT extract(epoch FROM statement_timestamp() - now())::int AS s')).rows;
+      const first = await age();
+      await env.timers.sleep(2000);
+      return [first, await age()];
+    });
+    expect(ages).toEqual([[{ s: 0 }], [{ s: 2 }]]);
+  }));

@@ -90,9 +90,9 @@ export class SessionAdvisoryLocks {
     const held = this.#held.get(keyOf(lock))!;
     if (!lock.isOfTransaction) {
       held.session++;
-      this.#record(lock, 1);
+      this.#record(keyOf(lock), 1);
     } else if (!held.isHeldByTransaction) {
-      this.#record(lock, 0);
+      this.#record(keyOf(lock), 0);
       held.isHeldByTransaction = true;
       this.#ofTransaction.push(held);
     }
@@ -110,20 +110,22 @@ export class SessionAdvisoryLocks {
       held.session--;
       this.#releaseIfUnused(held);
     }
-    this.#record(lock, -1);
+    this.#record(key, -1);
     return true;
   }
 
   releaseSessionLocks(): void {
-    for (const held of this.#held.values()) {
-      if (held.session > 0) this.#record(held, -held.session);
+    for (const [key, count] of this.#earlyReleases) if (count > 0) this.#record(key, -count);
+    this.#earlyReleases.clear();
+    for (const [key, held] of this.#held) {
+      if (held.session > 0) this.#record(key, -held.session);
       held.session = 0;
       this.#releaseIfUnused(held);
     }
   }
 
-  #record(lock: AdvisoryLock, count: number): void {
-    const call = { key: keyOf(lock), count };
+  #record(key: string, count: number): void {
+    const call = { key, count };
     this.#lastCall.next = call;
     this.#lastCall = call;
   }

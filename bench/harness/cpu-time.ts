@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { sum } from './percentiles.ts';
 
 const ticksPerSecond = 100;
@@ -28,4 +29,10 @@ export function cpuMs(pid: number): number {
   const nanos = (task: string): number =>
     Number.parseInt(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8'));
   return sum(readdirSync(`/proc/${pid}/task`).map(nanos)) / 1e6;
+}
+
+/** Waits for the work that a statement has left to the background, such as merges. */
+export async function untilQuiet(pid: number): Promise<void> {
+  for (let last = -Infinity; familyCpuSeconds(pid) - last > 0.03; await sleep(500))
+    last = familyCpuSeconds(pid);
 }

@@ -58,6 +58,7 @@ import { dashboards } from './sql/dashboards.ts';
 import { tpch, tpchLarge } from './sql/tpch.ts';
 import { bulk } from './sql/bulk.ts';
 import { wholeTable } from './sql/whole-table.ts';
+import { manyRows } from './sql/many-rows.ts';
 import { sortedRuns } from './sql/sorted-runs.ts';
 import { large } from './operations/large.ts';
 import { live } from './cluster/live.ts';
@@ -93,6 +94,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     hotRows,
     bulk,
     wholeTable,
+    manyRows,
     sortedRuns,
     sqlAndAql,
     tpch,

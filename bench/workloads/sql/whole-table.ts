@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '@themisdb/base';
-import { familyCpuSeconds } from '../../harness/cpu-time.ts';
+import { familyCpuSeconds, untilQuiet } from '../../harness/cpu-time.ts';
 import { psql, sqlUrlOf } from '../../harness/programs.ts';
 import { startThemis } from '../../harness/themis.ts';
 import type { Result, Workload } from '../../harness/workload.ts';
@@ -97,9 +96,3 @@ export const wholeTable: Workload = {
     }
   },
 };
-
-/** Waits for the work that a statement has left to the background, such as merges. */
-async function untilQuiet(pid: number): Promise<void> {
-  for (let last = -Infinity; familyCpuSeconds(pid) - last > 0.03; await sleep(500))
-    last = familyCpuSeconds(pid);
-}

@@ -1,0 +1,207 @@
+// What seeding, restoring, migrating and cleaning up cost, on two schemas that differ in their keys and rules.
+import { join } from 'node:path';
+import type pg from 'pg';
+import { familyCpuSeconds, untilQuiet } from '../../harness/cpu-time.ts';
+import { run, sqlUrlOf } from '../../harness/programs.ts';
+import { startThemis } from '../../harness/themis.ts';
+import type { Result, Workload } from '../../harness/workload.ts';
+import { mustStartPostgres } from '../../peers/postgres.ts';
+import { sqlSide } from './compare-queries.ts';
+
+const batchRows = 1000;
+const ordersPerCustomer = 10;
+
+/** The columns in which the tables of orders differ. */
+const schemas = {
+  'serial key': `id bigserial PRIMARY KEY, customer int NOT NULL REFERENCES customers ON DELETE CASCADE,
+    quantity int NOT NULL DEFAULT 1`,
+  'random key and checks': `id uuid PRIMARY KEY DEFAULT gen_random_uuid(), customer int REFERENCES customers ON DELETE SET NULL,
+    quantity int NOT NULL DEFAULT 1 CHECK (quantity > 0), CHECK (amount >= 0)`,
+};
+
+const insert = 'INSERT INTO orders (ref, customer, amount, note, placed)';
+const checksum = `SELECT count(*), sum(quantity), sum(amount), sum(customer), sum(length(ref || status || coalesce(note, ''))),
+  sum(extract(epoch FROM placed))::bigint FROM orders`;
+
+type Order = readonly [
+  ref: string,
+  customer: number,
+  amount: number,
+  note: string | null,
+  placed: string,
+];
+
+interface Side {
+  readonly system: string;
+  readonly url: string;
+  readonly pid: number;
+  readonly client: pg.Client;
+}
+
+interface Form {
+  readonly what: string;
+  /** Not measured. */
+  readonly before?: string;
+  readonly work: string | ((side: Side) => Promise<unknown>);
+}
+
+function orderOf(n: number, customers: number): Order {
+  return [
+    `R-${(n * 7919) % 100_000_007}`,
+    1 + ((n * 31) % customers),
+    ((n * 13) % 99_999) / 100,
+    n % 4 === 0 ? null : `Leave it at door ${n % 977}, please`,
+    new Date(Date.UTC(2026, 0, 1) + n * 37_000).toISOString(),
+  ];
+}
+
+function withParameters(orders: readonly Order[], clause = ''): pg.QueryConfig {
+  const rows = orders.map(
+    (order, n) => `(${order.map((_, i) => `$${n * order.length + i + 1}`).join()})`,
+  );
+  return { text: `${insert} VALUES ${rows.join()} ${clause}`, values: orders.flat() };
+}
+
+function withLiterals(orders: readonly Order[]): pg.QueryConfig {
+  const literal = (value: Order[number]): string =>
+    typeof value === 'string' ? `'${value}'` : String(value);
+  const rows = orders.map((order) => `(${order.map(literal).join()})`);
+  return { text: `${insert} VALUES ${rows.join()} RETURNING id` };
+}
+
+function withArrays(orders: readonly Order[]): pg.QueryConfig {
+  return {
+    text: `${insert} SELECT * FROM unnest($1::text[], $2::int[], $3::numeric[], $4::text[], $5::timestamptz[])`,
+    values: orders[0]!.map((_, i) => orders.map((order) => order[i])),
+  };
+}
+
+/** The forms run in this order, on one table. @param dump The file that has a dump of both tables when its turn comes. */
+function formsOf(rows: number, dump: string): Form[] {
+  const customers = Math.ceil(rows / ordersPerCustomer);
+  // Like ORMs, this sends each batch in a transaction.
+  const inBatches =
+    (queryOf: (orders: readonly Order[]) => pg.QueryConfig): Form['work'] =>
+    async ({ client }) => {
+      for (let done = 0; done < rows; done += batchRows) {
+        const length = Math.min(batchRows, rows - done);
+        await client.query('BEGIN');
+        await client.query(queryOf(Array.from({ length }, (_, n) => orderOf(done + n, customers))));
+        await client.query('COMMIT');
+      }
+    };
+  const upsert = 'ON CONFLICT (ref) DO UPDATE SET amount = excluded.amount + 1';
+  return [
+    { what: 'batches with parameters', work: inBatches(withParameters) },
+    { what: 'batches with literals', before: 'TRUNCATE orders', work: inBatches(withLiterals) },
+    { what: 'batches of arrays', before: 'TRUNCATE orders', work: inBatches(withArrays) },
+    {
+      what: 'batches of upserts',
+      before: `DELETE FROM orders WHERE customer % 2 = 0`,
+      work: inBatches((orders) => withParameters(orders, upsert)),
+    },
+    {
+      what: 'UPDATE of all rows',
+      work: `UPDATE orders SET status = 'open', quantity = quantity + 1`,
+    },
+    {
+      what: 'UPDATE … FROM',
+      before: 'CREATE TABLE incoming AS SELECT ref, amount, placed FROM orders; ANALYZE',
+      work: `UPDATE orders o SET amount = i.amount + 1, placed = i.placed + interval '1 day' FROM incoming i WHERE i.ref = o.ref`,
+    },
+    {
+      what: 'new random column',
+      before: 'DROP TABLE incoming',
+      work: 'ALTER TABLE orders ADD token uuid NOT NULL DEFAULT gen_random_uuid()',
+    },
+    { what: 'change of a type', work: 'ALTER TABLE orders ALTER quantity TYPE numeric(8,1)' },
+    {
+      what: 'new foreign key',
+      work: 'ALTER TABLE orders ADD CONSTRAINT second FOREIGN KEY (customer) REFERENCES customers',
+    },
+    {
+      what: 'restore',
+      before: 'DROP TABLE orders, customers',
+      work: ({ url }) => run('psql', '-Xqv', 'ON_ERROR_STOP=1', '-f', dump, url),
+    },
+    {
+      what: 'DELETE of the parents',
+      before: 'ALTER TABLE orders DROP CONSTRAINT second; ANALYZE',
+      work: 'DELETE FROM customers',
+    },
+  ];
+}
+
+/** Each form runs once, and includes the merges that it causes. Different rows end the run with an error. */
+export const manyRows: Workload = {
+  name: 'many-rows',
+  title: 'batches, migrations, a restore and a cascade, in CPU time for a row',
+  defaults: { rows: 100_000 },
+  async *run(context) {
+    const { rows, folder, only } = context;
+    const postgres = await mustStartPostgres(context);
+    const themis = await startThemis(context);
+    const dump = join(folder, 'dump.sql');
+    const sides: Side[] = [];
+    try {
+      for (const [system, url, pid] of [
+        ['ThemisDB', sqlUrlOf(themis), themis.pid],
+        ['PostgreSQL', postgres.url, postgres.pid],
+      ] as const)
+        sides.push({ system, url, pid, client: (await sqlSide(url, [])).client });
+      for (const [schema, columns] of Object.entries(schemas)) {
+        if (!only.every((word) => schema.includes(word))) continue;
+        for (const { client } of sides) await client.query(tablesOf(columns, rows));
+        for (const form of formsOf(rows, dump)) {
+          if (form.what === 'restore')
+            await run(
+              'pg_dump',
+              '--no-owner',
+              '-t',
+              'orders*',
+              '-t',
+              'customers',
+              '-f',
+              dump,
+              postgres.url,
+            );
+          yield* measure({ ...form, what: `${form.what}, ${schema}` }, sides, rows);
+        }
+      }
+    } finally {
+      for (const { client } of sides) await client.end();
+      await themis.stop();
+      await postgres.stop();
+    }
+  },
+};
+
+function tablesOf(columns: string, rows: number): string {
+  return `DROP TABLE IF EXISTS orders, customers;
+    CREATE TABLE customers (id int PRIMARY KEY, name text NOT NULL);
+    INSERT INTO customers SELECT n, 'Customer ' || n FROM generate_series(1, ${Math.ceil(rows / ordersPerCustomer)}) n;
+    CREATE TABLE orders (${columns}, ref text NOT NULL UNIQUE, status text NOT NULL DEFAULT 'new',
+      amount numeric(10,2) NOT NULL, note text, placed timestamptz NOT NULL, updated timestamptz NOT NULL DEFAULT now());
+    CREATE INDEX ON orders (customer);
+    CREATE INDEX ON orders (placed)`;
+}
+
+async function* measure(
+  { what, before, work }: Form,
+  sides: readonly Side[],
+  rows: number,
+): AsyncIterable<Result> {
+  const sums = new Set<string>();
+  for (const side of sides) {
+    const { system, pid, client } = side;
+    if (before !== undefined) await client.query(before);
+    await untilQuiet(pid);
+    const start = familyCpuSeconds(pid);
+    await (typeof work === 'string' ? client.query(work) : work(side));
+    await untilQuiet(pid);
+    yield { system, what, value: (1e6 * (familyCpuSeconds(pid) - start)) / rows, unit: 'µs' };
+    sums.add(JSON.stringify((await client.query({ text: checksum, rowMode: 'array' })).rows));
+  }
+  if (sums.size > 1)
+    throw new Error(`after "${what}", the tables differ: ${[...sums].join(' and ')}`);
+}

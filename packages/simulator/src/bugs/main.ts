@@ -40,9 +40,10 @@ async function runTrial(bug: PlantedBug, from: number | 'standard'): Promise<Fou
   return (JSON.parse(out) as Found | null) ?? undefined;
 }
 
-/** Returns the titles of the tests that fail with these edits. */
+/** Returns the titles of the tests that fail with these edits. The first failure ends the run. */
 async function failingTests(file: string, edits: PlantedBug['edits']): Promise<string[]> {
-  const args = ['node_modules/vitest/vitest.mjs', 'run', '--reporter=json', `packages/${file}`];
+  const flags = ['--reporter=json', '--bail=1'];
+  const args = ['node_modules/vitest/vitest.mjs', 'run', ...flags, `packages/${file}`];
   const child = spawn(process.execPath, args, {
     env: {
       ...process.env,

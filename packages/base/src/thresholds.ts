@@ -154,6 +154,8 @@ export interface Thresholds {
   readonly rememberedResultsMax: number;
   /** Once policies have hidden this many rows from a query, an index scan considers asking them for the visible ones. */
   readonly hiddenRowsMin: number;
+  /** A policy is compiled for a query if the estimated cost of its subqueries is less than this. */
+  readonly compiledPolicyCostMax: number;
   /** A plan is reused for parameters whose estimates differ by a small factor and this many rows. */
   readonly similarRows: number;
   /** The plans that are cached for one query text, for different parameters. */
@@ -244,7 +246,8 @@ export const thresholds: Thresholds = {
   movedNodesMax: 100,
   skippedRowsMin: 20,
   rememberedResultsMax: 10_000,
-  hiddenRowsMin: 32,
+  hiddenRowsMin: 48,
+  compiledPolicyCostMax: 300,
   similarRows: 10,
   planVariantsMax: 8,
   cachedTextLengthMax: 16 * 1024,

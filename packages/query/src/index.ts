@@ -1,6 +1,6 @@
 export * from './contract/query-engine.ts';
 export { defaultQueryLimits, makeQueryEngine } from './engine.ts';
-export { guardedBy } from './exec/scans/search-filter.ts';
+export { compileRowTest, guardedBy, type RowTest } from './exec/scans/search-filter.ts';
 export { removeSpillFiles } from './exec/spill/spill-folder.ts';
 export { planBytesPerCharacter } from './plan-cache.ts';
 export {

@@ -90,13 +90,28 @@ export class RowSource {
 
   /** Makes the reads that need no execution. Returns the result if that was all, as for a lookup by key. */
   read(): Awaitable<Value[] | undefined> {
-    const reading = this.#program.read(this.transaction!, this.startedWallMs);
+    const reading = this.#readByProgram(0);
     return andThen(reading, (rows) => {
       if (rows === undefined) return undefined;
       if (!this.#program.program!.hasEffects && !this.prepared.plan.modifies) return rows;
       this.#programRows = rows;
       return undefined;
     });
+  }
+
+  /** Prepares the policies from `start` on first, or the program would have to wait at its first rows and begin again. */
+  #readByProgram(start: number): Awaitable<Value[] | undefined> {
+    const transaction = this.transaction!;
+    const tables = this.#program.program?.tablesWithPolicies ?? noItems;
+    for (let i = start; i < tables.length; i++) {
+      const preparing = transaction.guard?.preparePolicies(tables[i]!);
+      if (preparing !== undefined)
+        return preparing.then(() => {
+          if (this.killError !== undefined) throw this.killError;
+          return this.#readByProgram(i + 1);
+        });
+    }
+    return this.#program.read(transaction, this.startedWallMs);
   }
 
   /** Begins the execution that computes the rest. It takes its snapshot now, and does no work until rows are asked for. */

@@ -71,6 +71,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   skippedRowsMin: [0, 1],
   rememberedResultsMax: [0, 2],
   hiddenRowsMin: [1, 3],
+  compiledPolicyCostMax: [0, 1e9],
   similarRows: [0, 2],
   planVariantsMax: [1, 2],
   cachedTextLengthMax: [0, 60],

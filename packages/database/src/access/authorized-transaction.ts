@@ -1,4 +1,11 @@
-import { equalValues, noItems, type Awaitable, type Value, type ValueObject } from '@themisdb/base';
+import {
+  equalValues,
+  isThemisError,
+  noItems,
+  type Awaitable,
+  type Value,
+  type ValueObject,
+} from '@themisdb/base';
 import {
   sqlKindOf,
   sqlNameOf,
@@ -15,6 +22,7 @@ import type {
   AccessGuard,
   Transaction,
   StatementOptions,
+  Store,
   CommandSnapshot,
   TableReader,
   TableWriter,
@@ -35,6 +43,7 @@ export interface Authority {
   readonly caller: Owner & Pick<Caller, 'temporarySchema' | 'settings'>;
   readonly privileges: Privileges;
   readonly runPolicy: PolicyRunner;
+  readonly database: { readonly store: Pick<Store, 'statistics'> };
 }
 
 /** For the transaction of a policy's query: the caller, and the conditions that are being evaluated. */
@@ -103,6 +112,16 @@ export class AuthorizedTransaction
       ...this.#ownFrame,
       results: new PolicyResults(),
     });
+  }
+
+  preparePolicies(collection: CollectionInfo): Promise<void> | undefined {
+    try {
+      return this.#check(collection, privilege.select, noItems)?.prepare();
+    } catch (error) {
+      // The query may never read the collection. If it does, the error recurs.
+      if (!isThemisError(error)) throw error;
+      return undefined;
+    }
   }
 
   get #ownFrame(): PolicyFrame {
@@ -225,6 +244,7 @@ export class AuthorizedTransaction
       inner,
       collection,
       visibleRows,
+      statistics: this.#authority.database.store.statistics,
       policies: privileges.policiesOn(principal, table)!,
       matches: (condition, rows, options) => {
         const step = `${table.id} ${condition}`;

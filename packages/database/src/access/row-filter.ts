@@ -4,14 +4,17 @@
  *
  * - A scan of a whole table asks the policy for its keys or its columns, with a query that can use indexes.
  * - All other reads test the rows that they have found. A search that fetches records also lets the index test the policy.
+ * - An index entry that has all the deciding attributes is tested without its record.
  * - A query remembers the results, and an index scan that meets mostly hidden rows asks for the others (visible-rows.ts).
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
 import { identityKey, valueBytes } from '@themisdb/expression';
 import {
+  andThen,
   attribute,
   isThemisError,
   makeObject,
+  rejecting,
   thresholds,
   type Awaitable,
   type ValueObject,
@@ -34,6 +37,7 @@ import {
   entriesIn,
   hasPlainEntries,
   mustMatch,
+  ProjectedRecord,
   uuidIn,
   type ColumnPath,
   type IndexEntry,
@@ -50,6 +54,7 @@ import {
   type SearchHit,
   type SearchRequest,
   type StoredRecord,
+  type StoreStatistics,
   type Transaction,
   type WriteOptions,
   type WriteResult,
@@ -58,11 +63,11 @@ import {
   type EncodedRows,
   type TableReader,
 } from '@themisdb/storage';
-import { derivedAttributes, printStored } from '@themisdb/planner';
-import { guardedBy, isWatchable, type QueryRun } from '@themisdb/query';
+import { coveredBy, derivedAttributes, printStored } from '@themisdb/planner';
+import { compileRowTest, guardedBy, isWatchable, type QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 import { privilege } from './privileges.ts';
-import type { PolicyFilter, ReadPolicy, VisibleRows } from './visible-rows.ts';
+import type { CompiledPolicy, PolicyFilter, ReadPolicy, VisibleRows } from './visible-rows.ts';
 
 type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes' | 'estimate'>;
 
@@ -122,6 +127,7 @@ export interface RowFilterDeps {
   readonly collection: CollectionInfo;
   /** Those that apply to the principal. */
   readonly policies: readonly Policy[];
+  readonly statistics: Pick<StoreStatistics, 'approximateCount'>;
   /** Undefined unless a query reads the table, and only reads. */
   visibleRows(): VisibleRows | undefined;
   matches(
@@ -145,6 +151,9 @@ const admitted = new WeakMap<CommandSnapshot, Admitted>();
 function keyOf(row: ValueObject, { attributes }: Admitted): string | undefined {
   return attributes && identityKey(attributes.map((name) => row[name] ?? null));
 }
+
+/** For each table, the conditions that `compile` has failed at. This only spares queries the attempt. */
+const uncompiled = new WeakMap<CollectionInfo, Set<string>>();
 
 /** The reads and writes of one collection under its policies. */
 export class RowFilter implements TableReader, ReadPolicy {
@@ -219,6 +228,10 @@ export class RowFilter implements TableReader, ReadPolicy {
     return { isVisible: rows.map((row) => visible.has(row['_key'])), attributes };
   }
 
+  get approximateCount(): number {
+    return this.#deps.statistics.approximateCount(this.#table);
+  }
+
   async list(costMax: number): ReturnType<ReadPolicy['list']> {
     const uuids = new Set<Uuid>();
     let cost = 0;
@@ -237,13 +250,55 @@ export class RowFilter implements TableReader, ReadPolicy {
     return cost > costMax ? cost : uuids;
   }
 
+  /** See `AccessGuard.preparePolicies`. */
+  prepare(): Promise<void> | undefined {
+    return this.#deps.visibleRows()?.prepare(this);
+  }
+
+  compile(): Awaitable<CompiledPolicy | undefined> {
+    // A live query finds out from the plans of its policies whether they read the clock.
+    if (this.#table.encryption !== undefined || this.#inner.readFilters !== undefined)
+      return undefined;
+    const condition = this.#condition;
+    if (uncompiled.get(this.#table)?.has(condition) === true) return undefined;
+    let isSuitable = true;
+    const onPlan: PolicyQuery['onPlan'] = ({ estimate, callsVolatileCode }) =>
+      (isSuitable =
+        callsVolatileCode !== true && estimate!.cost < thresholds.compiledPolicyCostMax);
+    return this.asFilter(onPlan).then((policy) => {
+      const isPlain = ([name, ...rest]: ColumnPath): boolean =>
+        rest.length === 0 && !derivedAttributes.includes(name!);
+      if (policy?.isWhole === true && policy.guard.paths.every(isPlain)) {
+        const attributes = policy.guard.paths.map((steps) => ({ steps }));
+        return { attributes, test: compileRowTest(policy.guard) };
+      }
+      // Otherwise it has failed for the settings or the memberships of this reader alone.
+      if (policy !== undefined || !isSuitable)
+        uncompiled.set(
+          this.#table,
+          (uncompiled.get(this.#table) ?? new Set<string>()).add(condition),
+        );
+      return undefined;
+    });
+  }
+
   /** Replaces the hidden records by undefined. With `paths`, only those attributes are read. */
-  async #masked(
+  #masked(
     records: readonly (StoredRecord | undefined)[],
     paths?: readonly AttributePath[],
-  ): Promise<(StoredRecord | undefined)[]> {
+  ): Awaitable<(StoredRecord | undefined)[]> {
     const known = paths === undefined ? this.#deps.visibleRows() : undefined;
-    if (known !== undefined) return await known.mask(records, this);
+    return known?.mask(records, this) ?? this.#maskedByQuery(records, paths);
+  }
+
+  #ifVisible(reading: Awaitable<StoredRecord | undefined>): Awaitable<StoredRecord | undefined> {
+    return andThen(reading, (record) => andThen(this.#masked([record]), ([visible]) => visible));
+  }
+
+  async #maskedByQuery(
+    records: readonly (StoredRecord | undefined)[],
+    paths: readonly AttributePath[] | undefined,
+  ): Promise<(StoredRecord | undefined)[]> {
     // The query runs even without rows, so that its errors do not reveal whether there are any.
     const found = records.filter((record) => record !== undefined);
     const { isVisible } = await this.test(found, paths);
@@ -267,22 +322,76 @@ export class RowFilter implements TableReader, ReadPolicy {
       : this.#all;
   }
 
-  async get(uuid: Uuid): Promise<StoredRecord | undefined> {
-    return (await this.#masked([await this.#all.get(uuid)]))[0];
+  get(uuid: Uuid): Awaitable<StoredRecord | undefined> {
+    return rejecting(() => this.#ifVisible(this.#all.get(uuid)));
   }
 
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined> {
     return entry.record ?? this.get(entry.uuid);
   }
 
-  async findUnique(index: IndexInfo, equal: readonly Value[]): Promise<IndexEntry | undefined> {
+  findUnique(index: IndexInfo, equal: readonly Value[]): Awaitable<IndexEntry | undefined> {
+    if (this.#deps.visibleRows()?.isCompiled !== true) return this.#firstEntry(index, equal);
+    return andThen(
+      this.#all.findUnique(index, equal),
+      (entry) =>
+        entry &&
+        andThen(
+          this.#ifVisible(this.#all.fetch(entry)),
+          (record) => record && this.#withRecord(entry, record),
+        ),
+    );
+  }
+
+  async #firstEntry(index: IndexInfo, equal: readonly Value[]): Promise<IndexEntry | undefined> {
     for await (const [entry] of this.scanIndex(index, { equal }))
       if (entry !== undefined) return entry;
     return undefined;
   }
 
-  async getMany(names: readonly (Uuid | IndexEntry)[]): Promise<(StoredRecord | undefined)[]> {
-    return await this.#masked(await this.#all.getMany(names));
+  getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
+    return rejecting(() => {
+      const listing = this.#deps.visibleRows()?.list(this);
+      return listing?.then((listed) => this.#getListed(names, listed)) ?? this.#getAll(names);
+    });
+  }
+
+  #getAll(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
+    return andThen(this.#all.getMany(names), (records) => this.#masked(records));
+  }
+
+  /** Fetches only the rows that the policy has listed as visible, if it has. */
+  async #getListed(
+    names: readonly (Uuid | IndexEntry)[],
+    listed: ReadonlySet<Uuid> | undefined,
+  ): Promise<(StoredRecord | undefined)[]> {
+    const isWanted = names.map(
+      (name) => listed?.has(typeof name === 'string' ? name : name.uuid) !== false,
+    );
+    const records = await this.#getAll(names.filter((_, i) => isWanted[i]));
+    let next = 0;
+    return isWanted.map((wanted) => (wanted ? records[next++] : undefined));
+  }
+
+  /** Under a compiled policy, it goes on until a list of the visible rows would be cheaper. */
+  tryVisitIndex(
+    index: IndexInfo,
+    range: IndexRange,
+    reverse: boolean,
+    visit: (entry: IndexEntry) => boolean,
+  ): boolean {
+    const known = this.#deps.visibleRows();
+    if (known?.isCompiled !== true) return false;
+    const project = projectionOf(index, known.attributes);
+    let isStalled = false;
+    const hasEnded = this.#all.tryVisitIndex(index, range, reverse, (entry) => {
+      const record = project?.(entry) ?? atHand(this.#all.fetch(entry));
+      const isVisible = record && known.tryTest(record);
+      if (isVisible === true) return visit(project ? entry : this.#withRecord(entry, record!));
+      isStalled = isVisible === undefined || known.mustPause(this);
+      return isStalled;
+    });
+    return hasEnded && !isStalled;
   }
 
   scan(request: ScanRequest = {}): AsyncIterableIterator<StoredRecord[]> {
@@ -340,22 +449,25 @@ export class RowFilter implements TableReader, ReadPolicy {
   ): AsyncIterable<IndexEntry[]> {
     /** Complete as long as few rows are visible. */
     const passed = new Set<Uuid>();
-    let skipped = 0;
-    let few: ReadonlySet<Uuid> | undefined;
+    // Without an equality, a range is probably long.
+    let skipped = range.equal.length === 0 ? thresholds.scanBatchEntries : 0;
     const all = this.#inner.readFilters === undefined ? this.#all : await this.#watchedRows();
-    for await (const entries of inParts(all.scanIndex(index, range, unlimited(request)))) {
-      const listed = await this.#deps.visibleRows()?.list(this);
-      const isCheaperToSort =
-        listed !== undefined &&
-        Math.max(listed.size, passed.size) < sortedRowsMax &&
-        (listed.size - passed.size) * entriesPerFetch <= skipped &&
-        hasPlainEntries(index);
-      if (isCheaperToSort) {
+    const isCheaperToSort = ({ size }: ReadonlySet<Uuid>): boolean =>
+      Math.max(size, passed.size) < sortedRowsMax &&
+      (size - passed.size) * entriesPerFetch <= skipped &&
+      hasPlainEntries(index);
+    let listed = await this.#deps.visibleRows()?.list(this);
+    let few = listed && isCheaperToSort(listed) ? listed : undefined;
+    const batches = few === undefined ? all.scanIndex(index, range, unlimited(request)) : [];
+    for await (const entries of inParts(batches)) {
+      listed = await this.#deps.visibleRows()?.list(this);
+      if (listed !== undefined && isCheaperToSort(listed)) {
         few = listed;
         break;
       }
-      const visible = await this.#withRecords(
-        listed === undefined ? entries : entries.filter(({ uuid }) => listed.has(uuid)),
+      const visible = await this.#visibleAmong(
+        entries.filter(({ uuid }) => listed?.has(uuid) !== false),
+        index,
         all,
       );
       skipped += entries.length - visible.length;
@@ -369,15 +481,33 @@ export class RowFilter implements TableReader, ReadPolicy {
       yield await this.#withRecords(entries, all);
   }
 
-  /** Returns the visible entries. Their records spare the reader a second test, but only `getMany` decrypts. */
+  async #visibleAmong(
+    entries: readonly IndexEntry[],
+    index: IndexInfo,
+    all: TableReader,
+  ): Promise<IndexEntry[]> {
+    // A live query registers the rows that it fetches together with its filter.
+    const known = all === this.#all ? this.#deps.visibleRows() : undefined;
+    await known?.learnAttributes(entries.length, this);
+    const project = projectionOf(index, known?.attributes);
+    if (project === undefined) return await this.#withRecords(entries, all);
+    const visible = await known!.mask(entries.map(project), this);
+    return entries.filter((_, i) => visible[i] !== undefined);
+  }
+
+  /** Returns the visible entries. */
   async #withRecords(entries: readonly IndexEntry[], all: TableReader): Promise<IndexEntry[]> {
-    const isPlain = !hasServerKeys(this.#table);
     const records = await this.#masked(await all.getMany(entries));
     return entries.flatMap((entry, i) => {
       const record = records[i];
-      if (record === undefined) return [];
-      return isPlain && record.byteLength <= keptBytesMax ? withRecord(entry, record) : entry;
+      return record === undefined ? [] : this.#withRecord(entry, record);
     });
+  }
+
+  /** The record spares the reader a second test, but only `getMany` decrypts. */
+  #withRecord(entry: IndexEntry, record: StoredRecord): IndexEntry {
+    const isKept = !hasServerKeys(this.#table) && record.byteLength <= keptBytesMax;
+    return isKept ? new FetchedEntry(entry, record) : entry;
   }
 
   async *search(
@@ -428,10 +558,13 @@ export class RowFilter implements TableReader, ReadPolicy {
     ];
   }
 
-  async asFilter(): Promise<PolicyFilter | undefined> {
+  async asFilter(onPlan?: PolicyQuery['onPlan']): Promise<PolicyFilter | undefined> {
     let row: Value[] = [];
     try {
-      for await (const { vectors } of this.#deps.matches(this.#condition, [], { asFilter: true }))
+      for await (const { vectors } of this.#deps.matches(this.#condition, [], {
+        asFilter: true,
+        onPlan,
+      }))
         row = vectors.map((vector) => vector.at(0));
     } catch (error) {
       // A part of the policy may fail that no row would reach. Any other error recurs when the rows are tested.
@@ -486,10 +619,6 @@ export class RowFilter implements TableReader, ReadPolicy {
   }
 
   // The following reads would pass by the policies. Their callers have other ways.
-
-  tryVisitIndex(): boolean {
-    return false;
-  }
 
   tryVisitRecords(): boolean {
     return false;
@@ -710,11 +839,55 @@ function pathOf(name: string): AttributePath {
   return { steps: [name] };
 }
 
-function withRecord(
-  { uuid, values, stored, byteLength }: IndexEntry,
-  record: StoredRecord,
-): IndexEntry {
-  return { uuid, values, stored, byteLength, record };
+/** If the entries of an index have all these attributes, returns a function that lets an entry stand for its record. */
+function projectionOf(
+  index: IndexInfo,
+  attributes: readonly AttributePath[] | undefined,
+): ((entry: IndexEntry) => StoredRecord) | undefined {
+  if (attributes === undefined || !hasPlainEntries(index)) return undefined;
+  const paths = attributes.map(({ steps }) => steps);
+  const places = paths.flatMap((steps) => coveredBy(index, steps) ?? []);
+  if (places.length < paths.length) return undefined;
+  return (entry) =>
+    new ProjectedRecord(
+      entry.uuid,
+      paths,
+      places.map(({ part, position }) => entry[part][position] ?? null),
+    );
+}
+
+/** Returns undefined for a read that has to wait. The scan that follows reports its error. */
+function atHand(reading: Awaitable<StoredRecord | undefined>): StoredRecord | undefined {
+  if (!(reading instanceof Promise)) return reading;
+  reading.catch(() => undefined);
+  return undefined;
+}
+
+/** An index entry with its record. */
+class FetchedEntry implements IndexEntry {
+  readonly record: StoredRecord;
+  readonly #entry: IndexEntry;
+
+  constructor(entry: IndexEntry, record: StoredRecord) {
+    this.#entry = entry;
+    this.record = record;
+  }
+
+  get uuid(): Uuid {
+    return this.#entry.uuid;
+  }
+
+  get values(): IndexEntry['values'] {
+    return this.#entry.values;
+  }
+
+  get stored(): IndexEntry['stored'] {
+    return this.#entry.stored;
+  }
+
+  get byteLength(): number {
+    return this.#entry.byteLength;
+  }
 }
 
 function asRefusal(error: unknown): RefusedRow {

@@ -1,15 +1,17 @@
 // What one query has learned from its policies. Evaluating a policy is a query of its own, and costs as much as reading
-// dozens of rows.
+// dozens of rows. A policy that only compares attributes with values that are the same for all rows needs one such query,
+// for those values, and is then compiled.
 //
 // Invariants:
 // 1. A row passes only if the policy has passed it, or a row with identical values in all attributes that the policy reads.
 // 2. Nothing is remembered beyond the query, its snapshot, or a change of its role, privileges or settings.
 // 3. A volatile policy is evaluated for every row.
-import { thresholds, type Awaitable } from '@themisdb/base';
+import { andThen, thresholds, type Awaitable } from '@themisdb/base';
 import type { AttributePath, CollectionInfo } from '@themisdb/catalog';
 import { identityKey } from '@themisdb/expression';
 import type { Uuid } from '@themisdb/protocol';
-import type { PlainFilter, StoredRecord } from '@themisdb/storage';
+import type { RowTest } from '@themisdb/query';
+import { ProjectedRecord, type PlainFilter, type StoredRecord } from '@themisdb/storage';
 
 type Records = readonly (StoredRecord | undefined)[];
 
@@ -20,8 +22,16 @@ export interface PolicyFilter {
   readonly isWhole: boolean;
 }
 
+/** A whole policy as a function of some attributes. */
+export interface CompiledPolicy {
+  readonly attributes: readonly AttributePath[];
+  readonly test: RowTest;
+}
+
 /** The policy for reading one table. */
 export interface ReadPolicy {
+  /** Of all rows. It only decides how they are read. */
+  readonly approximateCount: number;
   /**
    * Tells which records are visible, and the attributes on which that depends, if it depends on nothing else.
    * @param attributes Those that an earlier call has returned.
@@ -36,6 +46,7 @@ export interface ReadPolicy {
   /** Returns all visible rows, or else the estimated cost of that if it exceeds `costMax`. */
   list(costMax: number): Promise<ReadonlySet<Uuid> | number>;
   asFilter(): Promise<PolicyFilter | undefined>;
+  compile(): Awaitable<CompiledPolicy | undefined>;
 }
 
 /** The `VisibleRows` of a query, by the uses of its tables. */
@@ -59,7 +70,10 @@ export class PolicyResults {
 const wholeRecordsMax = 8;
 /** The cost of fetching a row through an index, and of testing it. See `costs` in the planner. */
 const hiddenRowCost = 20;
-const hiddenPerVisibleMin = 12;
+/** The further cost of testing a row by a query. */
+const queriedRowCost = 100;
+/** Testing this many index entries takes as long as fetching and testing a row. */
+const entriesPerRow = 8;
 
 export class VisibleRows {
   /** For the tables that the policy itself reads. */
@@ -68,13 +82,19 @@ export class VisibleRows {
   readonly #verdicts = new Map<string, boolean>();
   #attributes: readonly AttributePath[] | undefined;
   #hasTested = false;
+  #compiled: RowTest | undefined;
+  /** Set by `prepare`. */
+  #preparation: { pending: Promise<void> | undefined } | undefined;
   #lastTest: Promise<unknown> = Promise.resolve();
   /** The records that wait for the last test to end. They are then tested together. */
   #nextTest:
     | { readonly records: StoredRecord[]; readonly visible: Promise<ReadonlySet<StoredRecord>> }
     | undefined;
   #hiddenRows = 0;
+  /** The hidden rows that were tested by their index entries. */
+  #hiddenEntries = 0;
   #passedRows = 0;
+  #queriedRows = 0;
   #listCost = 0;
   #list: Promise<ReadonlySet<Uuid> | undefined> | undefined;
   #filter: Promise<PolicyFilter | undefined> | undefined;
@@ -83,16 +103,65 @@ export class VisibleRows {
     return (this.#filter ??= policy.asFilter());
   }
 
+  /** Compiles the policy, if that is possible. */
+  prepare(policy: ReadPolicy): Promise<void> | undefined {
+    if (this.#preparation !== undefined) return this.#preparation.pending;
+    const preparing = andThen(policy.compile(), (compiled) => {
+      this.#preparation = { pending: undefined };
+      if (compiled === undefined) return;
+      this.#compiled = compiled.test;
+      this.#attributes = compiled.attributes;
+      this.#hasTested = true;
+    });
+    if (!(preparing instanceof Promise)) return undefined;
+    this.#preparation = { pending: preparing };
+    return preparing;
+  }
+
+  get isCompiled(): boolean {
+    return this.#compiled !== undefined;
+  }
+
+  /** Those on which the visibility of a row depends, once they are known. */
+  get attributes(): readonly AttributePath[] | undefined {
+    return this.#attributes;
+  }
+
+  /** Finds out the deciding attributes, if that is worth it for this many rows. */
+  learnAttributes(rows: number, policy: ReadPolicy): Awaitable<unknown> {
+    return rows > wholeRecordsMax ? this.mask([], policy) : this.prepare(policy);
+  }
+
+  /** Tells whether a record is visible. Returns undefined if that would take a query. */
+  tryTest(record: StoredRecord): boolean | undefined {
+    const verdict = this.#verdictOn(record);
+    if (verdict !== undefined) this.#count(record, verdict);
+    return verdict;
+  }
+
+  /** Whether a scan that cannot wait has to give way to one that can pause, and ask for the list. */
+  mustPause(policy: ReadPolicy): boolean {
+    const hidden = this.#hiddenRows + this.#hiddenEntries;
+    return hidden >= thresholds.programRowsMax || this.#isListDue(policy);
+  }
+
+  #count(record: StoredRecord, isVisible: boolean): void {
+    if (isVisible) this.#passedRows++;
+    else if (record instanceof ProjectedRecord) this.#hiddenEntries++;
+    else this.#hiddenRows++;
+  }
+
   /** Replaces the hidden records by undefined. */
   mask(records: Records, policy: ReadPolicy): Awaitable<(StoredRecord | undefined)[]> {
+    const preparing = this.prepare(policy);
+    if (preparing !== undefined) return preparing.then(() => this.mask(records, policy));
     const verdicts = records.map((record) => record !== undefined && this.#verdictOn(record));
     const open = records.filter((_, i): _ is StoredRecord => verdicts[i] === undefined);
     const masked = (visible?: ReadonlySet<StoredRecord>): (StoredRecord | undefined)[] =>
       records.map((record, i) => {
         if (record === undefined) return undefined;
         const isVisible = verdicts[i] ?? visible!.has(record);
-        if (isVisible) this.#passedRows++;
-        else this.#hiddenRows++;
+        this.#count(record, isVisible);
         return isVisible ? record : undefined;
       });
     // The policy runs even without rows, so that its errors do not reveal whether there are any.
@@ -106,13 +175,8 @@ export class VisibleRows {
    * them only to skip rows, and still masks those that remain.
    */
   list(policy: ReadPolicy): Promise<ReadonlySet<Uuid> | undefined> | undefined {
-    const spent = this.#hiddenRows * hiddenRowCost;
-    // The estimate is that of an average reader. If this one sees many rows, the list is much longer.
-    const seesMany = this.#passedRows * hiddenPerVisibleMin > this.#hiddenRows;
-    const hiddenRowsMin = thresholds.hiddenRowsMin * (seesMany ? 32 : 1);
-    const isDue = this.#hiddenRows >= hiddenRowsMin && spent >= this.#listCost;
-    if (!isDue || this.#attributes === undefined) return this.#list;
-    return (this.#list ??= policy.list(spent).then((result) => {
+    if (!this.#isListDue(policy)) return this.#list;
+    return (this.#list ??= policy.list(this.#spent).then((result) => {
       if (typeof result !== 'number') return result;
       this.#listCost = result;
       this.#list = undefined;
@@ -120,13 +184,41 @@ export class VisibleRows {
     }));
   }
 
+  #isListDue(policy: ReadPolicy): boolean {
+    const wasted = this.#wastedRows;
+    // The policy's own estimate is that of an average reader. This one may see many more rows.
+    const share = this.#passedRows / (this.#passedRows + this.#hiddenRows + this.#hiddenEntries);
+    return (
+      wasted >= thresholds.hiddenRowsMin &&
+      wasted >= share * policy.approximateCount &&
+      this.#spent >= this.#listCost &&
+      this.#attributes !== undefined
+    );
+  }
+
+  /** The hidden rows, of which those that were not fetched count less. */
+  get #wastedRows(): number {
+    return this.#hiddenRows + this.#hiddenEntries / entriesPerRow;
+  }
+
+  get #spent(): number {
+    const queriedInVain = Math.min(this.#queriedRows, this.#hiddenRows + this.#hiddenEntries);
+    return this.#wastedRows * hiddenRowCost + queriedInVain * queriedRowCost;
+  }
+
   #keyOf(record: StoredRecord): string | undefined {
     return this.#attributes && identityKey(this.#attributes.map((path) => record.read(path)));
   }
 
   #verdictOn(record: StoredRecord): boolean | undefined {
-    const key = this.#keyOf(record);
-    return key === undefined ? undefined : this.#verdicts.get(key);
+    const values = this.#attributes?.map((path) => record.read(path));
+    if (values === undefined) return undefined;
+    const key = identityKey(values);
+    const known = key === undefined ? undefined : this.#verdicts.get(key);
+    if (known !== undefined) return known;
+    const verdict = this.#compiled?.(values);
+    if (verdict !== undefined) this.#remember(key, verdict);
+    return verdict;
   }
 
   #enqueue(
@@ -166,15 +258,15 @@ export class VisibleRows {
     );
     this.#attributes = attributes;
     this.#hasTested = true;
+    this.#queriedRows += lists.length;
     for (const [i, list] of lists.entries()) {
       if (isVisible[i]!) for (const record of list) visible.add(record);
-      this.#remember(list[0]!, isVisible[i]!);
+      this.#remember(this.#keyOf(list[0]!), isVisible[i]!);
     }
     return visible;
   }
 
-  #remember(record: StoredRecord, verdict: boolean): void {
-    const key = this.#keyOf(record);
+  #remember(key: string | undefined, verdict: boolean): void {
     if (this.#verdicts.size >= thresholds.rememberedResultsMax) this.#verdicts.clear();
     else if (key !== undefined) this.#verdicts.set(key, verdict);
   }

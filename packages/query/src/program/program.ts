@@ -20,7 +20,14 @@
  * G2. A pass whose effects have begun is never abandoned, and the operators never repeat it.
  */
 
-import { type Awaitable, type Task, type Value, andThen, thresholds } from '@themisdb/base';
+import {
+  type Awaitable,
+  type Task,
+  type Value,
+  andThen,
+  noItems,
+  thresholds,
+} from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { type Evaluate, type Row, compileCode, isMovable } from '@themisdb/expression';
 import {
@@ -80,6 +87,8 @@ export class Program {
   readonly readsInEffects: boolean;
   /** Whether `finishPasses` takes the place of `finish`. */
   readonly hasSeveralPasses: boolean;
+  /** The tables whose rows policies hide from a query that only reads. */
+  readonly tablesWithPolicies: readonly CollectionInfo[];
   readonly #parameters: ParameterRegisters;
   readonly #reads: Stage;
   readonly #passes: Passes;
@@ -109,6 +118,8 @@ export class Program {
       isSmall: (table) => statistics.approximateCount(table) <= thresholds.programScanRowsMax,
     };
     this.#parameters = new ParameterRegisters(plan.parameters, layout);
+
+    this.tablesWithPolicies = plan.modifies ? noItems : scannedUnderPolicies(plan);
 
     const byKey = parts.length === 1 ? statementByKey(root) : undefined;
     const access = byKey?.scan?.access;
@@ -204,6 +215,12 @@ export class Program {
       onAbandoned(reason);
     });
   }
+}
+
+function scannedUnderPolicies({ root, policyWork }: Plan): CollectionInfo[] {
+  if (policyWork === undefined) return [];
+  const scanned = eachNode(root).flatMap((node) => (node.type === 'scan' ? node.collection : []));
+  return [...new Set(scanned)].filter(({ id }) => policyWork.has(id));
 }
 
 function materializedIn(nodes: readonly PlanNode[]): number[] {

@@ -236,6 +236,57 @@ test('a reader who sees many rows gets a page without a list of them all', () =>
     expect(reads.count).toBeLessThan(150);
   }));
 
+test.each([
+  "author = current_setting('app.me')::int",
+  "team IN (SELECT team FROM members WHERE person = current_setting('app.me')::int)",
+])('the policy %s takes one query for a whole statement', (policy) =>
+  withNotes(async ({ sql, open }) => {
+    await sql.rows(`CREATE POLICY own ON notes USING (${policy})`, 'SET ROLE app');
+    const start = vi.spyOn(open.queries, 'start');
+    const text = `SELECT n.id, (SELECT count(*) FROM notes WHERE created BETWEEN n.id - 2 AND n.id + 2)
+      FROM replies r JOIN notes n ON n.id = r.note WHERE r.author = 7 ORDER BY 1 LIMIT 2`;
+    expect((await sql.rows(text))[0]).toBe('7|1');
+    expect(start.mock.calls.filter(([{ sql }]) => sql?.isPolicy)).toHaveLength(1);
+  }),
+);
+
+test('a policy that fails for a row reports that only if the row is read', () =>
+  withNotes(async ({ sql }) => {
+    await sql.rows('CREATE POLICY own ON notes USING (10 / team > 1)', 'SET ROLE app');
+    expect(await sql.rows('SELECT id FROM notes WHERE created IN (1, 9)')).toEqual(['1']);
+    const { message } = await sql.outcome('SELECT id FROM notes WHERE created IN (1, 10)');
+    expect(message).toBe('division by zero');
+  }));
+
+test.each([1, 3])('an index that decides the policy spares the rows, on %i shards', (shards) =>
+  withNotes(async (scene) => {
+    const { sql } = scene;
+    await sql.rows(
+      'CREATE INDEX ON notes (rank, team)',
+      'CREATE POLICY own ON notes USING (NOT is_member(team))',
+      'SET ROLE app',
+    );
+    const text = 'SELECT * FROM notes ORDER BY rank LIMIT 2 OFFSET 90';
+    await sql.rows(text);
+    const decoded = vi.spyOn(CommittedRecord.prototype, 'read');
+    expect(await sql.rows(text)).toEqual(['101|1|101|101|101', '102|2|102|102|102']);
+    expect(decoded.mock.calls.length).toBeLessThan(20);
+    decoded.mockRestore();
+  }, shards),
+);
+
+test('the rows of a hidden team are counted in the index, without a list of the visible ones', () =>
+  withNotes(async ({ sql, open }) => {
+    await sql.rows(
+      'CREATE INDEX ON notes (team)',
+      "CREATE POLICY own ON notes USING (team = current_setting('app.me')::int)",
+      'SET ROLE app',
+    );
+    const start = vi.spyOn(open.queries, 'start');
+    expect(await sql.rows('SELECT count(*) FROM notes WHERE team IN (1, 2, 3)')).toEqual(['0']);
+    expect(start.mock.calls.filter(([{ sql }]) => sql?.isPolicy)).toHaveLength(1);
+  }));
+
 test('EXPLAIN shows the policy of each scan', () =>
   withNotes(async ({ sql }) => {
     await sql.rows('CREATE POLICY own ON notes USING (is_member(team))');

@@ -14,6 +14,8 @@ const policies = [
   `id % 23 = ${me}`,
   "score::text = '1.0' AND author < 9",
   'author IS NULL',
+  `created < 5 * ${me} OR team NOT IN (SELECT nullif(team, 3) FROM members WHERE person < ${me})`,
+  'NOT is_member(team) AND CASE WHEN author > 5 THEN is_member(author / 4) END',
 ];
 
 /** `$notes` and `$replies` stand for the tables, or for copies of their visible rows. */
@@ -24,6 +26,9 @@ const queries: readonly ((n: number) => string)[] = [
   (n) =>
     `SELECT team, created FROM $notes WHERE team = ${n % 5} AND created <= 40 ORDER BY created DESC`,
   (n) => `SELECT count(*) FROM $notes WHERE team IN (${n % 5}, 2)`,
+  (n) => `SELECT id, score FROM $notes ORDER BY team, created, id LIMIT 5 OFFSET ${n}`,
+  (n) => `SELECT id FROM $notes WHERE id IN (${n}, ${n + 20}, ${n + 40}) ORDER BY id`,
+  (n) => `SELECT id, note FROM $replies ORDER BY note, id LIMIT 5 OFFSET ${n}`,
   (n) => `SELECT id FROM $replies ORDER BY id DESC LIMIT ${n}`,
   (n) =>
     `SELECT n.id, (SELECT count(*) FROM $replies WHERE note = n.id) FROM $notes n WHERE id > ${n} ORDER BY id`,
@@ -38,6 +43,8 @@ test.each(seedsByEffort(1, 4, 20))(
     const limits = {
       hiddenRowsMin: prng.pick([1, 8]),
       rememberedResultsMax: prng.pick([3, 1000, 1000]),
+      compiledPolicyCostMax: seed % 3 === 2 ? 0 : 300,
+      skippedRowsMin: 1,
     };
     return withThresholds(limits, () =>
       withDatabase({ shards: prng.pick([1, 3]) }, async ({ open }) => {

@@ -808,6 +808,8 @@ export interface AccessGuard {
   policyOn(collection: CollectionInfo): string | undefined;
   /** Returns the transaction for one query that writes nothing. It remembers the results of policies. */
   forReadingQuery(): Transaction;
+  /** Lets such a query read a collection without waiting for its policies, if they are simple enough. */
+  preparePolicies(collection: CollectionInfo): Promise<void> | undefined;
   /** For a query that continues. @throws PERMISSION_DENIED if the access to an object has been narrowed since it began. */
   mustStillRead(objects: readonly CollectionInfo[]): void;
   /** Removes the values that the principal may not read from an error. */

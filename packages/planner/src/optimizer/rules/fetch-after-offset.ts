@@ -2,7 +2,7 @@ import { thresholds } from '@themisdb/base';
 import type { PlanNode } from '../../plan/node.ts';
 import { shortestPaths, Usage } from '../../plan/usage.ts';
 import { hasNoEffects } from '../joins/join-graph.ts';
-import { hasPolicies, type Rule } from '../rule.ts';
+import type { Rule } from '../rule.ts';
 import type { Known } from '../statistics/parameters.ts';
 import { earlyUsage, projections } from './reduce-extraction-to-projection.ts';
 import { limitAfter } from './sort-limit.ts';
@@ -30,8 +30,6 @@ export const fetchAfterOffset: Rule = {
       isCovered(scan, access, paths) &&
       (later.whole || !isCovered(scan, access, later.paths)) &&
       collection.encryption === undefined &&
-      // A policy is tested on the record.
-      !hasPolicies(scan, context) &&
       // The later fetch must find the same records.
       pipeline.every(hasNoEffects) &&
       context.parameters.assume('skips many', [limit.offset], skipsMany);

@@ -5,12 +5,20 @@ import type { Expression } from '../../plan/expression.ts';
 /** Returns a value for each row, or undefined if an evaluation fails, warns or takes too long. */
 export type TryEvaluate = (rows: readonly Value[][], nowMs: number) => Value[] | undefined;
 
-/** All rows of a call share this budget of a few milliseconds. */
-const unitsMax = 200_000;
+/** A few milliseconds. */
+const usualUnitsMax = 200_000;
 const bytesMax = 1024 * 1024;
 
-/** Compiles an expression for use during planning. A row has the values of the variables in `names`. */
-export function compileForPlanning(expression: Expression, names: readonly string[]): TryEvaluate {
+/**
+ * Compiles an expression for use during planning. A row has the values of the variables in `names`.
+ *
+ * @param unitsMax The work that all rows of a call may take together.
+ */
+export function compileForPlanning(
+  expression: Expression,
+  names: readonly string[],
+  unitsMax: number = usualUnitsMax,
+): TryEvaluate {
   if (!isMovable(expression) || needsSession(expression)) return () => undefined;
   let registers = names.length;
   const evaluate = attempt(() =>

@@ -77,3 +77,19 @@ export function compileSearchFilter(condition: Value): FilterTest {
     return passes;
   };
 }
+
+/** Takes the values of a filter's paths. Returns undefined if the evaluation fails, warns or takes too long. */
+export type RowTest = (values: readonly Value[]) => boolean | undefined;
+
+/** Some tens of microseconds, because thousands of rows are tested without a pause. */
+const rowUnitsMax = 2000;
+
+/** Unlike `compileSearchFilter`, this gives exact results. The filter must not come from `guardedBy`. */
+export function compileRowTest({ condition }: PlainFilter): RowTest {
+  const [[text, names, inputs, nowMs]] = condition as readonly Step[] as [Step];
+  const evaluate = compileForPlanning(decodeExpression(text), names, rowUnitsMax);
+  return (values) => {
+    const results = evaluate([[...values, ...inputs]], nowMs);
+    return results && truthy(results[0]!);
+  };
+}

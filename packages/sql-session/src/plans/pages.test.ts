@@ -124,6 +124,20 @@ test.each([1, 3])('the rows before an OFFSET are not fetched, on %i shards', (sh
   }, shards),
 );
 
+test('a wide scan whose filter keeps many rows learns not to fetch them', () =>
+  withNotes(async (scene) => {
+    const { sql } = scene;
+    const added = Array.from({ length: 12 }, (_, i) => `ADD c${i} int DEFAULT ${i}`);
+    await sql.rows(`ALTER TABLE notes ${added.join()}`);
+    const text = 'SELECT * FROM notes WHERE team > 0 ORDER BY rank DESC LIMIT 2';
+    const first = await sql.rows(text);
+    await sql.rows(text);
+    const decoded = vi.spyOn(CommittedRecord.prototype, 'readPaths');
+    expect(await sql.rows(text)).toEqual(first);
+    expect(decoded).not.toHaveBeenCalled();
+    decoded.mockRestore();
+  }));
+
 test('a stable function is called once for identical arguments', () =>
   withNotes(async ({ measure, sql }) => {
     const text = 'SELECT count(*) FROM notes WHERE is_member(team)';

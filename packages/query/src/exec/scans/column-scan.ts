@@ -32,12 +32,46 @@ export interface ColumnScanDeps {
 const isColumn = ({ steps }: Field): boolean =>
   steps.length > 0 && !['_id', '_rev', '_urn'].includes(steps[0]!);
 
-/** A full scan through the column cache. Returns undefined if every record would have to be read anyway. */
+/** If more than this share of the rows passes, fetching their records costs more than caching all their columns. */
+const fetchedShareMax = 0.05;
+
+/** The rows that the executions of a scan have read, and those whose records they have fetched. */
+interface Selectivity {
+  scanned: number;
+  fetched: number;
+}
+
+/**
+ * A full scan through the column cache. Returns undefined if every record would have to be read anyway.
+ *
+ * A scan of many columns caches only those of its conditions, and fetches the rows that pass. If they turn out to be many,
+ * the later executions of the plan cache all columns.
+ */
 export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined {
+  const late = deps.fields.filter(({ early }) => !early);
+  const seen: Selectivity = { scanned: 0, fetched: 0 };
+  if (!late.every(isColumn)) return tryScan(deps, true, seen);
+  const whole = tryScan(deps, false, seen);
+  if (late.length <= thresholds.lateColumnsMax || deps.conditions.length === 0) return whole;
+  const fetching = tryScan(deps, true, seen);
+  if (whole === undefined || fetching === undefined) return fetching;
+  return {
+    ...fetching,
+    open(...given) {
+      const fetchesMany =
+        seen.fetched > Math.max(thresholds.lookedUpRowsMin, seen.scanned * fetchedShareMax);
+      return (fetchesMany ? whole : fetching).open(...given);
+    },
+  };
+}
+
+function tryScan(
+  deps: ColumnScanDeps,
+  needsRecords: boolean,
+  seen: Selectivity,
+): ColumnOperator | undefined {
   const { openReader, fields, conditions, byRecords, position } = deps;
   const late = fields.filter(({ early }) => !early);
-  const needsRecords =
-    !late.every(isColumn) || (late.length > thresholds.lateColumnsMax && conditions.length > 0);
   const cached = needsRecords ? fields.filter(({ early }) => early) : fields;
   if (
     !cached.every(isColumn) ||
@@ -60,7 +94,9 @@ export function tryColumnScan(deps: ColumnScanDeps): ColumnOperator | undefined 
     let all = Columns.of([outer], part.length).with(registers, part.vectors);
     if (needsRecords)
       all = all.with([position], [new Numbers(new Float64Array(sequence(part.length)))]);
+    if (needsRecords) seen.scanned += part.length;
     for await (const found of filterBatch(part.isSmall ? all.rows() : all, conditions, run)) {
+      if (needsRecords) seen.fetched += found.length;
       const batch =
         found instanceof Columns
           ? found.without(registers.filter((each) => !deps.isRead(each)))

@@ -156,6 +156,8 @@ export interface Thresholds {
   readonly hiddenRowsMin: number;
   /** A policy is compiled for a query if the estimated cost of its subqueries is less than this. */
   readonly compiledPolicyCostMax: number;
+  /** A policy inlines a security-definer function whose body is shorter than this. */
+  readonly inlinedDefinerLengthMax: number;
   /** A plan is reused for parameters whose estimates differ by a small factor and this many rows. */
   readonly similarRows: number;
   /** The plans that are cached for one query text, for different parameters. */
@@ -248,6 +250,7 @@ export const thresholds: Thresholds = {
   rememberedResultsMax: 10_000,
   hiddenRowsMin: 48,
   compiledPolicyCostMax: 300,
+  inlinedDefinerLengthMax: 4000,
   similarRows: 10,
   planVariantsMax: 8,
   cachedTextLengthMax: 16 * 1024,

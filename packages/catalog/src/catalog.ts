@@ -268,6 +268,8 @@ export interface CatalogReader {
   readsAllOf(collection: CollectionInfo): boolean;
   /** @param isNamed Whether the client has named the function, and so also needs USAGE on its schema. */
   mayExecute(routine: CollectionInfo, isNamed: boolean): boolean;
+  /** The catalog for the body of a security-definer function. The caller must have checked `mayExecute`. */
+  ofDefiner(routine: CollectionInfo): Catalog;
   /** Refuses a view or a function that lends its owner's privileges, if it was replaced after the snapshot. @throws WRITE_CONFLICT */
   mustBeCurrent(object: CollectionInfo): void;
   /** A partitioned table gives access to partitions that are hidden. */

@@ -72,6 +72,7 @@ const smallValues: Record<keyof Thresholds, readonly [number, ...number[]]> = {
   rememberedResultsMax: [0, 2],
   hiddenRowsMin: [1, 3],
   compiledPolicyCostMax: [0, 1e9],
+  inlinedDefinerLengthMax: [0, 100],
   similarRows: [0, 2],
   planVariantsMax: [1, 2],
   cachedTextLengthMax: [0, 60],

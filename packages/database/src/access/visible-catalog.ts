@@ -112,6 +112,9 @@ class VisibleCatalog implements Catalog, CatalogReader {
     if (access?.hasRowSecurity === true && this.isFiltered(object)) text += ' filtered';
     if (sql?.kind === 'function')
       text += ` ${this.mayExecute(object, false)} ${this.mayExecute(object, true)}`;
+    // The plan of a policy can have inlined the function.
+    if (sql?.routine?.isSecurityDefiner === true)
+      text += ` ${this.#privileges.definerOf(object)} ${this.#privileges.rolesVersion}`;
     return text;
   }
 
@@ -184,6 +187,14 @@ class VisibleCatalog implements Catalog, CatalogReader {
       namespace,
     };
     return new VisibleCatalog(this.#all, owner, this.#privileges, this.#invoker);
+  }
+
+  ofDefiner(routine: CollectionInfo): Catalog {
+    const { principal, namespace } = this.#owner;
+    const definer = actingAs(principal, this.#privileges.definerOf(routine), namespace);
+    const owner = { principal: definer, namespace };
+    const invoker = new VisibleCatalog(this.#all, owner, this.#privileges);
+    return new VisibleCatalog(this.#all, owner, this.#privileges, invoker);
   }
 
   get version(): number {

@@ -50,6 +50,14 @@ export interface SqlSchema {
   parseBody(text: string): readonly ParsedStatement[];
   /** Makes `userType` and `routines` follow another search path, until the result is called. */
   overrideSearchPath?(searchPath: readonly string[]): () => void;
+  /**
+   * Calls `work` with the surroundings of the body of a security-definer function: the privileges of its owner, and its
+   * search path. Returns undefined if a plan cannot keep what the names mean there.
+   */
+  asDefiner?<Result>(
+    routine: CollectionInfo,
+    work: (schema: SqlSchema) => Result | undefined,
+  ): Result | undefined;
   /** Translates a function in PL/pgSQL. @throws 0A000 unless it only computes with its arguments. */
   compileBody?(call: RoutineCall, binder: CodeBinder): readonly Statement[];
   /** For a statement in stored code. */

@@ -44,6 +44,7 @@ test.each(seedsByEffort(1, 4, 20))(
       hiddenRowsMin: prng.pick([1, 8]),
       rememberedResultsMax: prng.pick([3, 1000, 1000]),
       compiledPolicyCostMax: seed % 3 === 2 ? 0 : 300,
+      inlinedDefinerLengthMax: seed % 4 === 2 ? 0 : 4000,
       skippedRowsMin: 1,
     };
     return withThresholds(limits, () =>

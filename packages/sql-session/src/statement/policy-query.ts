@@ -23,11 +23,13 @@ export async function* runPolicy(
   const context = contextOf(running);
   const values = rows === undefined ? [] : [rows];
   const text = policyPrefix(table, name) + condition;
+  // In the body of an inlined function, "$user" is its owner.
+  const settings = settingsKey(context) + JSON.stringify(scope.parameters.common.searchPath);
   const run = await database.queries.start({
     text,
     params: statementParams(values, context),
     sql: {
-      variant: `${settingsKey(context)} policy ${table.id} ${table.schemaVersion} ${values.length} ${asFilter === true ? 'filter' : JSON.stringify(paths)}`,
+      variant: `${settings} policy ${table.id} ${table.schemaVersion} ${values.length} ${asFilter === true ? 'filter' : JSON.stringify(paths)}`,
       kept: {},
 
       bind: (catalog, joinsSubqueries) => {

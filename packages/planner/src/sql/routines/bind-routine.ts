@@ -60,6 +60,7 @@ import {
 import { expanding, inDomain, expandedExpression } from '../user-types.ts';
 import { storedStatement, printStored } from '../stored/print-stored.ts';
 import { tryBindProgram } from './bind-program.ts';
+import { mayInlineDefiner, tryInlineDefiner } from './inline-definer.ts';
 
 export interface BoundRoutine extends RoutineCall {
   readonly operands: readonly Typed[];
@@ -347,11 +348,18 @@ export function soleExpression(tree: pg.Node | undefined): pg.Node | undefined {
     : undefined;
 }
 
-function inlineBody(
-  { language, body, statements, settings, isSecurityDefiner, returnsSet }: SqlRoutine,
-  { context, nodes }: Site,
+function soleExpressionOf(
+  { body, statements }: SqlRoutine,
+  schema: SqlSchema,
 ): pg.Node | undefined {
-  const { schema } = context;
+  const trees =
+    statements?.map((text) => storedStatement(text, schema)) ??
+    schema.parseBody(body).map(({ tree }) => tree);
+  return trees.length === 1 ? soleExpression(trees[0]) : undefined;
+}
+
+function inlineBody(routine: SqlRoutine, { context, nodes }: Site): pg.Node | undefined {
+  const { language, settings, isSecurityDefiner, returnsSet } = routine;
   // An index or a generated column has no other way to call the function.
   const isRequired = nodes === undefined;
   if (
@@ -360,10 +368,7 @@ function inlineBody(
     (!isRequired && (isSecurityDefiner === true || settings !== undefined))
   )
     return undefined;
-  const trees =
-    statements?.map((text) => storedStatement(text, schema)) ??
-    schema.parseBody(body).map(({ tree }) => tree);
-  let node = trees.length === 1 ? soleExpression(trees[0]) : undefined;
+  let node = soleExpressionOf(routine, context.schema);
   walk(node, (each) => {
     if ('SubLink' in each) node = undefined;
   });
@@ -406,6 +411,12 @@ function tryInline(bound: BoundRoutine, site: Site): Typed | undefined {
     nodes: site.nodes && [],
     clause: site.nodes ? 'function' : site.clause,
   };
+  // A call that is the same for all rows is made only once anyway.
+  const varies = !operands.every(({ expression }) => isKnownInAdvance(expression));
+  if (varies && mayInlineDefiner(routine, site)) {
+    const node = soleExpressionOf(routine, context.schema);
+    return node && tryInlineDefiner(bound, { node, scope }, site);
+  }
   context.inlining.push(entry);
   try {
     const node = inlineBody(routine, site);

@@ -1,7 +1,13 @@
 import { quoteIdentifier } from '@themisdb/sql';
 import { type SqlSchema } from '@themisdb/planner';
 import type { SqlContext } from '@themisdb/sql';
-import { type Catalog, oidOfCollection, entryWithOid } from '@themisdb/catalog';
+import {
+  type Catalog,
+  type CollectionInfo,
+  oidOfCollection,
+  entryWithOid,
+} from '@themisdb/catalog';
+import { optionPair } from '../databases.ts';
 import { sessionFunctions } from '../functions/functions.ts';
 import { SessionCatalog, type RunningStatement } from '../session-catalog.ts';
 import { systemTables } from '../tables/system-tables.ts';
@@ -46,6 +52,7 @@ export function bindingSchema(
       statement.scope.parameters.override([
         ['search_path', [...schemas.map((each) => quoteIdentifier(each)), 'pg_temp'].join(', ')],
       ]),
+    asDefiner: (routine, work) => asDefiner(statement, catalog, routine, work),
     compileBody: (call, binder) =>
       statement.scope.engine.compileBody(call, binder, statement.scope),
     hasRoutines: (schema) => names.hasRoutines(schema),
@@ -62,6 +69,29 @@ export function bindingSchema(
     collectionOf: (oid) => entryWithOid(catalog, statement.scope.access.namespace, oid),
     parse: names.parse,
   };
+}
+
+function asDefiner<Result>(
+  statement: RunningStatement,
+  { reader }: Catalog,
+  routine: CollectionInfo,
+  work: (schema: SqlSchema) => Result | undefined,
+): Result | undefined {
+  if (reader === undefined) return undefined;
+  const { roles, parameters } = statement.scope;
+  const { settings } = routine.sql!.routine!;
+  return roles.asOwnerOf(routine, () => {
+    const restore = settings && parameters.override(settings.map(optionPair));
+    try {
+      const running = { ...statement, principal: roles.current };
+      const context = contextOf(running);
+      // With several schemas, each call has to ask whether a new object has taken over a name.
+      if (context.catalog.path.fallbacks.length > 0) return undefined;
+      return work(bindingSchema(running, reader.ofDefiner(routine), context));
+    } finally {
+      restore?.();
+    }
+  }) as Result | undefined;
 }
 
 function schemaOfStatement(statement: RunningStatement): SqlSchema {

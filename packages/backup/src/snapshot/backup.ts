@@ -237,7 +237,7 @@ export class BackupSnapshot {
         collections: added.map((each) => declarationOf(this.#database.store, each)),
       },
     });
-    yield* documentsOf(this.#database.store, this.#transaction, added, this.scope.ringRanges);
+    yield* documentsOf(this.#database, this.#transaction, added, this.scope.ringRanges);
     yield* pointsOf(this.#transaction, added, this.scope.ringRanges);
     yield line({ $end: { count: 0 } });
     if (head.written?.some((id) => kept.has(id)) !== true) return { count: 0 };
@@ -280,7 +280,12 @@ export class BackupSnapshot {
     yield line({ $backup: this.head });
     if (this.head.kind === 'changes')
       return yield* changesOf(store, catalogOf(this.#transaction), this.#period);
-    const documents = yield* documentsOf(store, this.#transaction, this.#collections, ringRanges);
+    const documents = yield* documentsOf(
+      this.#database,
+      this.#transaction,
+      this.#collections,
+      ringRanges,
+    );
     const points = yield* pointsOf(this.#transaction, this.#collections, ringRanges);
     return { count: documents.count + points.count };
   }
@@ -299,7 +304,7 @@ export async function* documentsAsOf(
   const transaction = await database.store.beginSnapshot({ asOf: tryTimestamp(version)! });
   try {
     const collections = collectionIds.map((id) => unchangedSince(transaction, id));
-    yield* asPiece(database, documentsOf(database.store, transaction, collections, ringRanges));
+    yield* asPiece(database, documentsOf(database, transaction, collections, ringRanges));
   } finally {
     transaction.rollback();
   }
@@ -329,7 +334,10 @@ export function runsOf(
       yield line({ $collection: n });
       // A running cluster restores users through their own interface.
       if (collection.namespace === systemNamespace)
-        count += yield* linesOf(recordsOf(database.store, transaction, collection, ringRanges));
+        count += yield* linesOf(
+          database,
+          recordsOf(database.store, transaction, collection, ringRanges),
+        );
       else
         for await (const run of runFilesOf(transaction, collection, ringRanges)) {
           yield* [frameHeaderOf(run), run.file];
@@ -483,7 +491,7 @@ function declarationOf(store: Store, collection: CollectionInfo): BackedUpCollec
 }
 
 async function* documentsOf(
-  store: Store,
+  database: OpenDatabase,
   transaction: Transaction,
   collections: readonly CollectionInfo[],
   ringRanges?: readonly TokenRange[],
@@ -492,7 +500,10 @@ async function* documentsOf(
   for (const [n, collection] of collections.entries()) {
     if (collection.model === 'timeseries') continue;
     yield line({ $collection: n });
-    count += yield* linesOf(recordsOf(store, transaction, collection, ringRanges));
+    count += yield* linesOf(
+      database,
+      recordsOf(database.store, transaction, collection, ringRanges),
+    );
   }
   return { count };
 }
@@ -534,10 +545,15 @@ async function* recordsOf(
   }
 }
 
-async function* linesOf(records: AsyncGenerator<StoredRecord[], void>): Lines<number> {
+async function* linesOf(
+  { queries }: OpenDatabase,
+  records: AsyncGenerator<StoredRecord[], void>,
+): Lines<number> {
   const piece = new ByteWriter();
   let count = 0;
   for await (const batch of inSmallBatches(records)) {
+    const turn = queries.admit(undefined);
+    if (turn !== undefined) await turn;
     piece.length = 0;
     for (const record of batch) {
       writeRecordJson(piece, record);

@@ -1,5 +1,6 @@
 // Requests that arrive together must not be served in one turn of the event loop, or the watchdog would end the server.
 import { setImmediate } from 'node:timers';
+import { ByteWriter } from '@themisdb/base';
 import { CatalogReads } from '@themisdb/catalog';
 import { until } from '@themisdb/testing/until';
 import type pg from 'pg';
@@ -87,6 +88,18 @@ test.each([
       server.send('POST', `/query/${language}`, { json: { query, params } }),
     ),
   );
+  expectTurns();
+});
+
+test('the encoding of backups takes turns', async () => {
+  for (const name of ['a', 'b', 'c', 'd'])
+    await server.running.database.sql(`CREATE TABLE ${name} AS SELECT repeat('b', 5000) AS v`);
+  const slice = Reflect.get(ByteWriter.prototype, 'slice');
+  vi.spyOn(ByteWriter.prototype, 'slice').mockImplementation(function (this: ByteWriter, ...given) {
+    if (this.length > 5000) hold();
+    return slice.apply(this, given);
+  });
+  await Promise.all(Array.from({ length: clients }, () => server.send('GET', '/api/admin/backup')));
   expectTurns();
 });
 

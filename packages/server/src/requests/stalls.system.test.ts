@@ -167,11 +167,11 @@ async function longestTurn(
 }
 
 /** Sends an input several times at once, and returns the longest turn. The copies may conflict with each other. */
-async function turnOfCopies(count: number, send: () => ReturnType<Send>): Promise<number> {
+async function turnOfCopies(send: () => ReturnType<Send>): Promise<number> {
   await takeTurnMs();
-  const sending = Promise.all(Array.from({ length: count }, send));
+  const sending = Promise.all(Array.from({ length: copies }, send));
   const refusals = await withCpuLimit(workMsMax.widest, sending);
-  expect(refusals.join()).not.toMatch(/XX000|INTERNAL|closed/);
+  expect(refusals.join('\n')).not.toMatch(/XX000|INTERNAL|^closed/m);
   return takeTurnMs();
 }
 
@@ -197,7 +197,7 @@ async function expectShortTurns(
   );
   const text = expand(template, smaller);
   await setUp();
-  const togetherMs = await turnOfCopies(copies, () => sendCopy(text));
+  const togetherMs = await turnOfCopies(() => sendCopy(text));
   console.info(`${Math.round(togetherMs)} ms for ${copies} copies with ${smaller} repetitions`);
   expect(togetherMs, `${copies} copies with ${smaller} repetitions`).toBeLessThan(turnMsMax);
 }
@@ -256,13 +256,11 @@ async function slowOnesOf(
     const ms = await takeTurnMs();
     if (ms >= turnMsMax) slow.push(`${request.name.slice(0, 200)}: ${Math.round(ms)} ms`);
     turns.push(ms);
-    // The copies of a cheaper request cannot fill a turn, and fewer copies of a costlier one suffice.
-    if (ms < turnMsMax / copies || ms >= turnMsMax) continue;
-    const count = Math.min(copies, Math.ceil((copies * copyMs) / ms) + 1);
-    const togetherMs = await turnOfCopies(count, () => sendRequest(request));
+    if (ms >= turnMsMax) continue;
+    const togetherMs = await turnOfCopies(() => sendRequest(request));
     // A piece of work may begin in a turn that another one has not yet been found to fill.
     if (togetherMs >= turnMsMax + ms)
-      slow.push(`${count} × ${request.name.slice(0, 200)}: ${Math.round(togetherMs)} ms`);
+      slow.push(`${copies} × ${request.name.slice(0, 200)}: ${Math.round(togetherMs)} ms`);
   }
   console.info(`${Math.round(Math.max(...turns))} ms in ${turns.length} requests`);
   return slow;

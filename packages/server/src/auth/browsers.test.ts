@@ -193,8 +193,15 @@ describe.each(Object.entries(kinds))('with %s', (_, issue) => {
       headers: { authorization: `Bearer ${token}`, 'content-type': 'application/x-ndjson' },
     });
     expect((await sql('DELETE FROM notes WHERE id > 100')).json.command_tag).toBe('DELETE 3');
-    const writes = begin.mock.calls.filter(([options]) => options?.readOnly !== true);
-    expect(writes.filter(([options]) => options?.locksOnlyWrittenRows !== true)).toEqual([]);
+    // The server's own work in the background begins transactions too.
+    const writes = begin.mock.results
+      .map(({ value }) => value.transactionState)
+      .filter(
+        ({ readOnly, origin }) =>
+          !readOnly && (origin.writer?.principal.type ?? 'unrestricted') !== 'unrestricted',
+      );
+    expect(writes.length).toBeGreaterThanOrEqual(4);
+    expect(writes.filter(({ options }) => options.locksOnlyWrittenRows !== true)).toHaveLength(0);
   });
 
   test('it can create a temporary table once its role was granted that by name', async () => {

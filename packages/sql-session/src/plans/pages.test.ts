@@ -89,6 +89,14 @@ test.each([1, 3])('EXISTS under OR can use a union of indexes, on %i shards', (s
   }, shards),
 );
 
+test('a LIMIT does not hide that few rows pass an EXISTS under OR', () =>
+  withNotes(async ({ measure }) => {
+    const { rowsRead } = await measure(`SELECT id FROM notes n
+      WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE note = n.id AND author = 7)
+      ORDER BY created DESC LIMIT 5`);
+    expect(rowsRead).toBeLessThan(30);
+  }));
+
 test('EXISTS under OR has the same result if its keys do not fit into memory', async () => {
   const text = `SELECT count(*), sum(id) FROM notes n
     WHERE author = 8 OR EXISTS (SELECT FROM replies WHERE author < 50 AND id = n.rank)`;

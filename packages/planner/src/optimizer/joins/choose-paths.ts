@@ -117,11 +117,24 @@ function* planBestForm(
       const costMax = isOrdered
         ? Math.max(cost * gainMin, thresholds.rewrittenCostMin)
         : cost / gainMin;
-      if (totalCost(planned, demand.runs) >= costMax) continue;
+      const isBetter =
+        totalCost(planned, demand.runs) < costMax ||
+        (yield* costOfList(node, other, context)) < cost / gainMin;
+      if (!isBetter) continue;
       [form, best] = [other, planned];
       uses.push(name);
     }
   return { ...best, uses: [...best.uses, ...uses] };
+}
+
+/**
+ * The cost of the list that has replaced a correlated subquery in `form`, or Infinity. The share of the rows that pass
+ * EXISTS is only a guess, which makes a LIMIT seem near. With a list, it is an estimate, so a cheap list is the safer form.
+ */
+function* costOfList(node: PlanNode, form: Pipeline, context: SearchContext): Planning<number> {
+  const list = form.find(({ id }) => id === node.id);
+  const isListed = node.type === 'subquery' && !node.once && list?.type === 'subquery' && list.once;
+  return isListed ? totalCost(yield* context.plan(list.body, once), 1) : Infinity;
 }
 
 /** A pipeline alternates between joins and the nodes that concern all rows, such as SORT. */

@@ -23,33 +23,43 @@ import { statementsFor, type Statement } from './statements.ts';
 
 interface Case extends Statement {
   readonly policy?: string;
+  readonly isUnseen: boolean;
 }
 
 /** ThemisDB, and then PostgreSQL. */
 type Servers = readonly { readonly client: pg.Client; readonly pid: number }[];
 
+type Times = Pick<Measured, 'ownMs' | 'peerMs'>;
+
 interface Measured {
   readonly name: string;
   readonly policy: string | undefined;
+  readonly isUnseen: boolean;
+  /** The times of the warm servers. */
   readonly ownMs: number;
   readonly peerMs: number;
+  /** The times of the very first execution, which plans the statement and fills the caches. */
+  readonly first: Times;
+  /** The times of the `youngRounds` after that. */
+  readonly young: Times;
   /** For a cliff: its text and both plans. */
   readonly details: string;
 }
 
+/** With 200 cases in a round, these are about the first thousand executions of a server. */
+const youngRounds = 5;
 /** A statement gets no further rounds once it has had three, and has used this much CPU time. */
 const budgetMs = 1000;
 /** On several shards, only one in so many cases runs. */
 const shardedSample = 7;
 
-const ratioOf = ({ ownMs, peerMs }: Measured): number => ownMs / peerMs;
-const isCliff = ({ ownMs, peerMs }: Pick<Measured, 'ownMs' | 'peerMs'>): boolean =>
-  ownMs > 5 * peerMs + 1;
+const ratioOf = ({ ownMs, peerMs }: Times): number => ownMs / peerMs;
+const isCliff = ({ ownMs, peerMs }: Times): boolean => ownMs > 5 * peerMs + 1;
 
 export const applicationStatements: Workload = {
   name: 'applications',
   title: 'CPU time of the statements that libraries write for the pages of applications',
-  defaults: { rounds: 7, shards: [1, 4] },
+  defaults: { rounds: 15, shards: [1, 4] },
   async *run(context) {
     await install(join(context.inputs, 'applications'));
     const all = new Map(context.shards.map((shards): [number, Measured[]] => [shards, []]));
@@ -65,7 +75,10 @@ export const applicationStatements: Workload = {
       measured.sort((a, b) => ratioOf(b) - ratioOf(a));
       for (const each of measured) appendFileSync(report, `${lineOf(each)}\n${each.details}`);
       for (const each of measured.filter(isCliff).slice(0, 20)) console.error(lineOf(each));
-      if (measured.length > 0) yield* summaryOf(measured, shards === 1 ? '' : `, ${shards} shards`);
+      const tuned = measured.filter(({ isUnseen }) => !isUnseen);
+      const unseen = measured.filter(({ isUnseen }) => isUnseen);
+      if (tuned.length > 0) yield* summaryOf(tuned, shards === 1 ? '' : `, ${shards} shards`);
+      if (unseen.length > 0) yield* summaryOf(unseen, ', unseen application');
     }
     console.error(`  ${report} lists all statements, worst first, with both plans of each cliff`);
   },
@@ -82,6 +95,11 @@ function* summaryOf(worstFirst: readonly Measured[], suffix: string): Generator<
   yield ours(`cliffs${suffix}`, worstFirst.filter(isCliff).length, '');
   yield* relative(`geometric mean${suffix}`, geometricMean(worstFirst.map(ratioOf)));
   yield* relative(`worst statement${suffix}`, ratioOf(worstFirst[0]!));
+  const young = worstFirst.map((each) => each.young);
+  yield ours(`cliffs, young server${suffix}`, young.filter(isCliff).length, '');
+  yield* relative(`young server${suffix}`, geometricMean(young.map(ratioOf)));
+  const first = worstFirst.map((each) => ratioOf(each.first));
+  yield* relative(`first execution${suffix}`, geometricMean(first));
   for (const policy of suffix === '' ? [undefined, ...policyRoles] : []) {
     const ratios = worstFirst.filter((each) => each.policy === policy).map(ratioOf);
     const what = policy === undefined ? 'without a policy' : `policy by ${policy}`;
@@ -93,7 +111,7 @@ async function* measureApplication(
   application: Application,
   context: Context,
 ): AsyncGenerator<[shards: number, Measured]> {
-  const { name, tables } = application;
+  const { name, tables, pages } = application;
   const { scale, rounds, only } = context;
   const folder = join(context.inputs, 'applications');
   const postgres = await mustStartPostgres({ folder: context.folder }, analyticSettings);
@@ -101,7 +119,7 @@ async function* measureApplication(
     const schema = [
       await definitionsOf(application, folder, postgres.url),
       ...policyRoles.map((role) => `CREATE ROLE by_${role}`),
-      ...policyStatements(tables),
+      ...(pages === undefined ? policyStatements(tables) : []),
     ];
     await psql(postgres.url, ...schema);
     const peer = await sqlSide(postgres.url, []);
@@ -112,11 +130,11 @@ async function* measureApplication(
       );
     await psql(postgres.url, ...fillStatements(models, scale), 'VACUUM ANALYZE', ...copy('TO'));
     const draws = drawsFor(models, scale, rounds + 1);
-    const statements = await statementsFor({ folder, url: postgres.url, models, draws });
+    const statements = await statementsFor({ folder, url: postgres.url, models, draws }, pages);
     const cases = casesOf(statements, application).filter((each) =>
       only.every((word) => each.name.includes(word)),
     );
-    for (const shards of context.shards) {
+    for (const shards of context.shards.filter((count) => count === 1 || pages === undefined)) {
       console.error(`  ${name} on ${shards} shard(s)`);
       const themis = await startThemis(context, { 'cluster.shards': shards });
       try {
@@ -137,9 +155,11 @@ async function* measureApplication(
 /** Every statement runs without a policy, and a third of them under each policy. Each application has another third. */
 function casesOf(statements: readonly Statement[], application: Application): Case[] {
   const third = applications.indexOf(application) % 3;
-  return statements.flatMap((statement, n) => {
+  const isUnseen = application.pages !== undefined;
+  return statements.flatMap((given, n) => {
+    const statement = { ...given, isUnseen };
     const name = `${application.name}, ${statement.name}`;
-    const policies = n % 3 === third ? policyRoles : [];
+    const policies = n % 3 === third && !isUnseen ? policyRoles : [];
     return [
       { ...statement, name: `${name}, no policy` },
       ...policies.map((policy) => ({ ...statement, policy, name: `${name}, policy by ${policy}` })),
@@ -148,8 +168,8 @@ function casesOf(statements: readonly Statement[], application: Application): Ca
 }
 
 /**
- * Runs all cases in turn, round after round, so that none is charged for compiling the code that all of them use. Takes
- * the median of the rounds after the first.
+ * Runs all cases in turn, round after round, so that none is charged for compiling the code that all of them use. The
+ * warm times are the medians of the later half of the rounds.
  */
 async function measure(cases: readonly Case[], servers: Servers): Promise<Measured[]> {
   const times = cases.map((): number[][] => []);
@@ -159,13 +179,22 @@ async function measure(cases: readonly Case[], servers: Servers): Promise<Measur
         times[n]!.push(await runOnBoth(each, round, servers));
   const all: Measured[] = [];
   for (const [n, each] of cases.entries()) {
-    const counted = times[n]!.length > 1 ? times[n]!.slice(1) : times[n]!;
-    const ownMs = median(counted.map(([own]) => own!));
-    const peerMs = median(counted.map(([, peer]) => peer!));
-    const details = isCliff({ ownMs, peerMs }) ? await plansOf(each, servers) : '';
-    all.push({ name: each.name, policy: each.policy, ownMs, peerMs, details });
+    const { name, policy, isUnseen } = each;
+    const rounds = times[n]!;
+    const first = mediansOf(rounds.slice(0, 1));
+    const young = rounds.length > 1 ? mediansOf(rounds.slice(1, 1 + youngRounds)) : first;
+    const warm = mediansOf(rounds.slice(Math.floor(rounds.length / 2)));
+    const details = isCliff(warm) ? await plansOf(each, servers) : '';
+    all.push({ name, policy, isUnseen, ...warm, first, young, details });
   }
   return all;
+}
+
+function mediansOf(rounds: readonly number[][]): Times {
+  return {
+    ownMs: median(rounds.map(([own]) => own!)),
+    peerMs: median(rounds.map(([, peer]) => peer!)),
+  };
 }
 
 /** Returns the CPU time of each server. Throws if they return different rows. */

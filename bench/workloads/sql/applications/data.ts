@@ -77,7 +77,7 @@ export function fillStatements(models: Models, scale: number): string[] {
     if (type === 'text') return 'repeat(md5(n::text), 1 + n % 4)';
     if (type === 'varchar') return `left(md5(n::text), ${lengthMax ?? 32})`;
     if (type === 'int8') return '1700000000 + 300 * n';
-    if (/^(int|float|numeric)/.test(type)) return 'n % 5';
+    if (/^(int\d|float|numeric)/.test(type)) return 'n % 5';
     return isNullable ? 'NULL' : `'{}'`;
   };
   const inserts = (Object.keys(models) as Part[]).map(

@@ -24,6 +24,11 @@ type Table<Field extends string> = readonly [
 export interface Application {
   readonly name: string;
   readonly tables: Tables;
+  /**
+   * For an application on which nothing was tuned: the writer that requests its own pages. It gets all its tables and no
+   * policies, and its results stand apart.
+   */
+  readonly pages?: string;
 }
 
 const djangoUser: Tables['person'] = ['auth_user', { name: 'username' }];
@@ -92,6 +97,26 @@ export const applications: readonly Application[] = [
       ],
     },
   },
+  {
+    name: 'helpdesk',
+    pages: 'helpdesk_pages.py',
+    tables: {
+      person: djangoUser,
+      project: ['helpdesk_queue', { name: 'title' }],
+      member: ['helpdesk_ticketcc', { personId: 'user_id', projectId: 'ticket_id' }],
+      item: [
+        'helpdesk_ticket',
+        {
+          projectId: 'queue_id',
+          authorId: 'assigned_to_id',
+          created: 'created',
+          title: 'title',
+          state: 'status',
+        },
+      ],
+      reply: ['helpdesk_followup', { itemId: 'ticket_id', authorId: 'user_id', created: 'date' }],
+    },
+  },
 ];
 
 export function writerPath(name: string): string {
@@ -104,7 +129,8 @@ export async function install(folder: string): Promise<void> {
   const at = (path: string): string => join(folder, path);
   if (!existsSync(at('python/bin/django-admin'))) {
     await run('python3', '-m', 'venv', at('python'));
-    const packages = 'django==5.2.* sqlalchemy==2.0.* psycopg[binary] django-machina django-oscar';
+    const packages =
+      'django==5.2.* sqlalchemy==2.0.* psycopg[binary] django-machina django-oscar django-helpdesk==2.6.*';
     await run(at('python/bin/pip'), 'install', '--no-compile', ...packages.split(' '));
   }
   if (!existsSync(at('node/package-lock.json'))) {
@@ -118,7 +144,7 @@ export async function install(folder: string): Promise<void> {
 
 /** Returns the definitions of an application's `tables`, with all their indexes, and without foreign keys. */
 export async function definitionsOf(
-  { name, tables }: Application,
+  { name, tables, pages }: Application,
   folder: string,
   postgresUrl: string,
 ): Promise<string> {
@@ -129,9 +155,8 @@ export async function definitionsOf(
   await psql(postgresUrl, `CREATE DATABASE migrated_${name}`);
   if (name === 'gitea') await migrateGitea(folder, url);
   else await run(join(folder, 'python/bin/python'), writerPath('migrate.py'), name, url.href);
-  const selection = Object.values(tables as object as Record<string, Table<never>>).map(
-    ([table]) => `--table="${table}"`,
-  );
+  const parts = Object.values(tables as object as Record<string, Table<never>>);
+  const selection = pages === undefined ? parts.map(([table]) => `--table="${table}"`) : [];
   const dump = await run('pg_dump', '--schema-only', '--no-owner', ...selection, url.href);
   const definitions = dump
     .replaceAll(/^(--|\\|SET |SELECT ).*\n/gm, '')

@@ -28,7 +28,7 @@ interface Task {
 /** For each request, and in it for each draw, the statements in their order. */
 type Recording = Record<string, Sent[][]>;
 
-const writers = {
+const libraries = {
   Drizzle: 'drizzle.mjs',
   Prisma: 'prisma.mjs',
   Kysely: 'kysely.mjs',
@@ -37,7 +37,9 @@ const writers = {
   PostgREST: 'postgrest.mjs',
 };
 
-export async function statementsFor(task: Task): Promise<Statement[]> {
+/** @param pages See `Application`. Default: the libraries write the statements. */
+export async function statementsFor(task: Task, pages?: string): Promise<Statement[]> {
+  const writers = pages === undefined ? libraries : { pages };
   const statements: Statement[] = [];
   for (const [library, file] of Object.entries(writers))
     for (const [request, sent] of Object.entries(await recordingOf(writerPath(file), task))) {
@@ -58,7 +60,11 @@ async function recordingOf(writer: string, task: Task): Promise<Recording> {
     .update(readFileSync(writer))
     .update(JSON.stringify([models, draws]));
   const output = join(folder, `recording-${key.digest('hex').slice(0, 16)}.json`);
-  const program = writer.endsWith('.py') ? join(folder, 'python/bin/python') : process.execPath;
-  if (!existsSync(output)) await run(program, writer, JSON.stringify({ ...task, output }));
+  const given = [writer, JSON.stringify({ ...task, output })];
+  // With -B, Python leaves no compiled modules beside the writers.
+  if (!existsSync(output))
+    await (writer.endsWith('.py')
+      ? run(join(folder, 'python/bin/python'), '-B', ...given)
+      : run(process.execPath, ...given));
   return JSON.parse(readFileSync(output, 'utf8')) as Recording;
 }

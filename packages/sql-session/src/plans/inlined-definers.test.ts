@@ -51,6 +51,18 @@ test.each(['', "SET search_path = ''"])('a function %s runs no statement of its 
   }),
 );
 
+test('the body does not fail for a row that matches no argument', () =>
+  withTeams(async (scene) => {
+    await scene.sql.rows(
+      'CREATE TABLE levels (team int, level text)',
+      "INSERT INTO levels VALUES (1, '1'), (99, 'secret')",
+      'GRANT SELECT ON levels TO keeper',
+      `CREATE OR REPLACE FUNCTION is_member(t int) RETURNS bool STABLE SECURITY DEFINER LANGUAGE sql
+        AS 'SELECT EXISTS (SELECT FROM levels WHERE team = t AND level::int > 0)'`,
+    );
+    expect(await seenAfter(scene)).toBe('1');
+  }));
+
 test.each([4000, 0])('the body has the role of its owner (inlined up to %i characters)', (length) =>
   withThresholds({ inlinedDefinerLengthMax: length }, () =>
     withTeams(async (scene) => {

@@ -59,7 +59,8 @@ export function tryInlineDefiner(
 ): Typed | undefined {
   const { context } = site;
   const outer = context.schema;
-  if (call.result.domain !== undefined || hasFunctionInFrom(body.node)) return undefined;
+  if (call.result.domain !== undefined || hasFunctionInFrom(body.node) || mayFailForRow(body.node))
+    return undefined;
   const bound = outer.asDefiner?.(call.entry, (schema) => {
     // A body that turns out to be unsuitable must leave nothing behind in the statement.
     let usesSession = false;
@@ -109,6 +110,24 @@ function tryBindBody(
 function hasFunctionInFrom(tree: pg.Node): boolean {
   let found = false;
   walk(tree, (node) => void (found ||= 'RangeFunction' in node));
+  return found;
+}
+
+const comparisons = ['=', '<>', '<', '<=', '>', '>=', 'BETWEEN', 'NOT BETWEEN'];
+
+/**
+ * Whether the body passes a column to anything but a comparison. A join evaluates that also for the rows that match no
+ * argument, and an error such as that of a cast would show their values.
+ */
+function mayFailForRow(tree: pg.Node): boolean {
+  let found = false;
+  walk(tree, (node) => {
+    const computes =
+      'A_Expr' in node
+        ? !comparisons.includes(namesOf(node.A_Expr.name).at(-1)!)
+        : 'FuncCall' in node || 'TypeCast' in node;
+    if (computes) walk(node, (part) => void (found ||= 'ColumnRef' in part));
+  });
   return found;
 }
 

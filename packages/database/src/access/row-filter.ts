@@ -396,7 +396,11 @@ export class RowFilter implements TableReader, ReadPolicy {
 
   scan(request: ScanRequest = {}): AsyncIterableIterator<StoredRecord[]> {
     if (request.ringRanges !== undefined || request.reverse === true)
-      return kept(this.#all.scan(unlimited(request)), (records) => this.#masked(records), request);
+      return kept(
+        atLeastOne(this.#all.scan(unlimited(request))),
+        (records) => this.#masked(records),
+        request,
+      );
     return kept(
       this.#visibleKeys(),
       (keys) => this.#all.getMany(keys.map((key) => uuidOfKey(this.#table, key))),
@@ -458,7 +462,8 @@ export class RowFilter implements TableReader, ReadPolicy {
       hasPlainEntries(index);
     let listed = await this.#deps.visibleRows()?.list(this);
     let few = listed && isCheaperToSort(listed) ? listed : undefined;
-    const batches = few === undefined ? all.scanIndex(index, range, unlimited(request)) : [];
+    const batches =
+      few === undefined ? atLeastOne(all.scanIndex(index, range, unlimited(request))) : [];
     for await (const entries of inParts(batches)) {
       listed = await this.#deps.visibleRows()?.list(this);
       if (listed !== undefined && isCheaperToSort(listed)) {
@@ -924,6 +929,18 @@ async function* kept<Given, Item>(
     }
   }
   if (pending.length > 0) yield pending;
+}
+
+/** Gives an empty scan an empty batch. The policy then runs in any case, so its errors do not reveal whether there are rows. */
+async function* atLeastOne<Item>(
+  batches: AsyncIterable<readonly Item[]>,
+): AsyncIterable<readonly Item[]> {
+  let isEmpty = true;
+  for await (const batch of batches) {
+    isEmpty = false;
+    yield batch;
+  }
+  if (isEmpty) yield [];
 }
 
 /** Splits large batches into parts that grow, so that a scan can change its course early. */

@@ -280,6 +280,19 @@ test('a policy that fails for a row reports that only if the row is read', () =>
     expect(message).toBe('division by zero');
   }));
 
+test('the error of a policy does not reveal whether a range has hidden rows', () =>
+  withNotes(async ({ sql }) => {
+    await sql.rows(
+      'CREATE POLICY own ON notes USING (false)',
+      'SET ROLE app',
+      'SET row_security = off',
+    );
+    for (const condition of ['created = 1', 'created = -1', 'created < -1']) {
+      const { message } = await sql.outcome(`SELECT id FROM notes WHERE ${condition}`);
+      expect(message).toMatch(/row-level security/);
+    }
+  }));
+
 test.each([1, 3])('an index that decides the policy spares the rows, on %i shards', (shards) =>
   withNotes(async (scene) => {
     const { sql } = scene;

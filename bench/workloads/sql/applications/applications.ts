@@ -48,8 +48,10 @@ interface Measured {
 
 /** With 200 cases in a round, these are about the first thousand executions of a server. */
 const youngRounds = 5;
-/** A statement gets no further rounds once it has had three, and has used this much CPU time. */
+/** A statement gets no further rounds once it has used this much CPU time. Its first three may take five times as much. */
 const budgetMs = 1000;
+/** A statement that takes longer is canceled, and counts with the CPU time that it has used until then. */
+const timeout = '60s';
 /** On several shards, only one in so many cases runs. */
 const shardedSample = 7;
 
@@ -175,7 +177,7 @@ async function measure(cases: readonly Case[], servers: Servers): Promise<Measur
   const times = cases.map((): number[][] => []);
   for (let round = 0; cases.some(({ runs }) => round < runs.length); round++)
     for (const [n, each] of cases.entries())
-      if (round < each.runs.length && (round < 3 || sum(times[n]!.flat()) < budgetMs))
+      if (round < each.runs.length && sum(times[n]!.flat()) < (round < 3 ? 5 : 1) * budgetMs)
         times[n]!.push(await runOnBoth(each, round, servers));
   const all: Measured[] = [];
   for (const [n, each] of cases.entries()) {
@@ -205,13 +207,18 @@ async function runOnBoth(
 ): Promise<number[]> {
   const { text, values, draw } = runs[round]!;
   const [times, results]: [number[], string[]] = [[], []];
+  let isCanceled = false;
   for (const { client, pid } of servers) {
     await client.query(settingsFor(policy, draw));
     const before = cpuMs(pid);
     const { rows } = await client
       .query({ text, values, rowMode: 'array' })
       .catch((cause: unknown) => {
-        throw new Error(`${name} failed: ${text}`, { cause });
+        if ((cause as pg.DatabaseError).code !== '57014')
+          throw new Error(`${name} failed: ${text}`, { cause });
+        console.error(`  ${name} was canceled after ${timeout}`);
+        isCanceled = true;
+        return { rows: [] };
       });
     times.push(cpuMs(pid) - before);
     // An order need not be total, as in a join with replies that is sorted by item.
@@ -222,7 +229,7 @@ async function runOnBoth(
         .join('\n'),
     );
   }
-  if (results[0] === results[1]) return times;
+  if (isCanceled || results[0] === results[1]) return times;
   throw new Error(
     `${name}: the rows differ for ${text} with ${JSON.stringify(values)}:\n${results.join('\nand\n')}`,
   );
@@ -240,5 +247,5 @@ async function plansOf({ runs, policy }: Case, servers: Servers): Promise<string
 }
 
 function settingsFor(policy: string | undefined, { person }: Draw): string {
-  return `SET ROLE ${policy === undefined ? 'NONE' : `by_${policy}`}; SET app.person = '${person}'`;
+  return `SET ROLE ${policy === undefined ? 'NONE' : `by_${policy}`}; SET app.person = '${person}'; SET statement_timeout = '${timeout}'`;
 }

@@ -179,6 +179,8 @@ export class Session implements TransactionSource {
   ): Promise<Result> {
     return this.inTurn(async (transaction, client) => {
       if (client.sql !== undefined) return await client.sql.run(this.caller, work);
+      const { openTransactionSql } = this.database;
+      if (openTransactionSql === undefined) return await work(this.authorize(transaction));
       const takeSettings = (): SessionSettings | undefined =>
         transaction.state === 'open' && hasStoredCode(transaction.catalog, this.namespace)
           ? transaction.code.takeSettings()
@@ -187,8 +189,7 @@ export class Session implements TransactionSource {
         const result = await work(this.authorize(transaction));
         // The settings that stored code has made last until the transaction ends, unless their call fails.
         const settings = takeSettings();
-        if (settings !== undefined)
-          client.sql = this.database.openTransactionSql!(transaction, client, settings);
+        if (settings !== undefined) client.sql = openTransactionSql(transaction, client, settings);
         return result;
       } catch (error) {
         takeSettings();

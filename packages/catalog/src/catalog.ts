@@ -264,6 +264,8 @@ export interface CatalogReader {
   isFiltered(collection: CollectionInfo): boolean;
   /** The costliest thing that those policies do for a row. */
   policyWorkOn(collection: CollectionInfo): 'comparison' | 'subquery' | 'call';
+  /** Whether those policies are known to give a row the same result each time that a statement tests it. */
+  hasStablePolicies(collection: CollectionInfo): boolean;
   /** Whether the reader may read every row. Otherwise no estimate or error may depend on the values. */
   readsAllOf(collection: CollectionInfo): boolean;
   /** @param isNamed Whether the client has named the function, and so also needs USAGE on its schema. */

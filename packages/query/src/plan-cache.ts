@@ -460,6 +460,11 @@ function withConcealed(plan: Plan, { reader }: Catalog, { sql }: QueryRequest): 
         .filter((each) => reader.isFiltered(each))
         .map((each) => [each.id, reader.policyWorkOn(each)]),
     ),
+    volatilePolicies: new Set(
+      hidden
+        .filter((each) => reader.isFiltered(each) && !reader.hasStablePolicies(each))
+        .map(({ id }) => id),
+    ),
   };
 }
 

@@ -32,6 +32,7 @@ export {
   resolveFunction,
   resolveOperator,
   implementationOf,
+  isVolatileName,
   routineKindOf,
   routineByKey,
   routineOf,

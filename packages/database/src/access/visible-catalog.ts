@@ -14,8 +14,10 @@ import {
   type GraphInfo,
   entryWithOid,
   oidsIn,
+  writtenText,
 } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
+import { isVolatileName } from '@themisdb/sql';
 import { everyCollection, mustBeAllowed } from './permission.ts';
 import { actingAs, type Owner, type Principal } from './principal.ts';
 import { type Privileges, type Remembered, privilege } from './privileges.ts';
@@ -164,6 +166,21 @@ class VisibleCatalog implements Catalog, CatalogReader {
     // A function without parameters runs once.
     if (used.some((entry) => (entry?.sql?.routine?.parameters.length ?? 0) > 0)) return 'call';
     return used.some((entry) => entry?.columns !== undefined) ? 'subquery' : 'comparison';
+  }
+
+  hasStablePolicies(collection: CollectionInfo): boolean {
+    const isStable = (oid: number): boolean => {
+      const entry = entryWithOid(this.#all, collection.namespace, oid);
+      if (entry === undefined || oid === collection.oid) return true;
+      const { routine, view } = entry.sql ?? {};
+      if (routine !== undefined) return routine.volatility !== 'volatile';
+      return view === undefined && !this.isFiltered(entry);
+    };
+    return (this.#privileges.policiesOn(this.#owner.principal, collection) ?? []).every(
+      ({ using = '' }) =>
+        oidsIn(using).every(isStable) &&
+        !writtenText(using).toLowerCase().split(/\W+/).some(isVolatileName),
+    );
   }
 
   readsAllOf(collection: CollectionInfo): boolean {

@@ -293,6 +293,20 @@ test('the error of a policy does not reveal whether a range has hidden rows', ()
     }
   }));
 
+test.each(['random() < 0.8', 'coin()'])('a page under the volatile policy %s is full', (policy) =>
+  withNotes(async ({ sql }) => {
+    await sql.rows(
+      `CREATE FUNCTION coin() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN random() < 0.8; END'`,
+      `CREATE POLICY own ON notes USING (${policy})`,
+      'SET ROLE app',
+    );
+    const text = 'SELECT * FROM notes ORDER BY created LIMIT 40 OFFSET 20';
+    await sql.rows('BEGIN', `DECLARE page CURSOR FOR ${text}`);
+    expect(await sql.rows('FETCH ALL page')).toHaveLength(40);
+    expect(await sql.rows(text)).toHaveLength(40);
+  }),
+);
+
 test.each([1, 3])('an index that decides the policy spares the rows, on %i shards', (shards) =>
   withNotes(async (scene) => {
     const { sql } = scene;

@@ -74,6 +74,18 @@ export function externalRoutines(): Iterable<RoutineDefinition> {
   return external.all();
 }
 
+let volatileNames: ReadonlySet<string> | undefined;
+
+/** Whether some built-in function with this name is volatile. */
+export function isVolatileName(name: string): boolean {
+  volatileNames ??= new Set(
+    [...builtInRoutines(), ...externalRoutines()]
+      .filter(({ volatility }) => volatility === 'volatile')
+      .map((each) => each.name),
+  );
+  return volatileNames.has(name);
+}
+
 /** The kind of the built-in routines with a name. */
 export function routineKindOf(name: string): RoutineKind | undefined {
   return builtIns().named(name)[0]?.kind;

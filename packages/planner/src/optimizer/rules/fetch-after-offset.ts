@@ -30,7 +30,8 @@ export const fetchAfterOffset: Rule = {
       isCovered(scan, access, paths) &&
       (later.whole || !isCovered(scan, access, later.paths)) &&
       collection.encryption === undefined &&
-      // The later fetch must find the same records.
+      // The later fetch must find the same records, and tests the policies again.
+      context.statistics.volatilePolicies?.has(collection.id) !== true &&
       pipeline.every(hasNoEffects) &&
       context.parameters.assume('skips many', [limit.offset], skipsMany);
     if (!isWorthwhile) return pipeline;

@@ -160,7 +160,7 @@ class Engine implements QueryEngine {
       scheduler: this.#scheduler,
       pool: this.memory,
       spill: this.spill,
-      name: { id: String(++this.#lastId), namespace, text },
+      name: { id: this.#nextId(), namespace, text },
       memoryBytesMax: this.#limits.memoryBytesMax,
     });
   }
@@ -238,8 +238,12 @@ class Engine implements QueryEngine {
     }
   }
 
+  #nextId(): string {
+    return `${this.#options.idPrefix ?? ''}${++this.#lastId}`;
+  }
+
   beginWrite(observer: WriteObserver): QueryWrite {
-    const id = String(++this.#lastId);
+    const id = this.#nextId();
     const startMs = this.#options.env.clock.monotonicMs();
     const attemptsMax = this.#limits.conflictRetriesMax + 1;
     return new WriteAttempts(this.#running, { id, startMs, attemptsMax }, observer);
@@ -265,7 +269,7 @@ class Engine implements QueryEngine {
     holder,
   }: Pick<QueryRequest, 'text' | 'namespace' | 'holder'>): Promise<void> | undefined {
     if (this.#trees.isQuick(text)) return undefined;
-    const name = { id: String(++this.#lastId), namespace, text };
+    const name = { id: this.#nextId(), namespace, text };
     return this.#withPauses(this.#trees.read(text), { name, holder }, () => undefined).then(
       () => undefined,
     );
@@ -464,7 +468,7 @@ class Engine implements QueryEngine {
     );
     // A gap in the ids would tell how many rows a policy has tested.
     const write = request.write as WriteAttempts | undefined;
-    const id = request.sql?.isPolicy === true ? 'policy' : (write?.id ?? String(++this.#lastId));
+    const id = request.sql?.isPolicy === true ? 'policy' : (write?.id ?? this.#nextId());
     return {
       env: this.#options.env,
       scheduler: this.#scheduler,

@@ -66,7 +66,7 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
         ? 'export THEMIS_CERTS=…/admin, then npx themisdb topology'
         : `psql ${url.replace('https://', 'postgres://postgres@')}`;
     terminal.stdout.write(`
-  ${state}   ${url}   data: ${place}
+  ${state}   ${url}   data: ${place}${processesNote(server)}
 
   Authentication is required. As administrator: ${login}
 
@@ -85,13 +85,17 @@ function welcome(terminal: Terminal, server: RunningServer, config: ServerConfig
       : []),
   ];
   terminal.stdout.write(`
-  ${state}   ${url}   data: ${place}
+  ${state}   ${url}   data: ${place}${processesNote(server)}
 
 ${lines.map((line) => `  ${line}`).join('\n')}
 
   If there are no users, any program on this machine has full access: see npx themisdb user add, or npx themisdb secure.
   Stop with Ctrl-C.
 `);
+}
+
+function processesNote({ sessionProcesses: count }: RunningServer): string {
+  return count ? `   ${count} session processes` : '';
 }
 
 /** Whether the server was started by this repository's `npm start`, where `npm run demo` is available. */

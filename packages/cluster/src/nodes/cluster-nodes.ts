@@ -632,7 +632,17 @@ export class ClusterNodes {
 
   /** The ids of all nodes, including this one, in ascending order. */
   get ids(): readonly number[] {
-    return [this.#options.ownerId ?? this.nodeId, ...this.#others].sort((a, b) => a - b);
+    return [this.ownerId, ...this.#others].sort((a, b) => a - b);
+  }
+
+  /** The id under which clients know this node. It differs from `nodeId` only in a session process. */
+  get ownerId(): number {
+    return this.#options.ownerId ?? this.nodeId;
+  }
+
+  /** The ids of all processes of this node. */
+  get processIds(): readonly number[] {
+    return this.hasProcesses ? this.#processes.map(({ id }) => id) : [this.nodeId];
   }
 
   get #others(): number[] {
@@ -646,7 +656,7 @@ export class ClusterNodes {
 
   /** Like `memberIds`, together with the session processes of this node: all that can have clients. */
   get servingIds(): readonly number[] {
-    return [...new Set([...this.memberIds, ...this.#processes.map(({ id }) => id)])];
+    return this.hasProcesses ? this.processIds : this.memberIds;
   }
 
   /** Whether this node has session processes. */

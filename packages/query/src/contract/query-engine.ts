@@ -196,6 +196,8 @@ export interface ResultCacheStats {
 }
 
 export interface QueryEngineOptions {
+  /** Keeps the ids of queries apart from those of the node's other processes. Default: none. */
+  readonly idPrefix?: string | undefined;
   /** For the views that AQL reads. Default: `loadSqlParser`. */
   readonly loadSqlParser?: () => Promise<SqlParser>;
   readonly store: Store;

@@ -52,12 +52,10 @@ function obstacleTo(config: ServerConfig, { platform }: Machine): string | undef
   if (platform === 'win32') return 'several processes cannot run on Windows';
   if (config.engine === 'memory') return 'with engine memory, processes have no files to share';
   if (isRouter(config)) return 'a router has one process, so start several routers instead';
-  return config.cluster.node === 0 ? undefined : memberHasOne;
+  return config.cluster.node === 0 ? undefined : 'a member of a cluster has one process';
 }
 
-export const memberHasOne = 'a member of a cluster has one process';
-
-export function refusal({ processes }: ServerConfig, why: string): Error {
+function refusal({ processes }: ServerConfig, why: string): Error {
   return themisError('CONFIG_INVALID', { message: `processes is ${processes}, but ${why}` });
 }
 

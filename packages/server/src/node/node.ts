@@ -47,7 +47,6 @@ import { openRepository } from './open-repository.ts';
 import { checkCluster } from '../config/cluster.ts';
 import { readEncryptionKeys } from '../config/encryption-keys.ts';
 import { isSafeUrl } from '../config/external-urls.ts';
-import { memberHasOne, refusal } from '../config/processes.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import type { NodeData } from '../contract/node-data.ts';
 import { CertificateFolder } from '../env/certificate-folder.ts';
@@ -95,6 +94,7 @@ import {
   connectProcesses,
   followShards,
   linkToOwner,
+  withQuietPeers,
 } from './processes/join-processes.ts';
 import { openMirrorData } from './processes/open-mirror.ts';
 import type { OwnerServices } from './processes/owner-services.ts';
@@ -307,7 +307,6 @@ export class DatabaseNode {
     const copy = settings.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
     const certificates = CertificateFolder.of(settings, env);
     const config = withGrownCluster(settings, copy.state, certificates?.current.identity.cluster);
-    if (processes !== undefined && config.cluster.node !== 0) throw refusal(config, memberHasOne);
     // The processes of a node talk over sockets in a private folder, and no other node can join them.
     const nodeCertificates = processes === undefined ? certificates : undefined;
     const network =
@@ -318,7 +317,7 @@ export class DatabaseNode {
     const folder = settings.engine === 'memory' ? undefined : env.disk;
     const identity = await ClusterIdentity.open(env, folder, copy.state?.uuid);
     if (session !== undefined) await identity.adopt(session.clusterUuid);
-    const nodes = await openNodes(config, { env, network, identity, onBug, limitsOf }, session);
+    const nodes = await openNodes(config, { env: processes ? withQuietPeers(env) : env, network, identity, onBug, limitsOf }, session);
     const source =
       session && (await linkToOwner(session, { env, network, clusterId: config.cluster.id }));
     nodes.setRegistered(copy.state?.nodes ?? []);
@@ -327,7 +326,7 @@ export class DatabaseNode {
       ...config.query,
       env,
       disk: folder,
-      node: nodes.nodeId,
+      node: nodes.ownerId,
     });
     let shards!: ShardAccess;
     const connectShards: OpenDataOptions['connectShards'] = (replicas, shardCount) => {
@@ -359,6 +358,7 @@ export class DatabaseNode {
         leaderWaitMs,
         onTimeSlice: watchdog?.onTimeSlice,
         onFinish: config.query.statementsMax === 0 ? undefined : statements.record,
+        queryIdPrefix: session && `${session.id}-`,
         mirrors: processes?.role === 'owner' ? processes.mirrors : undefined,
       } satisfies OpenDataOptions;
       const data =

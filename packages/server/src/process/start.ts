@@ -1,13 +1,17 @@
+import { StateCopy } from '@themisdb/cluster';
 import { isRouter } from '../config/cluster.ts';
 import { planProcesses } from '../config/processes.ts';
 import type { ServerConfig } from '../config/server-config.ts';
 import { guardMemory } from '../env/memory-guard.ts';
 import { limitYoungGeneration, tuneGarbageCollector } from '../env/tune-gc.ts';
+import { withGrownCluster } from '../node/cluster/growth.ts';
+import { envOf } from '../node/storage/open.ts';
 import { DatabaseNode } from '../node/node.ts';
 import { openFronts, type ClientPort } from '../node/open-fronts.ts';
 import { startRouter } from './router/start-router.ts';
 import { once, type RunningServer, type StartOptions, type StopOptions } from './running-server.ts';
 import { processesFolder, SessionProcesses } from './sessions/session-processes.ts';
+import { suggestProcesses } from './sessions/suggest-processes.ts';
 import { Watchdog } from './watchdog/watchdog.ts';
 
 /** Starts a node or router in the current process. `config` must already be validated. */
@@ -18,7 +22,7 @@ export async function startInThisProcess(
   const { watchdog = false, ...nodeOptions } = options;
   // The watchdog option implies that the server owns the process, so it may change V8's flags.
   if (watchdog) tuneGarbageCollector();
-  const plan = planProcesses(config);
+  const plan = planProcesses(config.processes === 1 ? config : await asStored(config, options));
   if (isRouter(config)) return startRouter(config, options);
   const { memoryBytes } = plan;
   if (watchdog) limitYoungGeneration(memoryBytes);
@@ -47,6 +51,8 @@ export async function startInThisProcess(
   const [{ url, port }] = ports;
   if (sessions === undefined) node.serveAt(url);
   const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;
+  const isSuggested = watchdog && sessions === undefined && !node.nodes.hasOthers;
+  const stopSuggesting = isSuggested ? suggestProcesses(config, node.env.log) : undefined;
   // Shared state marks the errors of its background work, so the process can survive any other that has no `BugBoundary`.
   if (watchdog) process.on('uncaughtException', node.reportFailure);
   return {
@@ -61,7 +67,15 @@ export async function startInThisProcess(
     stop: once(async ({ graceMs = 30_000 }: StopOptions = {}) => {
       await node.stop(ports, graceMs);
       stopGuard?.();
+      stopSuggesting?.();
       process.off('uncaughtException', node.reportFailure);
     }),
   };
+}
+
+/** Only its folder knows whether a standalone server has become a member of a cluster. */
+async function asStored(config: ServerConfig, options: StartOptions): Promise<ServerConfig> {
+  if (config.engine === 'memory' || isRouter(config)) return config;
+  const { state } = await StateCopy.open(envOf(config.data, options).disk);
+  return withGrownCluster(config, state);
 }

@@ -14,7 +14,7 @@ import { nodesOfConnection } from '../contract/sql-connections.ts';
 import { mustReadStatements, readsAllStats } from '../telemetry/statement-statistics.ts';
 import { mergeTotals, statementBody } from '../telemetry/statement-totals.ts';
 import { addSizes } from '../telemetry/storage-sizes.ts';
-import { credentialOf, fromAllNodes, type ReportedSession } from './node-reports.ts';
+import { credentialOf, fromAllNodes, fromOwnProcesses, type ReportedSession } from './node-reports.ts';
 import { audited, type ClientRequest } from './pipeline.ts';
 
 export function monitorOf(request: ClientRequest): Monitor {
@@ -23,6 +23,11 @@ export function monitorOf(request: ClientRequest): Monitor {
     async pidsIn(namespace) {
       const { found } = await fromAllNodes(request.services, 'sessions');
       return found.flat().flatMap(({ body }) => (body.namespace === namespace ? body.pid : []));
+    },
+    async findSnapshot(snapshot) {
+      const { found } = await fromOwnProcesses(request.services, 'exportedSnapshot', { snapshot });
+      const [exported] = found.flat();
+      return exported && { ...exported, timestamp: BigInt(exported.timestamp) };
     },
     async collect(kind) {
       const { services, principal, namespace } = request;

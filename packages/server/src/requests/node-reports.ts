@@ -21,9 +21,11 @@ import {
   shuttingDown,
   temporarySchemasInUse,
 } from '../contract/sql-connections.ts';
+import { addProcessMetrics } from '../telemetry/process-metrics.ts';
 import { sampleMs } from '../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../telemetry/storage-sizes.ts';
+import { runningQueriesIn, type RunningQueryBody } from './running-queries.ts';
 import type { Services } from './services.ts';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
@@ -50,7 +52,13 @@ const request = z.object({
     'history',
     'incidents',
     'scrub',
+    'queries',
+    'killQuery',
+    'processMetrics',
+    'exportedSnapshot',
   ]),
+  query: z.string().optional(),
+  snapshot: z.string().optional(),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
@@ -73,6 +81,10 @@ interface ReportArguments {
   readonly period: { readonly lastMs: number; readonly stepMs: number };
   /** The cluster version that the node is to require. */
   readonly version: number;
+  /** The id of the query that the process is to stop. */
+  readonly query?: string | undefined;
+  /** The name of a snapshot that a session of the process may have exported. */
+  readonly snapshot?: string | undefined;
   /** The step of a recovery that the node is to perform. */
   readonly step?: unknown;
   /** The PostgreSQL connection whose statement the node is to cancel. */
@@ -118,6 +130,10 @@ interface Reports {
   readonly liveQueries: readonly LiveQueryBody[];
   readonly signalSession: boolean;
   readonly temporarySchemas: readonly string[];
+  readonly queries: readonly RunningQueryBody[];
+  readonly killQuery: boolean;
+  readonly processMetrics: string;
+  readonly exportedSnapshot: readonly { readonly namespace: string; readonly timestamp: string }[];
 }
 
 const hourMs = 3_600_000;
@@ -164,16 +180,28 @@ const reports: {
     return true;
   },
   temporarySchemas: ({ sqlConnections }) => temporarySchemasInUse(sqlConnections),
-  sessions: ({ sql }) =>
+  sessions: ({ sql, cluster }) =>
     Array.from(sql.sessions, (each) => ({
-      body: each.describe(),
+      body: { ...each.describe(), node: cluster.nodes.ownerId },
       id: each.lockSession,
       credential: credentialOf(each.access.caller.principal),
     })),
   liveQueries: ({ live, cluster }, { namespace }) =>
     live
       .costliest(namespace, 100)
-      .map((query) => ({ node: cluster.nodes.nodeId, ...query.describe() })),
+      .map((query) => ({ node: cluster.nodes.ownerId, ...query.describe() })),
+  queries: ({ database }, { namespace }) => runningQueriesIn(database, namespace),
+  killQuery({ database: { queries } }, { namespace, query: id }) {
+    const found = queries.running().find((query) => query.id === id);
+    if (found?.namespace === namespace) queries.kill(found.id);
+    return found?.namespace === namespace;
+  },
+  processMetrics: ({ metrics }) => metrics.registry.text(),
+  exportedSnapshot: ({ sql }, { snapshot = '' }) =>
+    [...sql.sessions].flatMap(({ block, access: { namespace } }) => {
+      const holder = block.holderOfSnapshot(snapshot);
+      return holder === undefined ? [] : { namespace, timestamp: String(holder.readTimestamp) };
+    }),
   counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
@@ -185,7 +213,7 @@ const reports: {
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   setLogLevel({ logging, cluster }, { level }) {
     logging.level = level;
-    return cluster.nodes.nodeId;
+    return cluster.nodes.ownerId;
   },
   async catchUpWithUsers({ access }) {
     await access.catchUp();
@@ -253,6 +281,8 @@ const ofEachProcess: ReadonlySet<keyof Reports> = new Set([
   'locks',
   'counters',
   'liveQueries',
+  'history',
+  'diagnostics',
 ] as const);
 
 /** Asks all nodes, including this one, for a report. Nodes that are down, fail or take too long are listed. */
@@ -283,6 +313,24 @@ export async function fromAllNodes<Name extends keyof Reports>(
     found: responses.filter((response) => response !== null) as Reports[Name][],
     unreachable: ids.filter((_, i) => responses[i] === null),
   };
+}
+
+/** Asks the processes of this node for a report. Most nodes have only one. */
+export function fromOwnProcesses<Name extends keyof Reports>(
+  services: Services,
+  report: Name,
+  given: Partial<ReportArguments>,
+): ReturnType<typeof fromAllNodes<Name>> {
+  return fromAllNodes(services, report, () => given, services.cluster.nodes.processIds);
+}
+
+/** Returns the metrics of this node, to which its session processes add their share. */
+export async function scrapeNode(services: Services, withNames: boolean): Promise<string> {
+  const { nodeId, processIds } = services.cluster.nodes;
+  const own = await services.metrics.scrape({ withNames });
+  const others = processIds.filter((id) => id !== nodeId);
+  if (others.length === 0) return own;
+  return addProcessMetrics(own, (await fromAllNodes(services, 'processMetrics', undefined, others)).found);
 }
 
 /** A node that takes longer is fenced off instead. */

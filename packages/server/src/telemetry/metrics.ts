@@ -194,7 +194,7 @@ export class ServerMetrics {
 
   /** Samples the main metrics into a history until `stopping` aborts. */
   keepHistory(
-    { env, store, stats, shards }: NodeData,
+    { env, store, stats, shards, replica: first }: NodeData,
     live: LiveQueries,
     stopping: AbortSignal,
   ): MetricsHistory {
@@ -202,7 +202,8 @@ export class ServerMetrics {
       durations: byKind((kind) => [...this.#durationsByKind[kind].counts]),
       compactionBytes: stats.engine().files?.pendingCompactionBytes ?? 0,
       lagEntries: Math.max(0, ...[...shards.values()].map((replica) => lagOf(replica.status()))),
-      commits: store.stats().commits,
+      // The owner counts the commits of a session process.
+      commits: first.isMirror === true ? 0 : store.stats().commits,
       syncs: stats.wal().syncs,
       errors: this.#errorCount,
       liveSubscriptions: live.subscriptions,

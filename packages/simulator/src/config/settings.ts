@@ -12,6 +12,7 @@ const described = {
   shards: 'number of shards',
   servers:
     '1 to run complete servers with their manager and SDK clients, instead of watched replicas',
+  processes: 'session processes of one complete server, which then takes the place of the cluster',
   seconds: 'virtual seconds during which faults are injected',
   clients: 'client sessions, each with one operation at a time',
   thinkMs: 'mean pause between two operations of a session',
@@ -210,6 +211,7 @@ export function drawSettings(
     damageRun: sometimes(0.3, 5, 30),
     sqlPayrolls: Math.round(sometimes(0.25, 2, 3)),
     sqlBookings: Math.round(sometimes(0.25, 2, 3)),
+    processes: 0,
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

@@ -3,6 +3,7 @@ import type { Settings } from '../config/settings.ts';
 import { transactionWritesMax } from '../sql/loads.ts';
 import { SqlClients } from '../sql/sql-clients.ts';
 import { ignoreUnavailable, ListClients } from '../servers/list-clients.ts';
+import { NodeProcesses } from '../servers/node-processes.ts';
 import { Operator } from '../servers/operator.ts';
 import { ServerCluster } from '../servers/server-cluster.ts';
 import type { SimServer } from '../world/sim-server.ts';
@@ -24,10 +25,11 @@ export class ServerRun {
   readonly sql: SqlClients;
   readonly #settings: Settings;
   readonly #operator: Operator;
+  readonly #processes: NodeProcesses | undefined;
   #isCalm = false;
 
   constructor(settings: Settings) {
-    const { seed, nodes, shards, delayMs, engineMs } = settings;
+    const { seed, nodes, shards, delayMs, engineMs, processes } = settings;
     this.#settings = settings;
     this.cluster = new ServerCluster({
       seed,
@@ -40,12 +42,14 @@ export class ServerRun {
     this.clients = new ListClients(this.cluster);
     this.sql = new SqlClients(this.cluster, settings);
     this.#operator = new Operator(this.cluster, shards);
+    this.#processes = processes > 0 ? new NodeProcesses(this.cluster, processes) : undefined;
   }
 
   async live(): Promise<void> {
     const { cluster, clients, sql } = this;
     const { seconds, thinkMs, clients: count } = this.#settings;
-    await cluster.start();
+    const processes = this.#processes;
+    await (processes?.start(this.#settings.shards) ?? cluster.start());
     await clients.prepare(cluster.client());
     await sql.prepare();
     clients.subscribe();
@@ -57,15 +61,12 @@ export class ServerRun {
     );
     work.push(sql.run(Math.max(thinkMsMin, thinkMs), isRunning));
     const calm = cluster.sleep(seconds * 1000).then(() => (this.#isCalm = true));
-    await Promise.all([
-      ...work,
-      ...this.#faults(),
-      this.#operate(),
-      this.#transfer(),
-      this.#damage(),
-      calm,
-    ]);
-    await this.#operator.checkPlacement();
+    const disturbances =
+      processes === undefined
+        ? [...this.#faults(), this.#operate(), this.#transfer(), this.#damage()]
+        : this.#disturbProcesses(processes);
+    await Promise.all([...work, ...disturbances, calm]);
+    await (processes === undefined ? this.#operator.checkPlacement() : processes.untilReady());
     await clients.check(cluster.client());
     await sql.check();
   }
@@ -144,6 +145,31 @@ export class ServerRun {
         end();
       }),
     );
+  }
+
+  /** Kills and pauses the processes of one node, and gives it more shards. They share a machine, so no network fails. */
+  #disturbProcesses(processes: NodeProcesses): Promise<void>[] {
+    const { crash, kill, pause, moveRange, shards } = this.#settings;
+    const { cluster } = this;
+    const whileLasting = (prng: Prng): Promise<void> =>
+      cluster.sleep(prng.pick([200, 2000, 6000]) * prng.float());
+    return [
+      this.#repeat(kill, async (prng) => processes.kill(prng.pick(processes.sessions))),
+      this.#repeat(crash, async (prng) => {
+        processes.stopOwner(prng.pick(['kill', 'power failure'] as const));
+        await whileLasting(prng);
+        processes.owner.start();
+      }),
+      this.#repeat(pause, async (prng) => {
+        const { scheduler } = prng.pick(cluster.servers).env;
+        scheduler.pause();
+        await whileLasting(prng);
+        scheduler.resume();
+      }),
+      this.#repeat(shards > 1 ? moveRange : 0, (prng) =>
+        prng.chance(0.5) ? this.#operator.addShard() : this.#operator.split(),
+      ),
+    ];
   }
 
   /** Runs `act` at random times until the faults end, and waits for the last one. */

@@ -138,7 +138,7 @@ export class ServerCluster {
   }
 
   /** Starts a server with these settings in addition to those of the cluster. */
-  addServer(own: ConfigInput['flags']): SimServer {
+  addServer(own: ConfigInput['flags'], role?: SimServerDeps['role']): SimServer {
     const { settings, syncMs = 0, engineMs = 0 } = this.#options;
     const { scheduler: world, trace, network, violations } = this;
     const id = this.servers.length + 1;
@@ -166,6 +166,7 @@ export class ServerCluster {
       violations,
       engineMs,
       syncMs,
+      role,
       settings: all,
       replicaOptions: this.#options.replicaOptions,
     });

@@ -38,6 +38,8 @@ export interface SimServerDeps {
   readonly replicaOptions: NodeOptions['replicaOptions'];
   readonly memoryPlan?: NodeOptions['memoryPlan'];
   readonly openBackups?: NodeOptions['openBackups'];
+  /** Makes this one of the processes of a standalone node. It is called at each start. */
+  readonly role?: (() => NodeOptions['processes']) | undefined;
 }
 
 /**
@@ -57,6 +59,8 @@ export class SimServer {
   freeBytes: number | undefined;
   /** If set, the failure of a replica is expected, and is no violation. */
   onReplicaFailed: (() => void) | undefined;
+  /** Returns whether the failure of a start is expected. Otherwise, it is a violation. */
+  onOpenFailed: ((error: unknown) => boolean) | undefined;
   /** Applies from the next start on. */
   connectToPublisher: NodeOptions['connectToPublisher'];
   /** The share of queries' time slices that run out. Otherwise, computation takes no virtual time. */
@@ -94,6 +98,10 @@ export class SimServer {
     return this.#node !== undefined;
   }
 
+  get clusterUuid(): string | undefined {
+    return this.#node?.nodes.clusterUuid;
+  }
+
   /** The `overrides` apply to this start only. */
   start(overrides: ConfigInput['flags'] = {}): void {
     if (this.isRunning) return;
@@ -107,7 +115,7 @@ export class SimServer {
         this.#node = node;
       },
       (error: unknown) => {
-        if (life === this.life) this.openFailed(error);
+        if (life === this.life && this.onOpenFailed?.(error) !== true) this.openFailed(error);
       },
     );
   }
@@ -115,7 +123,9 @@ export class SimServer {
   protected open(overrides: ConfigInput['flags'], testing?: TestingHooks): Promise<DatabaseNode> {
     const { id, env, prng, network, violations, settings, segmentBytes = 256 * 1024 } = this.#deps;
     const { life } = this;
-    const own = { 'cluster.node': id, 'cluster.listen': addressOf(id), data: `/node${id}` };
+    const processes = this.#deps.role?.();
+    const member = { 'cluster.node': id, 'cluster.listen': addressOf(id) };
+    const own = { ...(processes === undefined && member), data: `/node${id}` };
     const watchdog = {
       onTimeSlice: (query: unknown) => void (query !== undefined && this.#beginSlice()),
       start() {},
@@ -155,6 +165,7 @@ export class SimServer {
         connectToPublisher: this.connectToPublisher,
         openBackups: this.#deps.openBackups,
         testing,
+        processes,
         onBug: (error) => violations.report('invariants hold', stackOf(error)),
         onBrokenInvariant: (error) => violations.report('invariants hold', stackOf(error)),
         onReplicaFailed: ({ failure }) => {
@@ -201,8 +212,8 @@ export class SimServer {
   }
 
   /** Replaces the disk by an empty one. */
-  wipe(): void {
-    this.stop('power failure');
+  wipe(how: 'kill' | 'power failure' = 'power failure'): void {
+    this.stop(how);
     this.env.disk = this.env.makeDisk();
     this.#engine = this.#makeEngine();
   }

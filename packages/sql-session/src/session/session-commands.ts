@@ -10,7 +10,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { tryTimestamp, type Transaction } from '@themisdb/storage';
+import { tryTimestamp, type TransactionOptions } from '@themisdb/storage';
 import { copy, type CopyTarget } from '../copy/copy.ts';
 import { mustReplicate } from '../replication/slots.ts';
 import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
@@ -25,7 +25,7 @@ import { assignedText, constantText, unknownSetting } from '../settings/setting-
 
 /** What the commands need of their session. */
 export interface CommandTarget
-  extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener'> {
+  extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener' | 'monitor'> {
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
@@ -124,17 +124,30 @@ async function importSnapshot(target: CommandTarget, name: string): Promise<stri
   // Any timestamp can be given, and policies would judge old rows by old data.
   if (asOf !== undefined) mustReplicate(target.access);
   await target.block.importSnapshot(
-    asOf === undefined ? { snapshotOf: mustExported(target, name) } : { asOf },
+    asOf === undefined ? await findExported(target, name) : { asOf },
   );
   return 'SET';
 }
 
-function mustExported({ engine, access }: CommandTarget, name: string): Transaction {
+/** Another process of this node cannot share its transaction, so its snapshot is read at its timestamp. */
+async function findExported(
+  { engine, access, monitor }: CommandTarget,
+  name: string,
+): Promise<Pick<TransactionOptions, 'asOf' | 'snapshotOf'>> {
+  const mustBeOwn = (namespace: string): void => {
+    if (namespace !== access.namespace)
+      throw sqlError('0A000', 'cannot import a snapshot from a different database');
+  };
   for (const exporter of engine.sessions) {
     const holder = exporter.block.holderOfSnapshot(name);
     if (holder === undefined) continue;
-    if (exporter.access.namespace === access.namespace) return holder;
-    throw sqlError('0A000', 'cannot import a snapshot from a different database');
+    mustBeOwn(exporter.access.namespace);
+    return { snapshotOf: holder };
+  }
+  const elsewhere = await monitor.findSnapshot?.(name);
+  if (elsewhere !== undefined) {
+    mustBeOwn(elsewhere.namespace);
+    return { asOf: elsewhere.timestamp };
   }
   throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
     hint: 'The exporting transaction must still be open, and both connections must go to the same node.',

@@ -28,6 +28,8 @@ export interface Monitor {
   ): Promise<ClusterStatistics & { readonly unreachable: readonly number[] }>;
   /** The process ids of all sessions in a namespace, including those that the user may not see. */
   pidsIn(namespace: string): Promise<readonly number[]>;
+  /** Finds a snapshot that a session of another process of this node has exported. Default: there is none. */
+  findSnapshot?(name: string): Promise<{ readonly namespace: string; readonly timestamp: bigint } | undefined>;
   /** Returns false if there is no such session. @throws PERMISSION_DENIED */
   signal(pid: number, signal: SessionSignal): Promise<boolean>;
 }

@@ -1,5 +1,5 @@
 // The steps by which a node takes its role among several processes. `docs/internals/session-processes.md` has the design.
-import type { Env, Network } from '@themisdb/base';
+import type { Env, Log, Network } from '@themisdb/base';
 import { OwnerLink, SessionLinks, type ClusterNodes, type ShardAccess } from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { Services } from '../../requests/services.ts';
@@ -74,4 +74,11 @@ export function acceptSessions(
       for (const { store } of data.shards.values()) store.context.locks.endAllOf(process);
     },
   });
+}
+
+/** The supervisor reports the comings and goings of processes, so their channels need not. */
+export function withQuietPeers(env: Env): Env {
+  const write: Log['write'] = (level, message, fields) =>
+    env.log.write(level === 'error' ? level : 'debug', message, fields);
+  return { ...env, log: { write } };
 }

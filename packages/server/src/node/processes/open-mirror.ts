@@ -132,7 +132,7 @@ export async function openMirrorData(
     firstShardCount: start.firstShardCount,
     reserve: undefined,
     diskHealth: { stall: undefined, syncMs: undefined, probeWhile() {}, onStall() {} },
-    integrity: { status: refuse, scrub: refuse },
+    integrity: { status: () => ({ damage: [], repairs: 0, is_scrubbing: false }), scrub: refuse },
     isManaged: false,
     makeManaged: refuse,
     addShard: refuse,

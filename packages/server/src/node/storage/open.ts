@@ -143,6 +143,7 @@ export interface OpenDataOptions extends OpenOptions {
   /** Called with the query that is about to run on the event loop, and with undefined when it yields. */
   readonly onTimeSlice?: QueryEngineOptions['onTimeSlice'];
   readonly onFinish?: QueryEngineOptions['onFinish'];
+  readonly queryIdPrefix?: QueryEngineOptions['idPrefix'];
 }
 
 /** Wraps node data as an embedded database. */
@@ -321,13 +322,13 @@ export async function openQueries(
   store: Coordinator,
   memory: MemoryPlan,
   disk: Disk | undefined,
-  { queryLimits, onTimeSlice, onFinish }: OpenDataOptions,
+  { queryLimits, onTimeSlice, onFinish, queryIdPrefix: idPrefix }: OpenDataOptions,
 ): Promise<NodeData['queries']> {
   const limits = { memoryBytesTotalMax: memory.workingBytes, ...queryLimits };
   const spill = disk && { disk, log: env.log, cipher: new EphemeralCipher() };
   if (spill !== undefined) await removeSpillFiles(spill);
   const loadSqlParser = loadPrecompiledParser;
-  return makeQueryEngine({ store, env, limits, spill, onTimeSlice, onFinish, loadSqlParser });
+  return makeQueryEngine({ store, env, limits, spill, onTimeSlice, onFinish, loadSqlParser, idPrefix });
 }
 
 type WithRules = OpenDataOptions & { readonly rules: RulesFactory };

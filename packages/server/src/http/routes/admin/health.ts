@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { RequestContext } from '../../routing/request-context.ts';
 import { here } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
+import { scrapeNode } from '../../../requests/node-reports.ts';
 import { observesAll } from '../../../requests/monitoring.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 
@@ -76,7 +77,7 @@ export const healthRoutes: readonly Route[] = [
     handle: async (ctx) => ({
       status: 200,
       contentType: 'text/plain; version=0.0.4; charset=utf-8',
-      body: await ctx.services.metrics.scrape({ withNames: observesAll(ctx) }),
+      body: await scrapeNode(ctx.services, observesAll(ctx)),
     }),
   }),
   defineRoute({

@@ -26,7 +26,7 @@ export const logLevelRoutes: readonly Route[] = [
     errors: [],
     async handle({ services }, { body }) {
       const { found, unreachable } = await fromAllNodes(services, 'setLogLevel', () => body);
-      return json(200, { nodes: found, unreachable });
+      return json(200, { nodes: [...new Set(found)], unreachable });
     },
   }),
 ];

@@ -101,8 +101,9 @@ export const metricsHistoryRoutes: readonly Route[] = [
     },
     errors: [],
     async handle({ services }, { query: { last_ms: lastMs, step_ms: stepMs, node } }) {
-      const { nodeId } = services.cluster.nodes;
-      const ids = node === 'all' ? undefined : [Number(node ?? nodeId)];
+      const { nodeId, processIds } = services.cluster.nodes;
+      const asked = node === 'all' ? undefined : Number(node ?? nodeId);
+      const ids = asked === nodeId ? processIds : asked === undefined ? undefined : [asked];
       const { found, unreachable } = await fromAllNodes(
         services,
         'history',
@@ -110,7 +111,7 @@ export const metricsHistoryRoutes: readonly Route[] = [
         ids,
       );
       return json(200, {
-        node: ids?.[0] ?? nodeId,
+        node: asked ?? nodeId,
         points: mergedPoints(found, stepMs),
         unreachable,
       });

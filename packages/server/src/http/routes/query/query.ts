@@ -1,10 +1,7 @@
 import { z } from 'zod';
-import { hideLiterals } from '@themisdb/aql';
 import { andThen } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { normalizeSql } from '@themisdb/sql';
-import { pidsOf } from '@themisdb/sql-session';
-import { hasServerKeys } from '@themisdb/catalog';
+import { fromOwnProcesses } from '../../../requests/node-reports.ts';
 import { explainQuery } from '@themisdb/database';
 import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -193,16 +190,13 @@ export const queryRoutes: readonly Route[] = [
       },
     },
     errors: ['QUERY_NOT_FOUND'],
-    handle(ctx, { params }) {
-      const { queries } = ctx.services.database;
+    async handle({ services, namespace }, { params }) {
       const id = params['id']!;
-      const found = queries.running().find((query) => query.id === id);
-      if (found?.namespace !== ctx.namespace) {
+      const { found } = await fromOwnProcesses(services, 'killQuery', { namespace, query: id });
+      if (!found.includes(true))
         throw themisError('QUERY_NOT_FOUND', {
           message: `there is no running query ${JSON.stringify(id.slice(0, 100))}`,
         });
-      }
-      queries.kill(id);
       return empty(204);
     },
   }),
@@ -243,26 +237,8 @@ function ofCursor(
   return { type: 'owner', of: 'cursor', id: params['id']! };
 }
 
-function listQueries(ctx: RequestContext): HttpResponse {
-  const { queries } = ctx.services.database;
-  const isSecret = ctx.services.database.store
-    .catalog()
-    .collections(ctx.namespace)
-    .some(hasServerKeys);
-  const own = queries.running().filter((query) => query.namespace === ctx.namespace);
-  return json(200, {
-    queries: own.map((query) => ({
-      id: query.id,
-      namespace: query.namespace,
-      query: isSecret ? (query.isSql ? normalizeSql : hideLiterals)(query.text) : query.text,
-      started: new Date(query.startedMs).toISOString(),
-      runtime_ms: query.runtimeMs,
-      memory_bytes: query.memoryBytes,
-      rows: query.rows,
-      modifies: query.modifies,
-      state: query.state,
-      blocked_by: query.state === 'waiting' ? pidsOf(query.blockers) : undefined,
-      progress: query.progress,
-    })),
-  });
+async function listQueries({ services, namespace }: RequestContext): Promise<HttpResponse> {
+  const { found } = await fromOwnProcesses(services, 'queries', { namespace });
+  const queries = found.flat().sort((a, b) => Date.parse(a.started) - Date.parse(b.started));
+  return json(200, { queries });
 }

@@ -49,6 +49,7 @@ import { hostilePerson } from './security/hostile-person.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
+import { processes } from './sql/processes.ts';
 import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
@@ -87,6 +88,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     optuna,
     selectOnly,
     givingWay,
+    processes,
     triggerCost,
     policy,
     bookings,

@@ -49,6 +49,7 @@ const metricNames = new Map([
   ['themis_http_requests_total', 'requests'],
   ['themis_shard_calls_total', 'shard calls'],
   ['themis_shard_leadership_checks_total', 'leadership checks'],
+  ['themis_owner_calls_total', 'owner calls'],
   ['themis_log_records_total', 'log records'],
   ['themis_log_syncs_total', 'log syncs'],
   ['themis_engine_gets_total', 'keys read'],

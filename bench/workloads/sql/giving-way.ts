@@ -6,7 +6,7 @@ import { startThemis } from '../../harness/themis.ts';
 import { ours, type Workload } from '../../harness/workload.ts';
 
 /** Each runs until it is cancelled. */
-const longWork = {
+export const longWork: Readonly<Record<'query' | 'function' | 'load' | 'write', string>> = {
   query:
     'SELECT count(*) FROM pgbench_accounts a, pgbench_accounts b WHERE (a.aid + b.aid) % 7 = 3',
   function: 'DO $$ DECLARE n bigint := 0; BEGIN LOOP n := n + 1; END LOOP; END $$',
@@ -40,7 +40,7 @@ export const givingWay: Workload = {
   },
 };
 
-async function beside(
+export async function beside(
   url: string,
   statement: string,
   measure: () => Promise<number>,

@@ -9,12 +9,16 @@ import { ours, type Result, type Workload } from '../../harness/workload.ts';
 import { mustStartPostgres } from '../../peers/postgres.ts';
 import { metrics, probe, probeFlags } from '../cost/meters.ts';
 
-interface Driver {
+export interface Driver {
   prepare(url: string): Promise<unknown>;
   /** Returns the number of transactions. Rejects if one has failed. */
   send(url: string, seconds: number, clients: number): Promise<number>;
   /** Rejects if the data is inconsistent. */
   check?(url: string): Promise<unknown>;
+}
+
+export interface DrivenWorkload extends Workload {
+  readonly driver: Driver;
 }
 
 interface Definition extends Omit<Workload, 'run'> {
@@ -34,10 +38,11 @@ const counted = [
 /** PostgreSQL only has to fill its caches, whereas V8 also has to compile. */
 const postgresWarmUpSeconds = 3;
 
-function define({ name, title, defaults, driver }: Definition): Workload {
+function define({ name, title, defaults, driver }: Definition): DrivenWorkload {
   return {
     name,
     title,
+    driver,
     defaults: { clients: 8, ...defaults },
     async *run(context) {
       const { seconds, clients, warmUp, folder } = context;
@@ -94,7 +99,7 @@ function define({ name, title, defaults, driver }: Definition): Workload {
 }
 
 /** Waits for deferred work, and for the processes of closed connections to exit. */
-async function settledCpuSeconds(pid: number): Promise<number> {
+export async function settledCpuSeconds(pid: number): Promise<number> {
   await sleep(300);
   return familyCpuSeconds(pid);
 }
@@ -121,7 +126,7 @@ async function goTpc(url: string, ...args: readonly string[]): Promise<string> {
   return output;
 }
 
-export const tpcc: Workload = define({
+export const tpcc: DrivenWorkload = define({
   name: 'tpcc',
   title: 'all five transactions of TPC-C on one warehouse, without think times (needs go-tpc)',
   defaults: { warmUp: 60 },
@@ -152,7 +157,7 @@ function readWrite(url: string, ...args: readonly string[]): Promise<string> {
   );
 }
 
-export const sysbench: Workload = define({
+export const sysbench: DrivenWorkload = define({
   name: 'sysbench',
   title: 'oltp_read_write on 100,000 rows with uniform keys (needs sysbench)',
   defaults: { warmUp: 20 },
@@ -168,7 +173,7 @@ export const sysbench: Workload = define({
 
 const pathOf = (file: string): string => benchPath(`workloads/sql/transactions/${file}`);
 
-function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
+export function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
   return {
     prepare: (url) =>
       run('psql', '-Xv', 'ON_ERROR_STOP=1', '-f', pathOf(`${name}-schema.sql`), url),
@@ -185,7 +190,7 @@ function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
   };
 }
 
-export const selectOnly: Workload = define({
+export const selectOnly: DrivenWorkload = define({
   name: 'select-only',
   title: 'the prepared lookup of pgbench, among 100,000 rows',
   driver: {
@@ -195,19 +200,19 @@ export const selectOnly: Workload = define({
   },
 });
 
-export const orm: Workload = define({
+export const orm: DrivenWorkload = define({
   name: 'orm',
   title: 'a request of four statements, with quoted names, comments and literals',
   driver: byPgbench('orm', 'simple'),
 });
 
-export const queue: Workload = define({
+export const queue: DrivenWorkload = define({
   name: 'queue',
   title: 'adding a job to a queue, and taking the oldest with SKIP LOCKED',
   driver: byPgbench('queue', 'prepared'),
 });
 
-export const django: Workload = define({
+export const django: DrivenWorkload = define({
   name: 'django',
   title:
     "one user who searches and edits in Django's admin site, counted in pages (needs Django and psycopg)",
@@ -219,7 +224,7 @@ export const django: Workload = define({
   },
 });
 
-export const optuna: Workload = define({
+export const optuna: DrivenWorkload = define({
   name: 'optuna',
   title: 'one worker of Optuna, through SQLAlchemy, counted in trials (needs Optuna and psycopg)',
   defaults: { warmUp: 20 },

@@ -21,6 +21,7 @@ export interface CheckedNode {
   readonly retention_held_ms?: number | undefined;
   readonly certificate_days?: number | undefined;
   readonly damaged?: number | undefined;
+  readonly processes?: { readonly wanted: number; readonly up: number } | undefined;
   readonly shards?:
     | readonly { readonly shard_id: string; readonly members?: readonly Member[] | undefined }[]
     | undefined;
@@ -76,6 +77,7 @@ export type HealthCheck =
   | 'DataDamaged'
   | 'NodeDown'
   | 'NodeNotReady'
+  | 'ProcessDown'
   | 'ReplicationLag'
   | 'DiskStalled'
   | 'DiskSlow'
@@ -194,6 +196,7 @@ function findingsOf(node: CheckedNode): HealthFinding[] {
     clock_offset_ms,
     retention_held_ms,
     certificate_days: days,
+    processes,
   } = node;
   const found: HealthFinding[] = [];
   const add = (
@@ -239,6 +242,14 @@ function findingsOf(node: CheckedNode): HealthFinding[] {
       0,
       `Node ${id} is not ready (${readiness})`,
       'This is normal while a node starts, joins or stops. If it lasts, read the log of the node.',
+    );
+  if (processes !== undefined && processes.up < processes.wanted)
+    add(
+      'ProcessDown',
+      processes.up === 0,
+      processes.up,
+      `Only ${processes.up} of the ${processes.wanted} session processes of node ${id} respond`,
+      'A process that has ended is replaced automatically. The log of the node gives the reason.',
     );
   if (node.damaged !== undefined)
     add(

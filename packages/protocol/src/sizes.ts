@@ -52,7 +52,9 @@ export interface NodeSize {
   readonly log_bytes: number;
   /** Absent with the memory engine. */
   readonly disk?: DiskSpace | undefined;
-  /** The resident memory of the process. */
+  /** The number of session processes, if the node has any. */
+  readonly processes?: number | undefined;
+  /** The resident memory of all processes of the node. */
   readonly memory_bytes: number;
   /** Percent of one core during the last seconds. Absent just after the start. */
   readonly cpu?: number | undefined;

@@ -80,11 +80,12 @@ function nodeRow({
   data_bytes,
   log_bytes,
   disk,
+  processes,
   memory_bytes,
   cpu,
 }: NodeSize): string[] {
   return [
-    String(id),
+    processes ? `${id} (${processes} session processes)` : String(id),
     String(replicas),
     byteSize(data_bytes),
     byteSize(log_bytes),

@@ -169,7 +169,9 @@ function balanceFindings(
 export function examinationText({ topology: { nodes, shards }, findings }: Examination): string {
   const up = nodes.filter((node) => node.is_reachable).length;
   const led = shards.filter(({ leader }) => leader !== null).length;
-  const head = `${up} of ${plural(nodes.length, 'node')} up, ${led} of ${plural(shards.length, 'shard')} with a leader.\n`;
+  const { processes } = nodes[0]!;
+  const note = processes ? ` with ${processes.up} of ${processes.wanted} session processes` : '';
+  const head = `${up} of ${plural(nodes.length, 'node')} up${note}, ${led} of ${plural(shards.length, 'shard')} with a leader.\n`;
   if (findings.length === 0) return `${head}No problems found.\n`;
   const blocks = findings.map(findingText);
   return `${head}${blocks.join('')}\nEach name in parentheses has a runbook in docs/how-to/troubleshoot.md.\n`;

@@ -640,6 +640,13 @@ export class ClusterNodes {
     return this.#options.ownerId ?? this.nodeId;
   }
 
+  /** In an owner: the number of its session processes, and of those that respond. */
+  get sessionProcesses(): { readonly wanted: number; readonly up: number } | undefined {
+    if (!this.hasProcesses) return undefined;
+    const ids = this.processIds.filter((id) => id !== this.ownerId);
+    return { wanted: ids.length, up: ids.filter((id) => this.peerOf(id)?.state === 'up').length };
+  }
+
   /** The ids of all processes of this node. */
   get processIds(): readonly number[] {
     return this.hasProcesses ? this.#processes.map(({ id }) => id) : [this.nodeId];

@@ -104,6 +104,8 @@ export interface NodeStatus extends ReplicaBody, Partial<NodeReport> {
   readonly retention_held_ms?: number | undefined;
   /** Whole days until the node's certificate expires. */
   readonly certificate_days?: number | undefined;
+  /** Present if the node has session processes: how many it should have, and how many respond. */
+  readonly processes?: { readonly wanted: number; readonly up: number } | undefined;
   /** The number of tables and indexes of which the node has damaged files, if any. */
   readonly damaged?: number | undefined;
   /** The newest entry in the audit log of the node, its hash, and when the log was opened. */

@@ -28,6 +28,8 @@ export interface OwnerLinkOptions {
 export class OwnerLink implements ShardCalls {
   /** Runs between the response of a shard and its delivery, so that the caller finds the state that the response reflects. */
   catchUp: () => Awaitable<void> = () => {};
+  /** `reads` ask for keys that the mirror cannot read itself, and `calls` are all others. */
+  readonly counts = { calls: 0, reads: 0 };
   readonly engine: OwnerCalls = {
     get: (base, keys) => this.#call('get', { base, keys }),
     scan: (base, request) => this.#call('scan', { base, request }),
@@ -70,6 +72,7 @@ export class OwnerLink implements ShardCalls {
 
   /** A call has no deadline, as in a single process, because the link cannot lose it. */
   async callShard(_node: number, shard: number, body: Uint8Array): Promise<Uint8Array> {
+    this.counts.calls++;
     try {
       return await this.#channel.call(shardCall, toShard(shard, body));
     } finally {
@@ -79,6 +82,7 @@ export class OwnerLink implements ShardCalls {
   }
 
   async *streamShard(_node: number, shard: number, body: Uint8Array): AsyncGenerator<Uint8Array> {
+    this.counts.calls++;
     for await (const chunk of this.#channel.stream(shardStream, toShard(shard, body))) {
       await this.catchUp();
       yield chunk;
@@ -95,6 +99,7 @@ export class OwnerLink implements ShardCalls {
     argument: ArgumentOf<Name>,
   ): Promise<ResultOf<Name>> {
     const [request, response] = linkCalls[name];
+    this.counts[name === 'get' || name === 'scan' ? 'reads' : 'calls']++;
     return c.decode(response, await this.#channel.call(name, c.encode(request, argument)));
   }
 

@@ -81,6 +81,7 @@ import { localBackend } from '../sharing/backend.ts';
 import { defaultRetention } from '@themisdb/storage';
 import { FolderOwner } from '../sharing/owner.ts';
 import { SignedRequests, trustOf } from '../signed-requests/signed-requests.ts';
+import { watchProcesses } from '../telemetry/process-metrics.ts';
 import { ServerMetrics } from '../telemetry/metrics.ts';
 import { RecentLog } from '../telemetry/recent-log.ts';
 import { StatementStatistics } from '../telemetry/statement-statistics.ts';
@@ -887,6 +888,7 @@ function makeServices(
   }
   metrics.watch({ database, data, cluster, startedMs: env.clock.nowMs() });
   metrics.watchShardCalls(given.shards);
+  watchProcesses(metrics.registry, data.mirrors, owner);
   const disk = given.diskGauge;
   metrics.watchOperations({
     data,

@@ -55,6 +55,7 @@ const request = z.object({
     'queries',
     'killQuery',
     'processMetrics',
+    'usage',
     'exportedSnapshot',
   ]),
   query: z.string().optional(),
@@ -133,6 +134,7 @@ interface Reports {
   readonly queries: readonly RunningQueryBody[];
   readonly killQuery: boolean;
   readonly processMetrics: string;
+  readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
   readonly exportedSnapshot: readonly { readonly namespace: string; readonly timestamp: string }[];
 }
 
@@ -146,21 +148,29 @@ const reports: {
     given: ReportArguments,
   ) => Reports[Name] | Promise<Reports[Name]>;
 } = {
-  async sizes({ data, disk, cluster, metricsHistory }, { shards }) {
+  async sizes(services, { shards }) {
+    const { data, disk, cluster } = services;
     if (!measurements.has(data)) measurements.set(data, new Serial());
     const sizes = await measurements.get(data)!.run(() => measureReplicas(data.shards, shards));
     await disk?.refresh();
+    const { found: usages } = await fromOwnProcesses(services, 'usage', {});
+    const cpus = usages.flatMap(({ cpu }) => cpu ?? []);
     const node = {
       id: cluster.nodes.nodeId,
       replicas: sizes.shards.length,
       data_bytes: sizes.shards.reduce((sum, { bytes }) => sum + bytes, 0),
       log_bytes: data.stats.wal().bytes,
       disk: disk?.read(),
-      memory_bytes: process.memoryUsage.rss(),
-      cpu: metricsHistory.points(3 * sampleMs, sampleMs).at(-1)?.cpu,
+      processes: cluster.nodes.sessionProcesses?.wanted,
+      memory_bytes: usages.reduce((sum, usage) => sum + usage.memory_bytes, 0),
+      cpu: cpus.length === 0 ? undefined : cpus.reduce((sum, cpu) => sum + cpu),
     };
     return { ...sizes, node };
   },
+  usage: ({ metricsHistory }) => ({
+    memory_bytes: process.memoryUsage.rss(),
+    cpu: metricsHistory.points(3 * sampleMs, sampleMs).at(-1)?.cpu,
+  }),
   history: ({ metricsHistory }, { period }) => metricsHistory.points(period.lastMs, period.stepMs),
   statements: ({ statements }, { namespace }) => statements.statements(namespace),
   slowQueries: ({ statements }, { namespace }) => statements.slowQueries(namespace),

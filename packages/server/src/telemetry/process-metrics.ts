@@ -1,8 +1,11 @@
-// Adds up the metrics of the processes of a node, in the text format of Prometheus.
+// The metrics of a node with several processes.
+import type { OwnerLink } from '@themisdb/cluster';
+import type { Mirrors } from '@themisdb/kv';
+import type { MetricsRegistry } from './metrics-registry.ts';
 
 /** These count the work of one process. All others describe the data, of which the owner has the whole picture. */
 const summed =
-  /^themis_(bugs|cache_(?!hit_ratio)|column_cache|cursors|engine_(gets|scans)|errors|graphql|grpc|http|index_memory|live|lock|process_(cpu|resident)|quer|run_cache|slow_queries|sql|statement|transactions)/;
+  /^themis_(bugs|cache_(?!hit_ratio)|column_cache|cursors|engine_(gets|scans)|errors|graphql|grpc|http|index_memory|live|lock|owner|process_(cpu|resident)|quer|run_cache|slow_queries|sql|statement|transactions)/;
 /** Of these, the highest value counts. */
 const highest = /^themis_sql_oldest/;
 
@@ -12,6 +15,23 @@ interface Family {
   readonly values: Map<string, number>;
 }
 
+/** An owner has `mirrors`, and a session process has an `owner`. A node of one process has none of these metrics. */
+export function watchProcesses(
+  registry: MetricsRegistry,
+  mirrors: Mirrors | undefined,
+  owner: Pick<OwnerLink, 'counts'> | undefined,
+): void {
+  if (owner !== undefined) {
+    const { counts } = owner;
+    registry.counted('themis_owner_calls_total', 'Calls of the session processes to their owner, other than reads.', () => counts.calls);
+    registry.counted('themis_owner_reads_total', 'Calls of the session processes for keys that only their owner can read.', () => counts.reads);
+  }
+  if (mirrors === undefined) return;
+  registry.gauge('themis_session_processes', 'Session processes that follow the feed.', () => mirrors.stats.mirrors);
+  registry.counted('themis_feed_bytes_total', 'Bytes that were written to the feed of the session processes.', () => mirrors.stats.feedBytes);
+}
+
+/** Adds up metrics in the text format of Prometheus. */
 export function addProcessMetrics(owner: string, sessions: readonly string[]): string {
   const families = familiesOf(owner);
   for (const [name, { comments, values }] of sessions.flatMap((text) => [...familiesOf(text)])) {

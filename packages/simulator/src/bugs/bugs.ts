@@ -4,6 +4,7 @@ import { programBugs } from './program-bugs.ts';
 import { shardBugs } from './shard-bugs.ts';
 import { sqlBugs } from './sql-bugs.ts';
 import { copyBugs } from './copy-bugs.ts';
+import { mirrorBugs } from './mirror-bugs.ts';
 
 const replica = 'replication/src/replica/replica.ts';
 const loop = 'replication/src/replica/core-loop.ts';
@@ -259,8 +260,8 @@ const groupBugs: readonly PlantedBug[] = [
   {
     ...bug('a checkpoint does not drain the apply buffer', [
       'kv/src/buffer/apply-buffer.ts',
-      'await this.#drained();\n    await this.#engine.flush();',
-      'await this.#engine.flush();',
+      'await this.#drained();\n    await this.inner.flush();',
+      'await this.inner.flush();',
     ]),
     fixed: powerFailures,
     seeds: 6,
@@ -588,4 +589,5 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...sqlBugs,
   ...sessionBugs,
   ...copyBugs,
+  ...mirrorBugs,
 ];

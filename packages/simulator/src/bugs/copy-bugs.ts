@@ -1,8 +1,4 @@
-import { bug, type PlantedBug } from './planted-bug.ts';
-
-function foundBy(test: string, ...given: Parameters<typeof bug>): PlantedBug {
-  return { ...bug(...given), test };
-}
+import { foundBy, type PlantedBug } from './planted-bug.ts';
 
 const copies = 'simulator/src/copies.test.ts';
 

@@ -28,6 +28,11 @@ export const bug = (
   edits: edits.map(([file, find, replace]) => ({ file, find, replace })),
 });
 
+/** A bug that a test must find. */
+export function foundBy(test: string, ...given: Parameters<typeof bug>): PlantedBug {
+  return { ...bug(...given), test };
+}
+
 /** Settings for one shard on three nodes, with only the given faults and workloads. */
 export function only(settings: Partial<Settings>): Partial<Settings> {
   const off = Object.fromEntries(canBeOff.map((name) => [name, 0]));

@@ -1,7 +1,7 @@
 import { bug, type PlantedBug } from './planted-bug.ts';
 
 const slots = 'kv/src/buffer/row-slots.ts';
-const buffer = 'kv/src/buffer/apply-buffer.ts';
+const buffer = 'kv/src/buffer/buffered-engine.ts';
 const ofBuffer = { test: 'kv/src/buffer/apply-buffer.test.ts' };
 const ofPrograms = { test: 'sql-session/src/statement/programs.test.ts' };
 

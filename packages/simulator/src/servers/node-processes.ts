@@ -5,8 +5,8 @@ import { stackOf } from '../world/violation.ts';
 import type { ServerCluster } from './server-cluster.ts';
 
 const restartMs = 100;
-/** These sizes let a short run reach the end of a segment, and the eviction of a paused process. */
-const feed = { folder: 'processes/feed', segmentBytes: 8 * 1024, lagBytesMax: 64 * 1024 };
+/** With this size, a short run reaches the end of a segment. */
+const segmentBytes = 8 * 1024;
 
 /**
  * One node with session processes. Each process is a server of the cluster, so that clients can connect to it, and the
@@ -15,9 +15,14 @@ const feed = { folder: 'processes/feed', segmentBytes: 8 * 1024, lagBytesMax: 64
 export class NodeProcesses {
   readonly #cluster: ServerCluster;
   readonly #count: number;
+  readonly #lagBytesMax: number;
 
-  /** @param count The number of session processes. */
-  constructor(cluster: ServerCluster, count: number) {
+  /**
+   * @param count The number of session processes.
+   * @param lagBytesMax With the default, a short pause is enough to evict a process.
+   */
+  constructor(cluster: ServerCluster, count: number, lagBytesMax: number = 8 * segmentBytes) {
+    this.#lagBytesMax = lagBytesMax;
     this.#cluster = cluster;
     this.#count = count;
   }
@@ -46,7 +51,7 @@ export class NodeProcesses {
     const owner = cluster.addServer({ 'cluster.shards': shards }, () => ({
       ...addresses,
       role: 'owner',
-      mirrors: feed,
+      mirrors: { folder: 'processes/feed', segmentBytes, lagBytesMax: this.#lagBytesMax },
       onEvicted,
     }));
     await this.untilReady();

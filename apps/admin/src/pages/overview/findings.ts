@@ -51,6 +51,10 @@ const german: Readonly<
     `Knoten ${subject} ist nicht bereit`,
     'Beim Starten, Beitreten und Beenden ist das normal. Hält es an, hilft das Log des Knotens.',
   ],
+  ProcessDown: ({ subject, value }) => [
+    `Von den Sitzungsprozessen des Knotens ${subject} antworten nur ${value}`,
+    'Ein beendeter Prozess wird automatisch ersetzt. Den Grund nennt das Log des Knotens.',
+  ],
   ReplicationLag: ({ subject, value }) => [
     `Knoten ${subject} hängt ${value} s zurück`,
     'Er holt automatisch auf. Konsistente Lesezugriffe auf diesem Knoten warten so lange.',

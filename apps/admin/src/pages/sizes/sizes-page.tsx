@@ -25,6 +25,7 @@ const words = {
     nodes: 'Nodes',
     node: 'Node',
     replicas: 'Replicas',
+    processes: (count: number) => `${count} session processes`,
     data: 'Data',
     log: 'Log',
     disk: 'Disk',
@@ -54,6 +55,7 @@ const words = {
     nodes: 'Knoten',
     node: 'Knoten',
     replicas: 'Replikate',
+    processes: (count: number) => `${count} Sitzungsprozesse`,
     data: 'Daten',
     log: 'Log',
     disk: 'Datenträger',
@@ -123,7 +125,7 @@ function Nodes({ nodes }: Pick<SizesBody, 'nodes'>): ReactElement {
   const format = useFormat();
   const bytes = useBytesColumn();
   const columns: Column<NodeSize>[] = [
-    { title: text.node, cell: ({ id }) => id },
+    { title: text.node, cell: ({ id, processes }) => (processes ? `${id} (${text.processes(processes)})` : id) },
     {
       title: text.disk,
       cell: ({ disk }) =>

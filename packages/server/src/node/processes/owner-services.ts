@@ -53,6 +53,10 @@ export class OwnerServices {
     this.#env = env;
   }
 
+  get counts(): OwnerLink['counts'] {
+    return this.#link.counts;
+  }
+
   indexesOf(shard: number): IndexOwner {
     return {
       loadColumn: (index, name) => this.ask('loadColumn', { shard, index, name }),

@@ -96,6 +96,10 @@ const status = {
     .int()
     .optional()
     .meta({ description: 'The number of tables and indexes of which the node has damaged files.' }),
+  processes: z
+    .object({ wanted: z.int(), up: z.int() })
+    .optional()
+    .meta({ description: 'Present if the node has session processes.' }),
   certificate_days: z
     .int()
     .meta({ description: 'Whole days until the certificate of the node expires.' }),

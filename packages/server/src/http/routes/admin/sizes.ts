@@ -29,6 +29,7 @@ const node = z
     data_bytes: z.int(),
     log_bytes: z.int(),
     disk: diskSchema.optional(),
+    processes: z.int().optional().meta({ description: 'The number of session processes.' }),
     memory_bytes: z.int(),
     cpu: z.number().optional().meta({ description: 'Percent of one core.' }),
   })

@@ -67,6 +67,7 @@ export function ownStatus(
     sync_ms: data.diskHealth.syncMs,
     disk: disk?.read(),
     damaged: data.integrity.status().damage.length || undefined,
+    processes: cluster.nodes.sessionProcesses,
     clock_offset_ms: data.clock.isOffset ? data.clock.offsetMs : undefined,
     retention_held_ms: data.clock.heldMs > 0 ? data.clock.heldMs : undefined,
     certificate_days:

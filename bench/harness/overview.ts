@@ -177,7 +177,7 @@ const overview = `## All workloads at a glance
 
 ![The speed of one node relative to PostgreSQL](images/performance.svg)
 
-**A node has one event loop**, so on a machine with more cores PostgreSQL gets faster, and a single node does not. Node.js optimizes
+**These figures are for one process**, which gets no faster with more cores. [Several processes](how-to/use-all-cores.md) do. Node.js optimizes
 code while it runs, so in its first seconds under load a server reaches only about a third of its throughput.
 
 The [complete results](../bench/results/README.md) give the date, commit and options of each measurement. To repeat one, run

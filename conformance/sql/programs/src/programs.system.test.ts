@@ -21,11 +21,12 @@ const pgvector =
   runsAll && existsSync(`${installed}/pgvector`)
     ? await PostgresProcess.create(newFolder(), settings, `${installed}/pgvector/bin`)
     : undefined;
+const oneShard = { engine: 'memory', 'cluster-shards': 1 };
+const threeShards = { engine: 'memory', 'cluster-shards': 3 };
+const threeProcesses = { data: newFolder(), processes: 3, 'memory-bytes': '4GiB' };
 const servers = await Promise.all(
-  (runsAll ? [1, 3] : [3]).map((shards) =>
-    startServer(
-      makeConfig({ port: 0, engine: 'memory', 'log-level': 'error', 'cluster-shards': shards }),
-    ),
+  (runsAll ? [oneShard, threeShards, threeProcesses] : [threeShards]).map((flags) =>
+    startServer(makeConfig({ port: 0, 'log-level': 'error', ...flags })),
   ),
 );
 
@@ -95,7 +96,7 @@ test.for(programs.filter(({ isInCi }) => runsAll || isInCi))(
       record(
         program,
         expected.split('\n')[0]!,
-        found.map((each) => each === expected),
+        found.slice(0, 2).map((each) => each === expected),
       );
     for (const each of found) expect(each).toBe(expected);
   },

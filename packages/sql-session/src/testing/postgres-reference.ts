@@ -50,6 +50,19 @@ export async function startReference({
     remove();
     return undefined;
   }
+  return referenceOn(postgres, async () => {
+    await postgres.end('SIGQUIT');
+    remove();
+  });
+}
+
+/** A server that speaks PostgreSQL's protocol. Its URL ends with the name of a database. */
+interface WireServer {
+  readonly url: string;
+}
+
+/** The server can also be a running ThemisDB, whose results are then compared with the stored ones. */
+export function referenceOn(postgres: WireServer, end: () => Promise<void>): PostgresReference {
   let databases = 0;
   const clients: pg.Client[] = [];
   return {
@@ -79,8 +92,7 @@ export async function startReference({
     },
     async end() {
       for (const client of clients) await client.end();
-      await postgres.end('SIGQUIT');
-      remove();
+      await end();
     },
   };
 }
@@ -130,12 +142,14 @@ export function withParams(entry: string): [string, (string | null)[]] {
   return [text!, JSON.parse(params) as (string | null)[]];
 }
 
-async function createDatabase(postgres: PostgresProcess, name: string): Promise<pg.Client> {
-  await postgres.execute(`CREATE DATABASE ${name} TEMPLATE template0 LOCALE 'C' ENCODING 'UTF8'`);
+async function createDatabase(postgres: WireServer, name: string): Promise<pg.Client> {
+  const creator = await connectTo(postgres, 'postgres');
+  await creator.query(`CREATE DATABASE ${name} TEMPLATE template0 LOCALE 'C' ENCODING 'UTF8'`);
+  await creator.end();
   return await connectTo(postgres, name);
 }
 
-async function connectTo(postgres: PostgresProcess, name: string): Promise<pg.Client> {
+async function connectTo(postgres: WireServer, name: string): Promise<pg.Client> {
   const client = new pg.Client({
     connectionString: postgres.url.replace(/\w+$/, name),
     types: { getTypeParser: () => String },
@@ -145,7 +159,7 @@ async function connectTo(postgres: PostgresProcess, name: string): Promise<pg.Cl
 }
 
 async function onPostgres(
-  postgres: PostgresProcess,
+  postgres: WireServer,
   name: string,
   statements: readonly string[],
 ): Promise<SqlOutcome[]> {

@@ -211,7 +211,7 @@ test('each process has the certificate, failed logins are throttled together, an
     () => logIn(password),
     (client) => processOf(server, client) !== processOf(server, first!),
   );
-  await first!.query("CREATE ROLE ann LOGIN PASSWORD 'another secret'");
+  await first!.query("CREATE ROLE ann LOGIN SUPERUSER PASSWORD 'another secret'");
   const ann = await connect(server, { user: 'ann', database: 'postgres', password: 'another secret', ssl: { rejectUnauthorized: false } });
   await second.query('DROP ROLE ann');
   await expect(ann.query('SELECT 1')).rejects.toThrow();

@@ -236,6 +236,14 @@ export function overviewPlot(): string {
   return plot('One node, compared with PostgreSQL on two cores', bars);
 }
 
+export function processesPlot(): string {
+  const bars = (load('processes')?.results ?? []).flatMap(({ what, value }) => {
+    const [name, measure] = what.split(': ');
+    return measure === 'speed-up' ? { label: name!, ratio: value } : [];
+  });
+  return plot('Session processes against one process, as measured', bars);
+}
+
 export function applicationsPlot(): string {
   const { samples = '' } = compare(['', 'applications', 'statements'])[0]?.result ?? {};
   const ratios = samples.split(' ').map(Number);

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { foundingFiguresPage, growthSeries } from './founding-figures.ts';
-import { applicationsPlot, overviewPage, overviewPlot, withHeadlines } from './overview.ts';
+import { applicationsPlot, overviewPage, overviewPlot, processesPlot, withHeadlines } from './overview.ts';
 import { benchPath } from './paths.ts';
 import { plotLines } from './plot.ts';
 import { published, type Section } from './published.ts';
@@ -38,6 +38,7 @@ export function generatedFiles(): Record<string, string> {
     'docs/performance.md': overviewPage(),
     'docs/images/performance.svg': overviewPlot(),
     'docs/images/applications.svg': applicationsPlot(),
+    'docs/images/processes.svg': processesPlot(),
     'bench/results/founding-figures.md': foundingFiguresPage(),
     'docs/images/growth.svg': plotLines(growthSeries(), 'GB'),
   };

@@ -48,6 +48,32 @@ function manyRowsOf(schema: string): Record<string, Target> {
   );
 }
 
+/** The loads of `processes`, each with its targets for all CPU time, the owner's loop and the calls to the owner. */
+const processesTargets = {
+  lookups: [1.2, 0.1, 0],
+  reports: [1, 0.1, 0],
+  sysbench: [1.5, 0.21, 4],
+  'TPC-C': [1.5, 0.45, 7],
+  ORM: [1.6, 0.42, 3],
+  queue: [],
+};
+
+function processesCases(): Record<string, Target> {
+  const cases = Object.entries(processesTargets).flatMap(([load, [cpu, loop, calls]]): [string, Target][] => [
+    [`${load}: rate`, {}],
+    [`${load}: speed-up`, load === 'reports' ? { value: 1.5 } : {}],
+    [`${load}: CPU time over one process`, atMost(cpu)],
+    [`${load}: the owner's loop`, atMost(loop)],
+    [`${load}: calls`, atMost(calls)],
+    [`${load}: computed speed-up`, {}],
+  ]);
+  return Object.fromEntries(cases);
+}
+
+function atMost(value: number | undefined): Target {
+  return value === undefined ? {} : { value };
+}
+
 /** The results that bench/results/README.md shows, and their targets. */
 export const published: readonly Section[] = [
   {
@@ -213,6 +239,19 @@ export const published: readonly Section[] = [
         'beside a function': { value: 0.33 },
         'beside a load': { value: 0.33 },
         'beside a write': { value: 0.33 },
+      },
+    },
+  },
+  {
+    title: 'Session processes',
+    text: '[Two session processes](../../docs/how-to/use-all-cores.md) on two cores, which they share with the clients. The owner’s loop is a share of the time that the event loop of one process needs. The speed-up on eight cores is computed from these times, and has not been measured.',
+    workloads: {
+      processes: {
+        ...processesCases(),
+        'two reports at once, over one': { value: 1.3 },
+        'lookups beside a report': { value: 0.7 },
+        "the owner's share of a first scan": { value: 0.1 },
+        "the owner's share of uncached lookups": { value: 0.05 },
       },
     },
   },

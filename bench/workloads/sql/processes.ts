@@ -61,7 +61,7 @@ function* compare(name: string, one: Costs, several: Costs): Generator<Result> {
   yield ours(`${name}: speed-up`, rate / one.rate, 'score', note);
   yield ours(`${name}: CPU time over one process`, cpu / one.cpu, '');
   yield ours(`${name}: the owner's loop`, loop / one.loop, '');
-  yield ours(`${name}: calls`, calls, '');
+  yield ours(`${name}: calls`, Number(calls.toFixed(1)), '');
   yield ours(`${name}: computed speed-up`, computed, 'score', `on ${computedCores} cores`);
 }
 

@@ -106,6 +106,8 @@ export interface FirstReplica {
   readonly isAlone: boolean;
   /** Waits until the replica has applied `timestamp`, or by default all acknowledged commits. */
   catchUp(timestamp?: Timestamp): Promise<void> | undefined;
+  /** Given for a mirror, which cannot tell an abandoned schema change from a running one. */
+  readonly recoverSchema?: Store['recoverSchema'];
 }
 
 /**
@@ -334,7 +336,10 @@ export class Coordinator implements Store, ChangeFeed {
   }
 
   recoverSchema(cancelled?: readonly number[]): Promise<void> {
-    return this.replaySchema((schema) => schema.migrations.recover(cancelled));
+    return (
+      this.#options.firstReplica?.recoverSchema?.(cancelled) ??
+      this.replaySchema((schema) => schema.migrations.recover(cancelled))
+    );
   }
 
   dropCollection(collection: CollectionInfo): Promise<void> {

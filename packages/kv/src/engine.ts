@@ -81,6 +81,8 @@ export interface KvEngine {
 export interface KvMirrors {
   /** Every state that a mirror can still read includes this log up to the returned index. Infinity without mirrors. */
   oldestIndex(log: number): number;
+  /** Passes what `encode` writes to `EngineMirror.onNotice` of the present mirrors, in order with the batches. */
+  announce(log: number, encode: (out: ByteWriter) => void): void;
 }
 
 /** The entries of a log, from which a mirror derives a batch itself. */

@@ -3,6 +3,7 @@ import type { EngineMirror } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import {
   openMachine,
+  readLockChange,
   readMirroredEntries,
   type IndexOwner,
   type OpenMachineOptions,
@@ -38,6 +39,8 @@ export class MirrorReplicas {
   private constructor(options: MirrorReplicasOptions) {
     this.#options = options;
     options.mirror.onOrigin = (shard, entries) => this.#apply(shard, entries);
+    options.mirror.onNotice = (shard, notice) =>
+      this.replicas.get(shard)?.store.context.locks.follow(readLockChange(notice));
     options.mirror.onOtherBatch = (writes) => {
       for (const { store } of this.replicas.values()) store.context.searchIndexes.noteOwner(writes);
     };

@@ -27,6 +27,9 @@ test.each(sampleByEffort(interleavings.flatMap(({ scenarios }) => scenarios), 3,
   },
 );
 
-test.each(sampleByEffort(scripts, 1, 3))('$name', async ({ text }) => {
+// A node with several processes refuses `pg_current_snapshot()`.
+const supported = scripts.filter(({ name }) => name !== 'id-snapshots.sql');
+
+test.each(sampleByEffort(supported, 1, 3))('$name', async ({ text }) => {
   expect(await themis.runScript(text)).toBe(text);
 });

@@ -169,3 +169,4 @@ export { regions } from './format/regions.ts';
 export { isPinLost, pinLost } from './participant/lost-pin.ts';
 export { readMirroredEntries } from './log/mirrored-entries.ts';
 export type { IndexOwner } from './contract/index-owner.ts';
+export { readLockChange } from './participant/table-lock-notices.ts';

@@ -32,6 +32,7 @@ import { ReadView, ReadViews } from './mvcc/read-views.ts';
 import { RecentWrites } from './mvcc/recent-writes.ts';
 import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
 import type { DiskAdmission } from './contract/disk-admission.ts';
+import { announceTableLocks } from './participant/table-lock-notices.ts';
 import { LockTable } from './participant/lock-table.ts';
 import { Participant } from './participant/participant.ts';
 import { ownedIn } from './participant/preconditions.ts';
@@ -188,7 +189,7 @@ function makeContext(
       catalog: () => whole.pipeline.catalog,
       metadataLocks: (writeSet) => metadataLocks(whole, writeSet),
     }),
-    locks: new LockTable(env, keys),
+    locks: new LockTable(env, keys, engine.mirrors && announceTableLocks(engine.mirrors, keys)),
     recentStates: new RecentStates(views, env),
     initialRanges,
     catalogs,

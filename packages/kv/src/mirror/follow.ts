@@ -109,6 +109,8 @@ export class EngineMirror {
   onOrigin: OriginListener | undefined;
   /** Called after each batch without an origin. Its puts may appear as deletions of their keys. */
   onOtherBatch: ((writes: readonly KvOperation[]) => void) | undefined;
+  /** Receives what the owner has passed to `KvMirrors.announce`. */
+  onNotice: ((log: number, notice: ByteReader) => void) | undefined;
   readonly #buffer: MirroredBuffer;
   readonly #parts: Parts;
   /** Set while a record has to wait, and for ever after one has failed. */
@@ -166,6 +168,7 @@ export class EngineMirror {
       return this.#applyBatch(readBatch(from), (batch) => this.#buffer.followAdd(batch));
     if (type === recordType.sealed) return this.#buffer.followSeal();
     if (type === recordType.edited) return this.#applyEdit(from);
+    if (type === recordType.notice) return this.onNotice?.(from.varint(), from);
     const pruned = Array.from({ length: from.varint() }, () => from.sized());
     return this.#applyBatch(readBatch(from), (batch) => this.#buffer.followDrain(batch, pruned));
   }

@@ -119,6 +119,13 @@ export class Mirrors implements BufferObserver {
     await this.#changingFeed;
   }
 
+  announce(log: number, encode: (out: ByteWriter) => void): void {
+    this.#append(recordType.notice, (out) => {
+      out.varint(log);
+      encode(out);
+    });
+  }
+
   noteAdded(batch: KvBatch, origin: BatchOrigin | undefined): void {
     if (origin !== undefined) this.#added.set(origin.log, origin.index);
     this.#append(recordType.added, (out) => writeBuffered(out, batch, origin));

@@ -6,13 +6,14 @@
 // | `sealed` | nothing | It has sealed its table. |
 // | `edited` | base, writes | The engine beneath the layers has taken the writes, which makes a new base. |
 // | `drained` | pruned regions, a batch | The newest base has the sealed table, and the batch, which was not buffered. |
+// | `notice` | log, bytes | The writer of a log has announced something. |
 //
 // A batch is its origin, if it has one, followed by the writes that do not follow from the origin.
 import { emptyBytes, prefixEnd, type ByteReader, type ByteWriter } from '@themisdb/base';
 import type { BatchOrigin, KvBatch, KvOperation } from '../engine.ts';
 import { eachOperation, isBulkWrite } from '../puts.ts';
 
-export const recordType = { added: 0, sealed: 1, edited: 2, drained: 3 } as const;
+export const recordType = { added: 0, sealed: 1, edited: 2, drained: 3, notice: 4 } as const;
 
 const operationType = { end: 0, put: 1, delete: 2, deleteRange: 3 } as const;
 

@@ -13,6 +13,7 @@ import {
 import { modeOfRecord } from '../commit/row-lock-modes.ts';
 import type { Effects } from '../commit/validation.ts';
 import { HoldersByMode } from './holders-by-mode.ts';
+import type { LockChange, LockListener } from './table-lock-notices.ts';
 import type { LockRequest } from './shard.ts';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -89,6 +90,7 @@ export interface ProposedRow {
 export class LockTable {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly #keys: KeySpace;
+  readonly #onChange: LockListener | undefined;
   readonly #holders = new Map<string, Holder>();
   readonly #grants = new Map<number, Holder>();
   readonly #owners = new HoldersByMode<Holder>();
@@ -100,7 +102,8 @@ export class LockTable {
   #sweepAtMs = 0;
   #drains = 0;
 
-  constructor(env: Pick<Env, 'clock' | 'timers' | 'random'>, keys: KeySpace) {
+  constructor(env: Pick<Env, 'clock' | 'timers' | 'random'>, keys: KeySpace, onChange?: LockListener) {
+    this.#onChange = onChange;
     this.#env = env;
     this.#keys = keys;
   }
@@ -137,6 +140,7 @@ export class LockTable {
       // Grants start at a random number, so that a grant of another leader is not mistaken for one of these.
       this.#lastGrant = (this.#lastGrant ?? random.u32() * 2 ** 20) + 1;
       holder = this.#add(id, session, this.#lastGrant);
+      if (this.#sweep === undefined) this.#scheduleSweep();
     }
     // See `LockHolder.joinSession`.
     holder.session = session;
@@ -160,7 +164,6 @@ export class LockTable {
     };
     this.#holders.set(id, holder);
     this.#grants.set(grant, holder);
-    if (this.#sweep === undefined) this.#scheduleSweep();
     return holder;
   }
 
@@ -186,6 +189,14 @@ export class LockTable {
       holder.expiresMs = this.#env.clock.monotonicMs() + lockLeaseMs;
       for (const [key, modes] of held) this.#setModes(holder, key, modes);
     }
+    if (holders.length > 0 && this.#sweep === undefined) this.#scheduleSweep();
+  }
+
+  /** In a mirror: copies a lock of the owner. It needs no lease, because the owner announces its end too. */
+  follow({ id, session, key, modes }: LockChange): void {
+    const holder = this.#holders.get(id) ?? this.#add(id, session, 0);
+    this.#setModes(holder, key, modes);
+    if (holder.held.size === 0) this.end(id);
   }
 
   /** @throws WRITE_CONFLICT if the locks of the grant are gone. */
@@ -251,6 +262,7 @@ export class LockTable {
     this.stopWaiting(holder);
     holder.held.forEach((modes, key) => {
       this.#owners.delete(key, modes, holder);
+      this.#onChange?.(holder, key, modes, 0);
       this.#wake(key);
     });
     holder.held.clear();
@@ -427,6 +439,7 @@ export class LockTable {
   #setModes(holder: Holder, key: KeyText, modes: LockModes): void {
     const before = holder.held.get(key);
     if (before !== undefined) this.#owners.delete(key, before, holder);
+    this.#onChange?.(holder, key, before ?? 0, modes);
     if (modes === 0) return void holder.held.delete(key);
     holder.held.set(key, modes);
     this.#owners.add(key, modes, holder);

@@ -37,8 +37,8 @@ export function awaitTables(
   }
 }
 
-/** A table lock is taken on all shards, so one lock table is enough. */
+/** A table lock is taken on all shards, so one lock table is enough. A mirror has a copy of its owner's. */
 function anyLeader(replicas: ReadonlyMap<number, ShardStore>): ShardStore['context'] | undefined {
-  for (const { context } of replicas.values()) if (context.pipeline.isLeading) return context;
+  for (const { context } of replicas.values()) if (context.pipeline.isLeading || context.isMirror) return context;
   return undefined;
 }

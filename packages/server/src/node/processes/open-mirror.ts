@@ -108,7 +108,11 @@ export async function openMirrorData(
     placeCacheBytes: placeCacheBytesOf(memory),
     shards: options.connectShards(shards, shards.size),
     stores: new Map([...shards].map(([shard, replica]) => [shard, replica.store])),
-    firstReplica: { isAlone: false, catchUp },
+    firstReplica: {
+      isAlone: false,
+      catchUp,
+      recoverSchema: (cancelled = []) => owner.ask('recoverSchema', cancelled).then(catchUp),
+    },
     sequences: new RemoteSequences(owner, catchUp),
   });
   cipher.keyrings.followCatalogOf(store);

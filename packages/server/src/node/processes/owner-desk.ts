@@ -73,6 +73,7 @@ export class OwnerDesk {
       return position === undefined ? null : sent(position);
     },
     releaseSequences: () => this.#sequences.release(),
+    recoverSchema: (cancelled) => this.#services.data.store.recoverSchema(cancelled),
     loadColumn: ({ shard, index, name }) => this.#indexesOf(shard).loadColumn(index, name),
     reportDamage: ({ shard, index, what }) => this.#indexesOf(shard).reportDamage(index, what),
     recordEvent: ({ event, details }) => this.#services.audit.record(event, details),

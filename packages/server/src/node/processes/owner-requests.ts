@@ -25,6 +25,7 @@ interface OwnerRequests {
   sequencePosition: [number, SentPosition];
   reclaimSequence: [number, SentPosition | null];
   releaseSequences: [null, void];
+  recoverSchema: [readonly number[], void];
   loadColumn: [OfIndex & { name: string }, void];
   reportDamage: [OfIndex & { what: string }, void];
   recordEvent: [{ event: AuditEvent; details: AuditDetails }, void];

@@ -1,14 +1,14 @@
 import type { Log } from '@themisdb/base';
-import { planProcesses } from '../../config/processes.ts';
-import type { ServerConfig } from '../../config/server-config.ts';
 
 const sampleMs = 10_000;
 const samplesMin = 6;
 const saturated = 0.9;
 
-/** Suggests the setting `processes` once, if the event loop stays saturated and the machine has room. Returns a function that stops. */
-export function suggestProcesses(config: ServerConfig, log: Log): () => void {
-  const { sessions } = planProcesses({ ...config, processes: 'auto' });
+/**
+ * Suggests the setting `processes` once, if the event loop stays saturated. Returns a function that stops.
+ * @param sessions The number of session processes for which the machine has room.
+ */
+export function suggestProcesses(sessions: number, log: Log): () => void {
   if (sessions === 0) return () => {};
   let before = performance.eventLoopUtilization();
   let busySamples = 0;

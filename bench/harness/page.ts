@@ -1,6 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { foundingFiguresPage, growthSeries } from './founding-figures.ts';
-import { applicationsPlot, overviewPage, overviewPlot, processesPlot, withHeadlines } from './overview.ts';
+import {
+  applicationsPlot,
+  overviewPage,
+  overviewPlot,
+  processesPlot,
+  withHeadlines,
+} from './overview.ts';
 import { benchPath } from './paths.ts';
 import { plotLines } from './plot.ts';
 import { published, type Section } from './published.ts';

@@ -59,14 +59,16 @@ const processesTargets = {
 };
 
 function processesCases(): Record<string, Target> {
-  const cases = Object.entries(processesTargets).flatMap(([load, [cpu, loop, calls]]): [string, Target][] => [
-    [`${load}: rate`, {}],
-    [`${load}: speed-up`, load === 'reports' ? { value: 1.5 } : {}],
-    [`${load}: CPU time over one process`, atMost(cpu)],
-    [`${load}: the owner's loop`, atMost(loop)],
-    [`${load}: calls`, atMost(calls)],
-    [`${load}: computed speed-up`, {}],
-  ]);
+  const cases = Object.entries(processesTargets).flatMap(
+    ([load, [cpu, loop, calls]]): [string, Target][] => [
+      [`${load}: rate`, {}],
+      [`${load}: speed-up`, load === 'reports' ? { value: 1.5 } : {}],
+      [`${load}: CPU time over one process`, atMost(cpu)],
+      [`${load}: the owner's loop`, atMost(loop)],
+      [`${load}: calls`, atMost(calls)],
+      [`${load}: computed speed-up`, {}],
+    ],
+  );
   return Object.fromEntries(cases);
 }
 

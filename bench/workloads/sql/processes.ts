@@ -8,7 +8,16 @@ import { ours, type Context, type Result, type Workload } from '../../harness/wo
 import { mustStartPostgres } from '../../peers/postgres.ts';
 import { metrics } from '../cost/meters.ts';
 import { beside, longWork } from './giving-way.ts';
-import { byPgbench, orm, queue, selectOnly, settledCpuSeconds, sysbench, tpcc, type Driver } from './transactions.ts';
+import {
+  byPgbench,
+  orm,
+  queue,
+  selectOnly,
+  settledCpuSeconds,
+  sysbench,
+  tpcc,
+  type Driver,
+} from './transactions.ts';
 
 const report = byPgbench('report', 'prepared');
 
@@ -36,10 +45,12 @@ interface Costs {
 
 export const processes: Workload = {
   name: 'processes',
-  title: 'a node with session processes, against one process and PostgreSQL (needs go-tpc and sysbench)',
+  title:
+    'a node with session processes, against one process and PostgreSQL (needs go-tpc and sysbench)',
   defaults: { warmUp: 20 },
   async *run(context) {
-    const isWanted = (name: string): boolean => context.only.length === 0 || context.only.includes(name);
+    const isWanted = (name: string): boolean =>
+      context.only.length === 0 || context.only.includes(name);
     for (const { name, driver, clientsPerProcess } of loads.filter((each) => isWanted(each.name))) {
       const clients = clientsPerProcess * sessionCount;
       const one = await costsOf(context, driver, clients, 1);
@@ -65,7 +76,12 @@ function* compare(name: string, one: Costs, several: Costs): Generator<Result> {
   yield ours(`${name}: computed speed-up`, computed, 'score', `on ${computedCores} cores`);
 }
 
-async function costsOf(context: Context, driver: Driver, clients: number, count: number): Promise<Costs> {
+async function costsOf(
+  context: Context,
+  driver: Driver,
+  clients: number,
+  count: number,
+): Promise<Costs> {
   const { seconds, warmUp, folder } = context;
   const themis = await startThemis(context, { processes: count });
   try {
@@ -73,7 +89,11 @@ async function costsOf(context: Context, driver: Driver, clients: number, count:
     await driver.prepare(url);
     await driver.send(url, warmUp, clients);
     const endCounts = await metrics([themis.server], folder);
-    const { result: done, cpu, loop } = await timed(themis, () => driver.send(url, seconds, clients));
+    const {
+      result: done,
+      cpu,
+      loop,
+    } = await timed(themis, () => driver.send(url, seconds, clients));
     const calls = (await endCounts())['owner calls'] ?? 0;
     await driver.check?.(url);
     return { rate: done / seconds, cpu: cpu / done, loop: loop / done, calls: calls / done };
@@ -82,14 +102,22 @@ async function costsOf(context: Context, driver: Driver, clients: number, count:
   }
 }
 
-async function timed<Value>({ pid }: ThemisServer, work: () => Promise<Value>): Promise<{ result: Value; cpu: number; loop: number }> {
+async function timed<Value>(
+  { pid }: ThemisServer,
+  work: () => Promise<Value>,
+): Promise<{ result: Value; cpu: number; loop: number }> {
   const before = { cpu: familyCpuSeconds(pid), loop: mainThreadCpuSecondsOf(pid) };
   const result = await work();
   const cpu = (await settledCpuSeconds(pid)) - before.cpu;
   return { result, cpu, loop: mainThreadCpuSecondsOf(pid) - before.loop };
 }
 
-async function ofPostgres(context: Context, name: string, driver: Driver, clients: number): Promise<Result> {
+async function ofPostgres(
+  context: Context,
+  name: string,
+  driver: Driver,
+  clients: number,
+): Promise<Result> {
   const { url, stop } = await mustStartPostgres(context);
   try {
     await driver.prepare(url);
@@ -111,12 +139,17 @@ async function* neighbours(context: Context): AsyncGenerator<Result> {
   try {
     await report.prepare(url);
     await report.send(url, seconds, sessionCount);
-    const slowdown = (await report.send(url, seconds, 1)) / ((await report.send(url, seconds, 2)) / 2);
+    const slowdown =
+      (await report.send(url, seconds, 1)) / ((await report.send(url, seconds, 2)) / 2);
     yield ours('two reports at once, over one', slowdown, '');
     await selectOnly.driver.prepare(url);
     await selectOnly.driver.send(url, seconds, sessionCount);
     const alone = await lookups();
-    yield ours('lookups beside a report', (await beside(url, longWork.query, lookups)) / alone, 'score');
+    yield ours(
+      'lookups beside a report',
+      (await beside(url, longWork.query, lookups)) / alone,
+      'score',
+    );
   } finally {
     await themis.stop();
   }

@@ -68,5 +68,6 @@ export type { LostNode } from './nodes/admission.ts';
 export { whyUnconfined } from './placement/confinement.ts';
 export { rangeOfSubject } from './placement/policy-moves.ts';
 export { ClusterIdentity } from './nodes/cluster-identity.ts';
+export { patientLimits } from './processes/link-rpc.ts';
 export { OwnerLink } from './processes/owner-link.ts';
 export { SessionLinks } from './processes/session-links.ts';

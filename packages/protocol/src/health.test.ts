@@ -41,7 +41,10 @@ test.each<[Partial<CheckedNode>, string]>([
   [{ disk: { total_bytes: 200, free_bytes: 1 } }, 'critical: The disk of node 2 is 99 % full'],
   [{ clock_offset_ms: -2500 }, 'warning: The clock of node 2 is off by 2.5 s'],
   [{ retention_held_ms: 1 }, 'warning: Node 2 is holding back retention'],
-  [{ processes: { wanted: 3, up: 2 } }, 'warning: Only 2 of the 3 session processes of node 2 respond'],
+  [
+    { processes: { wanted: 3, up: 2 } },
+    'warning: Only 2 of the 3 session processes of node 2 respond',
+  ],
   [{ certificate_days: 29 }, 'warning: The certificate of node 2 expires in 29 d'],
   [{ certificate_days: -1 }, 'critical: The certificate of node 2 has expired'],
   [{ version: '1.1.0' }, 'warning: The nodes run different versions'],

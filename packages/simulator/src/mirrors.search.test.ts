@@ -1,6 +1,6 @@
 import { Prng } from '@themisdb/base';
 import { byEffort } from '@themisdb/testing/effort';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { NodeProcesses } from './servers/node-processes.ts';
 import { ServerCluster } from './servers/server-cluster.ts';
 import { SqlConnection } from './sql/connection.ts';
@@ -13,8 +13,18 @@ interface Given {
   readonly connect: (server: SimServer) => Promise<SqlConnection>;
 }
 
-function withProcesses(seed: number, shards: number, body: (given: Given) => Promise<void>): Promise<void> {
-  const cluster = new ServerCluster({ seed, nodes: 1, shards, engineMs: 2, replicaOptions: { segmentLimits } });
+function withProcesses(
+  seed: number,
+  shards: number,
+  body: (given: Given) => Promise<void>,
+): Promise<void> {
+  const cluster = new ServerCluster({
+    seed,
+    nodes: 1,
+    shards,
+    engineMs: 2,
+    replicaOptions: { segmentLimits },
+  });
   const node = new NodeProcesses(cluster, 2, Infinity);
   const connect = async (server: SimServer): Promise<SqlConnection> => {
     const connection = new SqlConnection(cluster, server, 'test');
@@ -125,12 +135,80 @@ test('a process that joins during a transaction of many parts sees all of it or 
     await writer.query(`INSERT INTO large SELECT n, 0, '' FROM generate_series(1, ${rows}) AS n`);
     for (let round = 1; round <= byEffort(1, 4, 20); round++) {
       await writer.query('BEGIN');
-      await writer.query(`UPDATE large SET round = ${round}, body = repeat(md5(id || ' ${round}'), 4000)`);
+      await writer.query(
+        `UPDATE large SET round = ${round}, body = repeat(md5(id || ' ${round}'), 4000)`,
+      );
       const replacing = replace(given, second);
       await given.cluster.sleep(98 + 2 * round);
       await Promise.all([writer.query('COMMIT'), replacing]);
       const reader = await connect(second);
-      const { rows: found } = await reader.query('SELECT round, count(*), min(length(body)) FROM large GROUP BY 1');
+      const { rows: found } = await reader.query(
+        'SELECT round, count(*), min(length(body)) FROM large GROUP BY 1',
+      );
       expect(found).toEqual([[String(round), String(rows), '128000']]);
     }
+  }));
+
+describe('a block of sequence values', () => {
+  const drawNine = "PERFORM nextval('s') FROM generate_series(1, 9)";
+  const insertNext = "INSERT INTO t VALUES (nextval('s'))";
+
+  test.each([
+    ['a restart', `ALTER SEQUENCE s RESTART WITH 1000; COMMIT; ${insertNext}`, '', '1000'],
+    ['a truncation', `TRUNCATE t RESTART IDENTITY; COMMIT; ${insertNext}`, '', '1'],
+    [
+      'a setval of another process',
+      `PERFORM pg_sleep(2); ${insertNext}`,
+      "SELECT setval('s', 9000)",
+      '9001',
+    ],
+    [
+      'a setval to its own end',
+      'PERFORM pg_sleep(2)',
+      "SELECT setval('s', 15), nextval('s')",
+      '17',
+    ],
+  ])('is neither used nor given back after %s', (_, rest, meanwhile, expected) =>
+    withProcesses(1, 1, async ({ cluster, node, connect }) => {
+      const [a, b] = [await connect(node.sessions[0]!), await connect(node.sessions[1]!)];
+      await a.query('CREATE TABLE t (id int); CREATE SEQUENCE s OWNED BY t.id');
+      const running = a.query(`DO $$ BEGIN ${drawNine}; ${rest}; END $$`);
+      await cluster.sleep(1000);
+      await b.query(meanwhile);
+      await running;
+      const { rows } = await b.query("SELECT coalesce((TABLE t), nextval('s'))");
+      expect(rows).toEqual([[expected]]);
+    }),
+  );
+});
+
+test('a pause of any process costs no session its locks or its database', () =>
+  withProcesses(1, 1, async ({ cluster, node, connect }) => {
+    const [first, second] = node.sessions as [SimServer, SimServer];
+    const [a, b, guest] = [
+      await connect(first),
+      await connect(second),
+      new SqlConnection(cluster, first, 'guest'),
+    ];
+    await a.query('CREATE DATABASE other');
+    await guest.logIn({ database: 'other' });
+    await a.query('SELECT pg_advisory_lock(1)');
+    node.owner.env.scheduler.pause();
+    await cluster.sleep(15_000);
+    node.owner.env.scheduler.resume();
+    first.env.scheduler.pause();
+    await cluster.sleep(15_000);
+    expect((await b.query('SELECT pg_try_advisory_lock(1)')).rows).toEqual([['f']]);
+    await expect(b.query('DROP DATABASE other')).rejects.toThrow('55006');
+    first.env.scheduler.resume();
+    expect((await a.query('SELECT pg_advisory_unlock(1)')).rows).toEqual([['t']]);
+  }));
+
+test('a process that stays silent is replaced, which frees its locks', () =>
+  withProcesses(1, 1, async ({ node, connect }) => {
+    const [first, second] = node.sessions as [SimServer, SimServer];
+    const [a, b] = [await connect(first), await connect(second)];
+    await a.query('SELECT pg_advisory_lock(1)');
+    first.env.scheduler.pause();
+    await b.query('SELECT pg_advisory_lock(1)');
   }));

@@ -13,19 +13,24 @@ const port = await freePortRange(1);
 const server = new ServerProcess({ folder, port, config: { processes: 3, memoryBytes: '4GiB' } });
 server.start();
 await server.untilReady();
-const themis = referenceOn({ url: `postgres://themis@127.0.0.1:${port}/postgres` }, () => server.stop());
+const themis = referenceOn({ url: `postgres://themis@127.0.0.1:${port}/postgres` }, () =>
+  server.stop(),
+);
 const withSessions = await themis.sessions();
 afterAll(async () => {
   await themis.end();
   rmSync(folder, { recursive: true, force: true });
 });
 
-test.each(sampleByEffort(interleavings.flatMap(({ scenarios }) => scenarios), 3, 12))(
-  '$title',
-  async ({ steps, transcript }) => {
-    expect(await withSessions((sessions) => play(steps, sessions))).toBe(transcript);
-  },
-);
+test.each(
+  sampleByEffort(
+    interleavings.flatMap(({ scenarios }) => scenarios),
+    3,
+    12,
+  ),
+)('$title', async ({ steps, transcript }) => {
+  expect(await withSessions((sessions) => play(steps, sessions))).toBe(transcript);
+});
 
 // A node with several processes refuses `pg_current_snapshot()`.
 const supported = scripts.filter(({ name }) => name !== 'id-snapshots.sql');

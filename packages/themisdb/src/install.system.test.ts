@@ -18,7 +18,7 @@ import { promisify } from 'node:util';
 import { ThemisClient } from '@themisdb/client';
 import { effort } from '@themisdb/testing/effort';
 import { needs } from '@themisdb/testing/needs';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../../..');
@@ -41,7 +41,8 @@ beforeAll(async () => {
   expect(await runModule(embeddedSample!)).toBe(liveRows);
   writeFileSync(join(project, 'keys'), randomBytes(32).toString('base64'), { mode: 0o600 });
   writeFileSync(join(project, 'themis.yaml'), 'port: 0\nencryptionKeys: keys\n');
-  url = await startServer();
+  server = startServer('--config', 'themis.yaml');
+  url = await urlOf(server);
 });
 
 afterAll(async () => {
@@ -63,15 +64,15 @@ async function runModule(code: string, cwd = project, ...options: string[]): Pro
   ).stdout;
 }
 
-/** The address that the server prints when it is ready. */
-async function startServer(): Promise<string> {
+function startServer(...flags: string[]): ChildProcess {
   const command = join(project, 'node_modules/.bin/themisdb');
-  server = spawn(command, ['start', '--config', 'themis.yaml'], {
-    cwd: project,
-    stdio: ['ignore', 'pipe', 2],
-  });
+  return spawn(command, ['start', ...flags], { cwd: project, stdio: ['ignore', 'pipe', 2] });
+}
+
+/** The address that the server prints when it is ready. */
+async function urlOf(started: ChildProcess): Promise<string> {
   let text = '';
-  for await (const chunk of server.stdout!) {
+  for await (const chunk of started.stdout!) {
     text += String(chunk);
     const url = /http:\/\/127\.0\.0\.1:\d+/.exec(text)?.[0];
     if (url !== undefined) return url;
@@ -210,6 +211,22 @@ describe('frameworks and bundlers', () => {
       });`;
     expect(await runModule(program, output)).toContain(stems);
   });
+});
+
+test('the installed command starts session processes', async () => {
+  const flags = [
+    '--processes',
+    '2',
+    '--memory-bytes',
+    '2GiB',
+    '--port',
+    '0',
+    '--data',
+    'of-processes',
+  ];
+  const owner = startServer(...flags);
+  onTestFinished(() => void owner.kill('SIGKILL'));
+  expect((await fetch(`${await urlOf(owner)}/collections`)).status).toBe(200);
 });
 
 test('the installed command writes and reads Parquet', async () => {

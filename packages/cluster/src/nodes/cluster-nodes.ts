@@ -5,6 +5,7 @@ import {
   type CallContext,
   type CallOptions,
   type ChannelHandlers,
+  type ChannelLimits,
   type ChannelServer,
   type DuplexResponse,
   type Peer,
@@ -48,6 +49,7 @@ export interface ClusterNodesOptions {
   readonly listen: string | undefined;
   /** All nodes; the list may include this one. */
   readonly nodes: readonly NodeAddress[];
+  readonly channelLimits?: Partial<ChannelLimits> | undefined;
   /** In a secured cluster: returns the limits in a node's certificate, if the node has presented one. */
   readonly limitsOf?: ((id: number) => NodeLimits | undefined) | undefined;
   /** Called when a handler throws anything but a ThemisError. */
@@ -640,13 +642,6 @@ export class ClusterNodes {
     return this.#options.ownerId ?? this.nodeId;
   }
 
-  /** In an owner: the number of its session processes, and of those that respond. */
-  get sessionProcesses(): { readonly wanted: number; readonly up: number } | undefined {
-    if (!this.hasProcesses) return undefined;
-    const ids = this.processIds.filter((id) => id !== this.ownerId);
-    return { wanted: ids.length, up: ids.filter((id) => this.peerOf(id)?.state === 'up').length };
-  }
-
   /** The ids of all processes of this node. */
   get processIds(): readonly number[] {
     return this.hasProcesses ? this.#processes.map(({ id }) => id) : [this.nodeId];
@@ -711,6 +706,7 @@ export class ClusterNodes {
     env: Env;
     identity: PeerIdentity;
     handlers: ChannelHandlers;
+    limits: Partial<ChannelLimits>;
   } {
     const { env, clusterId, identity, nodeId, role = 'node' } = this.#options;
     const { handlers: raft } = this.transport;
@@ -741,6 +737,7 @@ export class ClusterNodes {
       },
     };
     return {
+      limits: this.#options.channelLimits ?? {},
       env,
       identity: {
         nodeId,

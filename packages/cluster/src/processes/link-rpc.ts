@@ -22,6 +22,8 @@ interface LinkCalls {
   reachSegment: [number, void];
   trim: [Readonly<Record<'region' | 'gte' | 'lt', Uint8Array>>, void];
   inspect: [number, void];
+  /** A session process sends this every `heartbeatMs`. */
+  heartbeat: [void, void];
   /** See `OwnerLink.ask`. */
   ask: [unknown, unknown];
 }
@@ -70,19 +72,24 @@ export const linkCalls: {
   reachSegment: [c.count, c.nothing],
   trim: [c.struct({ region: c.bytes, gte: c.bytes, lt: c.bytes }), c.nothing],
   inspect: [c.count, c.nothing],
+  heartbeat: [c.nothing, c.nothing],
   ask: [json, json],
 };
 
+export const heartbeatMs = 1000;
+
 const unlimited = 2 ** 31 - 1;
 
-/**
- * The link carries all the work of a process, whose own limits bound it. It ends only with one of the two processes, however
- * long the other one is busy.
- */
+/** A channel between two processes of a node ends only with one of them, however long the other one is busy. */
+export const patientLimits: Partial<ChannelLimits> = {
+  helloTimeoutMs: unlimited,
+  deadAfterMs: unlimited,
+};
+
+/** The link carries all the work of a process, whose own limits bound it. */
 export const linkLimits: Partial<ChannelLimits> = {
   callsMax: 2 ** 20,
   messageBytesMax: 2 ** 30,
   bufferedBytesMax: 2 ** 30,
-  helloTimeoutMs: unlimited,
-  deadAfterMs: unlimited,
+  ...patientLimits,
 };

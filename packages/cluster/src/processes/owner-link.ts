@@ -1,9 +1,16 @@
-import type { Awaitable, Env, Network } from '@themisdb/base';
+import {
+  emptyBytes,
+  type Awaitable,
+  type Env,
+  type Network,
+  type TimerHandle,
+} from '@themisdb/base';
 import { openChannel, type ShardChannel } from '@themisdb/channel';
 import type { OwnerCalls } from '@themisdb/kv';
 import { shardCall, shardStream, toShard, type ShardCalls } from '../nodes/shard-calls.ts';
 import * as c from '../shards/codecs.ts';
 import {
+  heartbeatMs,
   linkCalls,
   linkLimits,
   type ArgumentOf,
@@ -40,11 +47,18 @@ export class OwnerLink implements ShardCalls {
     trim: (region, gte, lt) => this.#tell('trim', { region, gte, lt }),
   };
   readonly #channel: ShardChannel;
+  #heartbeat: TimerHandle | undefined;
   #isClosed = false;
 
-  private constructor(channel: ShardChannel, { onClose }: OwnerLinkOptions) {
+  private constructor(channel: ShardChannel, { env, onClose }: OwnerLinkOptions) {
+    const beat = (): void => {
+      this.#heartbeat = env.timers.after(heartbeatMs, beat);
+      channel.call('heartbeat', emptyBytes).catch(() => undefined);
+    };
     this.#channel = channel;
+    beat();
     channel.onClose(() => {
+      this.#heartbeat?.cancel();
       if (!this.#isClosed) onClose();
     });
   }

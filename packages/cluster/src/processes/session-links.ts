@@ -1,4 +1,4 @@
-import { andThen, type Awaitable, type Env, type Network } from '@themisdb/base';
+import { andThen, type Awaitable, type Env, type Network, type TimerHandle } from '@themisdb/base';
 import {
   serveChannels,
   type CallContext,
@@ -12,6 +12,7 @@ import { shardHandlers } from '../nodes/shard-calls.ts';
 import * as c from '../shards/codecs.ts';
 import type { ShardServer } from '../shards/shard-server.ts';
 import {
+  heartbeatMs,
   linkCalls,
   linkLimits,
   type ArgumentOf,
@@ -34,10 +35,15 @@ export interface SessionLinksOptions {
   answer(request: unknown, asker: { process: number; signal: AbortSignal }): Awaitable<unknown>;
   /** Must end the process at once, because its mirror misses all further commits. */
   onEvicted(process: number, reason: string): void;
+  /** Called every second for a process that has stopped sending heartbeats. */
+  onSilent(process: number): void;
   /** Called when the link of a process has closed. */
   onEnded(process: number): void;
   onBug(error: unknown): void;
 }
+
+/** The heartbeats that a process can miss before it counts as silent, and before it is evicted. */
+const missedMax = { responding: 2, silent: 60 };
 
 type Handlers = {
   readonly [Name in LinkCall]: (
@@ -51,7 +57,10 @@ export class SessionLinks {
   readonly #options: SessionLinksOptions;
   /** By the id of the process. */
   readonly #leases = new Map<number, MirrorLease>();
+  /** Intervals are counted instead of times, so that a pause of the owner makes nobody look silent. */
+  readonly #missed = new Map<number, number>();
   #server: ChannelServer | undefined;
+  #timer: TimerHandle | undefined;
 
   private constructor(options: SessionLinksOptions) {
     this.#options = options;
@@ -72,11 +81,32 @@ export class SessionLinks {
       onBug,
       onChannel: (channel) => channel.onClose(() => links.#end(channel)),
     });
+    links.#countHeartbeats();
     return links;
   }
 
+  isResponding(process: number): boolean {
+    return (this.#missed.get(process) ?? Infinity) <= missedMax.responding;
+  }
+
+  get respondingCount(): number {
+    return [...this.#missed.keys()].filter((process) => this.isResponding(process)).length;
+  }
+
   async close(): Promise<void> {
+    this.#timer?.cancel();
     await this.#server?.close();
+  }
+
+  #countHeartbeats(): void {
+    const options = this.#options;
+    this.#timer = options.env.timers.after(heartbeatMs, () => this.#countHeartbeats());
+    for (const [process, missed] of this.#missed) {
+      this.#missed.set(process, missed + 1);
+      if (!this.isResponding(process)) options.onSilent(process);
+      if (missed === missedMax.silent)
+        options.onEvicted(process, 'it has not responded for a minute');
+    }
   }
 
   #handlerOf<Name extends LinkCall>(name: Name): CallHandler {
@@ -96,6 +126,7 @@ export class SessionLinks {
     reachSegment: (segment, context) => this.#leaseOf(context).reachSegment(segment),
     trim: ({ region, gte, lt }, context) => this.#leaseOf(context).trim(region, gte, lt),
     inspect: (file, context) => this.#leaseOf(context).inspect(file),
+    heartbeat: (_, { peer }) => void this.#missed.set(peer.nodeId, 0),
     ask: (request, { peer, signal }) =>
       this.#options.answer(request, { process: peer.nodeId, signal }),
   };
@@ -119,6 +150,7 @@ export class SessionLinks {
   #end({ peer: { nodeId } }: ShardChannel): void {
     this.#leases.get(nodeId)?.end();
     this.#leases.delete(nodeId);
+    this.#missed.delete(nodeId);
     this.#options.shards.releaseAllOf(nodeId);
     this.#options.onEnded(nodeId);
   }

@@ -24,6 +24,11 @@ export class MirrorShard extends ShardClient {
     this.#leadership = options.leadership;
   }
 
+  /** No other leader can take over, and the owner keeps the locks and the recent writes for as long as this process lives. */
+  override get isAlone(): boolean {
+    return true;
+  }
+
   override read(request: ReadRequest): Awaitable<ReadResult> {
     return this.#participant.read(merge(request, { freshness: asItIs }));
   }

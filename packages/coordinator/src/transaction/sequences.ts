@@ -47,6 +47,13 @@ interface Lease {
   checkedMs: number;
 }
 
+/** Values that a session process has drawn, and may not have used yet. */
+interface Loan {
+  readonly id: number;
+  readonly untilMs: number;
+  isOutdated: boolean;
+}
+
 /** A sequence that was dropped meanwhile makes the statement run again, on the new catalog. */
 function currentIn(catalog: Catalog, { id }: CollectionInfo): CollectionInfo {
   const sequence = catalog.byId(id);
@@ -77,6 +84,7 @@ export class LeasedSequences implements Sequences {
     maxSize: entriesMax,
     sizeCalculation: () => 1,
   });
+  readonly #loans = new Set<Loan>();
 
   /** @param isAlone Whether no other process can hold a lease. */
   constructor(store: Store, env: Env, isAlone: () => boolean) {
@@ -119,14 +127,31 @@ export class LeasedSequences implements Sequences {
     }
   }
 
-  /** Takes back the last values that `next` has returned, in that order, unless a later one has been drawn since. */
-  giveBack(sequence: CollectionInfo, values: readonly bigint[]): void {
-    const { lease } = this.#entryFor(sequence);
-    for (const value of values.toReversed()) {
-      if (lease?.next !== value + incrementOf(sequence)) return;
-      lease.next = value;
-      lease.left++;
-    }
+  /**
+   * Call this before drawing values that another process may use during the next `forMs`. Returns the function that ends the
+   * loan. It takes back the last values, unless a later one has been drawn or the sequence has been changed since.
+   */
+  lend(sequence: CollectionInfo, forMs: number): (unused: readonly bigint[]) => void {
+    const entry = this.#entryOf(sequence);
+    const loan = { id: sequence.id, untilMs: this.#nowMs() + forMs + driftMs, isOutdated: false };
+    this.#loans.add(loan);
+    return (unused) => {
+      const { lease } = entry;
+      this.#loans.delete(loan);
+      for (const value of loan.isOutdated ? [] : unused.toReversed()) {
+        if (lease?.next !== value + incrementOf(entry.sequence)) return;
+        lease.next = value;
+        lease.left++;
+      }
+    };
+  }
+
+  /** Keeps the present loans of a sequence from being taken back, and waits until their values are no longer used. */
+  async #outlastLoans(id: number): Promise<void> {
+    const loans = [...this.#loans].filter((loan) => loan.id === id);
+    for (const loan of loans) loan.isOutdated = true;
+    const leftMs = Math.max(...loans.map(({ untilMs }) => untilMs)) - this.#nowMs();
+    if (leftMs > 0) await this.#env.timers.sleep(leftMs);
   }
 
   /** The unused values of the newest lease do not count, if this process holds it. */
@@ -138,6 +163,7 @@ export class LeasedSequences implements Sequences {
   async reclaim({ id }: CollectionInfo): Promise<Position | undefined> {
     const sequence = this.#store.catalog().byId(id);
     if (sequence === undefined) return undefined;
+    if (this.#loans.size > 0) await this.#outlastLoans(id);
     const state = await this.#read(sequence);
     const lease = this.#newestLease(sequence, state);
     // As in PostgreSQL, the values of a declared CACHE count as used.
@@ -152,6 +178,7 @@ export class LeasedSequences implements Sequences {
     );
     const entry = this.#entryOf(sequence);
     if (timestamp > entry.version) [entry.lease, entry.version] = [undefined, timestamp];
+    if (this.#loans.size > 0) await this.#outlastLoans(sequence.id);
     // Outlast the leases of other processes, including those that an earlier call is still waiting for.
     if ((old.isCalled || old.epoch > 0) && !this.#isAlone())
       await user.wait(this.#env.timers.sleep(trustedMs + driftMs).then(() => true));

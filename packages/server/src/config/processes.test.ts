@@ -2,8 +2,13 @@ import { expect, test } from 'vitest';
 import { makeConfig, type ConfigInput } from './config.ts';
 import { planProcesses } from './processes.ts';
 
-function sessionsOf(flags: ConfigInput['flags'], cores = 8, platform: NodeJS.Platform = 'linux'): number {
-  return planProcesses(makeConfig({ 'memory-bytes': '16GiB', ...flags }), { cores, platform }).sessions;
+function sessionsOf(
+  flags: ConfigInput['flags'],
+  cores = 8,
+  platform: NodeJS.Platform = 'linux',
+): number {
+  return planProcesses(makeConfig({ 'memory-bytes': '16GiB', ...flags }), { cores, platform })
+    .sessions;
 }
 
 test('auto leaves a core and a share of the memory to the owner', () => {

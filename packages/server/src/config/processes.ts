@@ -67,8 +67,11 @@ export function limitsOfSession(
   const share = (total: number): number => Math.ceil(total / sessions);
   return {
     ...limits,
+    // The owner has waited already when it stops the process.
+    stopDelayMs: 0,
     pendingLoginsMax: share(limits.pendingLoginsMax),
     streamsMax: share(limits.streamsMax),
+    liveQueriesMax: share(limits.liveQueriesMax),
     cursorsMax: share(limits.cursorsMax),
     transactionsMax: share(limits.transactionsMax),
   };

@@ -68,6 +68,8 @@ export interface SessionRole extends ProcessAddresses {
   readonly role: 'session';
   readonly id: number;
   readonly clusterUuid: string;
+  /** When the owner has started. */
+  readonly startedMs?: number;
   /** The data folder, which is only read. */
   readonly ownerDisk: Disk;
   /** Called if the owner has ended, or cannot be followed. It must end the process at once. */

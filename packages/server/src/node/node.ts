@@ -95,7 +95,7 @@ import {
   connectProcesses,
   followShards,
   linkToOwner,
-  withQuietPeers,
+  betweenProcesses,
 } from './processes/join-processes.ts';
 import { openMirrorData } from './processes/open-mirror.ts';
 import type { OwnerServices } from './processes/owner-services.ts';
@@ -152,6 +152,8 @@ interface NodeDeps
   /** Undefined in a session process, which has `owner` instead. */
   readonly audit: AuditLog | undefined;
   readonly owner?: OwnerServices | undefined;
+  /** When the node has started, if that was before this process. */
+  readonly startedMs?: number | undefined;
   readonly statements: StatementStatistics;
   readonly recentLog: RecentLog;
   readonly lostNodes: LostNodes;
@@ -173,7 +175,6 @@ export class DatabaseNode {
   readonly #stopping = new AbortController();
   readonly #stopNow = new AbortController();
   #owner: FolderOwner | undefined;
-  #sessionLinks: SessionLinks | undefined;
   /** The number of SQL statements that this node is running for other nodes. */
   #statementsOfPeers = 0;
 
@@ -318,7 +319,15 @@ export class DatabaseNode {
     const folder = settings.engine === 'memory' ? undefined : env.disk;
     const identity = await ClusterIdentity.open(env, folder, copy.state?.uuid);
     if (session !== undefined) await identity.adopt(session.clusterUuid);
-    const nodes = await openNodes(config, { env: processes ? withQuietPeers(env) : env, network, identity, onBug, limitsOf }, session);
+    const world = {
+      env,
+      network,
+      identity,
+      onBug,
+      limitsOf,
+      ...(processes && betweenProcesses(env)),
+    };
+    const nodes = await openNodes(config, world, session);
     const source =
       session && (await linkToOwner(session, { env, network, clusterId: config.cluster.id }));
     nodes.setRegistered(copy.state?.nodes ?? []);
@@ -377,6 +386,7 @@ export class DatabaseNode {
         config,
         data,
         owner: source?.owner,
+        startedMs: session?.startedMs,
         nodes,
         shards,
         isAllowed,
@@ -400,7 +410,7 @@ export class DatabaseNode {
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
       });
       if (processes?.role === 'owner')
-        node.#sessionLinks = await acceptSessions(
+        node.#services.sessionLinks = await acceptSessions(
           processes,
           node.#services,
           { network, shards },
@@ -465,6 +475,10 @@ export class DatabaseNode {
 
   get nodes(): ClusterNodes {
     return this.#cluster.nodes;
+  }
+
+  get sessionLinks(): SessionLinks | undefined {
+    return this.#services.sessionLinks;
   }
 
   get env(): Env {
@@ -627,7 +641,7 @@ export class DatabaseNode {
     await this.#owner?.close();
     const isNeeded = (): boolean => this.#shardServer.isInUse || this.#statementsOfPeers > 0;
     while (isNeeded() && !this.#stopNow.signal.aborted) await this.env.timers.sleep(peersPollMs);
-    await this.#sessionLinks?.close();
+    await this.sessionLinks?.close();
     await this.#closeServices();
     this.#services.access.close();
     const { transactions, cursors } = this.#services.database;
@@ -727,7 +741,10 @@ async function openTracer(config: ServerConfig, log: Log): Promise<Services['tra
 /** Opens the connections to other nodes. A standalone node (`cluster.node` 0) starts without any. */
 function openNodes(
   { cluster }: ServerConfig,
-  world: Pick<ClusterNodesOptions, 'env' | 'network' | 'identity' | 'onBug' | 'limitsOf'>,
+  world: Pick<
+    ClusterNodesOptions,
+    'env' | 'network' | 'identity' | 'onBug' | 'limitsOf' | 'channelLimits'
+  >,
   session?: SessionRole,
 ): Promise<ClusterNodes> {
   const isAlone = cluster.node === 0;
@@ -924,6 +941,7 @@ function makeServices(
     new SqlEngine(database, {
       node: cluster.nodes.nodeId,
       isServer: true,
+      startedMs: given.startedMs,
       connectToPublisher: given.connectToPublisher ?? connectToPostgres,
       onLockWait: statements.recordLockWait,
       parse: (text, sender) => sqlParser.parse(text, sender),

@@ -52,7 +52,9 @@ export async function startInThisProcess(
   if (sessions === undefined) node.serveAt(url);
   const stopGuard = watchdog ? guardMemory(memoryBytes, node.env.log) : undefined;
   const isSuggested = watchdog && sessions === undefined && !node.nodes.hasOthers;
-  const stopSuggesting = isSuggested ? suggestProcesses(planProcesses({ ...config, processes: 'auto' }).sessions, node.env.log) : undefined;
+  const stopSuggesting = isSuggested
+    ? suggestProcesses(planProcesses({ ...config, processes: 'auto' }).sessions, node.env.log)
+    : undefined;
   // Shared state marks the errors of its background work, so the process can survive any other that has no `BugBoundary`.
   if (watchdog) process.on('uncaughtException', node.reportFailure);
   return {

@@ -9,19 +9,35 @@ import {
   type SizesBody,
 } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
+import { sqlError } from '@themisdb/sql';
 import type { Monitor, SessionSignal } from '@themisdb/sql-session';
 import { nodesOfConnection } from '../contract/sql-connections.ts';
 import { mustReadStatements, readsAllStats } from '../telemetry/statement-statistics.ts';
 import { mergeTotals, statementBody } from '../telemetry/statement-totals.ts';
 import { addSizes } from '../telemetry/storage-sizes.ts';
-import { credentialOf, fromAllNodes, fromOwnProcesses, type ReportedSession } from './node-reports.ts';
+import {
+  credentialOf,
+  fromAllNodes,
+  fromOwnProcesses,
+  type ReportedSession,
+} from './node-reports.ts';
 import { audited, type ClientRequest } from './pipeline.ts';
 
 export function monitorOf(request: ClientRequest): Monitor {
   return {
     signal: (pid, signal) => signalSession(request, pid, signal),
     async pidsIn(namespace) {
-      const { found } = await fromAllNodes(request.services, 'sessions');
+      const { nodes } = request.services.cluster;
+      const { found, unreachable } = await fromAllNodes(request.services, 'sessions');
+      // A process that has ended has no sessions, but one that is only slow has.
+      if (nodes.hasProcesses && unreachable.some((id) => nodes.peerOf(id)?.state === 'up'))
+        throw sqlError(
+          '55006',
+          'a session process does not respond, so its connections are unknown',
+          {
+            hint: 'Try again. The process is ended if it stays silent for a minute.',
+          },
+        );
       return found.flat().flatMap(({ body }) => (body.namespace === namespace ? body.pid : []));
     },
     async findSnapshot(snapshot) {

@@ -161,7 +161,7 @@ const reports: {
       data_bytes: sizes.shards.reduce((sum, { bytes }) => sum + bytes, 0),
       log_bytes: data.stats.wal().bytes,
       disk: disk?.read(),
-      processes: cluster.nodes.sessionProcesses?.wanted,
+      processes: cluster.nodes.processIds.length - 1 || undefined,
       memory_bytes: usages.reduce((sum, usage) => sum + usage.memory_bytes, 0),
       cpu: cpus.length === 0 ? undefined : cpus.reduce((sum, cpu) => sum + cpu),
     };
@@ -340,7 +340,10 @@ export async function scrapeNode(services: Services, withNames: boolean): Promis
   const own = await services.metrics.scrape({ withNames });
   const others = processIds.filter((id) => id !== nodeId);
   if (others.length === 0) return own;
-  return addProcessMetrics(own, (await fromAllNodes(services, 'processMetrics', undefined, others)).found);
+  return addProcessMetrics(
+    own,
+    (await fromAllNodes(services, 'processMetrics', undefined, others)).found,
+  );
 }
 
 /** A node that takes longer is fenced off instead. */

@@ -8,7 +8,10 @@ import { pidsOf } from '@themisdb/sql-session';
 export type RunningQueryBody = Readonly<Record<string, unknown>> & { readonly started: string };
 
 /** Lists the queries that this process is running in a namespace, oldest first. */
-export function runningQueriesIn({ queries, store }: OpenDatabase, namespace: string): RunningQueryBody[] {
+export function runningQueriesIn(
+  { queries, store }: OpenDatabase,
+  namespace: string,
+): RunningQueryBody[] {
   const isSecret = store.catalog().collections(namespace).some(hasServerKeys);
   const own = queries.running().filter((query) => query.namespace === namespace);
   return own.map((query) => ({

@@ -20,6 +20,7 @@ import type {
   LiveStream,
   OpenDatabase,
 } from '@themisdb/database';
+import type { SessionLinks } from '@themisdb/cluster';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { SqlEngine } from '@themisdb/sql-session';
 import type { ClusterGrowth } from '../contract/sharding-status.ts';
@@ -58,6 +59,8 @@ export interface Services extends BugHandlers {
   readonly liveStreams: Map<string, LiveStream>;
   /** The data of this node, for health, metrics and topology. */
   readonly data: NodeData;
+  /** Set in the owner of session processes. */
+  sessionLinks?: SessionLinks;
   readonly cluster: Cluster;
   readonly growth: ClusterGrowth;
   /** Users and their credentials. */

@@ -23,12 +23,28 @@ export function watchProcesses(
 ): void {
   if (owner !== undefined) {
     const { counts } = owner;
-    registry.counted('themis_owner_calls_total', 'Calls of the session processes to their owner, other than reads.', () => counts.calls);
-    registry.counted('themis_owner_reads_total', 'Calls of the session processes for keys that only their owner can read.', () => counts.reads);
+    registry.counted(
+      'themis_owner_calls_total',
+      'Calls of the session processes to their owner, other than reads.',
+      () => counts.calls,
+    );
+    registry.counted(
+      'themis_owner_reads_total',
+      'Calls of the session processes for keys that only their owner can read.',
+      () => counts.reads,
+    );
   }
   if (mirrors === undefined) return;
-  registry.gauge('themis_session_processes', 'Session processes that follow the feed.', () => mirrors.stats.mirrors);
-  registry.counted('themis_feed_bytes_total', 'Bytes that were written to the feed of the session processes.', () => mirrors.stats.feedBytes);
+  registry.gauge(
+    'themis_session_processes',
+    'Session processes that follow the feed.',
+    () => mirrors.stats.mirrors,
+  );
+  registry.counted(
+    'themis_feed_bytes_total',
+    'Bytes that were written to the feed of the session processes.',
+    () => mirrors.stats.feedBytes,
+  );
 }
 
 /** Adds up metrics in the text format of Prometheus. */
@@ -44,7 +60,10 @@ export function addProcessMetrics(owner: string, sessions: readonly string[]): s
     }
   }
   return [...families.values()]
-    .flatMap(({ comments, values }) => [...comments, ...[...values].map((sample) => sample.join(' '))])
+    .flatMap(({ comments, values }) => [
+      ...comments,
+      ...[...values].map((sample) => sample.join(' ')),
+    ])
     .map((line) => `${line}\n`)
     .join('');
 }

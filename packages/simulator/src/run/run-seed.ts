@@ -34,7 +34,8 @@ interface Run {
 export async function runSeed(settings: Settings): Promise<RunResult> {
   const before = { invariants: invariants.enabled, listener: probes.listener };
   invariants.enabled = true;
-  const run = settings.servers + settings.processes > 0 ? onServers(settings) : onReplicas(settings);
+  const run =
+    settings.servers + settings.processes > 0 ? onServers(settings) : onReplicas(settings);
   const { world } = run;
   const onUnhandled = (error: unknown): void =>
     world.violations.report('no unhandled rejections', stackOf(error));

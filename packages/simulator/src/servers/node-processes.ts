@@ -75,7 +75,8 @@ export class NodeProcesses {
 
   async untilReady(): Promise<void> {
     const cluster = this.#cluster;
-    for (const server of cluster.servers) while (!(await cluster.isReady(server))) await cluster.sleep(100);
+    for (const server of cluster.servers)
+      while (!(await cluster.isReady(server))) await cluster.sleep(100);
   }
 
   /** Ends a session process, and replaces it shortly. */

@@ -32,6 +32,8 @@ export interface SqlHost {
   readonly connectToPublisher?: ConnectToPublisher;
   /** Whether other nodes run transactions too. Default: never. */
   hasOtherNodes?(): boolean;
+  /** For `pg_postmaster_start_time()`. Default: now. */
+  readonly startedMs?: number | undefined;
   /** The identity of the cluster, against which commit tokens are checked. Default: none. */
   clusterUuid?(): string | undefined;
   /** Whether the catalog shard has a leader. Default: always. */
@@ -60,7 +62,7 @@ export class SqlEngine implements SharedState {
     this.transactionIds = new TransactionIds(database.env.clock, database.store, host.node ?? 1);
     database.store.storedCode.open = (transaction, origin) =>
       new SessionCodeRunner(this, transaction, origin);
-    this.startedMs = Math.floor(database.env.clock.nowMs());
+    this.startedMs = Math.floor(host.startedMs ?? database.env.clock.nowMs());
     database.runPolicy = (query) => this.#runPolicy(query);
     database.openTransactionSql = (transaction, client, settings) =>
       new TransactionSession(this, transaction, client, { text: '' }, settings);

@@ -25,7 +25,9 @@ import { assignedText, constantText, unknownSetting } from '../settings/setting-
 
 /** What the commands need of their session. */
 export interface CommandTarget
-  extends CopyTarget, Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener' | 'monitor'> {
+  extends
+    CopyTarget,
+    Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener' | 'monitor'> {
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;

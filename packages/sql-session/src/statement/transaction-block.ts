@@ -718,8 +718,10 @@ export class TransactionBlock implements ConstraintModes {
 
   /** Unlocks the tables of an abandoned schema change. If another node leads the catalog, its periodic recovery does so. */
   #recoverSchema(): void {
-    const recovery = this.#owner.access.database.store
-      .recoverSchema()
+    const { store } = this.#owner.access.database;
+    // The change counts as abandoned only once the leader has released its locks.
+    const releasing = store.takeReleases(this.#owner.lockSession);
+    const recovery = (releasing?.then(() => store.recoverSchema()) ?? store.recoverSchema())
       .catch((error: unknown) => {
         if (!isThemisError(error)) throw error;
       })

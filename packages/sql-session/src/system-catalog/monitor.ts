@@ -29,7 +29,9 @@ export interface Monitor {
   /** The process ids of all sessions in a namespace, including those that the user may not see. */
   pidsIn(namespace: string): Promise<readonly number[]>;
   /** Finds a snapshot that a session of another process of this node has exported. Default: there is none. */
-  findSnapshot?(name: string): Promise<{ readonly namespace: string; readonly timestamp: bigint } | undefined>;
+  findSnapshot?(
+    name: string,
+  ): Promise<{ readonly namespace: string; readonly timestamp: bigint } | undefined>;
   /** Returns false if there is no such session. @throws PERMISSION_DENIED */
   signal(pid: number, signal: SessionSignal): Promise<boolean>;
 }

@@ -102,7 +102,11 @@ export class LockTable {
   #sweepAtMs = 0;
   #drains = 0;
 
-  constructor(env: Pick<Env, 'clock' | 'timers' | 'random'>, keys: KeySpace, onChange?: LockListener) {
+  constructor(
+    env: Pick<Env, 'clock' | 'timers' | 'random'>,
+    keys: KeySpace,
+    onChange?: LockListener,
+  ) {
     this.#onChange = onChange;
     this.#env = env;
     this.#keys = keys;
@@ -266,6 +270,13 @@ export class LockTable {
       this.#wake(key);
     });
     holder.held.clear();
+  }
+
+  /** Extends the leases of a process that is known to exist, although it does not run. */
+  renewAllOf(node: number): void {
+    const expiresMs = this.#env.clock.monotonicMs() + lockLeaseMs;
+    for (const holder of this.#holders.values())
+      if (holder.node === node) holder.expiresMs = expiresMs;
   }
 
   /** Ends the holders of a process that is known to have ended, without waiting for their leases. */

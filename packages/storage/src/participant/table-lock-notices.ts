@@ -13,7 +13,12 @@ export interface LockChange {
   readonly modes: LockModes;
 }
 
-export type LockListener = (holder: Pick<LockChange, 'id' | 'session'>, key: KeyText, before: LockModes, after: LockModes) => void;
+export type LockListener = (
+  holder: Pick<LockChange, 'id' | 'session'>,
+  key: KeyText,
+  before: LockModes,
+  after: LockModes,
+) => void;
 
 const excludingWriters = conflictsOf(lockModes.intent);
 const idBytes = 4;

@@ -125,7 +125,10 @@ function Nodes({ nodes }: Pick<SizesBody, 'nodes'>): ReactElement {
   const format = useFormat();
   const bytes = useBytesColumn();
   const columns: Column<NodeSize>[] = [
-    { title: text.node, cell: ({ id, processes }) => (processes ? `${id} (${text.processes(processes)})` : id) },
+    {
+      title: text.node,
+      cell: ({ id, processes }) => (processes ? `${id} (${text.processes(processes)})` : id),
+    },
     {
       title: text.disk,
       cell: ({ disk }) =>

@@ -39,6 +39,7 @@ export function awaitTables(
 
 /** A table lock is taken on all shards, so one lock table is enough. A mirror has a copy of its owner's. */
 function anyLeader(replicas: ReadonlyMap<number, ShardStore>): ShardStore['context'] | undefined {
-  for (const { context } of replicas.values()) if (context.pipeline.isLeading || context.isMirror) return context;
+  for (const { context } of replicas.values())
+    if (context.pipeline.isLeading || context.isMirror) return context;
   return undefined;
 }

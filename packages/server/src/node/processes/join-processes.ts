@@ -1,6 +1,13 @@
 // The steps by which a node takes its role among several processes. `docs/internals/session-processes.md` has the design.
 import type { Env, Log, Network } from '@themisdb/base';
-import { OwnerLink, SessionLinks, type ClusterNodes, type ShardAccess } from '@themisdb/cluster';
+import {
+  OwnerLink,
+  patientLimits,
+  SessionLinks,
+  type ClusterNodes,
+  type ClusterNodesOptions,
+  type ShardAccess,
+} from '@themisdb/cluster';
 import { themisError } from '@themisdb/protocol';
 import type { Services } from '../../requests/services.ts';
 import type { OwnerRole, ProcessAddresses, SessionRole } from '../node-options.ts';
@@ -69,6 +76,9 @@ export function acceptSessions(
     shardCounts: () => ({ shardCount: data.shards.size, firstShardCount: data.firstShardCount }),
     answer: (request, asker) => desk.answer(request, asker),
     onEvicted: (process, reason) => role.onEvicted(process, reason),
+    onSilent(process) {
+      for (const { store } of data.shards.values()) store.context.locks.renewAllOf(process);
+    },
     onEnded(process) {
       desk.endAllOf(process);
       for (const { store } of data.shards.values()) store.context.locks.endAllOf(process);
@@ -76,9 +86,9 @@ export function acceptSessions(
   });
 }
 
-/** The supervisor reports the comings and goings of processes, so their channels need not. */
-export function withQuietPeers(env: Env): Env {
+/** The supervisor reports the comings and goings of processes, so their channels neither log them nor time out. */
+export function betweenProcesses(env: Env): Pick<ClusterNodesOptions, 'env' | 'channelLimits'> {
   const write: Log['write'] = (level, message, fields) =>
     env.log.write(level === 'error' ? level : 'debug', message, fields);
-  return { ...env, log: { write } };
+  return { env: { ...env, log: { write } }, channelLimits: patientLimits };
 }

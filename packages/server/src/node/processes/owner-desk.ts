@@ -5,12 +5,13 @@ import { LeasedSequences } from '@themisdb/coordinator';
 import { retryError } from '@themisdb/protocol';
 import type { IndexOwner, SequencePosition, SequenceWaiter } from '@themisdb/storage';
 import type { Services } from '../../requests/services.ts';
-import type {
-  ArgumentOf,
-  OwnerRequest,
-  ResultOf,
-  SentPosition,
-  SentWaiter,
+import {
+  loanMs,
+  type ArgumentOf,
+  type OwnerRequest,
+  type ResultOf,
+  type SentPosition,
+  type SentWaiter,
 } from './owner-requests.ts';
 
 /** The process that has sent a request. The signal aborts if it ends before the response. */
@@ -34,6 +35,11 @@ export class OwnerDesk {
   readonly #sequences: LeasedSequences;
   /** The logins whose passwords are being checked, by ticket. */
   readonly #logins = new Map<number, { readonly process: number; end(outcome: Outcome): void }>();
+  /** The blocks of sequence values that are in use, by ticket. */
+  readonly #loans = new Map<
+    number,
+    { readonly process: number; end(unused: readonly bigint[]): void }
+  >();
   #lastTicket = 0;
 
   constructor(services: Services) {
@@ -48,18 +54,18 @@ export class OwnerDesk {
     return this.#handlers[name](argument, asker);
   }
 
-  /** Frees the turns of the logins that a process had begun. */
+  /** Ends the logins that a process had begun, and its loans. */
   endAllOf(ended: number): void {
     for (const { process, end } of this.#logins.values()) if (process === ended) end('undecided');
+    for (const [loan, { process }] of this.#loans) if (process === ended) this.#endLoan(loan, []);
   }
 
   readonly #handlers: Handlers = {
-    drawValues: ({ id, count, waiter }, asker) =>
-      this.#draw(id, count, waiterOf(waiter, asker, count)),
-    giveBackValues: ({ id, values }) => {
-      const sequence = this.#services.data.store.catalog().byId(id);
-      if (sequence !== undefined) this.#sequences.giveBack(sequence, values.map(BigInt));
-    },
+    drawValues: async ({ id, count, waiter }, asker) =>
+      count === 1
+        ? { values: await this.#draw(id, 1, waiterOf(waiter, asker)) }
+        : await this.#lend(id, count, waiterOf(waiter, asker, count), asker),
+    endLoan: ({ loan, unused }) => this.#endLoan(loan, unused.map(BigInt)),
     setSequence: ({ id, position: { next, isCalled }, waiter }, asker) =>
       this.#sequences.set(
         this.#sequence(id),
@@ -85,6 +91,27 @@ export class OwnerDesk {
       requestLimit?.count(user, env.clock.monotonicMs());
     },
   };
+
+  async #lend(
+    id: number,
+    count: number,
+    waiter: SequenceWaiter,
+    { process }: Asker,
+  ): Promise<ResultOf<'drawValues'>> {
+    const loan = ++this.#lastTicket;
+    this.#loans.set(loan, { process, end: this.#sequences.lend(this.#sequence(id), loanMs) });
+    try {
+      return { values: await this.#draw(id, count, waiter), loan };
+    } catch (error) {
+      this.#endLoan(loan, []);
+      throw error;
+    }
+  }
+
+  #endLoan(loan: number, unused: readonly bigint[]): void {
+    this.#loans.get(loan)?.end(unused);
+    this.#loans.delete(loan);
+  }
 
   async #draw(id: number, count: number, waiter: SequenceWaiter): Promise<string[]> {
     const values: string[] = [];

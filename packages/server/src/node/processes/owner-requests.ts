@@ -1,6 +1,9 @@
 // What a session process asks of its owner, beside the calls of shards and of the engine: all that a node has only once.
 import type { AuditDetails, AuditEvent } from '@themisdb/auth';
 
+/** The time for which a process may use a block of sequence values, from before its request. */
+export const loanMs = 100;
+
 export interface SentPosition {
   readonly next: string;
   readonly isCalled: boolean;
@@ -18,9 +21,15 @@ interface OfIndex {
 
 /** The argument and the result of each request. Both travel as JSON. */
 interface OwnerRequests {
-  /** Returns at least one value, and fewer than `count` only before an error, as at the end of the sequence. */
-  drawValues: [{ id: number; count: number; waiter: SentWaiter }, string[]];
-  giveBackValues: [{ id: number; values: string[] }, void];
+  /**
+   * Returns at least one value, and fewer than `count` only before an error, as at the end of the sequence. If `count` is
+   * above 1, `endLoan` must follow.
+   */
+  drawValues: [
+    { id: number; count: number; waiter: SentWaiter },
+    { values: string[]; loan?: number },
+  ];
+  endLoan: [{ loan: number; unused: string[] }, void];
   setSequence: [{ id: number; position: SentPosition; waiter: SentWaiter }, void];
   sequencePosition: [number, SentPosition];
   reclaimSequence: [number, SentPosition | null];

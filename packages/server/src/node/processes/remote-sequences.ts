@@ -1,50 +1,57 @@
-import { fromInteger, type Awaitable, type Numeric } from '@themisdb/base';
+import { fromInteger, type Awaitable, type Clock, type Numeric } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { SequencePosition, Sequences, SequenceWaiter } from '@themisdb/storage';
 import type { OwnerServices } from './owner-services.ts';
-import type { SentPosition, SentWaiter } from './owner-requests.ts';
+import { loanMs, type SentPosition, type SentWaiter } from './owner-requests.ts';
 
 /** A statement takes blocks of values once it has drawn this many, or expects to. */
 const batchMin = 8;
 const blockMax = 8192;
 
-/** The draws of one statement from one sequence. */
-interface Draws {
-  count: number;
-  /** The values that it has taken and not used yet, last first. */
-  unused: bigint[];
+/** Values that the owner has lent to one statement. */
+interface Block {
+  readonly loan: number;
+  readonly schemaVersion: number;
+  readonly waiter: SequenceWaiter;
+  readonly expiresMs: number;
+  /** Last first. */
+  readonly unused: bigint[];
 }
 
 /**
  * The sequences of a session process. The owner hands out every value, so that values rise across all connections. A statement
- * with many rows takes blocks, and gives back the rest at its end.
+ * with many rows borrows blocks, and gives back the rest at its end. It uses a block for `loanMs` at most, and a change
+ * of the sequence waits for that time.
  */
 export class RemoteSequences implements Sequences {
   readonly #owner: OwnerServices;
+  readonly #clock: Clock;
   readonly #catchUp: () => Awaitable<void>;
-  /** The running statement of each session, by the id of the sequence. */
-  readonly #statements = new WeakMap<SequenceWaiter, Map<number, Draws>>();
+  /** By the id of the sequence. All sessions of the process draw from it. */
+  readonly #blocks = new Map<number, Block>();
+  /** The number of draws by the running statement of each session, by the id of the sequence. */
+  readonly #counts = new WeakMap<SequenceWaiter, Map<number, number>>();
 
-  constructor(owner: OwnerServices, catchUp: () => Awaitable<void>) {
+  constructor(owner: OwnerServices, clock: Clock, catchUp: () => Awaitable<void>) {
     this.#owner = owner;
+    this.#clock = clock;
     this.#catchUp = catchUp;
   }
 
-  next({ id }: CollectionInfo, waiter: SequenceWaiter): Awaitable<Numeric> {
-    const draws = this.#drawsOf(id, waiter);
-    const value = draws.unused.pop();
-    if (value === undefined) return this.#takeBlock(id, waiter, draws);
-    draws.count++;
-    return fromInteger(value);
+  next(sequence: CollectionInfo, waiter: SequenceWaiter): Awaitable<Numeric> {
+    const { id, schemaVersion } = sequence;
+    const drawn = this.#countDraw(id, waiter);
+    const block = this.#blocks.get(id);
+    const isUsable =
+      block?.schemaVersion === schemaVersion && this.#clock.monotonicMs() < block.expiresMs;
+    const value = isUsable ? block.unused.pop() : undefined;
+    return value === undefined ? this.#draw(sequence, waiter, drawn) : fromInteger(value);
   }
 
   endStatement(waiter: SequenceWaiter): void {
-    const statement = this.#statements.get(waiter);
-    if (statement === undefined) return;
-    this.#statements.delete(waiter);
-    for (const [id, { unused }] of statement)
-      if (unused.length > 0)
-        this.#owner.tell('giveBackValues', { id, values: unused.reverse().map(String) });
+    for (const id of this.#counts.get(waiter)?.keys() ?? [])
+      if (this.#blocks.get(id)?.waiter === waiter) this.#giveBack(id);
+    this.#counts.delete(waiter);
   }
 
   async release(): Promise<void> {
@@ -53,10 +60,12 @@ export class RemoteSequences implements Sequences {
   }
 
   async position({ id }: CollectionInfo): Promise<SequencePosition> {
+    this.#giveBack(id);
     return positionOf(await this.#owner.ask('sequencePosition', id));
   }
 
   async reclaim({ id }: CollectionInfo): Promise<SequencePosition | undefined> {
+    this.#giveBack(id);
     const position = await this.#owner.ask('reclaimSequence', id);
     return position === null ? undefined : positionOf(position);
   }
@@ -66,7 +75,7 @@ export class RemoteSequences implements Sequences {
     { next, isCalled }: SequencePosition,
     waiter: SequenceWaiter,
   ): Promise<void> {
-    this.#statements.get(waiter)?.delete(id);
+    this.#giveBack(id);
     const position = { next: String(next), isCalled };
     await this.#wait(
       waiter,
@@ -75,22 +84,48 @@ export class RemoteSequences implements Sequences {
     await this.#catchUp();
   }
 
-  #drawsOf(id: number, waiter: SequenceWaiter): Draws {
-    const statement = this.#statements.get(waiter) ?? new Map<number, Draws>();
-    const draws = statement.get(id) ?? { count: 0, unused: [] };
-    if (waiter.expectedDraws !== undefined) this.#statements.set(waiter, statement.set(id, draws));
-    return draws;
+  /** Returns the number of the statement's earlier draws. */
+  #countDraw(id: number, waiter: SequenceWaiter): number {
+    if (waiter.expectedDraws === undefined) return 0;
+    const counts = this.#counts.get(waiter) ?? new Map<number, number>();
+    const drawn = counts.get(id) ?? 0;
+    this.#counts.set(waiter, counts.set(id, drawn + 1));
+    return drawn;
   }
 
-  async #takeBlock(id: number, waiter: SequenceWaiter, draws: Draws): Promise<Numeric> {
-    const expected = (waiter.expectedDraws?.() ?? 1) - draws.count;
-    const wanted = expected > 0 && expected + draws.count >= batchMin ? expected : draws.count;
+  async #draw(
+    { id, schemaVersion }: CollectionInfo,
+    waiter: SequenceWaiter,
+    drawn: number,
+  ): Promise<Numeric> {
+    const total = waiter.expectedDraws?.() ?? 1;
+    const wanted = total > drawn && total >= batchMin ? total - drawn : drawn;
     const count = wanted < batchMin ? 1 : Math.min(wanted, blockMax);
+    const expiresMs = this.#clock.monotonicMs() + loanMs;
+    this.#giveBack(id);
     const asking = this.#owner.ask('drawValues', { id, count, waiter: sent(waiter) });
-    const [first, ...rest] = (await this.#wait(waiter, asking)).map(BigInt);
-    draws.unused = [...rest.reverse(), ...draws.unused];
-    draws.count++;
-    return fromInteger(first!);
+    // The block is kept even if the statement has been cancelled, so that it is given back with the next draw.
+    const keeping = asking.then(({ values: [first, ...rest], loan }) => {
+      if (loan !== undefined) {
+        this.#giveBack(id);
+        this.#blocks.set(id, {
+          loan,
+          schemaVersion,
+          waiter,
+          expiresMs,
+          unused: rest.map(BigInt).reverse(),
+        });
+      }
+      return fromInteger(BigInt(first!));
+    });
+    return await this.#wait(waiter, keeping);
+  }
+
+  #giveBack(id: number): void {
+    const block = this.#blocks.get(id);
+    if (block === undefined) return;
+    this.#blocks.delete(id);
+    this.#owner.tell('endLoan', { loan: block.loan, unused: block.unused.reverse().map(String) });
   }
 
   /** The wait ends with the statement, also if the owner is still waiting for a lock. */

@@ -328,7 +328,16 @@ export async function openQueries(
   const spill = disk && { disk, log: env.log, cipher: new EphemeralCipher() };
   if (spill !== undefined) await removeSpillFiles(spill);
   const loadSqlParser = loadPrecompiledParser;
-  return makeQueryEngine({ store, env, limits, spill, onTimeSlice, onFinish, loadSqlParser, idPrefix });
+  return makeQueryEngine({
+    store,
+    env,
+    limits,
+    spill,
+    onTimeSlice,
+    onFinish,
+    loadSqlParser,
+    idPrefix,
+  });
 }
 
 type WithRules = OpenDataOptions & { readonly rules: RulesFactory };

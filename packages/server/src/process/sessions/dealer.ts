@@ -4,10 +4,14 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import { bind, probeAfterMs } from '../../http/transport/http-front.ts';
 import type { SupervisedProcess } from './supervised-process.ts';
 
+/** A connection is closed if no process has taken it within this time. */
+const waitMsMax = 30_000;
+
 interface Waiting {
   readonly socket: Socket;
   readonly isSqlPort: boolean;
   readonly free: () => void;
+  readonly timer: NodeJS.Timeout;
 }
 
 /** Listens on the client ports, counts the connections, and deals them out to the session processes before their first byte. */
@@ -52,7 +56,8 @@ export class Dealer {
   deal(): void {
     const candidates = this.#candidates();
     if (candidates.length === 0) return;
-    for (const { socket, isSqlPort, free } of this.#waiting.splice(0)) {
+    for (const { socket, isSqlPort, free, timer } of this.#waiting.splice(0)) {
+      clearTimeout(timer);
       const first = this.#turn++ % candidates.length;
       const inTurn = [...candidates.slice(first), ...candidates.slice(0, first)];
       const chosen = inTurn.reduce((best, each) =>
@@ -64,7 +69,14 @@ export class Dealer {
 
   close(): void {
     for (const server of this.#servers) server.close();
-    for (const { socket } of this.#waiting.splice(0)) socket.destroy();
+    while (this.#waiting.length > 0) this.#refuseOldest();
+  }
+
+  #refuseOldest(): void {
+    const { socket, free, timer } = this.#waiting.shift()!;
+    clearTimeout(timer);
+    socket.destroy();
+    free();
   }
 
   async #listen(config: ServerConfig, isSqlPort: boolean): Promise<void> {
@@ -79,7 +91,8 @@ export class Dealer {
     const { remoteAddress: address = '' } = socket.on('error', () => undefined);
     const slot = this.#slots.lease({ user: address, credential: address });
     if (!slot.tryAdd(1)) return void socket.destroy();
-    this.#waiting.push({ socket, isSqlPort, free: () => slot.close() });
+    const timer = setTimeout(() => this.#refuseOldest(), waitMsMax);
+    this.#waiting.push({ socket, isSqlPort, free: () => slot.close(), timer });
     this.deal();
   }
 }

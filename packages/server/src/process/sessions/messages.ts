@@ -7,6 +7,7 @@ export interface StartCommand extends ProcessAddresses {
   readonly id: number;
   readonly config: ServerConfig;
   readonly clusterUuid: string;
+  readonly startedMs: number;
   /** The folder for the temporary files of the process. */
   readonly folder: string;
   /** The address at which clients reach the node. */

@@ -52,7 +52,7 @@ async function obey(command: Command, socket: Socket | undefined): Promise<void>
 }
 
 async function start(command: StartCommand): Promise<NonNullable<typeof running>> {
-  const { id, config, folder, watchdog, peers, link, clusterUuid } = command;
+  const { id, config, folder, watchdog, peers, link, clusterUuid, startedMs } = command;
   tuneGarbageCollector();
   limitYoungGeneration(config.memoryBytes);
   const json = makeJsonLog({ level: () => running?.node.logLevel ?? config.logLevel });
@@ -72,7 +72,7 @@ async function start(command: StartCommand): Promise<NonNullable<typeof running>
     {
       log,
       env: makeNodeEnv({ dataRoot: folder, log }),
-      processes: { role: 'session', id, peers, link, clusterUuid, ownerDisk, onLost },
+      processes: { role: 'session', id, peers, link, clusterUuid, startedMs, ownerDisk, onLost },
     },
     watchdog ? () => new Watchdog(config, log) : undefined,
   );

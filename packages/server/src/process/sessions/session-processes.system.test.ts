@@ -5,7 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { byEffort } from '@themisdb/testing/effort';
 import { needsLinux } from '@themisdb/testing/needs';
-import { freePortRange, ServerProcess, type AdditionalConfig } from '@themisdb/testing/server-process';
+import {
+  freePortRange,
+  ServerProcess,
+  type AdditionalConfig,
+} from '@themisdb/testing/server-process';
 import { until } from '@themisdb/testing/until';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -20,7 +24,8 @@ afterAll(async () => {
 });
 
 /** On SIGUSR2, a process fills its heap. */
-const leak = "data:text/javascript,process.on('SIGUSR2',()=>{for(const all=[];;)all.push(new Array(1e6).fill(1))})";
+const leak =
+  "data:text/javascript,process.on('SIGUSR2',()=>{for(const all=[];;)all.push(new Array(1e6).fill(1))})";
 
 async function makeServer(config: AdditionalConfig): Promise<ServerProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-processes-'));
@@ -45,7 +50,9 @@ async function valueOf(client: pg.Client, text: string): Promise<unknown> {
 }
 
 function childrenOf({ pid }: ServerProcess): number[] {
-  return (readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').match(/\d+/g) ?? []).map(Number);
+  return (readFileSync(`/proc/${pid}/task/${pid}/children`, 'latin1').match(/\d+/g) ?? []).map(
+    Number,
+  );
 }
 
 function isAlive(pid: number): boolean {
@@ -58,10 +65,13 @@ function isAlive(pid: number): boolean {
 
 /** The process that has the server's end of a connection. */
 function processOf(server: ServerProcess, client: pg.Client): number {
-  const { localPort } = (client as unknown as { connection: { stream: { localPort: number } } }).connection.stream;
+  const { localPort } = (client as unknown as { connection: { stream: { localPort: number } } })
+    .connection.stream;
   const hexOf = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0');
   const ends = `0100007F:${hexOf(client.port)} 0100007F:${hexOf(localPort)}`;
-  const line = readFileSync('/proc/net/tcp', 'latin1').split('\n').find((each) => each.includes(ends))!;
+  const line = readFileSync('/proc/net/tcp', 'latin1')
+    .split('\n')
+    .find((each) => each.includes(ends))!;
   const socket = `socket:[${line.trim().split(/ +/)[9]}]`;
   return childrenOf(server).find((pid) =>
     execFileSync('ls', ['-l', `/proc/${pid}/fd`], { encoding: 'latin1' }).includes(socket),
@@ -89,7 +99,10 @@ async function jsonOf<Body>({ url }: ServerProcess, path: string): Promise<Body>
 
 const untilAllServe = (server: ServerProcess): Promise<unknown> =>
   until(
-    () => jsonOf<{ nodes: { processes?: { up: number } }[] }>(server, '/api/admin/cluster').catch(() => undefined),
+    () =>
+      jsonOf<{ nodes: { processes?: { up: number } }[] }>(server, '/api/admin/cluster').catch(
+        () => undefined,
+      ),
     (topology) => topology?.nodes[0]!.processes?.up === 2,
   );
 
@@ -101,7 +114,9 @@ describe('a node with two session processes', needsLinux, () => {
     server = await makeServer({ processes: 2, memoryBytes: '3GiB' });
     await server.untilReady();
     [a, b] = await connectApart(server);
-    await a.query('CREATE TABLE t (id serial PRIMARY KEY, n int); INSERT INTO t (n) VALUES (0), (0)');
+    await a.query(
+      'CREATE TABLE t (id serial PRIMARY KEY, n int); INSERT INTO t (n) VALUES (0), (0)',
+    );
   });
 
   test('a read sees every commit that another process has acknowledged', async () => {
@@ -121,13 +136,16 @@ describe('a node with two session processes', needsLinux, () => {
     await a.query(statement);
     const before = await metricOf(server, 'themis_owner_calls_total');
     for (let n = 0; n < runs; n++) await a.query(statement);
-    expect(Math.round(((await metricOf(server, 'themis_owner_calls_total')) - before) / runs)).toBe(calls);
+    expect(Math.round(((await metricOf(server, 'themis_owner_calls_total')) - before) / runs)).toBe(
+      calls,
+    );
   });
 
   test('the values of a sequence rise across processes', async () => {
     await a.query('CREATE SEQUENCE s');
     const values = [];
-    for (const client of [a, b, a, a, b]) values.push(await valueOf(client, "SELECT nextval('s')::int"));
+    for (const client of [a, b, a, a, b])
+      values.push(await valueOf(client, "SELECT nextval('s')::int"));
     await b.query("SELECT nextval('s') FROM generate_series(1, 100)");
     expect([...values, await valueOf(b, "SELECT nextval('s')::int")]).toEqual([1, 2, 3, 4, 5, 106]);
   });
@@ -147,14 +165,18 @@ describe('a node with two session processes', needsLinux, () => {
     await a.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
     const name = await valueOf(a, 'SELECT pg_export_snapshot()');
     await b.query('UPDATE t SET n = 9 WHERE id = 2');
-    await b.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '${String(name)}'`);
+    await b.query(
+      `BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '${String(name)}'`,
+    );
     expect(await valueOf(b, 'SELECT n FROM t WHERE id = 2')).toBe(0);
     await Promise.all([a.query('COMMIT'), b.query('COMMIT')]);
   });
 
   test('the queries of all processes are listed, and can be stopped', async () => {
     const endless = 'SELECT count(*) FROM generate_series(1, 1e12)';
-    const failures = [a, b].map((client) => client.query(endless).catch((error: pg.DatabaseError) => error.code));
+    const failures = [a, b].map((client) =>
+      client.query(endless).catch((error: pg.DatabaseError) => error.code),
+    );
     const { queries } = await until(
       () => jsonOf<{ queries: { id: string }[] }>(server, '/queries'),
       (body) => body.queries.length === 2,
@@ -164,8 +186,12 @@ describe('a node with two session processes', needsLinux, () => {
   });
 
   test('operators see one node with its processes', async () => {
-    expect(await jsonOf(server, '/api/admin/cluster')).toMatchObject({ nodes: [{ id: 1, processes: { wanted: 2, up: 2 } }] });
-    expect(await jsonOf(server, '/api/admin/sizes')).toMatchObject({ nodes: [{ id: 1, processes: 2 }] });
+    expect(await jsonOf(server, '/api/admin/cluster')).toMatchObject({
+      nodes: [{ id: 1, processes: { wanted: 2, up: 2 } }],
+    });
+    expect(await jsonOf(server, '/api/admin/sizes')).toMatchObject({
+      nodes: [{ id: 1, processes: 2 }],
+    });
     expect(await metricOf(server, 'themis_session_processes')).toBe(2);
   });
 
@@ -174,24 +200,30 @@ describe('a node with two session processes', needsLinux, () => {
     ['is killed', 'SIGKILL'],
     ['runs out of memory', 'SIGUSR2'],
     ...byEffort<[string, NodeJS.Signals][]>([], [], [['is stopped', 'SIGSTOP']]),
-  ])('a process that %s ends only its own connections, frees its locks and is replaced', async (_, signal) => {
-    await a.query('BEGIN; UPDATE t SET n = -1 WHERE id = 2; SELECT pg_advisory_lock(8)');
-    const ended = once(a, 'end').catch(() => undefined);
-    process.kill(processOf(server, a), signal);
-    await b.query('UPDATE t SET n = 5 WHERE id = 1');
-    expect(await valueOf(b, 'UPDATE t SET n = n WHERE id = 2 RETURNING n')).toBe(9);
-    await b.query('SELECT pg_advisory_xact_lock(8)');
-    await ended;
-    await untilAllServe(server);
-    [a, b] = await connectApart(server);
-    expect(await valueOf(a, 'SELECT n FROM t WHERE id = 1')).toBe(5);
-  });
+  ])(
+    'a process that %s ends only its own connections, frees its locks and is replaced',
+    async (_, signal) => {
+      await a.query('BEGIN; UPDATE t SET n = -1 WHERE id = 2; SELECT pg_advisory_lock(8)');
+      const ended = once(a, 'end').catch(() => undefined);
+      process.kill(processOf(server, a), signal);
+      await b.query('UPDATE t SET n = 5 WHERE id = 1');
+      expect(await valueOf(b, 'UPDATE t SET n = n WHERE id = 2 RETURNING n')).toBe(9);
+      await b.query('SELECT pg_advisory_xact_lock(8)');
+      await ended;
+      await untilAllServe(server);
+      [a, b] = await connectApart(server);
+      expect(await valueOf(a, 'SELECT n FROM t WHERE id = 1')).toBe(5);
+    },
+  );
 
   test('a killed owner leaves no process behind, and the folder opens with any number of processes', async () => {
     const children = childrenOf(server);
     await a.query('UPDATE t SET n = 77 WHERE id = 1');
     await server.kill();
-    await until(() => children.filter(isAlive), (alive) => alive.length === 0);
+    await until(
+      () => children.filter(isAlive),
+      (alive) => alive.length === 0,
+    );
     server.configure({ processes: 1 });
     server.start();
     await server.untilReady();
@@ -201,24 +233,39 @@ describe('a node with two session processes', needsLinux, () => {
   });
 });
 
-test('each process has the certificate, failed logins are throttled together, and a stop ends all', needsLinux, async () => {
-  const password = 'a long secret';
-  const server = await makeServer({ processes: 2, memoryBytes: '3GiB', password, limits: { passwordCost: 10 } });
-  const logIn = (given: string): Promise<pg.Client> =>
-    connect(server, { password: given, ssl: { rejectUnauthorized: false } });
-  const first = await until(() => logIn(password).catch(() => undefined));
-  const second = await until(
-    () => logIn(password),
-    (client) => processOf(server, client) !== processOf(server, first!),
-  );
-  await first!.query("CREATE ROLE ann LOGIN SUPERUSER PASSWORD 'another secret'");
-  const ann = await connect(server, { user: 'ann', database: 'postgres', password: 'another secret', ssl: { rejectUnauthorized: false } });
-  await second.query('DROP ROLE ann');
-  await expect(ann.query('SELECT 1')).rejects.toThrow();
-  const messages = [];
-  for (let n = 0; n < 8; n++) messages.push(await logIn('wrong').catch((error: Error) => error.message));
-  expect(messages.at(-1)).toMatch(/too many/);
-  const children = childrenOf(server);
-  await server.stop();
-  expect([server.exitCode, children.filter(isAlive)]).toEqual([0, []]);
-});
+test(
+  'each process has the certificate, failed logins are throttled together, and a stop ends all',
+  needsLinux,
+  async () => {
+    const password = 'a long secret';
+    const server = await makeServer({
+      processes: 2,
+      memoryBytes: '3GiB',
+      password,
+      limits: { passwordCost: 10 },
+    });
+    const logIn = (given: string): Promise<pg.Client> =>
+      connect(server, { password: given, ssl: { rejectUnauthorized: false } });
+    const first = await until(() => logIn(password).catch(() => undefined));
+    const second = await until(
+      () => logIn(password),
+      (client) => processOf(server, client) !== processOf(server, first!),
+    );
+    await first!.query("CREATE ROLE ann LOGIN SUPERUSER PASSWORD 'another secret'");
+    const ann = await connect(server, {
+      user: 'ann',
+      database: 'postgres',
+      password: 'another secret',
+      ssl: { rejectUnauthorized: false },
+    });
+    await second.query('DROP ROLE ann');
+    await expect(ann.query('SELECT 1')).rejects.toThrow();
+    const messages = [];
+    for (let n = 0; n < 8; n++)
+      messages.push(await logIn('wrong').catch((error: Error) => error.message));
+    expect(messages.at(-1)).toMatch(/too many/);
+    const children = childrenOf(server);
+    await server.stop();
+    expect([server.exitCode, children.filter(isAlive)]).toEqual([0, []]);
+  },
+);

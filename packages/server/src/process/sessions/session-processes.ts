@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, utimes } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { limitsOfSession, type ProcessPlan } from '../../config/processes.ts';
@@ -18,9 +18,7 @@ const ownerId = 1;
 const firstSessionId = 901;
 /** The time that a process gets to close, after its requests have been aborted. */
 const closingMs = 15_000;
-const checkEveryMs = 1000;
-/** A process that has been silent for this long has been stopped, or cannot run. */
-const silentMsMax = 60_000;
+const touchEveryMs = 600_000;
 
 /** The session processes of a node, as their owner sees them. It takes the place of the node's own ports. */
 export class SessionProcesses implements ClientPort {
@@ -32,7 +30,6 @@ export class SessionProcesses implements ClientPort {
   /** Only this user can enter it. The data folder could be too deep for the path of a socket. */
   readonly #sockets = mkdtempSync(join(tmpdir(), 'themisdb-'));
   readonly #processes = new Map<number, SupervisedProcess>();
-  readonly #silentMs = new Map<number, number>();
   #dealer: Dealer | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -56,10 +53,9 @@ export class SessionProcesses implements ClientPort {
   /** Opens the ports, and resolves when all processes serve them. @throws CONFIG_INVALID if a port is in use. */
   async start(node: DatabaseNode, watchdog: boolean): Promise<void> {
     const { peers, link } = this.role;
-    const isUp = (id: number): boolean => node.nodes.peerOf(id)?.state === 'up';
     const dealer = (this.#dealer = await Dealer.open(this.#config, () => {
       const serving = [...this.#processes.values()].filter(({ isServing }) => isServing);
-      const responding = serving.filter(({ id }) => isUp(id));
+      const responding = serving.filter(({ id }) => node.sessionLinks!.isResponding(id));
       return responding.length > 0 ? responding : serving;
     }));
     this.port = dealer.port;
@@ -77,6 +73,7 @@ export class SessionProcesses implements ClientPort {
       link,
       watchdog,
       url: this.url,
+      startedMs: node.env.clock.nowMs(),
       clusterUuid: node.nodes.clusterUuid!,
     };
     for (const { id } of peers.slice(1)) {
@@ -85,7 +82,7 @@ export class SessionProcesses implements ClientPort {
       this.#processes.set(id, new SupervisedProcess(command, node.env.log, () => dealer.deal()));
     }
     await Promise.all([...this.#processes.values()].map((each) => each.start()));
-    this.#timer = setInterval(() => this.#endSilent(isUp), checkEveryMs);
+    this.#timer = setInterval(() => this.#touchSockets(), touchEveryMs);
   }
 
   reload(config: ServerConfig): void {
@@ -102,12 +99,11 @@ export class SessionProcesses implements ClientPort {
     rmSync(this.#sockets, { recursive: true, force: true });
   }
 
-  #endSilent(isUp: (id: number) => boolean): void {
-    for (const [id, each] of this.#processes) {
-      const silentMs =
-        each.isServing && !isUp(id) ? (this.#silentMs.get(id) ?? 0) + checkEveryMs : 0;
-      this.#silentMs.set(id, silentMs);
-      if (silentMs > silentMsMax) each.kill(`it has not responded for ${silentMsMax / 1000} s`);
-    }
+  /** Programs that clean the temporary folder remove what looks unused. */
+  #touchSockets(): void {
+    const { peers, link } = this.role;
+    const now = new Date();
+    for (const path of [this.#sockets, link, ...peers.map(({ address }) => address)])
+      utimes(path, now, now, () => undefined);
   }
 }

@@ -13,7 +13,11 @@ function messagesFor(sessions: number, utilizations: readonly number[]): string[
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const stop = suggestProcesses(sessions, { write: (_, message) => messages.push(message) });
   for (const utilization of utilizations) {
-    vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ idle: 0, active: 0, utilization });
+    vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({
+      idle: 0,
+      active: 0,
+      utilization,
+    });
     vi.advanceTimersByTime(10_000);
   }
   stop();
@@ -23,7 +27,9 @@ function messagesFor(sessions: number, utilizations: readonly number[]): string[
 const busy = (samples: number): number[] => Array.from({ length: samples }, () => 0.95);
 
 test('a saturated event loop leads to one suggestion', () => {
-  expect(messagesFor(7, busy(20))).toEqual([expect.stringContaining('--processes auto, 7 processes')]);
+  expect(messagesFor(7, busy(20))).toEqual([
+    expect.stringContaining('--processes auto, 7 processes'),
+  ]);
 });
 
 test('short bursts lead to no suggestion, and neither does a small machine', () => {

@@ -39,15 +39,7 @@ export interface Topology {
 
 /** The status that this node reports to clients and other nodes. */
 export function ownStatus(
-  {
-    cluster,
-    data,
-    database,
-    audit,
-    growth,
-    disk,
-    certificates,
-  }: Pick<Services, 'cluster' | 'data' | 'database' | 'audit' | 'growth' | 'disk' | 'certificates'>,
+  { cluster, data, database, audit, growth, disk, certificates, sessionLinks }: Services,
   knownShardsVersion?: string,
 ): NodeStatus {
   const { readiness, shardsVersion } = cluster;
@@ -67,7 +59,10 @@ export function ownStatus(
     sync_ms: data.diskHealth.syncMs,
     disk: disk?.read(),
     damaged: data.integrity.status().damage.length || undefined,
-    processes: cluster.nodes.sessionProcesses,
+    processes: sessionLinks && {
+      wanted: cluster.nodes.processIds.length - 1,
+      up: sessionLinks.respondingCount,
+    },
     clock_offset_ms: data.clock.isOffset ? data.clock.offsetMs : undefined,
     retention_held_ms: data.clock.heldMs > 0 ? data.clock.heldMs : undefined,
     certificate_days:

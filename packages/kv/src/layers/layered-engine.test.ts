@@ -1,20 +1,12 @@
 import { runKvModelCheck } from '@themisdb/testing/kv-contract';
-import { hasCode, toHex, type Prng } from '@themisdb/base';
-import { makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { hasCode, toHex } from '@themisdb/base';
+import { makeSimEnv } from '@themisdb/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withApplyBuffer } from '../buffer/apply-buffer.ts';
-import type {
-  KvBatch,
-  KvEngine,
-  KvEntry,
-  KvRange,
-  KvSnapshot,
-  KvWrite,
-  ScanOptions,
-} from '../engine.ts';
+import type { KvBatch, KvEngine, KvEntry, KvRange, KvSnapshot, KvWrite } from '../engine.ts';
 import { makeMemoryEngine } from '../memory/memory-engine.ts';
-import { entriesOfBlock, filterBlock, removalMarker, scanBlocks } from '../runs/block.ts';
+import { entriesOfBlock, filterBlock, scanBlocks } from '../runs/block.ts';
 import { packEntries, packRuns, piecesOf, scanFiles } from '../runs/pack.ts';
 import { readRun } from '../runs/run-format.ts';
 import {
@@ -30,7 +22,7 @@ import {
   tiny,
 } from '../testing/layers.ts';
 import { spanOf } from './inner-keys.ts';
-import { withLayers, type LayersOptions } from './layered-engine.ts';
+import { withLayers } from './layered-engine.ts';
 
 /** Copies a snapshot as a replica move does, and returns the number of files that passed unchanged. */
 async function copy(

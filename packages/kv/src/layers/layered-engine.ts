@@ -31,7 +31,6 @@ import type {
   KvSpan,
   KvWrite,
 } from '../engine.ts';
-import type { OwnerCalls } from '../mirror/base.ts';
 import { eachOperation } from '../puts.ts';
 import {
   blockOf,
@@ -95,11 +94,19 @@ export interface Settings extends MaintenanceOptions, DeltaCacheOptions {
   readonly trimKeys: number;
   /** Default 1000. */
   readonly openFilesMax: number;
-  readonly owner: Pick<OwnerCalls, 'trim' | 'inspect'> | undefined;
+  readonly owner: LayersOwner | undefined;
 }
 
 type Tunable =
   'foldKeys' | 'fileBytes' | 'blockBytes' | 'trimKeys' | 'openFilesMax' | 'deltaCacheBytes';
+/** What the layers of a mirror report to the process that can change the files. */
+export interface LayersOwner {
+  /** Reports a span of a region in which a scan has found only tombstones. */
+  trim(region: Uint8Array, gte: Uint8Array, lt: Uint8Array): void;
+  /** Reports a run file that has failed a checksum, and resolves when the owner has tried to mend it. */
+  inspect(file: number): Promise<void>;
+}
+
 export type LayersOptions = Omit<Settings, Tunable | 'owner'> & Partial<Pick<Settings, Tunable>>;
 
 /**

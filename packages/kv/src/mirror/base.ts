@@ -9,13 +9,14 @@ import type {
   ReadOptions,
   ScanOptions,
 } from '../engine.ts';
+import type { LayersOwner } from '../layers/layered-engine.ts';
 import { keyAfter } from '../runs/block.ts';
 
 /**
  * The calls of a mirror to its owner. A base is a snapshot of the engine beneath the owner's
  * layers, and is named by a number.
  */
-export interface OwnerCalls {
+export interface OwnerCalls extends LayersOwner {
   get(base: number, keys: readonly Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
   scan(base: number, request: PageRequest): Promise<Page>;
   approximateSize(range: KvRange): Promise<number>;
@@ -23,10 +24,6 @@ export interface OwnerCalls {
   releaseBase(base: number): void;
   /** The mirror has read all earlier segments of the feed. */
   reachSegment(segment: number): void;
-  /** Reports a span of a region in which a scan has found only tombstones. */
-  trim(region: Uint8Array, gte: Uint8Array, lt: Uint8Array): void;
-  /** Reports a run file that has failed a checksum, and resolves when the owner has tried to mend it. */
-  inspect(file: number): Promise<void>;
 }
 
 export interface PageRequest extends KvRange {

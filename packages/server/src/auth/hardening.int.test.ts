@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type ConnectionOptions } from 'node:tls';
-import { auditEvents, UserTraffic } from '@themisdb/auth';
+import { auditEvents, RequestsPerSecond, UserTraffic } from '@themisdb/auth';
 import { silentLog } from '@themisdb/base';
 import { longTest } from '@themisdb/testing/effort';
 import { afterAll, expect, test } from 'vitest';
@@ -199,7 +199,7 @@ test('a secured node reaches a metadata store on another machine by TLS only', (
 });
 
 test('the rate limit covers all keys of a user and does not affect other users', () => {
-  const traffic = new UserTraffic({ count: () => undefined }, 2);
+  const traffic = new UserTraffic({ count: () => undefined }, new RequestsPerSecond(2));
   const send = (name: string, nowMs: number): void =>
     traffic.admit({ type: 'user', name, token: String(nowMs) }, '', nowMs);
   for (const nowMs of [0, 1]) send('anna', nowMs);

@@ -1,6 +1,17 @@
 import { readFileSync } from 'node:fs';
 import type { Workload } from '../../harness/workload.ts';
-import { compare, comparison, copy, datasetPath, drawn, writeCsv } from './comparison.ts';
+import type { System } from '../../peers/library.ts';
+import {
+  compare,
+  compareVariants,
+  comparison,
+  copy,
+  datasetPath,
+  drawn,
+  tenantPolicy,
+  writeCsv,
+  type Case,
+} from './comparison.ts';
 
 const centre = 'ST_MakePoint($1, $2)::geography';
 
@@ -11,29 +22,31 @@ export const geo: Workload = comparison(
     const places = lines.map((line) => line.split(','));
     const setup = [
       'CREATE EXTENSION postgis',
-      'CREATE TABLE places (zip text PRIMARY KEY, location geography)',
+      'CREATE TABLE places (id int PRIMARY KEY, tenant int, zip text, location geography)',
       'CREATE TABLE counties (id int PRIMARY KEY, area geography)',
       copy(
         'places',
         writeCsv(
           context,
           'places',
-          places.map(([zip, y, x]) => [zip, `POINT(${x} ${y})`]),
+          places.map(([zip, y, x], id) => [id, id % 4, zip, `POINT(${x} ${y})`]),
         ),
       ),
       copy('counties', writeCsv(context, 'counties', [...counties().entries()])),
       'CREATE INDEX ON places USING gist (location)',
+      tenantPolicy('places'),
     ];
     const runs = drawn((prng) => {
       const [, y, x] = prng.pick(places);
       return [x, y].map((degrees) => Number(degrees) + prng.between(-500, 500) / 10_000);
     });
-    yield* compare(context, await systems.themis(setup), () => systems.postgres('PostGIS', setup), [
-      {
-        what: 'ten nearest',
-        sql: `SELECT zip FROM places ORDER BY location <-> ${centre}, zip LIMIT 10`,
-        runs,
-      },
+    const nearest: Case = {
+      what: 'ten nearest',
+      sql: `SELECT zip FROM places ORDER BY location <-> ${centre}, zip LIMIT 10`,
+      runs,
+    };
+    const main: Case[] = [
+      nearest,
       {
         what: 'within 20 km',
         sql: `SELECT zip FROM places WHERE ST_DWithin(location, ${centre}, 20000)`,
@@ -41,9 +54,26 @@ export const geo: Workload = comparison(
       },
       {
         what: 'join with 275 counties',
-        sql: 'SELECT id, count(*) FROM counties JOIN places ON ST_Covers(area, location) WHERE id % 10 = $1 GROUP BY id',
+        sql: 'SELECT c.id, count(*) FROM counties c JOIN places ON ST_Covers(area, location) WHERE c.id % 10 = $1 GROUP BY c.id',
         runs: Array.from({ length: 10 }, (_, rest) => [rest]),
       },
+    ];
+    const own = await systems.themis(setup);
+    const peer = await systems.postgres('PostGIS', setup);
+    const filtered = nearest.sql.replace('ORDER', "WHERE zip LIKE '%7' ORDER");
+    yield* compare(context, own, () => peer, [
+      ...main,
+      { ...nearest, what: 'ten nearest, with a filter', sql: filtered },
+      { ...nearest, what: 'ten nearest, as an ORM sends them', isUnprepared: true },
+    ]);
+    const startSharded = (): Promise<System> => systems.themis(setup, 4);
+    yield* compareVariants(context, { own, peer, startSharded }, main);
+
+    await own.query('RESET ROLE');
+    const write = `UPDATE places SET location = ST_MakePoint(-120 + $1::int / 500.0, 30 + $1::int % 170 / 10.0)
+      WHERE id = $1::int * 7919 % ${places.length}`;
+    yield* compare(context, own, () => peer, [
+      { ...nearest, what: 'ten nearest, beside a writer', write },
     ]);
   },
 );

@@ -11,7 +11,7 @@ import {
   type Case,
   type Systems,
 } from './comparison.ts';
-import { embed, linesOf } from './vector-search.ts';
+import { compareNearest, embed, linesOf } from './vector-search.ts';
 
 /** The smallest node has 32 MiB for its indexes, and keeps a sixth of that for merges. */
 const smallNode = { memoryBytes: '640MiB', cacheBytes: (5 / 6) * 32 * 2 ** 20 };
@@ -33,7 +33,7 @@ export const largeTextIndex: Workload = comparison(
       ),
       `CREATE INDEX large ON passages USING gin (${words})`,
     ];
-    yield* withBothCaches(context, systems, setup, {
+    yield* withBothCaches(context, await systems.themis(setup), {
       what: 'ten best',
       sql: `SELECT id FROM passages, plainto_tsquery('english', $1) q WHERE ${words} @@ q ORDER BY bm25(${words}, q) DESC LIMIT 10`,
       runs: searches(all, 2000).map((each) => [each]),
@@ -44,21 +44,27 @@ export const largeTextIndex: Workload = comparison(
 export const largeVectorIndex: Workload = comparison(
   {
     name: 'large-vector-index',
-    title: 'searches in a vector index of four times its cache',
+    title:
+      'searches in a large vector index, beside pgvector, and with a cache of under a quarter of its size',
     defaults: { rows: 385_000 },
   },
   async function* (context, systems) {
     const all = definitions();
     const setup = [
+      'CREATE EXTENSION vector',
       'CREATE TABLE passages (id serial PRIMARY KEY, e vector(256))',
       `\\copy passages (e) FROM '${embed(context, passages(all, context.rows, 1))}'`,
       'CREATE INDEX large ON passages USING hnsw (e vector_cosine_ops)',
     ];
-    yield* withBothCaches(context, systems, setup, {
+    const search: Case = {
       what: 'ten nearest',
       sql: 'SELECT id FROM passages ORDER BY e <=> $1 LIMIT 10',
-      runs: linesOf(embed(context, searches(all, 100))).map((each) => [each]),
-    });
+      runs: linesOf(embed(context, searches(all, 2000))).map((each) => [each]),
+    };
+    const own = await systems.themis(setup);
+    const peer = await systems.postgres('pgvector', setup);
+    yield* compareNearest(context, own, peer, [{ ...search, what: 'ten nearest, cached' }]);
+    yield* withBothCaches(context, own, search);
   },
 );
 
@@ -73,11 +79,9 @@ function passages(all: readonly string[], count: number, lengthMin: number): str
 /** Measures a search on a node that can cache the whole index, and again after a restart as the smallest node. */
 async function* withBothCaches(
   context: Context,
-  systems: Systems,
-  setup: readonly string[],
+  large: Awaited<ReturnType<Systems['themis']>>,
   search: Case,
 ): AsyncIterable<Result> {
-  const large = await systems.themis(setup);
   const [size] = await large.query("SELECT pg_relation_size('large')");
   yield ours('size of the index', Number(size![0]) / smallNode.cacheBytes, '× cache');
   const cached = await measure(context, large, search);

@@ -4,22 +4,25 @@ import { existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { searches, synsets } from '../../harness/definitions.ts';
 import { benchPath } from '../../harness/paths.ts';
-import type { Context, Workload } from '../../harness/workload.ts';
+import type { Context, Result, Workload } from '../../harness/workload.ts';
+import type { Rows, System } from '../../peers/library.ts';
 import {
   agreement,
-  answersOf,
   chosen,
+  compare,
   comparison,
   copy,
   executionsMax,
+  loadCosts,
   measure,
   sample,
+  tenantPolicy,
   writeCsv,
+  type Case,
 } from './comparison.ts';
 
 const nearest = 'ORDER BY e <=> $1';
 const clauses = {
-  'ten nearest': nearest,
   'second sort key': `${nearest}, id`,
   'within a distance': `WHERE e <=> $1 < 0.4 ${nearest}`,
   'one topic, 6 %': `WHERE topic = 5 ${nearest}`,
@@ -27,6 +30,9 @@ const clauses = {
   'LIKE, 5 %': `WHERE title LIKE '%er' ${nearest}`,
 };
 const recallMin = 0.95;
+const recallQueries = 100;
+/** The values of pgvector's `ef_search` that are tried. */
+const widths = [10, 20, 30, 40, 60, 80, 120, 160, 240, 320, 640];
 
 export const vectorSearch: Workload = comparison(
   {
@@ -35,59 +41,122 @@ export const vectorSearch: Workload = comparison(
     defaults: { rows: 30_000 },
   },
   async function* (context, systems) {
-    const all = sample(synsets(), context.rows);
-    const texts = all.map(({ definition }) => definition);
-    const vectors = linesOf(embed(context, texts));
-    const runs = linesOf(embed(context, searches(texts, executionsMax))).map((target) => [target]);
-    const rows = all.map(({ topic, word }, id) => [
-      id,
-      topic,
-      ((id * 7919) % 10_000) / 100,
-      word,
-      vectors[id],
-    ]);
-    const setup = [
-      'CREATE EXTENSION vector',
-      'CREATE TABLE items (id int PRIMARY KEY, topic int, price float8, title text, e vector(256))',
-      copy('items', writeCsv(context, 'items', rows)),
-      'CREATE INDEX ON items USING hnsw (e vector_cosine_ops)',
-    ];
+    const { setup, runs } = itemsOf(context, 256);
     const own = await systems.themis(setup);
     const peer = await systems.postgres('pgvector', setup);
-    await peer.query('SET hnsw.iterative_scan = strict_order');
-    const cases = Object.entries(clauses).map(([what, clause]) => ({ what, clause }));
-    for (const { what, clause } of chosen(context, cases)) {
-      const sql = `SELECT id FROM items ${clause} LIMIT 10`;
-      const search = { what, sql, runs };
-      const exact = await answersOf(peer, {
-        ...search,
-        sql: sql.replace(nearest, 'ORDER BY 0 + (e <=> $1)'),
-      });
-      // pgvector gets the fastest setting that reaches ThemisDB's default recall.
-      for (const width of [20, 40, 80, 160, 320, 640]) {
-        await peer.query(`SET hnsw.ef_search = ${width}`);
-        if (agreement(await answersOf(peer, search), exact) >= recallMin) break;
-      }
-      for (const system of [own, peer]) {
-        const { result, answers } = await measure(context, system, search);
-        yield { ...result, note: `recall ${agreement(answers, exact).toFixed(3)}` };
-      }
+    yield* loadCosts('COPY of a vector', '\\copy', context.rows, [own, peer]);
+    yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
+    const plain: Case = { what: 'ten nearest', sql: searchBy(nearest), runs };
+    const variant = (name: string): Case => ({ ...plain, what: `ten nearest, ${name}` });
+    yield* compareNearest(context, own, peer, [
+      plain,
+      ...Object.entries(clauses).map(([what, clause]) => ({ what, sql: searchBy(clause), runs })),
+      { ...variant('as an ORM sends them'), isUnprepared: true },
+    ]);
+    yield* compare(context, own, () => peer, [
+      { what: 'exact search', sql: exactly(plain.sql), runs, agreementMin: 0.99 },
+    ]);
+
+    for (const system of [own, peer]) {
+      await system.query(`SET request.jwt.claims = '{"tenant": 1}'`);
+      await system.query('SET ROLE reader');
+    }
+    yield* compareNearest(context, own, peer, [variant('under a policy')]);
+    for (const system of [own, peer]) await system.query('RESET ROLE');
+    for (const sharded of chosen(context, [variant('4 shards')]))
+      yield* compareNearest(context, await systems.themis(setup, 4), peer, [sharded]);
+    const write = `UPDATE items SET e = e + e WHERE id = $1::int * 7919 % ${context.rows}`;
+    yield* compareNearest(context, own, peer, [{ ...variant('beside a writer'), write }]);
+
+    for (const long of chosen(context, [variant('768 components')])) {
+      const items = itemsOf(context, 768);
+      const ownLong = await systems.themis(items.setup);
+      const peerLong = await systems.postgres('pgvector', items.setup);
+      yield* loadCosts('COPY, 768 components', '\\copy', context.rows, [ownLong, peerLong]);
+      yield* compareNearest(context, ownLong, peerLong, [{ ...long, runs: items.runs }]);
     }
   },
 );
 
+function itemsOf(context: Context, dimension: Dimension): { setup: string[]; runs: Case['runs'] } {
+  const all = sample(synsets(), context.rows);
+  const texts = all.map(({ definition }) => definition);
+  const vectors = linesOf(embed(context, texts, dimension));
+  const targets = linesOf(embed(context, searches(texts, executionsMax), dimension));
+  const rows = all.map(({ topic, word }, id) => {
+    const price = ((id * 7919) % 10_000) / 100;
+    return [id, id % 4, topic, price, word, vectors[id]];
+  });
+  const setup = [
+    'CREATE EXTENSION vector',
+    `CREATE TABLE items (id int PRIMARY KEY, tenant int, topic int, price float8, title text, e vector(${dimension}))`,
+    copy('items', writeCsv(context, `items-${dimension}`, rows)),
+    'CREATE INDEX ON items USING hnsw (e vector_cosine_ops)',
+    tenantPolicy('items'),
+  ];
+  return { setup, runs: targets.map((target) => [target]) };
+}
+
+function searchBy(clause: string): string {
+  return `SELECT id FROM items ${clause} LIMIT 10`;
+}
+
+/** No index serves the sum. */
+function exactly(sql: string): string {
+  return sql.replace(nearest, 'ORDER BY 0 + (e <=> $1)');
+}
+
+/** Measures approximate searches. pgvector gets the fastest setting that reaches ThemisDB's default recall. */
+export async function* compareNearest(
+  context: Context,
+  own: System,
+  peer: System,
+  cases: readonly Case[],
+): AsyncIterable<Result> {
+  await peer.query('SET hnsw.iterative_scan = strict_order');
+  for (const search of chosen(context, cases)) {
+    const exact = await answersOf(peer, { ...search, sql: exactly(search.sql) });
+    const recallOf = async (system: System): Promise<number> =>
+      agreement(await answersOf(system, search), exact);
+    for (const width of widths) {
+      await peer.query(`SET hnsw.ef_search = ${width}`);
+      if ((await recallOf(peer)) >= recallMin) break;
+    }
+    for (const system of [own, peer]) {
+      const { result } = await measure(context, system, search);
+      yield { ...result, note: `recall ${(await recallOf(system)).toFixed(3)}` };
+    }
+  }
+}
+
+async function answersOf(system: System, { sql, runs }: Case): Promise<Rows[]> {
+  const answers: Rows[] = [];
+  for (const params of runs.slice(0, recallQueries)) answers.push(await system.query(sql, params));
+  return answers;
+}
+
+type Dimension = 256 | 768;
+
 /** Returns the path of a file with the vector of each text on a line. */
-export function embed({ inputs }: Context, texts: readonly string[]): string {
+export function embed(
+  { inputs }: Context,
+  texts: readonly string[],
+  dimension: Dimension = 256,
+): string {
   const input = texts.join('\n');
   const path = join(
     inputs,
-    `vectors-${createHash('sha256').update(input).digest('hex').slice(0, 12)}.txt`,
+    `vectors-${dimension}-${createHash('sha256').update(input).digest('hex').slice(0, 12)}.txt`,
   );
   if (!existsSync(path)) {
     mkdirSync(inputs, { recursive: true });
-    execFileSync('python3', [benchPath('workloads/models/embed_words.py'), `${path}.part`], {
-      input,
-    });
+    execFileSync(
+      'python3',
+      [benchPath('workloads/models/embed_words.py'), `${path}.part`, String(dimension)],
+      {
+        input,
+      },
+    );
     renameSync(`${path}.part`, path);
   }
   return path;

@@ -9,6 +9,7 @@ import {
   datasetPath,
   drawn,
   tenantPolicy,
+  variantOf,
   writeCsv,
   type Case,
 } from './comparison.ts';
@@ -73,7 +74,7 @@ export const geo: Workload = comparison(
     const write = `UPDATE places SET location = ST_MakePoint(-120 + $1::int / 500.0, 30 + $1::int % 170 / 10.0)
       WHERE id = $1::int * 7919 % ${places.length}`;
     yield* compare(context, own, () => peer, [
-      { ...nearest, what: 'ten nearest, beside a writer', write },
+      { ...variantOf(nearest, 'beside a writer'), write },
     ]);
   },
 );

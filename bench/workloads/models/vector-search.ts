@@ -17,6 +17,7 @@ import {
   measure,
   sample,
   tenantPolicy,
+  variantOf,
   writeCsv,
   type Case,
 } from './comparison.ts';
@@ -47,7 +48,7 @@ export const vectorSearch: Workload = comparison(
     yield* loadCosts('COPY of a vector', '\\copy', context.rows, [own, peer]);
     yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
     const plain: Case = { what: 'ten nearest', sql: searchBy(nearest), runs };
-    const variant = (name: string): Case => ({ ...plain, what: `ten nearest, ${name}` });
+    const variant = (name: string): Case => variantOf(plain, name);
     yield* compareNearest(context, own, peer, [
       plain,
       ...Object.entries(clauses).map(([what, clause]) => ({ what, sql: searchBy(clause), runs })),
@@ -150,13 +151,8 @@ export function embed(
   );
   if (!existsSync(path)) {
     mkdirSync(inputs, { recursive: true });
-    execFileSync(
-      'python3',
-      [benchPath('workloads/models/embed_words.py'), `${path}.part`, String(dimension)],
-      {
-        input,
-      },
-    );
+    const program = benchPath('workloads/models/embed_words.py');
+    execFileSync('python3', [program, `${path}.part`, String(dimension)], { input });
     renameSync(`${path}.part`, path);
   }
   return path;

@@ -31,12 +31,13 @@ test.each([
   const prng = new Prng(1);
   const format = copyFormatOf(new Map(Object.entries(options)));
   const text = (): string =>
-    Array.from({ length: prng.between(0, 4) }, () => prng.pick(pieces)).join('');
+    Array.from({ length: prng.between(0, 4) }, () => prng.pick([...pieces, 'plain text'])).join('');
   for (const width of [1, 2, 3]) {
     const rows = Array.from({ length: 500 }, () =>
       Array.from({ length: width }, () => (prng.float() < 0.1 ? null : text())),
     );
-    const bytes = utf8Encode(rows.map(lineWriter(format)).join(''));
+    const lines = rows.map(lineWriter(format)).join('');
+    const bytes = utf8Encode(lines);
     const reader = new TextReader(
       format,
       Array.from({ length: width }, () => ({ name: 'c' })),
@@ -45,6 +46,7 @@ test.each([
     for (let start = 0; start < bytes.length;)
       found.push(...read(reader, width, bytes.subarray(start, (start += prng.between(1, 9)))));
     expect([...found, ...read(reader, width, undefined)]).toEqual(rows);
+    expect(reader.line).toBe(lines.split('\n').length);
   }
 });
 

@@ -163,8 +163,7 @@ export class TextReader extends RecordReader {
         throw this.#strayReturn();
     }
     if (at >= length && !this.hasEnded) return first;
-    for (let i = this.start; i <= specialEnd && i < length - 1; i++)
-      if (bytes[i] === lineFeed) this.line++;
+    if (specialEnd >= 0) this.#countLines(Math.min(specialEnd + 1, length - 1));
     if (at > length)
       throw sqlError(
         '22P04',
@@ -178,6 +177,15 @@ export class TextReader extends RecordReader {
     return to;
   }
 
+  /** Counts the line feeds within the current row, which are quoted or escaped. */
+  #countLines(end: number): void {
+    const { bytes, view } = this.input;
+    for (let at = this.start; at < end; at++) {
+      at = skipPlain(view, at, end, lineFeed, lineFeed);
+      if (bytes[at] === lineFeed) this.line++;
+    }
+  }
+
   /** PostgreSQL takes a carriage return in the first line for the end of all lines. */
   #strayReturn(): Error {
     const hint = `End each line with a line feed, and write a carriage return in a value ${this.#format.isCsv ? 'inside quotes' : 'as \\r'}.`;
@@ -188,10 +196,12 @@ export class TextReader extends RecordReader {
 
   /** Returns the length of the input if the quote is still open there. */
   #closingQuote(opening: number): number {
-    const { bytes, length } = this.input;
-    for (let at = opening + 1; at < length; at++)
+    const { bytes, view, length } = this.input;
+    for (let at = opening + 1; at < length; at++) {
+      at = skipPlain(view, at, length, this.#special, this.#escape);
       if (this.#isEscape(bytes, at, length)) at++;
       else if (bytes[at] === this.#special) return at;
+    }
     return length;
   }
 
@@ -222,10 +232,15 @@ export class TextReader extends RecordReader {
   /** Returns the new end of the field. */
   #unquote(bytes: Uint8Array, start: number, end: number): number {
     let to = start;
-    for (let at = start, isQuoted = false; at < end; at++)
+    for (let at = start, isQuoted = false; at < end; at++) {
+      const plainEnd = skipPlain(this.input.view, at, end, this.#special, this.#escape);
+      if (plainEnd > at && to < at) bytes.copyWithin(to, at, plainEnd);
+      to += plainEnd - at;
+      at = plainEnd;
       if (isQuoted && this.#isEscape(bytes, at, end)) bytes[to++] = bytes[++at]!;
       else if (bytes[at] === this.#special) isQuoted = !isQuoted;
       else bytes[to++] = bytes[at]!;
+    }
     return to;
   }
 }

@@ -120,6 +120,7 @@ const topics: readonly Topic[] = [
       ['Text index of four times its cache', 'large-text-index', 'ten best'],
       ['Ten nearest vectors', 'vector-search', 'ten nearest'],
       ['Ten nearest vectors of one topic', 'vector-search', 'one topic, 6 %'],
+      ['Ten nearest of 385,000 vectors', 'large-vector-index', 'ten nearest, cached'],
       ['Vector index of four times its cache', 'large-vector-index', 'ten nearest'],
       ['Vertices within three hops', 'traversal', '3 hops'],
       ['Three hops in AQL', 'traversal', '3 hops, AQL', 'PostgreSQL'],

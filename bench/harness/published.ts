@@ -243,10 +243,13 @@ export const published: readonly Section[] = [
         'ten nearest, under a policy': {},
         'ten nearest, 4 shards': {},
         'ten nearest, beside a writer': {},
-        'ten nearest, 768 components': {},
         'exact search': { ratio: 0.67 },
         'COPY of a vector': { ratio: 0.77 },
-        'COPY, 768 components': { ratio: 0.77 },
+        'its index': { ratio: 4 },
+      },
+      'long-vectors': {
+        'ten nearest': { ratio: 1.1 },
+        'COPY of a vector': { ratio: 0.77 },
         'its index': { ratio: 4 },
       },
       'large-vector-index': {

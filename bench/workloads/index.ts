@@ -36,7 +36,7 @@ import { timeSeries } from './models/time-series.ts';
 import { traversal } from './models/traversal.ts';
 import { largeTextIndex, largeVectorIndex } from './models/large-indexes.ts';
 import { seriesQueries } from './models/series-queries.ts';
-import { vectorSearch } from './models/vector-search.ts';
+import { longVectors, vectorSearch } from './models/vector-search.ts';
 import { backup } from './operations/backup.ts';
 import { growth } from './operations/growth.ts';
 import { idle } from './operations/idle.ts';
@@ -108,6 +108,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     traversal,
     seriesQueries,
     vectorSearch,
+    longVectors,
     largeTextIndex,
     largeVectorIndex,
     clientRouting,

@@ -198,14 +198,6 @@ export async function* compare(
   }
 }
 
-/** The answers to the first executions. */
-export async function answersOf(system: System, { sql, runs }: Case): Promise<Rows[]> {
-  const answers: Rows[] = [];
-  for (const params of runs.slice(0, comparedExecutions))
-    answers.push(await system.query(sql, params));
-  return answers;
-}
-
 interface Measured {
   /** The mean of the second half of the executions. */
   readonly result: Result;

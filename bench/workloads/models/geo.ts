@@ -73,9 +73,7 @@ export const geo: Workload = comparison(
     await own.query('RESET ROLE');
     const write = `UPDATE places SET location = ST_MakePoint(-120 + $1::int / 500.0, 30 + $1::int % 170 / 10.0)
       WHERE id = $1::int * 7919 % ${places.length}`;
-    yield* compare(context, own, () => peer, [
-      { ...variantOf(nearest, 'beside a writer'), write },
-    ]);
+    yield* compare(context, own, () => peer, [{ ...variantOf(nearest, 'beside a writer'), write }]);
   },
 );
 

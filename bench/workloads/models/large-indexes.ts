@@ -6,6 +6,7 @@ import {
   comparison,
   connect,
   copy,
+  executionsMax,
   measure,
   writeCsv,
   type Case,
@@ -46,7 +47,8 @@ export const largeVectorIndex: Workload = comparison(
     name: 'large-vector-index',
     title:
       'searches in a large vector index, beside pgvector, and with a cache of under a quarter of its size',
-    defaults: { rows: 385_000 },
+    // The cache takes some thousands of searches to fill.
+    defaults: { rows: 385_000, seconds: 25 },
   },
   async function* (context, systems) {
     const all = definitions();
@@ -59,7 +61,7 @@ export const largeVectorIndex: Workload = comparison(
     const search: Case = {
       what: 'ten nearest',
       sql: 'SELECT id FROM passages ORDER BY e <=> $1 LIMIT 10',
-      runs: linesOf(embed(context, searches(all, 2000))).map((each) => [each]),
+      runs: linesOf(embed(context, searches(all, executionsMax))).map((each) => [each]),
     };
     const own = await systems.themis(setup);
     const peer = await systems.postgres('pgvector', setup);

@@ -68,14 +68,23 @@ export const vectorSearch: Workload = comparison(
       yield* compareNearest(context, await systems.themis(setup, 4), peer, [sharded]);
     const write = `UPDATE items SET e = e + e WHERE id = $1::int * 7919 % ${context.rows}`;
     yield* compareNearest(context, own, peer, [{ ...variant('beside a writer'), write }]);
+  },
+);
 
-    for (const long of chosen(context, [variant('768 components')])) {
-      const items = itemsOf(context, 768);
-      const ownLong = await systems.themis(items.setup);
-      const peerLong = await systems.postgres('pgvector', items.setup);
-      yield* loadCosts('COPY, 768 components', '\\copy', context.rows, [ownLong, peerLong]);
-      yield* compareNearest(context, ownLong, peerLong, [{ ...long, runs: items.runs }]);
-    }
+export const longVectors: Workload = comparison(
+  {
+    name: 'long-vectors',
+    title: 'the ten nearest vectors of 768 components, beside pgvector',
+    defaults: { rows: 30_000 },
+  },
+  async function* (context, systems) {
+    const { setup, runs } = itemsOf(context, 768);
+    const own = await systems.themis(setup);
+    const peer = await systems.postgres('pgvector', setup);
+    yield* loadCosts('COPY of a vector', '\\copy', context.rows, [own, peer]);
+    yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
+    const search: Case = { what: 'ten nearest', sql: searchBy(nearest), runs };
+    yield* compareNearest(context, own, peer, [search]);
   },
 );
 

@@ -1,4 +1,4 @@
-import { hasCode, type TimeSlice } from '@themisdb/base';
+import { hasCode, thresholds, type TimeSlice } from '@themisdb/base';
 import {
   atItem,
   itemErrorToBody,
@@ -38,7 +38,7 @@ export function getEntities(
     let isCatalogChecked = false;
     while (results.length < references.length) {
       if (results.length > 0 && slice.isOver) await slice.next();
-      const targets = nextTargets(references, results.length, slice, (reference) =>
+      const targets = nextTargets(references, results.length, readBytesMax, slice, (reference) =>
         resolveReference(transaction.catalog, session.namespace, reference),
       );
       if (!isCatalogChecked && targets.some(isUnknownName)) {
@@ -64,12 +64,13 @@ export function getEntities(
 function nextTargets<Item, Found extends Pick<Target, 'collection'>>(
   items: readonly Item[],
   start: number,
+  bytesMax: number,
   slice: TimeSlice,
   resolve: (item: Item) => Found,
 ): (Found | FailedItem)[] {
   const targets: (Found | FailedItem)[] = [];
   const end = Math.min(items.length, start + readItemsMax);
-  for (let i = start, bytes = 0; i < end && bytes < readBytesMax; i++) {
+  for (let i = start, bytes = 0; i < end && bytes < bytesMax; i++) {
     const target = attempt(() => resolve(items[i]!));
     targets.push(target);
     // Only errors are slow, because they look for a similar name.
@@ -91,13 +92,14 @@ export function writeEntities(
   return writeBatch(session, items, atomic, async (transaction, item, i) => {
     if (i === 0 || i === readEnd) {
       resolvedIn = transaction.catalog;
-      targets = nextTargets(items, i, session.timeSlice(), (each) =>
+      // Records that are read ahead are not charged, so they must be few.
+      targets = nextTargets(items, i, thresholds.fetchedBytes, session.timeSlice(), (each) =>
         putTarget(transaction.catalog, session.namespace, each),
       );
       [readStart, readEnd] = [i, i + targets.length];
       // Each write starts with a read, and the transaction caches recent reads, so one round trip serves many items.
       // No permission is checked: the caller may have write access only, and these records are not returned.
-      if (targets.length > 1)
+      if (items.length > 1)
         await readTargets(
           withoutAuthorization(transaction),
           targets.filter((target) => 'uuid' in target),
@@ -247,7 +249,8 @@ function writeBatch<Item>(
       try {
         results.push(await writeItem(transaction, item, i));
       } catch (error) {
-        if (hasCode(error, 'WRITE_CONFLICT')) throw error;
+        // These are not faults of the item, and the whole batch can be retried.
+        if (hasCode(error, 'WRITE_CONFLICT', 'TOO_MANY_REQUESTS')) throw error;
         if (!isCatalogChecked && hasCode(error, ...unknownNameCodes)) {
           await session.mustHaveCurrentCatalog(transaction);
           isCatalogChecked = true;

@@ -162,6 +162,8 @@ const documentsPerCommit = 2000;
  */
 const rowsPerCommit = 8000;
 const bytesPerCommit: number = 2 * 1024 * 1024;
+/** Encoded rows are charged in increments of at least this size. */
+const chargedTogether = 64 * 1024;
 const unparsedBytesMax = 256 * 1024;
 const inFlightMax = 3;
 /** Batches wait this long for others with which they can be loaded. */
@@ -211,7 +213,7 @@ export class Importer implements NdjsonSink {
   #isPartlyCommitted = false;
   /**
    * The memory charged for the line that is being read. `#documentsBytes` is the memory charged for
-   * `#documents`.
+   * `#documents`, or for the rows in the encoder.
    */
   #lineBytes = 0;
   #documentsBytes = 0;
@@ -283,10 +285,12 @@ export class Importer implements NdjsonSink {
     if (this.#batches.length === 0) return;
     const { env, memory } = this.#options;
     const sizes = this.#loadSizes();
+    // Writing the batches takes memory too, so concurrent imports gather less.
+    const gatheredMax = memory ? Math.min(memory.quota.leaseMax / 8, memory.room / 4) : Infinity;
     const isFull =
       sizes !== undefined &&
       (this.#total('inputBytes') >= sizes.max ||
-        this.#total('bytes') >= Math.min(2 * sizes.max, (memory?.quota.leaseMax ?? Infinity) / 8));
+        this.#total('bytes') >= Math.min(2 * sizes.max, gatheredMax));
     if (isFull || sizes === undefined) this.#start();
     else
       this.#gathering ??= new BugBoundary(env, (error) => this.#failNextWait(error)).after(
@@ -375,12 +379,22 @@ export class Importer implements NdjsonSink {
     if (this.#encoder === undefined) {
       this.#documentsBytes += this.#lineBytes;
       this.#lineBytes = 0;
-    }
+    } else this.#releaseLine();
     this.#note(line);
+  }
+
+  #chargeEncodedRows(): void {
+    const { memory } = this.#options;
+    if (memory === undefined || this.#encoder === undefined) return;
+    const bytes = this.#encoder.bytes - this.#documentsBytes;
+    if (bytes < chargedTogether) return;
+    chargeBody(memory, bytes);
+    this.#documentsBytes += bytes;
   }
 
   #note(line: number): void {
     this.#lines.push(line);
+    this.#chargeEncodedRows();
     const isEnough =
       this.#encoder === undefined
         ? this.#lines.length >= documentsPerCommit || this.#documentsBytes >= 2 * bytesPerCommit

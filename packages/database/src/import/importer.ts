@@ -676,7 +676,7 @@ export class Importer implements NdjsonSink {
       return 'updated';
     } catch (error) {
       if (hasCode(error, 'WRITE_CONFLICT')) throw error;
-      return { error };
+      return { error: rethrowIfOutOfMemory(error) };
     }
   }
 

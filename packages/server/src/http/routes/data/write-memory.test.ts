@@ -1,6 +1,7 @@
 import { request, type IncomingMessage } from 'node:http';
 import { once } from 'node:events';
-import type { TableReader } from '@themisdb/storage';
+import type { TableReader, TableWriter } from '@themisdb/storage';
+import { until } from '@themisdb/testing/until';
 import { afterAll, expect, test, vi } from 'vitest';
 import { readResponse, startTestServer } from '../../../testing/test-server.ts';
 import { RequestContext } from '../../routing/request-context.ts';
@@ -11,6 +12,14 @@ const ending = vi.spyOn(RequestContext.prototype, 'end');
 await server.send('POST', '/collections', { json: { name: 'c' } });
 const { queries, store } = (ending.mock.contexts[0] as RequestContext).services.database;
 ending.mockRestore();
+
+const transaction = store.begin({});
+const collection = transaction.catalog.find('default', 'c')!;
+const prototypes = {
+  reader: Object.getPrototypeOf(transaction.reader(collection)) as TableReader,
+  writer: Object.getPrototypeOf(transaction.writer(collection)) as TableWriter,
+};
+transaction.rollback();
 
 await server.aql('FOR i IN 0..7 INSERT { _key: CONCAT("k", i), x: REPEAT("a", 1100000) } INTO c');
 const updates = (entity: object): object => ({
@@ -27,10 +36,7 @@ test('a batch ends at the first item for which others leave no memory, and write
 });
 
 test('a batch of writes reads few large entities ahead', async () => {
-  const transaction = store.begin({ readOnly: true });
-  const reader = transaction.reader(transaction.catalog.find('default', 'c')!);
-  transaction.rollback();
-  const getMany = vi.spyOn(Object.getPrototypeOf(reader) as TableReader, 'getMany');
+  const getMany = vi.spyOn(prototypes.reader, 'getMany');
   const { json } = await server.send('POST', '/batch/put', { json: updates({ n: 2 }) });
   expect(json.written).toBe(8);
   expect(getMany.mock.calls.map(([uuids]) => uuids.length)).toEqual([2, 2, 2, 2]);
@@ -44,8 +50,28 @@ test('an import is charged for its encoded rows until they are committed', async
     agent: false,
   });
   outgoing.write(`{"x": "${'a'.repeat(1000)}"}\n`.repeat(1000));
-  await expect.poll(() => queries.memory.used).toBeGreaterThan(900_000);
+  await until(
+    () => queries.memory.used,
+    (bytes) => bytes > 900_000,
+  );
   const [response] = (await once(outgoing.end(), 'response')) as [IncomingMessage];
   expect((await readResponse(response)).json.created).toBe(1000);
-  await expect.poll(() => queries.memory.used).toBe(0);
+  await until(
+    () => queries.memory.used,
+    (bytes) => bytes === 0,
+  );
+});
+
+test('an import ends at the first existing entity for which others leave no memory', async () => {
+  const others = queries.memory.lease();
+  others.add(queries.memory.max - 3_000_000);
+  const update = vi.spyOn(prototypes.writer, 'update');
+  const refused = await server.send('POST', '/collections/c/import?on_duplicate=update', {
+    headers: { 'content-type': 'application/x-ndjson' },
+    body: Array.from({ length: 8 }, (_, i) => `{"_key": "k${i}"}\n`).join(''),
+  });
+  others.close();
+  expect(refused.code).toBe('TOO_MANY_REQUESTS');
+  expect(update.mock.calls.length).toBeLessThan(4);
+  update.mockRestore();
 });

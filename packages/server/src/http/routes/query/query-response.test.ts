@@ -1,3 +1,4 @@
+import { until } from '@themisdb/testing/until';
 import { afterAll, describe, expect, test, vi } from 'vitest';
 import { objectFrom, Quota, TimeSlice, utf8Decode } from '@themisdb/base';
 import { stringifyJson } from '@themisdb/protocol';
@@ -99,7 +100,10 @@ describe('a long response is charged while it is encoded', async () => {
     const { code, message } = refused.json.error;
     expect(`${code} ${message}`).toMatch(refusal);
     expect((await server.send('POST', `/query/${language}`, request)).status).toBe(200);
-    await expect.poll(() => queries.memory.used).toBeLessThan(100_000);
+    await until(
+      () => queries.memory.used,
+      (bytes) => bytes < 100_000,
+    );
   });
 
   test('a cursor ends if one of its pages is refused', async () => {

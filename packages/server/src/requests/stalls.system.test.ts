@@ -59,8 +59,8 @@ const requestBytesMax = 16_700_000;
 const inWork = { 'x-themis-namespace': 'work' };
 let running: ServerProcess | undefined;
 let server: ServerProcess;
-/** Keeps the connections of copies open. */
-const agent = new Agent({ keepAlive: true });
+/** Keeps the connections of copies open. It gives up an idle one before the server does, which would reset a request. */
+const agent = new Agent({ keepAlive: true, timeout: 30_000 });
 
 async function startServer(): Promise<ServerProcess> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-stalls-'));
@@ -70,6 +70,7 @@ async function startServer(): Promise<ServerProcess> {
       'limits.stallMs': '15000',
       memoryBytes: '4GiB',
       // On a busy machine, a timeout would end an input before its slow part.
+      'limits.receiveTimeoutMs': '1h',
       'limits.requestTimeoutMs': '1h',
       'query.runtimeMsMax': '1h',
     },
@@ -277,12 +278,16 @@ async function slowOnesOf(
   const turns: number[] = [];
   await takeTurnMs();
   for (const request of requests) {
-    await withCpuLimit(cpuMsMax, sendRequest(request));
+    const send = (together?: Together): ReturnType<Send> =>
+      sendRequest(request, together).catch((cause: unknown) => {
+        throw new Error(`no response to ${request.name.slice(0, 200)}`, { cause });
+      });
+    await withCpuLimit(cpuMsMax, send());
     const ms = await takeTurnMs();
     if (ms >= turnMsMax) slow.push(`${request.name.slice(0, 200)}: ${Math.round(ms)} ms`);
     turns.push(ms);
     if (ms >= turnMsMax) continue;
-    const togetherMs = await turnOfCopies((together) => sendRequest(request, together));
+    const togetherMs = await turnOfCopies(send);
     // A piece of work may begin in a turn that another one has not yet been found to fill.
     if (togetherMs >= turnMsMax + ms)
       slow.push(`${copies} × ${request.name.slice(0, 200)}: ${Math.round(togetherMs)} ms`);

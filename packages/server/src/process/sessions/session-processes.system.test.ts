@@ -259,7 +259,7 @@ test(
       ssl: { rejectUnauthorized: false },
     });
     await second.query('DROP ROLE ann');
-    await expect(ann.query('SELECT 1')).rejects.toThrow();
+    await expect(ann.query('SELECT 1')).rejects.toBeInstanceOf(Error);
     const messages = [];
     for (let n = 0; n < 8; n++)
       messages.push(await logIn('wrong').catch((error: Error) => error.message));

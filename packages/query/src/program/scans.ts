@@ -121,7 +121,7 @@ function compileLinkJoin(node: ScanNode, compiler: Compiler): Link {
     const byIndex = otherwise(next);
     return (row, attempt) => {
       const near = nearOf(row, attempt.context);
-      const [fars] = links.tryRead([near], attempt.reader(node.collection), attempt.catalog) ?? [];
+      const fars = links.tryRead(near, attempt.reader(node.collection), attempt.catalog);
       if (fars === undefined) return byIndex(row, attempt);
       attempt.spend(0, 1 + fars.length);
       attempt.counters.scannedIndex += fars.length;

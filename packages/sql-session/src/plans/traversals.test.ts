@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryBudget } from '@themisdb/base';
 import { sqlError } from '@themisdb/sql';
 import { withThresholds } from '@themisdb/testing';
@@ -286,7 +286,7 @@ test('a recursion follows the adjacency lists of a table of links', longTest, ()
       'INSERT INTO e SELECT g / 3, g * g % 197 FROM generate_series(0, 599) g UNION ALL VALUES (1, 9), (199, NULL)',
       'CREATE TABLE plain AS TABLE e',
     );
-    const from = (start: number, step: string): string =>
+    const from = (start: number | string, step: string): string =>
       `WITH RECURSIVE r (id, depth) AS (SELECT ${start}, 0 ${step} depth < 4) SELECT * FROM r`;
     for (const [text, usesLists] of [
       [from(1, 'UNION SELECT b, depth + 1 FROM r JOIN e ON a = id WHERE'), true],
@@ -307,6 +307,14 @@ test('a recursion follows the adjacency lists of a table of links', longTest, ()
         expect.soft(run.recordsFetched + run.rowsScanned === 0, text).toBe(usesLists);
       }
     }
+    // The lists serve the vertices before 199, and some of those after it.
+    const mixed = from(
+      '(190 + generate_series(1, 90)) % 200',
+      'UNION ALL SELECT b, depth + 3 FROM r JOIN e ON a = id WHERE',
+    );
+    const expected = await measure(mixed.replace('JOIN e', 'JOIN plain'));
+    const run = await withThresholds({ programRowsMax: 0 }, () => measure(mixed));
+    expect(run.result).toBe(expected.result);
   }),
 );
 
@@ -336,6 +344,37 @@ test(`a traversal that reaches ${spokes} vertices pauses, and keeps to its memor
     ).rejects.toMatchObject({
       code: 'QUERY_MEMORY',
     });
+  }),
+);
+
+test('a frontier of many hubs fetches their links in several turns', longTest, () =>
+  withCountingSql(1, async ({ sql, env, open: { store } }) => {
+    await sql.rows(
+      ...graph(31),
+      'INSERT INTO e SELECT 0, g FROM generate_series(1, 30) g',
+      'INSERT INTO e SELECT 1 + g % 30, 0 FROM generate_series(1, 5100) g',
+    );
+    const transaction = store.begin({ readOnly: true });
+    const reader = transaction.reader(store.catalog().find('default', 'e')!);
+    transaction.rollback();
+    const readers = Object.getPrototypeOf(reader) as typeof reader;
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(readers, 'edges').mockResolvedValue([]);
+    const fetches = vi.spyOn(readers, 'getMany').mock;
+    const turns = vi.spyOn(env.timers, 'yield').mock;
+    expect(await sql.rows("SELECT count(DISTINCT key) FROM traverse('e', 'v/0', 0, 2)")).toEqual([
+      '31',
+    ]);
+    const fetchedByTurn = new Map<number, number>();
+    for (const [i, [uuids]] of fetches.calls.entries()) {
+      const turn = turns.invocationCallOrder.findIndex(
+        (at) => at > fetches.invocationCallOrder[i]!,
+      );
+      fetchedByTurn.set(turn, (fetchedByTurn.get(turn) ?? 0) + uuids.length);
+    }
+    const most = Math.max(...fetchedByTurn.values());
+    expect(most).toBeGreaterThan(1000);
+    expect(most).toBeLessThan(2500);
   }),
 );
 

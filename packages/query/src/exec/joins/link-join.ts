@@ -16,6 +16,7 @@ import { filterBatch, type Conditions } from '../filter.ts';
 import type { Layout } from '../layout.ts';
 import { HeldMemory } from '../memory.ts';
 import type {
+  AnyBatch,
   AnyBatches,
   AnyOperator,
   Batch,
@@ -45,22 +46,17 @@ export class LinkReader {
     this.#farRegister = layout.projection(variable, [far]);
   }
 
-  /** Returns the far ends of the links of each near end, or undefined unless the lists have them all. */
-  tryRead(nears: readonly Value[], table: TableReader, catalog: Catalog): Value[][] | undefined {
+  /** Returns the far ends of some thousand links at most, or undefined unless the lists have all links of `value`. */
+  tryRead(value: Value, table: TableReader, catalog: Catalog): Value[] | undefined {
     const link = this.#linkIn(catalog);
     if (link === undefined) return undefined;
     const end = link._from.column === this.#nearColumn ? '_from' : '_to';
     const [near, far] = end === '_from' ? [link._from, link._to] : [link._to, link._from];
-    const vertices = nears.map((value) => tryIdOf(near, value));
-    if (!vertices.every((vertex) => vertex !== undefined)) return undefined;
-    const lists = table.tryEdges({ end, vertices, link, needsRecords: true });
-    const found: Value[][] = [];
-    for (let i = 0; i < nears.length; i++) {
-      const fars = lists[i]?.targets.map((id) => tryValueOfId(far, id) ?? null);
-      if (fars === undefined || fars.includes(null)) return undefined;
-      found.push(fars);
-    }
-    return found;
+    const vertex = tryIdOf(near, value);
+    if (vertex === undefined) return undefined;
+    const [list] = table.tryEdges({ end, vertices: [vertex], link, needsRecords: true });
+    const fars = list?.targets.map((id) => tryValueOfId(far, id) ?? null);
+    return fars?.includes(null) === false ? fars : undefined;
   }
 
   fill(near: Value, far: Value, row: Row): void {
@@ -108,8 +104,8 @@ export interface LinkJoinDeps {
   readonly otherwise: AnyOperator;
 }
 
-/** The lists of this many rows are read in one call. */
-const rowsAtOnce = 64;
+/** If the lists lack the links of a row, this many rows are joined without them. */
+const rowsByIndex = 64;
 
 export function makeLinkJoin(deps: LinkJoinDeps): ColumnOperator {
   return {
@@ -125,7 +121,7 @@ async function* joinRows(
   run: Execution,
   origin: Origin,
 ): AnyBatches {
-  const { otherwise } = deps;
+  const { links, near, otherwise } = deps;
   const byIndex = (outers: AnyBatches): AnyBatches =>
     'columns' in otherwise
       ? otherwise.open(outers, run, origin)
@@ -136,56 +132,50 @@ async function* joinRows(
     const [first] = ahead.batches;
     if (first === undefined) return;
     // Without any lists, the other join should see all its input at once.
-    if ((await tryLists(asColumns(first).rows(0, 1), deps, run)) === undefined)
+    const [outer] = asColumns(first).rows(0, 1);
+    const value = await run.evaluate((context) => near(outer!, context));
+    const { transaction } = run;
+    const table = transaction.reader(links.collection);
+    if (links.tryRead(value, table, transaction.catalog) === undefined)
       return yield* byIndex(ahead.replay());
-    for await (const batch of asRows(ahead.replay(), run))
-      for (let from = 0; from < batch.length; from += rowsAtOnce) {
-        const outers = batch.slice(from, from + rowsAtOnce);
-        const found = await tryLists(outers, deps, run);
-        yield* found === undefined ? byIndex(only(outers)) : joined(outers, found, deps, run);
+    for await (const outers of asRows(ahead.replay(), run))
+      for (let at = 0; at < outers.length; at += rowsByIndex) {
+        at = yield* joinByLists(outers, at, deps, run);
+        if (at < outers.length) yield* byIndex(only(outers.slice(at, at + rowsByIndex)));
       }
   } finally {
     await ahead.close();
   }
 }
 
-interface Found {
-  readonly nears: readonly Value[];
-  readonly fars: readonly (readonly Value[])[];
-}
-
-async function tryLists(
+/** Joins the rows from position `from` on, until the lists lack the links of one. Returns where it has stopped. */
+async function* joinByLists(
   outers: Batch,
-  { links, near }: LinkJoinDeps,
+  from: number,
+  { links, near, conditions }: LinkJoinDeps,
   run: Execution,
-): Promise<Found | undefined> {
+): AsyncGenerator<AnyBatch, number, void> {
   const { transaction } = run;
-  const nears: Value[] = [];
-  for (const outer of outers) nears.push(await run.evaluate((context) => near(outer, context)));
-  const fars = links.tryRead(nears, transaction.reader(links.collection), transaction.catalog);
-  return fars && { nears, fars };
-}
-
-async function* joined(
-  outers: Batch,
-  { nears, fars }: Found,
-  deps: LinkJoinDeps,
-  run: Execution,
-): AnyBatches {
+  const table = transaction.reader(links.collection);
   let rows: Batch = [];
-  for (const [i, outer] of outers.entries()) {
-    run.counters.scannedIndex += fars[i]!.length;
-    for (const far of fars[i]!) {
+  let at = from;
+  for (; at < outers.length; at++) {
+    const outer = outers[at]!;
+    const value = await run.evaluate((context) => near(outer, context));
+    const fars = links.tryRead(value, table, transaction.catalog);
+    if (fars === undefined) break;
+    run.counters.scannedIndex += fars.length;
+    for (const far of fars) {
       const row = outer.slice();
-      deps.links.fill(nears[i]!, far, row);
+      links.fill(value, far, row);
       if (rows.push(row) < run.batchRows) continue;
-      yield* filterBatch(rows, deps.conditions, run);
+      yield* filterBatch(rows, conditions, run);
       rows = [];
-      if (run.checkpoint()) await run.pause();
     }
+    if (run.checkpoint()) await run.pause();
   }
-  if (rows.length > 0) yield* filterBatch(rows, deps.conditions, run);
-  if (run.checkpoint()) await run.pause();
+  if (rows.length > 0) yield* filterBatch(rows, conditions, run);
+  return at;
 }
 
 async function* only(batch: Batch): AnyBatches {

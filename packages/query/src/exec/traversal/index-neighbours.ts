@@ -26,12 +26,16 @@ import { pageEdges, type Edge, type EdgePage, type Neighbours } from './neighbou
 const rangeUnits = 500;
 /** A response with fewer edges than this has not left out any list for lack of room. */
 const fullResponseEdgesMin = 8000;
+/** About this many entries of an index become edges between two pauses. Each may need its record. */
+const entriesPerTurn = 2000;
 
 /** Reads edges from adjacency lists in memory, or else from the indexes that begin with `_from` and `_to`. */
 export class IndexNeighbours implements Neighbours {
   readonly #sides: readonly ReadSide[];
   readonly #run: Execution;
   readonly #open = new Set<AsyncGenerator<Edge[], void>>();
+  #entriesInTurn = 0;
+  #pause: Promise<void> | undefined;
 
   /** @param known The distinct values that edges may have, for each attribute that the query constrains. */
   constructor(
@@ -141,11 +145,21 @@ export class IndexNeighbours implements Neighbours {
           .reader(collection)
           .scanIndex(index, range, request)) {
           counters.scannedIndex += entries.length;
+          while (this.#entriesInTurn >= entriesPerTurn) await this.#nextTurn();
+          this.#entriesInTurn += entries.length;
           const edges = await this.#edges(side, entries);
           yield side.skipLoops ? edges.filter(({ target }) => target !== vertex) : edges;
         }
       }
     }
+  }
+
+  /** The vertices of a frontier are read concurrently, so they share one pause, after which only some go on. */
+  #nextTurn(): Promise<void> {
+    return (this.#pause ??= this.#run.pause().then(() => {
+      this.#entriesInTurn = 0;
+      this.#pause = undefined;
+    }));
   }
 
   /** The value with which a foreign key refers to a vertex, or null if it cannot. */

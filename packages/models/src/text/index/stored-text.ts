@@ -1,6 +1,6 @@
 import { ByteReader } from '@themisdb/base';
 import type { Reads, SegmentBlocks, SegmentCache } from '@themisdb/storage';
-import { unmetered, type Meter } from '../../contract/meter.ts';
+import { unmetered, type Meter, type Steps } from '../../contract/meter.ts';
 import { ScoreHeap } from '../../vector/score-heap.ts';
 import type { TermTest } from '../term-test.ts';
 import {
@@ -53,8 +53,8 @@ export class StoredText implements InvertedText {
     const union = new PostingUnion(meter);
     for (const some of inGroups(words))
       for (const [i, bytes] of (yield* this.#bytesOf(some, 'postings')).entries()) {
-        yield* union.add(decodePostings(bytes, some[i]!.documents));
-        if (meter.work(10 + some[i]!.documents)) yield;
+        yield* union.add(yield* decodePostings(bytes, some[i]!.documents, meter));
+        if (meter.work(10)) yield;
       }
     return { postings: yield* union.finish(), positions: () => this.#positionsOf(words) };
   }
@@ -276,10 +276,12 @@ function inGroups(words: readonly StoredWord[]): StoredWord[][] {
   return groups;
 }
 
-function decodePostings(bytes: Uint8Array, documents: number): PostingList {
+function* decodePostings(bytes: Uint8Array, documents: number, meter: Meter): Steps<PostingList> {
   const list = new PostingList(documents);
-  for (const from = new PostingDecoder(bytes); from.next();)
+  for (const from = new PostingDecoder(bytes); from.next();) {
     list.add(from.slot, from.count, from.textLength);
+    if (meter.work(1)) yield;
+  }
   return list;
 }
 

@@ -1,3 +1,4 @@
+import { KeyTable } from '@themisdb/expression';
 import type { Children, Expander } from './expander.ts';
 import type { Step } from './step.ts';
 
@@ -6,7 +7,7 @@ const togetherMax = 256;
 /** The vertices within a radius of one vertex, with a path to each. It grows one breadth-first level at a time. */
 export class SearchFrontier {
   readonly #expander: Expander;
-  readonly #steps = new Map<string, Step>();
+  readonly #steps = new KeyTable<Step>();
   readonly #held: Children[] = [];
   #edge: readonly Step[] = [];
   #radius = 0;

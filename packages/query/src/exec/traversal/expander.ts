@@ -1,4 +1,4 @@
-import { type Evaluate, truthy } from '@themisdb/expression';
+import { type Evaluate, KeySet, truthy } from '@themisdb/expression';
 import type { GraphPlan, TraversalNode } from '@themisdb/planner';
 import { mapRows } from '../map-rows.ts';
 import { recordBytes } from '../scans/materialize.ts';
@@ -62,7 +62,7 @@ export class Expander {
   readonly #tests: StepTests;
   readonly #run: Execution;
   /** The visited vertices, for `uniqueVertices: "global"`. */
-  #visited = new Set<string>();
+  #visited = new KeySet();
   #metBytes = 0;
 
   constructor(deps: ExpanderDeps, tools: ExpanderTools) {
@@ -80,7 +80,8 @@ export class Expander {
   /** Returns the start steps that satisfy the conditions on a path's first vertex. */
   async begin(starts: readonly Step[]): Promise<readonly Step[]> {
     // In weighted order, a vertex is only marked as visited once its lightest path is known (see `meets`).
-    this.#visited = new Set(this.#deps.isWeighted ? [] : starts.map(({ vertex }) => vertex));
+    this.#visited = new KeySet();
+    if (!this.#deps.isWeighted) for (const { vertex } of starts) this.#visited.add(vertex);
     const steps = await this.#tests.passable(starts);
     await this.#prune(steps);
     return steps;
@@ -208,8 +209,8 @@ export class Expander {
 
   /** Marks a vertex as visited. Returns true on the first visit. */
   meets(vertex: string): boolean {
-    const { size } = this.#visited;
-    if (this.#visited.add(vertex).size === size) return false;
+    if (this.#visited.has(vertex)) return false;
+    this.#visited.add(vertex);
     this.#metBytes += metBytes;
     this.#run.memory.charge(metBytes);
     return true;

@@ -6,6 +6,7 @@
 // 3. If edges or vertices have to pass conditions, each edge becomes a step.
 
 import type { CollectionInfo } from '@themisdb/catalog';
+import { KeyTable } from '@themisdb/expression';
 import {
   depthPart,
   edgeSides,
@@ -129,7 +130,7 @@ async function* search(
     run.counters.scannedIndex += whole.edgesRead;
     return yield whole;
   }
-  const visits = new Visits(vertex, isUndirected(graph));
+  const visits = new Visits(vertex, isUndirected(graph), new KeyTable<number>());
   const { vertices, depths } = visits;
   let together = firstReadSize(run);
   for (let parent = 0; parent < vertices.length && depths[parent]! < max;) {
@@ -159,7 +160,7 @@ export async function* reachableSteps(
   tools: ExpanderTools,
 ): AsyncGenerator<readonly Step[], void> {
   const { memory } = tools.run;
-  const visits = new Visits(start.vertex, isUndirected(deps.graph));
+  const visits = new Visits(start.vertex, isUndirected(deps.graph), new KeyTable<number>());
   let charged = 0;
   // An edge that fails a condition does not visit its target.
   const keeps = ({ vertex, parent }: Step): boolean => {

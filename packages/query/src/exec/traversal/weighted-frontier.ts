@@ -1,4 +1,5 @@
 import { MinHeap, compareStrings } from '@themisdb/base';
+import { KeyTable } from '@themisdb/expression';
 import type { Execution } from '../operator.ts';
 import { Expander, type Children, type ExpanderDeps, type ExpanderTools } from './expander.ts';
 import { stepBytes, type Step } from './step.ts';
@@ -14,7 +15,7 @@ export class WeightedFrontier {
   readonly #expander: Expander;
   readonly #run: Execution;
   readonly #attribute: string;
-  readonly #steps = new Map<string, Step>();
+  readonly #steps = new KeyTable<Step>();
   readonly #queue = new MinHeap<Step>((a, b) => a.vertex < b.vertex);
   #bytes = 0;
   #expanded = 0;

@@ -183,7 +183,7 @@ export class Adjacency {
     const stores: [EdgeStore, (slot: number) => boolean][] = [[this.#loaded, isLoadedVisible]];
     if (this.#writtenSlots.count > 0) stores.push([this.#written, isWrittenVisible]);
     const sides = ends.map((end) => (end === '_from' ? 0 : 1));
-    const visits = new Visits(first, sides.length > 1);
+    const visits = new Visits(first, sides.length > 1, new Map());
     const { vertices, depths } = visits;
     let edgesRead = 0;
     for (let parent = 0; parent < vertices.length && depths[parent]! < depthMax; parent++)

@@ -1,3 +1,8 @@
+interface Positions<Vertex> {
+  get(vertex: Vertex): number | undefined;
+  set(vertex: Vertex, position: number): void;
+}
+
 /**
  * The vertices that a breadth-first search has reached, in that order. The start has the position 0.
  *
@@ -10,11 +15,13 @@ export class Visits<Vertex> {
   cycleLength: number = Infinity;
   /** For each vertex, the position of its ancestor at depth 1. */
   readonly #branches: number[] = [0];
-  readonly #positions = new Map<Vertex, number>();
+  readonly #positions: Positions<Vertex>;
   readonly #isUndirected: boolean;
 
-  constructor(start: Vertex, isUndirected: boolean) {
+  /** @param positions An empty map. A native one of a million vertices blocks the event loop when it grows. */
+  constructor(start: Vertex, isUndirected: boolean, positions: Positions<NoInfer<Vertex>>) {
     this.vertices = [start];
+    this.#positions = positions;
     this.#positions.set(start, 0);
     this.#isUndirected = isUndirected;
   }

@@ -278,6 +278,7 @@ export const published: readonly Section[] = [
         'names within 2 hops of any vertex': { ratio: 0.83 },
         '2 hops from any vertex, WITH RECURSIVE': { ratio: 0.4 },
         ...underPolicyAndOnShards('3 hops, AQL', '3 hops, traverse()', '3 hops, WITH RECURSIVE'),
+        'adjacency lists, for a link': {},
       },
       'series-queries': {
         'weekly averages by tag': {},

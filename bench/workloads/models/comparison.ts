@@ -120,6 +120,11 @@ export function tenantPolicy(table: string): string {
     CREATE POLICY own ON ${table} USING (tenant = (current_setting('request.jwt.claims')::jsonb ->> 'tenant')::int)`;
 }
 
+/** A variant is prepared anew, because PostgreSQL chooses a generic plan by the costs of a statement's earlier plans. */
+export function variantOf(original: Case, suffix: string): Case {
+  return { ...original, what: `${original.what}, ${suffix}`, sql: `${original.sql} -- ${suffix}` };
+}
+
 /** Compares cases as the reader of `tenantPolicy`, and then on four shards. */
 export async function* compareVariants(
   context: Context,
@@ -129,7 +134,7 @@ export async function* compareVariants(
   const named = (suffix: string): Case[] =>
     chosen(
       context,
-      cases.map((each) => ({ ...each, what: `${each.what}, ${suffix}` })),
+      cases.map((each) => variantOf(each, suffix)),
     );
   for (const system of [own, peer]) {
     await system.query(`SET request.jwt.claims = '{"tenant": 1}'`);

@@ -12,6 +12,7 @@ import {
   executionsMax,
   loadCosts,
   tenantPolicy,
+  variantOf,
   writeCsv,
   type Case,
 } from './comparison.ts';
@@ -135,7 +136,7 @@ export const textSearch: Workload = comparison(
     await own.query('RESET ROLE');
     const write = `UPDATE entries SET body = body || ' ' WHERE id = $1::int * 7919 % ${rows.length}`;
     yield* compare(context, own, () => postgres, [
-      { ...allWords, what: 'BM25, all words, beside a writer', write },
+      { ...variantOf(allWords, 'beside a writer'), write },
     ]);
   },
 );

@@ -7,6 +7,7 @@ import {
   comparison,
   copy,
   drawn,
+  loadCosts,
   tenantPolicy,
   writeCsv,
   type Case,
@@ -24,6 +25,7 @@ const names = (select: string, hops: number): Pick<Case, 'sql' | 'peerQuery'> =>
   peerQuery: `${reached(hops)} SELECT ${select} FROM synsets WHERE id IN (SELECT id FROM reached)`,
 });
 const ends = "'links', 'synsets/' || $1, 'synsets/' || $2";
+const weightedPath = `SELECT sum((edge->>'weight')::int) FROM shortest_path(${ends}, 'outbound', 'weight')`;
 
 export const traversal: Workload = comparison(
   {
@@ -56,7 +58,14 @@ export const traversal: Workload = comparison(
       ]),
       tenantPolicy('links'),
     ];
-    const own = await systems.themis(setup);
+    // The first traversal loads the adjacency lists in the background, and the first use of a weight loads them again.
+    const loads = [
+      threeHops.replace('$1', '0'),
+      weightedPath.replace('$1', '20000').replace('$2', '60000'),
+    ];
+    const own = await systems.themis([...setup, ...loads]);
+    const links = all.reduce((count, { related }) => count + related.length, 0);
+    yield* loadCosts('adjacency lists, for a link', loads[0]!, links, [own]);
     const startKuzu = async (): Promise<System> => {
       const kuzu = systems.library('Kuzu');
       await kuzu.query('CREATE NODE TABLE S (id INT64 PRIMARY KEY, word STRING)');
@@ -86,7 +95,7 @@ export const traversal: Workload = comparison(
       },
       {
         what: 'weighted path',
-        sql: `SELECT sum((edge->>'weight')::int) FROM shortest_path(${ends}, 'outbound', 'weight')`,
+        sql: weightedPath,
         peerQuery: 'MATCH (a:S {id: $1})-[e:L* WSHORTEST(weight)]->(b:S {id: $2}) RETURN cost(e)',
         runs: pairs,
       },
@@ -109,7 +118,7 @@ export const traversal: Workload = comparison(
       { what: 'names within 2 hops of any vertex', ...names('DISTINCT word', 2), runs: anywhere },
       { what: '2 hops from any vertex, WITH RECURSIVE', sql: recursive(2), runs: anywhere },
     ]);
-    const startSharded = (): Promise<System> => systems.themis(setup, 4);
+    const startSharded = (): Promise<System> => systems.themis([...setup, loads[0]!], 4);
     yield* compareVariants(context, { own, peer, startSharded }, main);
   },
 );

@@ -182,6 +182,14 @@ describe('a block of sequence values', () => {
   );
 });
 
+test('a short sequence cycles without gaps', () =>
+  withProcesses(1, 1, async ({ node, connect }) => {
+    const sql = await connect(node.sessions[0]!);
+    const drawNine = "SELECT string_agg(nextval('s')::text, '') FROM generate_series(1, 9)";
+    await sql.query(`CREATE SEQUENCE s MAXVALUE 5 CYCLE; ${drawNine}`);
+    expect((await sql.query(drawNine)).rows).toEqual([['512345123']]);
+  }));
+
 test('a pause of any process costs no session its locks or its database', () =>
   withProcesses(1, 1, async ({ cluster, node, connect }) => {
     const [first, second] = node.sessions as [SimServer, SimServer];

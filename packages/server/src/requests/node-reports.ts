@@ -336,14 +336,17 @@ export function fromOwnProcesses<Name extends keyof Reports>(
 
 /** Returns the metrics of this node, to which its session processes add their share. */
 export async function scrapeNode(services: Services, withNames: boolean): Promise<string> {
-  const { nodeId, processIds } = services.cluster.nodes;
-  const own = await services.metrics.scrape({ withNames });
-  const others = processIds.filter((id) => id !== nodeId);
-  if (others.length === 0) return own;
-  return addProcessMetrics(
-    own,
-    (await fromAllNodes(services, 'processMetrics', undefined, others)).found,
+  const { metrics, sessionLinks, cluster } = services;
+  const own = await metrics.scrape({ withNames });
+  if (sessionLinks === undefined) return own;
+  const responding = cluster.nodes.processIds.filter((id) => sessionLinks.isResponding(id));
+  await Promise.all(
+    responding.map(async (id) => {
+      const [text] = (await fromAllNodes(services, 'processMetrics', undefined, [id])).found;
+      if (text !== undefined) metrics.ofSessions.set(id, text);
+    }),
   );
+  return addProcessMetrics(own, [...metrics.ofSessions.values()]);
 }
 
 /** A node that takes longer is fenced off instead. */

@@ -27,6 +27,8 @@ const dayMs = 86_400_000;
 
 /** The metrics of the HTTP layer, and those read from other components at each scrape. */
 export class ServerMetrics {
+  /** The last metrics of each session process. They stand in while it is silent, so that no counter falls. */
+  readonly ofSessions: Map<number, string> = new Map();
   readonly registry: MetricsRegistry = new MetricsRegistry();
   /** The metrics whose labels name the collections of all namespaces. */
   readonly #named = new MetricsRegistry();

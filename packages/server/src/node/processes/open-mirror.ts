@@ -113,7 +113,7 @@ export async function openMirrorData(
       catchUp,
       recoverSchema: (cancelled = []) => owner.ask('recoverSchema', cancelled).then(catchUp),
     },
-    sequences: new RemoteSequences(owner, env.clock, catchUp),
+    sequences: new RemoteSequences(owner, env, catchUp),
   });
   cipher.keyrings.followCatalogOf(store);
   const queries = await openQueries(env, store, memory, env.disk, options);

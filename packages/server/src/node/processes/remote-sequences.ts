@@ -1,4 +1,4 @@
-import { fromInteger, type Awaitable, type Clock, type Numeric } from '@themisdb/base';
+import { fromInteger, type Awaitable, type Env, type Numeric, type TimerHandle } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { SequencePosition, Sequences, SequenceWaiter } from '@themisdb/storage';
 import type { OwnerServices } from './owner-services.ts';
@@ -7,6 +7,8 @@ import { loanMs, type SentPosition, type SentWaiter } from './owner-requests.ts'
 /** A statement takes blocks of values once it has drawn this many, or expects to. */
 const batchMin = 8;
 const blockMax = 8192;
+/** A sequence with fewer values lends none, because a gap could make it end or cycle early. */
+const lentValuesMin = 10_000_000n;
 
 /** Values that the owner has lent to one statement. */
 interface Block {
@@ -14,6 +16,7 @@ interface Block {
   readonly schemaVersion: number;
   readonly waiter: SequenceWaiter;
   readonly expiresMs: number;
+  readonly timer: TimerHandle;
   /** Last first. */
   readonly unused: bigint[];
 }
@@ -25,16 +28,16 @@ interface Block {
  */
 export class RemoteSequences implements Sequences {
   readonly #owner: OwnerServices;
-  readonly #clock: Clock;
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #catchUp: () => Awaitable<void>;
   /** By the id of the sequence. All sessions of the process draw from it. */
   readonly #blocks = new Map<number, Block>();
   /** The number of draws by the running statement of each session, by the id of the sequence. */
   readonly #counts = new WeakMap<SequenceWaiter, Map<number, number>>();
 
-  constructor(owner: OwnerServices, clock: Clock, catchUp: () => Awaitable<void>) {
+  constructor(owner: OwnerServices, env: Pick<Env, 'clock' | 'timers'>, catchUp: () => Awaitable<void>) {
     this.#owner = owner;
-    this.#clock = clock;
+    this.#env = env;
     this.#catchUp = catchUp;
   }
 
@@ -43,7 +46,7 @@ export class RemoteSequences implements Sequences {
     const drawn = this.#countDraw(id, waiter);
     const block = this.#blocks.get(id);
     const isUsable =
-      block?.schemaVersion === schemaVersion && this.#clock.monotonicMs() < block.expiresMs;
+      block?.schemaVersion === schemaVersion && this.#env.clock.monotonicMs() < block.expiresMs;
     const value = isUsable ? block.unused.pop() : undefined;
     return value === undefined ? this.#draw(sequence, waiter, drawn) : fromInteger(value);
   }
@@ -93,28 +96,22 @@ export class RemoteSequences implements Sequences {
     return drawn;
   }
 
-  async #draw(
-    { id, schemaVersion }: CollectionInfo,
-    waiter: SequenceWaiter,
-    drawn: number,
-  ): Promise<Numeric> {
+  async #draw(sequence: CollectionInfo, waiter: SequenceWaiter, drawn: number): Promise<Numeric> {
+    const { id, schemaVersion } = sequence;
+    const { clock, timers } = this.#env;
     const total = waiter.expectedDraws?.() ?? 1;
     const wanted = total > drawn && total >= batchMin ? total - drawn : drawn;
-    const count = wanted < batchMin ? 1 : Math.min(wanted, blockMax);
-    const expiresMs = this.#clock.monotonicMs() + loanMs;
+    const count = wanted < batchMin || isShort(sequence) ? 1 : Math.min(wanted, blockMax);
+    const expiresMs = clock.monotonicMs() + loanMs;
     this.#giveBack(id);
     const asking = this.#owner.ask('drawValues', { id, count, waiter: sent(waiter) });
-    // The block is kept even if the statement has been cancelled, so that it is given back with the next draw.
+    // The loan must end even if the statement has been cancelled meanwhile.
     const keeping = asking.then(({ values: [first, ...rest], loan }) => {
       if (loan !== undefined) {
         this.#giveBack(id);
-        this.#blocks.set(id, {
-          loan,
-          schemaVersion,
-          waiter,
-          expiresMs,
-          unused: rest.map(BigInt).reverse(),
-        });
+        const timer = timers.after(loanMs, () => this.#giveBack(id));
+        const unused = rest.map(BigInt).reverse();
+        this.#blocks.set(id, { loan, schemaVersion, waiter, expiresMs, timer, unused });
       }
       return fromInteger(BigInt(first!));
     });
@@ -125,6 +122,7 @@ export class RemoteSequences implements Sequences {
     const block = this.#blocks.get(id);
     if (block === undefined) return;
     this.#blocks.delete(id);
+    block.timer.cancel();
     this.#owner.tell('endLoan', { loan: block.loan, unused: block.unused.reverse().map(String) });
   }
 
@@ -133,6 +131,12 @@ export class RemoteSequences implements Sequences {
     await waiter.wait(asking.then(() => true));
     return await asking;
   }
+}
+
+function isShort({ sql }: CollectionInfo): boolean {
+  const { min, max, increment } = sql!.sequence!;
+  const steps = (BigInt(max) - BigInt(min)) / BigInt(increment);
+  return steps < lentValuesMin && -steps < lentValuesMin;
 }
 
 function sent(waiter: SequenceWaiter): SentWaiter {

@@ -576,7 +576,7 @@ export class SegmentedIndex {
       this.store.mustBeCurrent();
     } while ((loaded.waiting ?? 0) > waitingMax && loaded.work?.() === true);
     this.#deps.onResized();
-    if (env.clock.monotonicMs() < this.#reportedMs + progressEveryMs) return;
+    if (this.#isMirror || env.clock.monotonicMs() < this.#reportedMs + progressEveryMs) return;
     this.#reportedMs = env.clock.monotonicMs();
     const fields = { collection: collection.name, index: index.name, entities: this.entities };
     env.log.write('info', 'an index is being built', fields);

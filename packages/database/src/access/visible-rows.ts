@@ -4,7 +4,7 @@
 // once the other tests have cost as much.
 //
 // Invariants:
-// 1. A row passes only if the policy has passed it, or a row with identical values in all attributes that the policy reads.
+// 1. A row passes only if the policy has passed or listed it, or a row with identical values in all attributes that it reads.
 // 2. Nothing is remembered beyond the query, its snapshot, or a change of its role, privileges or settings.
 // 3. A volatile policy is evaluated for every row.
 import { andThen, thresholds, type Awaitable } from '@themisdb/base';
@@ -140,11 +140,11 @@ export class VisibleRows {
       this.#compilationCost = result;
       return;
     }
-    // Verdicts and projected records rely on the attributes so far.
+    // Verdicts and projected records rely on the attributes so far, so only their order may differ.
     const known = this.#attributes ?? result.attributes;
     const isKnown = ({ steps }: AttributePath): boolean =>
       known.some((path) => isDeepEqual(path.steps, steps));
-    if (!result.attributes.every(isKnown)) return;
+    if (result.attributes.length < known.length || !result.attributes.every(isKnown)) return;
     this.#compiled = result;
     this.#attributes = known;
     this.#hasTested = true;
@@ -235,8 +235,9 @@ export class VisibleRows {
   }
 
   /**
-   * Returns all visible rows, and perhaps others, once the query has spent as much on hidden ones as it costs to list the others. A scan uses
-   * them to skip rows, and still masks those that remain. It may first compile the policy, if that has become worth its cost.
+   * Returns all visible rows, and perhaps others, once the query has spent as much on hidden ones as it costs to list the
+   * others. A scan uses them to skip rows, and still masks those that remain. It may first compile the policy, if that has
+   * become worth its cost.
    */
   list(policy: ReadPolicy): Promise<ReadonlySet<Uuid> | undefined> | undefined {
     if (this.#spent > this.#compilationCost && this.#attributes !== undefined) {

@@ -23,7 +23,8 @@ import { statementsFor, type Statement } from './statements.ts';
 
 interface Case extends Statement {
   readonly policy?: string;
-  readonly isUnseen: boolean;
+  /** The name of its application, if the results of that stand apart. */
+  readonly apart: string | undefined;
 }
 
 /** ThemisDB, and then PostgreSQL. */
@@ -34,7 +35,7 @@ type Times = Pick<Measured, 'ownMs' | 'peerMs'>;
 interface Measured {
   readonly name: string;
   readonly policy: string | undefined;
-  readonly isUnseen: boolean;
+  readonly apart: Case['apart'];
   /** The times of the warm servers. */
   readonly ownMs: number;
   readonly peerMs: number;
@@ -78,10 +79,11 @@ export const applicationStatements: Workload = {
       appendFileSync(report, `On ${shards} shard(s)\n\n`);
       for (const each of measured) appendFileSync(report, `${lineOf(each)}\n${each.details}`);
       for (const each of measured.filter(isCliff).slice(0, 20)) console.error(lineOf(each));
-      const tuned = measured.filter(({ isUnseen }) => !isUnseen);
-      const unseen = measured.filter(({ isUnseen }) => isUnseen);
-      if (tuned.length > 0) yield* summaryOf(tuned, shards === 1 ? '' : `, ${shards} shards`);
-      if (unseen.length > 0) yield* summaryOf(unseen, ', unseen application');
+      for (const apart of [undefined, ...applications.map(({ name }) => name)]) {
+        const group = measured.filter((each) => each.apart === apart);
+        const title = shards === 1 ? apart : `${shards} shards`;
+        if (group.length > 0) yield* summaryOf(group, title === undefined ? '' : `, ${title}`);
+      }
     }
     console.error(`  ${report} lists all statements, worst first, with both plans of each cliff`);
   },
@@ -115,7 +117,7 @@ async function* measureApplication(
   application: Application,
   context: Context,
 ): AsyncGenerator<[shards: number, Measured]> {
-  const { name, tables, pages } = application;
+  const { name, tables, pages, adjustments = {} } = application;
   const { scale, rounds, only } = context;
   const folder = join(context.inputs, 'applications');
   const postgres = await mustStartPostgres({ folder: context.folder }, analyticSettings);
@@ -128,11 +130,22 @@ async function* measureApplication(
     await psql(postgres.url, ...schema);
     const peer = await sqlSide(postgres.url, []);
     const models = await modelsOf(postgres.pool, tables);
+    const filled = new Set([
+      ...Object.values(models).map(({ table }) => table),
+      ...Object.keys(adjustments),
+    ]);
     const copy = (direction: string): string[] =>
-      Object.values(models).map(
-        ({ table }) => `\\copy "${table}" ${direction} '${join(context.folder, table)}'`,
+      Array.from(
+        filled,
+        (table) => `\\copy "${table}" ${direction} '${join(context.folder, table)}'`,
       );
-    await psql(postgres.url, ...fillStatements(models, scale), 'VACUUM ANALYZE', ...copy('TO'));
+    await psql(
+      postgres.url,
+      ...fillStatements(models, scale),
+      ...Object.entries(adjustments).flatMap(([table, text]) => [text, `VACUUM FULL ${table}`]),
+      'VACUUM ANALYZE',
+      ...copy('TO'),
+    );
     const draws = drawsFor(models, scale, rounds + 1);
     const statements = await statementsFor({ folder, url: postgres.url, models, draws }, pages);
     const cases = casesOf(statements, application).filter((each) =>
@@ -160,11 +173,11 @@ async function* measureApplication(
 /** Every statement runs without a policy, and a third of them under each policy. Each application has another third. */
 function casesOf(statements: readonly Statement[], application: Application): Case[] {
   const third = applications.indexOf(application) % 3;
-  const isUnseen = application.pages !== undefined;
+  const apart = application.pages === undefined ? undefined : application.name;
   return statements.flatMap((given, n) => {
-    const statement = { ...given, isUnseen };
+    const statement = { ...given, apart };
     const name = `${application.name}, ${statement.name}`;
-    const policies = n % 3 === third && !isUnseen ? policyRoles : [];
+    const policies = n % 3 === third && apart === undefined ? policyRoles : [];
     return [
       { ...statement, name: `${name}, no policy` },
       ...policies.map((policy) => ({ ...statement, policy, name: `${name}, policy by ${policy}` })),
@@ -184,13 +197,13 @@ async function measure(cases: readonly Case[], servers: Servers): Promise<Measur
         times[n]!.push(await runOnBoth(each, round, servers));
   const all: Measured[] = [];
   for (const [n, each] of cases.entries()) {
-    const { name, policy, isUnseen } = each;
+    const { name, policy, apart } = each;
     const rounds = times[n]!;
     const first = mediansOf(rounds.slice(0, 1));
     const young = rounds.length > 1 ? mediansOf(rounds.slice(1, 1 + youngRounds)) : first;
     const warm = mediansOf(rounds.slice(Math.floor(rounds.length / 2)));
     const details = isCliff(warm) ? await plansOf(each, servers) : '';
-    all.push({ name, policy, isUnseen, ...warm, first, young, details });
+    all.push({ name, policy, apart, ...warm, first, young, details });
   }
   return all;
 }

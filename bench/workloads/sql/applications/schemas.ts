@@ -25,10 +25,12 @@ export interface Application {
   readonly name: string;
   readonly tables: Tables;
   /**
-   * For an application on which nothing was tuned: the writer that requests its own pages. It gets all its tables and no
-   * policies, and its results stand apart.
+   * For an application that was added after the tuning: the writer that requests its own pages. It gets all its tables and
+   * no policies, and its results stand apart.
    */
   readonly pages?: string;
+  /** For each table, a statement that makes its generated rows plausible, or fills it. */
+  readonly adjustments?: Readonly<Record<string, string>>;
 }
 
 const djangoUser: Tables['person'] = ['auth_user', { name: 'username' }];
@@ -117,6 +119,44 @@ export const applications: readonly Application[] = [
       reply: ['helpdesk_followup', { itemId: 'ticket_id', authorId: 'user_id', created: 'date' }],
     },
   },
+  {
+    name: 'spirit',
+    pages: 'spirit_pages.py',
+    tables: {
+      person: djangoUser,
+      project: ['spirit_category_category', { name: 'title' }],
+      member: [
+        'spirit_topic_notification_topicnotification',
+        { personId: 'user_id', projectId: 'topic_id' },
+      ],
+      item: [
+        'spirit_topic_topic',
+        {
+          projectId: 'category_id',
+          authorId: 'user_id',
+          created: 'last_active',
+          title: 'title',
+          state: 'is_closed',
+        },
+      ],
+      reply: [
+        'spirit_comment_comment',
+        { itemId: 'topic_id', authorId: 'user_id', created: 'date' },
+      ],
+    },
+    adjustments: {
+      spirit_category_category: `UPDATE spirit_category_category SET is_removed = id % 50 = 25, is_private = id = 30,
+        is_global = id % 10 > 0, parent_id = CASE WHEN id > 20 THEN 1 + id % 20 END`,
+      spirit_topic_topic: `UPDATE spirit_topic_topic SET is_removed = id % 50 = 25, is_closed = id % 10 = 0,
+        is_pinned = id % 200 = 0, is_globally_pinned = id % 20000 = 0`,
+      spirit_comment_comment: `UPDATE spirit_comment_comment SET is_removed = id % 50 = 25, action = (id % 40 = 0)::int`,
+      spirit_topic_notification_topicnotification: `UPDATE spirit_topic_notification_topicnotification
+        SET topic_id = 1000 + 3 * id, comment_id = 13 * id, action = id % 3`,
+      spirit_user_userprofile: `INSERT INTO spirit_user_userprofile (id, user_id, slug, nickname, location, last_seen, timezone,
+        avatar, notify, is_administrator, is_moderator, is_verified, topic_count, comment_count, last_post_hash)
+        SELECT id, id, 'person', username, '', date_joined, 'UTC', '', 1, true, false, true, 10, 40, '' FROM auth_user`,
+    },
+  },
 ];
 
 export function writerPath(name: string): string {
@@ -127,10 +167,10 @@ export function writerPath(name: string): string {
 export async function install(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const at = (path: string): string => join(folder, path);
-  if (!existsSync(at('python/bin/django-admin'))) {
+  if (!existsSync(at('python/bin/spirit'))) {
     await run('python3', '-m', 'venv', at('python'));
     const packages =
-      'django==5.2.* sqlalchemy==2.0.* psycopg[binary] django-machina django-oscar django-helpdesk==2.6.*';
+      'django==5.2.* sqlalchemy==2.0.* psycopg[binary] django-machina django-oscar django-helpdesk==2.6.* django-spirit==0.14.*';
     await run(at('python/bin/pip'), 'install', '--no-compile', ...packages.split(' '));
   }
   if (!existsSync(at('node/package-lock.json'))) {

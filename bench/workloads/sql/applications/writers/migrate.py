@@ -24,25 +24,25 @@ def machina():
     return {"INSTALLED_APPS": apps + [f"machina.apps.{part}" for part in parts.split()]}
 
 
-def helpdesk():
-    """These settings also let it serve its pages."""
+def with_pages(name, apps, middleware=(), processors=()):
+    """These settings also let an application serve its pages."""
     parts = "admin auth contenttypes humanize messages sites staticfiles"
     processors = [
         "django.template.context_processors.request",
         "django.contrib.auth.context_processors.auth",
+        *processors,
     ]
     return {
-        "INSTALLED_APPS": [f"django.contrib.{part}" for part in parts.split()]
-        + ["rest_framework", "helpdesk"],
-        "HELPDESK_TEAMS_MODE_ENABLED": False,
+        "INSTALLED_APPS": [f"django.contrib.{part}" for part in parts.split()] + apps,
         "DEBUG": True,
         "ALLOWED_HOSTS": ["*"],
-        "ROOT_URLCONF": "helpdesk_urls",
+        "ROOT_URLCONF": f"{name}_urls",
         "SESSION_ENGINE": "django.contrib.sessions.backends.signed_cookies",
         "MIDDLEWARE": [
             "django.contrib.sessions.middleware.SessionMiddleware",
             "django.contrib.auth.middleware.AuthenticationMiddleware",
             "django.contrib.messages.middleware.MessageMiddleware",
+            *middleware,
         ],
         "TEMPLATES": [
             {
@@ -54,10 +54,25 @@ def helpdesk():
     }
 
 
+def helpdesk():
+    apps = ["rest_framework", "helpdesk"]
+    return {**with_pages("helpdesk", apps), "HELPDESK_TEAMS_MODE_ENABLED": False}
+
+
+def spirit():
+    parts = """core admin search user user.admin user.auth category category.admin topic topic.admin
+        topic.favorite topic.moderate topic.notification topic.private topic.unread comment
+        comment.bookmark comment.flag comment.flag.admin comment.history comment.like comment.poll"""
+    apps = [f"spirit.{part}" for part in parts.split()] + ["djconfig", "haystack"]
+    middleware = ["djconfig.middleware.DjConfigMiddleware"]
+    given = with_pages("spirit", apps, middleware, ["djconfig.context_processors.config"])
+    return {**given, "ST_SITE_URL": "http://localhost/", "ST_TOPIC_PRIVATE_CATEGORY_PK": 30}
+
+
 def set_up(name, address):
     url = urlparse(address)
     settings.configure(
-        **{"oscar": oscar, "machina": machina, "helpdesk": helpdesk}[name](),
+        **{"oscar": oscar, "machina": machina, "helpdesk": helpdesk, "spirit": spirit}[name](),
         SECRET_KEY="unused",
         SITE_ID=1,
         STATIC_URL="/static/",
@@ -66,7 +81,7 @@ def set_up(name, address):
         },
         CACHES={
             cache: {"BACKEND": "django.core.cache.backends.locmem.LocMemCache"}
-            for cache in ("default", "machina_attachments")
+            for cache in ("default", "machina_attachments", "st_rate_limit")
         },
         DATABASES={
             "default": {

@@ -626,3 +626,47 @@ test.each([1, 3])('a policy lists the few visible parent rows once, on %i shards
     expect(await sql.rows("SET app.me = '8'", text)).toEqual(['408', '208', '8']);
   }, shards),
 );
+
+test('a list of visible parents reports no error of a parent that the page does not need', () =>
+  withNotes(async ({ sql }) => {
+    await sql.rows(
+      'CREATE POLICY own ON notes USING (author + 0 / (rank - 1) = 7)',
+      'ALTER TABLE replies ENABLE ROW LEVEL SECURITY',
+      'CREATE POLICY of_note ON replies USING (EXISTS (SELECT FROM notes WHERE id = note))',
+      'SET ROLE app',
+    );
+    const text = 'SELECT id FROM replies WHERE note > 1 ORDER BY note DESC LIMIT 3';
+    expect(await sql.rows(text)).toEqual(['407', '207', '7']);
+    const { message } = await sql.outcome('SELECT id FROM replies WHERE note = 1');
+    expect(message).toBe('division by zero');
+  }));
+
+test('a list of visible parents has the snapshot of its cursor', () =>
+  withNotes(async ({ sql, open }) => {
+    await sql.rows(
+      "CREATE POLICY own ON notes USING (author = current_setting('app.me')::int)",
+      'ALTER TABLE replies ENABLE ROW LEVEL SECURITY',
+      'CREATE POLICY of_note ON replies USING (EXISTS (SELECT FROM notes WHERE id = note))',
+      'SET ROLE app',
+    );
+    const text = 'SELECT id FROM replies ORDER BY id DESC LIMIT 10';
+    await sql.rows('BEGIN', `DECLARE page CURSOR FOR ${text}`);
+    await new TestSql(open).rows('UPDATE notes SET author = 7 WHERE id = 8');
+    await sql.rows('RESET ROLE', 'UPDATE notes SET author = 0 WHERE id = 7', 'SET ROLE app');
+    expect(await sql.rows('FETCH ALL page')).toEqual(['407', '207', '7']);
+    expect(await sql.rows(text)).toEqual(['407', '207', '8']);
+  }));
+
+test('IN under OR keeps its rules for nulls if its values do not fit into memory', () =>
+  withCountingSql(
+    1,
+    async ({ sql }) => {
+      await sql.rows(...schema);
+      const count = (values: string): Promise<unknown> =>
+        sql.rows(`SELECT count(*) FROM notes
+          WHERE author = 7 OR rank NOT IN (SELECT ${values} FROM replies WHERE author < 50)`);
+      expect(await count('note')).toEqual(['303']);
+      expect(await count('nullif(note, 1)')).toEqual(['3']);
+    },
+    { thresholds: { spillThresholdBytes: 1000 } },
+  ));

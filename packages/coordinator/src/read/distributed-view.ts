@@ -329,6 +329,13 @@ export class DistributedView implements KeyReader {
     return this.#states !== undefined && this.#states.map.shards.length > 1;
   }
 
+  /** Whether the view has a snapshot of several shards, and this node holds the state of a key's shard. */
+  hasLocalSnapshotOf(key: Uint8Array): boolean {
+    if (!this.isDistributed) return false;
+    const state = this.#states!.states.get(this.shardOf(tokenOfKey(key)!));
+    return state !== undefined && state.node === undefined;
+  }
+
   /** Returns the log index at which the transaction read a shard. */
   since(shard: number): number {
     if (this.#sole !== undefined && shard === virtualShard) return this.#sole.index;

@@ -248,13 +248,14 @@ test('a partial index serves LIKE with a parameter only while that is its patter
     expect((await measure(query, ['%77'])).rowsRead).toBe(2);
   }));
 
+// A program merges the cursors of fewer shards, which read nothing ahead.
 test('the rows read include those that shards read ahead', () =>
-  withCountingSql(4, async ({ sql, measure }) => {
+  withCountingSql(9, async ({ sql, measure }) => {
     await sql.rows(
       'CREATE TABLE t (id int PRIMARY KEY)',
       'INSERT INTO t SELECT generate_series(1, 400)',
     );
-    expect((await measure('SELECT max(id) FROM t')).rowsRead).toBe(4);
+    expect((await measure('SELECT max(id) FROM t')).rowsRead).toBe(9);
     expect((await measure('SELECT id FROM t')).rowsRead).toBe(400);
   }));
 

@@ -223,7 +223,7 @@ export class StatementLocks implements TableLocks {
   #rowAtHand(place: RecordPlace): FetchedRow | undefined {
     const cached = this.#state.reads.fetched?.cache?.row(place.collectionId, place.uuid);
     const view = this.#view;
-    if (cached !== undefined || !view.isSole) return cached;
+    if (cached !== undefined || !(view.isSole || view.hasLocalSnapshotOf(place.key))) return cached;
     // The transaction's cache leaves out the single reads that the shard's own has answered.
     const envelope = view.getOne(place.key);
     if (!(envelope instanceof Promise)) return { place, envelope };

@@ -1,6 +1,6 @@
 import type { Coordinator } from '@themisdb/coordinator';
 import { longTest } from '@themisdb/testing/effort';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { TestDatabase } from '../testing/test-database.ts';
 
 const documents = Array.from({ length: 500 }, (_, n) => ({
@@ -55,9 +55,29 @@ const queries = [
   'RETURN [SUM(FOR d IN docs FILTER d.half > 100 RETURN d.n), @x]',
 ];
 
+/** Lets the planner assume that other nodes lead some shards. */
+function spread({ store }: TestDatabase): void {
+  vi.spyOn(store.fragments, 'areSpread', 'get').mockReturnValue(true);
+}
+
 describe('a query on several shards', () => {
+  test('pushes a short index scan down only while another node leads a shard', () =>
+    onShards(async (database) => {
+      const isPushedDown = async (): Promise<boolean> => {
+        const run = await database.start(
+          'PROFILE FOR d IN docs FILTER d.n < 9 SORT d.half LIMIT 3 RETURN d',
+        );
+        expect(await run.all()).toHaveLength(3);
+        return run.profile!.planText.includes('on each of 4 shards');
+      };
+      expect(await isPushedDown()).toBe(false);
+      spread(database);
+      expect(await isPushedDown()).toBe(true);
+    }));
+
   test('returns the same rows with and without pushdown', longTest, () =>
     onShards(async (database) => {
+      spread(database);
       const unused: string[] = [];
       for (const text of queries) {
         const params = text.includes('@x') ? { x: 0 } : {};

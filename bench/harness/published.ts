@@ -100,9 +100,12 @@ export const published: readonly Section[] = [
         'cliffs, 4 shards': { value: 0 },
         'geometric mean, 4 shards': {},
         'worst statement, 4 shards': {},
-        'cliffs, unseen application': {},
-        'geometric mean, unseen application': {},
-        'worst statement, unseen application': {},
+        'cliffs, helpdesk': {},
+        'geometric mean, helpdesk': {},
+        'worst statement, helpdesk': {},
+        'cliffs, spirit': {},
+        'geometric mean, spirit': {},
+        'worst statement, spirit': {},
       },
     },
   },
@@ -176,7 +179,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Transactions',
-    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `select-only` is the prepared lookup of pgbench. `django` and `optuna` have one client, and count pages and trials; no code was tuned on `optuna`. `giving-way` is the share of its rate that a client keeps. [Programs](../../docs/internals/programs.md#cost) has the causes of the missed targets. The load of TPC-C consists of `INSERT`s with many rows of literals.',
+    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `select-only` is the prepared lookup of pgbench. `django` and `optuna` have one client, and count pages and trials; no code was tuned on `optuna`. `young-server` has one client and no warming up; its purchase has five statements, and its loop 20 updates in PL/pgSQL. `giving-way` is the share of its rate that a client keeps. [Programs](../../docs/internals/programs.md#cost) has the causes of the missed targets. The load of TPC-C consists of `INSERT`s with many rows of literals.',
     workloads: {
       'select-only': { rate: {}, 'CPU time': { ratio: 1.25 }, 'heap kB': { value: 2 } },
       tpcc: {
@@ -208,6 +211,12 @@ export const published: readonly Section[] = [
       },
       django: { 'CPU time': {}, plans: {} },
       optuna: { 'CPU time': {}, programs: {}, 'operator runs': {} },
+      'young-server': {
+        'purchase, first thousand': {},
+        'purchase, fourth thousand': {},
+        'loop, first thousand': {},
+        'loop, fourth thousand': {},
+      },
       'giving-way': {
         'beside a query': { value: 0.33 },
         'beside a function': { value: 0.33 },

@@ -49,6 +49,7 @@ import { hostilePerson } from './security/hostile-person.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
+import { youngServer } from './sql/young-server.ts';
 import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
@@ -85,6 +86,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     queue,
     django,
     optuna,
+    youngServer,
     selectOnly,
     givingWay,
     triggerCost,

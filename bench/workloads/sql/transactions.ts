@@ -31,8 +31,8 @@ const counted = [
   'operator runs',
   'heap kB',
 ];
-/** About a server's first thousand transactions. They also warm PostgreSQL up, whereas V8 needs much longer to compile. */
-const youngSeconds = 3;
+/** PostgreSQL only has to fill its caches, whereas V8 also has to compile. */
+const postgresWarmUpSeconds = 3;
 
 function define({ name, title, defaults, driver }: Definition): Workload {
   return {
@@ -55,14 +55,12 @@ function define({ name, title, defaults, driver }: Definition): Workload {
         system: string,
         url: string,
         pid: number,
-        duration = seconds,
-        suffix = '',
       ): AsyncGenerator<Result, number> {
         const before = await settledCpuSeconds(pid);
-        const count = await driver.send(url, duration, clients);
+        const count = await driver.send(url, seconds, clients);
         const micros = 1e6 * ((await settledCpuSeconds(pid)) - before);
-        yield { system, what: `rate${suffix}`, value: count / duration, unit: 'commits/s' };
-        yield { system, what: `CPU time${suffix}`, value: micros / count, unit: 'µs' };
+        yield { system, what: 'rate', value: count / seconds, unit: 'commits/s' };
+        yield { system, what: 'CPU time', value: micros / count, unit: 'µs' };
         return count;
       }
 
@@ -70,7 +68,6 @@ function define({ name, title, defaults, driver }: Definition): Workload {
       try {
         const url = sqlUrlOf(themis);
         yield await load('ThemisDB', url, themis.pid);
-        yield* measure('ThemisDB', url, themis.pid, youngSeconds, ', young server');
         await driver.send(url, warmUp, clients);
         const end = await metrics([themis.server], folder);
         const endHeap = await probe('heap')([themis.server], folder);
@@ -87,7 +84,7 @@ function define({ name, title, defaults, driver }: Definition): Workload {
       try {
         yield await load('PostgreSQL', url, pid);
         await psql(url, 'VACUUM ANALYZE');
-        yield* measure('PostgreSQL', url, pid, youngSeconds, ', young server');
+        await driver.send(url, postgresWarmUpSeconds, clients);
         yield* measure('PostgreSQL', url, pid);
       } finally {
         await stop();
@@ -97,7 +94,7 @@ function define({ name, title, defaults, driver }: Definition): Workload {
 }
 
 /** Waits for deferred work, and for the processes of closed connections to exit. */
-async function settledCpuSeconds(pid: number): Promise<number> {
+export async function settledCpuSeconds(pid: number): Promise<number> {
   await sleep(300);
   return familyCpuSeconds(pid);
 }
@@ -169,7 +166,7 @@ export const sysbench: Workload = define({
   },
 });
 
-const pathOf = (file: string): string => benchPath(`workloads/sql/transactions/${file}`);
+export const pathOf = (file: string): string => benchPath(`workloads/sql/transactions/${file}`);
 
 function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
   return {

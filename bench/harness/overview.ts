@@ -38,7 +38,7 @@ const plotted: readonly Case[] = [
 
 const applications: Topic = {
   title: 'The queries of applications',
-  text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications. A third of them also run under each of three policies. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms; [their causes are known](explanation/query-plans.md#statements-that-cost-more-than-in-postgresql). Other work on the machine raises the ratios: nearly the same code had a geometric mean of 1.1 and 5 cliffs on an idle machine, and 1.45 and 10 on a busy one.\n\nTwo applications were added after the tuning. Of the queries of django-helpdesk, 11 of 42 were cliffs at first, and one rule of the optimizer has since been written for them. Of those of Spirit, a forum, 1 of 52 was a cliff, and nothing has been tuned for them. That statement is sent only once, so its time is that of a first execution.\n\n![The ratios of all cases](images/applications.svg)',
+  text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications. A third of them also run under each of three policies. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms; [their causes are known](explanation/query-plans.md#statements-that-cost-more-than-in-postgresql). The mean was 1.1 on an idle machine, and 1.45 on a busy one. Two applications came after the tuning: django-helpdesk first had 11 cliffs, which led to one more rule, and Spirit had one.\n\n![The ratios of all cases](images/applications.svg)',
   cases: [
     ['Geometric mean', 'applications', 'geometric mean'],
     ['The same in a server’s first thousand executions', 'applications', 'young server'],
@@ -56,7 +56,7 @@ const applications: Topic = {
 const topics: readonly Topic[] = [
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients, Django, Optuna and a young server have one, and the other transactions have eight. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
+    text: 'pgbench has 16 clients, Django, Optuna and purchases have one, and the other transactions have eight. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
     cases: [
       ['Lookup by key, prepared', 'pgbench', 'lookup, prepared'],
       ['TPC-B transaction, prepared', 'pgbench', 'TPC-B, prepared'],
@@ -66,10 +66,7 @@ const topics: readonly Topic[] = [
       ['A job queue with `SKIP LOCKED`', 'queue', 'rate'],
       ['A page of Django’s admin site, CPU time', 'django', 'CPU time'],
       ['A trial of Optuna, CPU time', 'optuna', 'CPU time'],
-      ['A purchase, first thousand, CPU time', 'young-server', 'purchase, first thousand'],
-      ['The same, fourth thousand', 'young-server', 'purchase, fourth thousand'],
-      ['20 updates in a PL/pgSQL loop, first thousand', 'young-server', 'loop, first thousand'],
-      ['The same, fourth thousand', 'young-server', 'loop, fourth thousand'],
+      ['A server’s first 1,000 purchases', 'young-server', 'purchase, first thousand'],
       ['Write with a trigger', 'trigger', 'with the trigger'],
       ['Load a table', 'bulk', 'load, narrow rows'],
       ['Build an index', 'bulk', 'index build, wide rows'],

@@ -51,6 +51,7 @@ import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
 import { processes } from './sql/processes.ts';
+import { youngServer } from './sql/young-server.ts';
 import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
@@ -87,6 +88,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     queue,
     django,
     optuna,
+    youngServer,
     selectOnly,
     givingWay,
     processes,

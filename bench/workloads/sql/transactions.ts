@@ -171,7 +171,7 @@ export const sysbench: DrivenWorkload = define({
   },
 });
 
-const pathOf = (file: string): string => benchPath(`workloads/sql/transactions/${file}`);
+export const pathOf = (file: string): string => benchPath(`workloads/sql/transactions/${file}`);
 
 export function byPgbench(name: string, protocol: 'simple' | 'prepared'): Driver {
   return {

@@ -1,5 +1,7 @@
 // What session processes gain on this machine, and how much of the work remains on their owner's event loop.
+import { mkdtempSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { mainThreadCpuSecondsOf } from '@themisdb/testing/server-process';
 import { familyCpuSeconds } from '../../harness/cpu-time.ts';
 import { pgbench, psql, run, sqlUrlOf } from '../../harness/programs.ts';
@@ -118,7 +120,8 @@ async function ofPostgres(
   driver: Driver,
   clients: number,
 ): Promise<Result> {
-  const { url, stop } = await mustStartPostgres(context);
+  const folder = mkdtempSync(join(context.folder, 'postgres-'));
+  const { url, stop } = await mustStartPostgres({ ...context, folder });
   try {
     await driver.prepare(url);
     await psql(url, 'VACUUM ANALYZE');

@@ -19,7 +19,7 @@ test('a temporary schema is kept only if its node uses it or cannot be reached',
       });
     const nodes = {
       nodeId: own,
-      memberIds: [own, restarted, using, unreachable],
+      servingIds: [own, restarted, using, unreachable],
       reportAt: (node: number) =>
         node === unreachable
           ? Promise.reject(new Error('down'))

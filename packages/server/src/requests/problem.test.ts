@@ -108,7 +108,7 @@ test('a bug in a handler returns INTERNAL, is logged with the request id, and do
     authenticator: { authenticate: () => unrestricted },
     database: { isBrowser: () => false, queries: { admit() {} }, statementSlots: { leave() {} } },
     isAllowed,
-    cluster: { shards: new Map(), nodes: { regionOf: () => undefined } },
+    cluster: { replica: {}, shards: new Map(), nodes: { regionOf: () => undefined } },
     data: { replica: { isAlone: true }, shards: new Map() },
     stopping: new AbortController().signal,
     stopNow: new AbortController().signal,

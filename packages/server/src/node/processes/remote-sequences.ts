@@ -1,4 +1,10 @@
-import { fromInteger, type Awaitable, type Env, type Numeric, type TimerHandle } from '@themisdb/base';
+import {
+  fromInteger,
+  type Awaitable,
+  type Env,
+  type Numeric,
+  type TimerHandle,
+} from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { SequencePosition, Sequences, SequenceWaiter } from '@themisdb/storage';
 import type { OwnerServices } from './owner-services.ts';
@@ -35,7 +41,11 @@ export class RemoteSequences implements Sequences {
   /** The number of draws by the running statement of each session, by the id of the sequence. */
   readonly #counts = new WeakMap<SequenceWaiter, Map<number, number>>();
 
-  constructor(owner: OwnerServices, env: Pick<Env, 'clock' | 'timers'>, catchUp: () => Awaitable<void>) {
+  constructor(
+    owner: OwnerServices,
+    env: Pick<Env, 'clock' | 'timers'>,
+    catchUp: () => Awaitable<void>,
+  ) {
     this.#owner = owner;
     this.#env = env;
     this.#catchUp = catchUp;

@@ -48,7 +48,7 @@ export async function checkScript(
   await TestDatabase.with(
     async (database) => {
       for (const command of parseScript(text, file))
-        outputs.set(command.line, await runCommand(command, database, shards));
+        outputs.set(command.line, await runCommand(command, database));
     },
     {},
     shards,
@@ -74,11 +74,7 @@ function withoutVersions(text: string): string {
   return text.replaceAll(/\b0[0-9a-f]{15}\b/g, 'version');
 }
 
-async function runCommand(
-  command: ScriptCommand,
-  database: TestDatabase,
-  shards: number,
-): Promise<string> {
+async function runCommand(command: ScriptCommand, database: TestDatabase): Promise<string> {
   switch (command.name) {
     case 'load':
       return load(command, database);
@@ -87,7 +83,7 @@ async function runCommand(
     case 'index':
       return index(command, database);
     case 'query':
-      return query(command, database, shards);
+      return query(command, database);
     case 'explain': {
       const { text, params } = parts(command);
       return database.plan(text, params);
@@ -156,11 +152,7 @@ function parts({ input }: ScriptCommand): QueryParts {
   }
 }
 
-async function query(
-  command: ScriptCommand,
-  database: TestDatabase,
-  shards: number,
-): Promise<string> {
+async function query(command: ScriptCommand, database: TestDatabase): Promise<string> {
   const { text, params, options } = parts(command);
   const unordered = command.args.some((arg) => arg.key === 'unordered');
   const wanted = command.args.find((arg) => arg.key === 'stats')?.values ?? [];
@@ -175,11 +167,7 @@ async function query(
     const small = await once({ batchSize: 1 });
     expect(small.rows, `${command.file}:${command.line} in small batches`).toEqual(outcome.rows);
   }
-  const numbers: typeof outcome.numbers = {
-    ...outcome.numbers,
-    scannedIndexPerShard: Number(outcome.numbers['scannedIndex']) / shards,
-  };
-  const stats = wanted.map((name) => `${name}: ${String(numbers[name])}`);
+  const stats = wanted.map((name) => `${name}: ${String(outcome.numbers[name])}`);
   return [...outcome.rows, ...outcome.warnings, ...stats].join('\n') || 'nothing';
 }
 

@@ -298,7 +298,7 @@ test('the package is small, has no dependencies, and has the licences of its lib
 test('every module that is loaded on demand can be loaded', async () => {
   const program = `import { readdirSync } from 'node:fs';
     for (const name of readdirSync('.'))
-      if (/js$/.test(name) && !/^(themis|.*worker)[.]js$/.test(name)) await import('./' + name);`;
+      if (/js$/.test(name) && !/^(themis|session-process|.*worker)[.]js$/.test(name)) await import('./' + name);`;
   await runModule(program, join(installed, 'dist'), '--disallow-code-generation-from-strings');
 });
 

@@ -120,7 +120,7 @@ export function tenantPolicy(table: string): string {
     CREATE POLICY own ON ${table} USING (tenant = (current_setting('request.jwt.claims')::jsonb ->> 'tenant')::int)`;
 }
 
-/** A variant is prepared anew, because PostgreSQL chooses a generic plan by the costs of a statement's earlier plans. */
+/** A variant is prepared again, because PostgreSQL chooses a generic plan by the costs of a statement's earlier plans. */
 export function variantOf(original: Case, suffix: string): Case {
   return { ...original, what: `${original.what}, ${suffix}`, sql: `${original.sql} -- ${suffix}` };
 }

@@ -101,7 +101,7 @@ type Values = (Uint8Array | undefined)[];
 
 /**
  * The tables and the row slots in front of an engine, and all reads through them. A subclass decides when a batch is added
- * and when the tables are drained: `ApplyBuffer` by itself, and the buffer of a mirror as its owner has.
+ * and when the tables are drained: `ApplyBuffer` schedules its own drains, and a mirror replays its owner's.
  * `withApplyBuffer` describes the steps and their invariants.
  */
 export abstract class BufferedEngine implements KvEngine {
@@ -284,7 +284,7 @@ export abstract class BufferedEngine implements KvEngine {
   /**
    * Drops the sealed table, and begins the next generation.
    * @param batch What the inner engine has received since `seal`.
-   * @param pruned The regions from which it has removed entries by itself since the last drain.
+   * @param pruned The regions that the inner engine has pruned since the last drain.
    */
   protected endDrain(batch: KvBatch, pruned: readonly Uint8Array[]): void {
     const generation = this.layers.generation + 1;

@@ -697,7 +697,7 @@ export class TransactionBlock implements ConstraintModes {
       if (!this.isNested) begun.transaction.rollback();
       else if (begun.transaction.constraints.modes === this)
         begun.transaction.constraints.modes = this.#lenderModes!;
-      if (begun.transaction.schema?.hasStaged === true) this.#recoverSchema();
+      if (begun.transaction.schema?.hasStaged === true) this.#startRecovery();
       begun.slot?.close();
       memory.release(begun.lockBytes);
       sequences.endTransaction();
@@ -717,17 +717,22 @@ export class TransactionBlock implements ConstraintModes {
   }
 
   /** Unlocks the tables of an abandoned schema change. If another node leads the catalog, its periodic recovery does so. */
-  #recoverSchema(): void {
+  async #recoverSchema(): Promise<void> {
     const { store } = this.#owner.access.database;
-    // The change counts as abandoned only once the leader has released its locks.
-    const releasing = store.takeReleases(this.#owner.lockSession);
-    const recovery = (releasing?.then(() => store.recoverSchema()) ?? store.recoverSchema())
-      .catch((error: unknown) => {
-        if (!isThemisError(error)) throw error;
-      })
-      .finally(() => {
-        if (this.recovery === recovery) this.recovery = undefined;
-      });
+    try {
+      // The change counts as abandoned only once the leader has released its locks.
+      const releasing = store.takeReleases(this.#owner.lockSession);
+      if (releasing !== undefined) await releasing;
+      await store.recoverSchema();
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+    }
+  }
+
+  #startRecovery(): void {
+    const recovery = this.#recoverSchema().finally(() => {
+      if (this.recovery === recovery) this.recovery = undefined;
+    });
     this.recovery = recovery;
   }
 

@@ -79,6 +79,7 @@ import { DistributedWatches } from './watch/distributed-watches.ts';
 import type { PriorityHolder } from './locks/retry-priority.ts';
 import { RetryWaits } from './transaction/locks/retry-waits.ts';
 import { OpenViews } from './read/open-views.ts';
+import { LargeRecords } from './transaction/large-records.ts';
 import { KeyMaker } from './transaction/write/key-maker.ts';
 import { themisError } from '@themisdb/protocol';
 
@@ -520,6 +521,7 @@ export class Coordinator implements Store, ChangeFeed {
       syncCatalog: () => syncAtHome(this, undefined),
       keys,
       places: new RecordPlaces(keys, placeCacheBytes),
+      largeRecords: new LargeRecords(),
       views: new OpenViews(this.#viewDeps),
       indexReader: new DistributedReader({ indexKinds, keys }),
       fragments: this.fragments,

@@ -56,7 +56,11 @@ export class StoreTableWriter implements TableWriter {
   }
 
   async prefetch(uuids: readonly Uuid[]): Promise<number> {
-    const records = await this.#transaction.reader(this.#table).getMany(uuids);
+    const reader = this.#transaction.reader(this.#table);
+    const expected = uuids.reduce((bytes, uuid) => bytes + reader.expectedBytes(uuid), 0);
+    // So many bytes are not worth holding: each write reads its own record instead.
+    if (expected > prefetchedBytesMax) return expected;
+    const records = await reader.getMany(uuids);
     return records.reduce((bytes, record) => bytes + (record?.byteLength ?? 0), 0);
   }
 
@@ -191,3 +195,5 @@ function start(write: Task<WriteResult>): Awaitable<WriteResult> {
     return Promise.reject(error as Error);
   }
 }
+
+const prefetchedBytesMax = 8 * 2 ** 20;

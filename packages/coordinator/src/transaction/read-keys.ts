@@ -11,7 +11,7 @@ type Values = (Uint8Array | undefined)[];
  * each of them.
  *
  * @param wanted With `existence`, a record may be returned as no bytes. Other values are always whole.
- * @throws TOO_MANY_REQUESTS, LIMIT_EXCEEDED
+ * @throws TOO_MANY_REQUESTS, QUERY_MEMORY
  */
 export function readKeys(
   state: TransactionState,
@@ -65,8 +65,8 @@ async function readParts(
 
 function refusal(memory: Lease): Error {
   if (!memory.isDominant) return memoryExhausted(memory);
-  return themisError('LIMIT_EXCEEDED', {
+  return themisError('QUERY_MEMORY', {
     message: `the rows that are fetched together take more than ${memory.used} bytes of memory; ask for fewer at a time, or raise the setting memoryBytes`,
-    details: { limit: 'memory', max: memory.quota.leaseMax, sqlstate: '53200' },
+    details: { limit: 'memory', max: memory.quota.leaseMax },
   });
 }

@@ -38,7 +38,7 @@ const plotted: readonly Case[] = [
 
 const applications: Topic = {
   title: 'The queries of applications',
-  text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications. A third of them also run under each of three policies. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms; [their causes are known](explanation/query-plans.md#statements-that-cost-more-than-in-postgresql). The queries of django-helpdesk were added after the tuning, and 11 of 42 were cliffs. One rule of the optimizer has since been written for them.\n\n![The ratios of all cases](images/applications.svg)',
+  text: 'CPU time of 300 statements, most of them written by five ORMs, on the schemas of three open-source applications. A third of them also run under each of three policies. A *cliff* is a case that takes over five times PostgreSQL’s time, plus 1 ms; [their causes are known](explanation/query-plans.md#statements-that-cost-more-than-in-postgresql). Two applications came after the tuning: django-helpdesk first had 11 cliffs, which led to one more rule, and Spirit had one.\n\n![The ratios of all cases](images/applications.svg)',
   cases: [
     ['Geometric mean', 'applications', 'geometric mean'],
     ['The same in a server’s first thousand executions', 'applications', 'young server'],
@@ -46,15 +46,17 @@ const applications: Topic = {
     ['Cliffs', 'applications', 'cliffs'],
     ['Four shards, a sample: geometric mean', 'applications', 'geometric mean, 4 shards'],
     ['Four shards, a sample: cliffs', 'applications', 'cliffs, 4 shards'],
-    ['django-helpdesk: geometric mean', 'applications', 'geometric mean, unseen application'],
-    ['django-helpdesk: cliffs', 'applications', 'cliffs, unseen application'],
+    ['django-helpdesk: geometric mean', 'applications', 'geometric mean, helpdesk'],
+    ['django-helpdesk: cliffs', 'applications', 'cliffs, helpdesk'],
+    ['Spirit: geometric mean', 'applications', 'geometric mean, spirit'],
+    ['Spirit: cliffs', 'applications', 'cliffs, spirit'],
   ],
 };
 
 const topics: readonly Topic[] = [
   {
     title: 'SQL',
-    text: 'pgbench has 16 clients, Django and Optuna have one, and the other transactions have eight. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
+    text: 'pgbench has 16 clients, Django, Optuna and purchases have one, and the other transactions have eight. Analytic queries read a cache of columns, which their first run fills; their figures are geometric means of CPU time. Loads count CPU time per row.',
     cases: [
       ['Lookup by key, prepared', 'pgbench', 'lookup, prepared'],
       ['TPC-B transaction, prepared', 'pgbench', 'TPC-B, prepared'],
@@ -64,6 +66,7 @@ const topics: readonly Topic[] = [
       ['A job queue with `SKIP LOCKED`', 'queue', 'rate'],
       ['A page of Django’s admin site, CPU time', 'django', 'CPU time'],
       ['A trial of Optuna, CPU time', 'optuna', 'CPU time'],
+      ['A server’s first 1,000 purchases', 'young-server', 'purchase, first thousand'],
       ['Write with a trigger', 'trigger', 'with the trigger'],
       ['Load a table', 'bulk', 'load, narrow rows'],
       ['Build an index', 'bulk', 'index build, wide rows'],
@@ -113,18 +116,35 @@ const topics: readonly Topic[] = [
   },
   {
     title: 'Graphs, vectors, texts, series and places',
-    text: 'CPU time of SQL with parameters, on WordNet, a million flights and 42,000 postal codes. tantivy, Kuzu and DuckDB run as libraries with one thread. VictoriaMetrics acknowledges points before they are on disk. [Some forms cost much more](explanation/slow-searches.md).',
+    text: 'CPU time of SQL with parameters, on WordNet, a million flights and 42,000 postal codes. tantivy, Kuzu and DuckDB run as libraries with one thread. VictoriaMetrics acknowledges points before they are on disk. PostgreSQL has no BM25 and ranks by `ts_rank`, and under a policy it cannot use its text index. Texts, hops and series were measured on a busy machine.\n\nA small search loses by the fixed cost of a statement, which is highest in the few thousand executions that are measured here. A recursion makes a row of each link, a traversal under a policy fetches each link, and several shards are each searched. `COPY` parses and stems in JavaScript. [The causes in detail](explanation/slow-searches.md).',
     cases: [
-      ['Ten best texts by BM25', 'text-search', 'ten best, all words'],
-      ['Ten best texts by `ts_rank`', 'text-search', 'ten best by ts_rank'],
+      ['Ten best texts by BM25, all words', 'text-search', 'BM25, all words'],
+      ['The same, against a library', 'text-search', 'ten best, all words'],
+      ['The same under a policy, first searches', 'text-search', 'BM25, all words, under a policy'],
+      ['The same on four shards', 'text-search', 'BM25, all words, 4 shards'],
+      ['Ten best texts by BM25, any word', 'text-search', 'BM25, any word'],
+      ['The same under a policy', 'text-search', 'BM25, any word, under a policy'],
+      ['Ten best by `ts_rank`, several words', 'text-search', 'several words by ts_rank'],
+      ['Ten best by `ts_rank`, a common word', 'text-search', 'ten best by ts_rank'],
+      ['Ten newest matches', 'text-search', 'ten newest'],
+      ['`COPY` of a text, with its `tsvector`', 'text-search', 'COPY of a text'],
       ['Text index of four times its cache', 'large-text-index', 'ten best'],
       ['Ten nearest vectors', 'vector-search', 'ten nearest'],
       ['Ten nearest vectors of one topic', 'vector-search', 'one topic, 6 %'],
+      ['Ten nearest of 385,000 vectors', 'large-vector-index', 'ten nearest, cached'],
       ['Vector index of four times its cache', 'large-vector-index', 'ten nearest'],
-      ['Vertices within three hops', 'traversal', '3 hops'],
-      ['Three hops in AQL', 'traversal', '3 hops, AQL', 'PostgreSQL'],
+      ['Hybrid search by rank fusion', 'hybrid-search', 'rank fusion'],
+      ['The same under a policy', 'hybrid-search', 'rank fusion, under a policy'],
+      ['The same on four shards', 'hybrid-search', 'rank fusion, 4 shards'],
+      ['Three hops in AQL', 'traversal', '3 hops, AQL'],
+      ['The same under a policy', 'traversal', '3 hops, AQL, under a policy'],
+      ['The same on four shards', 'traversal', '3 hops, AQL, 4 shards'],
+      ['Three hops by `traverse()`', 'traversal', '3 hops, traverse()'],
+      ['Three hops by `WITH RECURSIVE`', 'traversal', '3 hops, WITH RECURSIVE'],
       ['Weighted shortest path', 'traversal', 'weighted path'],
-      ['Weekly averages of all series', 'series-queries', 'weekly averages by tag'],
+      ['Weekly averages of all series', 'series-queries', 'weekly averages by tag, beside a table'],
+      ['The same on four shards, first runs', 'series-queries', 'weekly averages by tag, 4 shards'],
+      ['`COPY` of a point', 'series-queries', 'COPY of a point'],
       ['Last point of each series', 'series-queries', 'last point of each series'],
       ['Write points of a series', 'time-series', 'write'],
       ['Ten nearest places', 'geo', 'ten nearest'],
@@ -177,7 +197,7 @@ const overview = `## All workloads at a glance
 
 ![The speed of one node relative to PostgreSQL](images/performance.svg)
 
-**A node has one event loop**, so on a machine with more cores PostgreSQL gets faster, and a single node does not. Node.js optimizes
+**These figures are for one process**, which gets no faster with more cores. [Several processes](how-to/use-all-cores.md) do. Node.js optimizes
 code while it runs, so in its first seconds under load a server reaches only about a third of its throughput.
 
 The [complete results](../bench/results/README.md) give the date, commit and options of each measurement. To repeat one, run
@@ -234,6 +254,14 @@ export function overviewPlot(): string {
     .flatMap(withPostgres)
     .map(({ label, result, peer }) => ({ label, ratio: ratioOf(result, peer!) }));
   return plot('One node, compared with PostgreSQL on two cores', bars);
+}
+
+export function processesPlot(): string {
+  const bars = (load('processes')?.results ?? []).flatMap(({ what, value }) => {
+    const [name, measure] = what.split(': ');
+    return measure === 'speed-up' ? { label: name!, ratio: value } : [];
+  });
+  return plot('Session processes against one process, as measured', bars);
 }
 
 export function applicationsPlot(): string {

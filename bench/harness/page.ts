@@ -1,6 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { foundingFiguresPage, growthSeries } from './founding-figures.ts';
-import { applicationsPlot, overviewPage, overviewPlot, withHeadlines } from './overview.ts';
+import {
+  applicationsPlot,
+  overviewPage,
+  overviewPlot,
+  processesPlot,
+  withHeadlines,
+} from './overview.ts';
 import { benchPath } from './paths.ts';
 import { plotLines } from './plot.ts';
 import { published, type Section } from './published.ts';
@@ -13,7 +19,7 @@ The project's own targets, beside the latest measurements. [Performance](../../d
 
 A ratio above 1 favours ThemisDB. A target without a unit is a ratio.
 **Missed targets are bold.** All processes share one small machine, so runs can differ by a third or more.
-**A node has one event loop.**
+**A node has one process, except in \`processes\`.**
 
 To repeat a row, [run](../README.md) \`npm run bench -- WORKLOAD\` with [the options below](#measurements).`;
 
@@ -38,6 +44,7 @@ export function generatedFiles(): Record<string, string> {
     'docs/performance.md': overviewPage(),
     'docs/images/performance.svg': overviewPlot(),
     'docs/images/applications.svg': applicationsPlot(),
+    'docs/images/processes.svg': processesPlot(),
     'bench/results/founding-figures.md': foundingFiguresPage(),
     'docs/images/growth.svg': plotLines(growthSeries(), 'GB'),
   };

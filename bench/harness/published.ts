@@ -11,6 +11,14 @@ export interface Section {
   readonly workloads: Readonly<Record<string, Readonly<Record<string, Target>>>>;
 }
 
+/** The rows that `compareVariants` adds to some cases. */
+function underPolicyAndOnShards(...cases: readonly string[]): Record<string, Target> {
+  const names = ['under a policy', '4 shards'].flatMap((suffix) =>
+    cases.map((each) => `${each}, ${suffix}`),
+  );
+  return Object.fromEntries(names.map((name) => [name, {}]));
+}
+
 /** The forms of `many-rows`, each with the multiple of PostgreSQL's time that it may take. */
 const manyRowsFactors = {
   COPY: 1.3,
@@ -46,6 +54,34 @@ function manyRowsOf(schema: string): Record<string, Target> {
       factor === undefined ? {} : { ratio: Number((1 / factor).toPrecision(2)) },
     ]),
   );
+}
+
+/** The loads of `processes`, each with its targets for all CPU time, the owner's loop and the calls to the owner. */
+const processesTargets = {
+  lookups: [1.2, 0.1, 0],
+  reports: [1, 0.1, 0],
+  sysbench: [1.5, 0.21, 4],
+  'TPC-C': [1.5, 0.45, 7],
+  ORM: [1.6, 0.42, 3],
+  queue: [],
+};
+
+function processesCases(): Record<string, Target> {
+  const cases = Object.entries(processesTargets).flatMap(
+    ([load, [cpu, loop, calls]]): [string, Target][] => [
+      [`${load}: rate`, {}],
+      [`${load}: speed-up`, load === 'reports' ? { value: 1.5 } : {}],
+      [`${load}: CPU time over one process`, atMost(cpu)],
+      [`${load}: the owner's loop`, atMost(loop)],
+      [`${load}: calls`, atMost(calls)],
+      [`${load}: computed speed-up`, {}],
+    ],
+  );
+  return Object.fromEntries(cases);
+}
+
+function atMost(value: number | undefined): Target {
+  return value === undefined ? {} : { value };
 }
 
 /** The results that bench/results/README.md shows, and their targets. */
@@ -100,9 +136,12 @@ export const published: readonly Section[] = [
         'cliffs, 4 shards': { value: 0 },
         'geometric mean, 4 shards': {},
         'worst statement, 4 shards': {},
-        'cliffs, unseen application': {},
-        'geometric mean, unseen application': {},
-        'worst statement, unseen application': {},
+        'cliffs, helpdesk': {},
+        'geometric mean, helpdesk': {},
+        'worst statement, helpdesk': {},
+        'cliffs, spirit': {},
+        'geometric mean, spirit': {},
+        'worst statement, spirit': {},
       },
     },
   },
@@ -176,7 +215,7 @@ export const published: readonly Section[] = [
   },
   {
     title: 'Transactions',
-    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `select-only` is the prepared lookup of pgbench. `django` and `optuna` have one client, and count pages and trials; no code was tuned on `optuna`. `giving-way` is the share of its rate that a client keeps. [Programs](../../docs/internals/programs.md#cost) has the causes of the missed targets. The load of TPC-C consists of `INSERT`s with many rows of literals.',
+    text: 'Eight clients, after warming up. CPU time and counts are for one transaction. `tpcc` is go-tpc on one warehouse, and `sysbench` is `oltp_read_write`. `select-only` is the prepared lookup of pgbench. `django` and `optuna` have one client, and count pages and trials; no code was tuned on `optuna`. `young-server` has one client and no warming up; its purchase has five statements, and its loop 20 updates in PL/pgSQL. `giving-way` is the share of its rate that a client keeps. [Programs](../../docs/internals/programs.md#cost) has the causes of the missed targets. The load of TPC-C consists of `INSERT`s with many rows of literals.',
     workloads: {
       'select-only': { rate: {}, 'CPU time': { ratio: 1.25 }, 'heap kB': { value: 2 } },
       tpcc: {
@@ -208,11 +247,30 @@ export const published: readonly Section[] = [
       },
       django: { 'CPU time': {}, plans: {} },
       optuna: { 'CPU time': {}, programs: {}, 'operator runs': {} },
+      'young-server': {
+        'purchase, first thousand': {},
+        'purchase, fourth thousand': {},
+        'loop, first thousand': {},
+        'loop, fourth thousand': {},
+      },
       'giving-way': {
         'beside a query': { value: 0.33 },
         'beside a function': { value: 0.33 },
         'beside a load': { value: 0.33 },
         'beside a write': { value: 0.33 },
+      },
+    },
+  },
+  {
+    title: 'Session processes',
+    text: '[Two session processes](../../docs/how-to/use-all-cores.md) on two cores, which they share with the clients. The owner’s loop is a share of the time that the event loop of one process needs. The speed-up on eight cores is computed from these times, and has not been measured.',
+    workloads: {
+      processes: {
+        ...processesCases(),
+        'two reports at once, over one': { value: 1.3 },
+        'lookups beside a report': { value: 0.7 },
+        "the owner's share of a first scan": { value: 0.1 },
+        "the owner's share of uncached lookups": { value: 0.05 },
       },
     },
   },
@@ -223,39 +281,94 @@ export const published: readonly Section[] = [
       'text-search': {
         'ten best, all words': {},
         'ten best, any word': {},
-        'ten best by ts_rank': { ratio: 0.5 },
+        'BM25, all words': { ratio: 0.83 },
+        'BM25, all words, first thousand': {},
+        'BM25, any word': { ratio: 2.5 },
+        'several words by ts_rank': { ratio: 0.67 },
+        'ten best by ts_rank': { ratio: 1.67 },
         'with headlines': { ratio: 0.5 },
-        'ten newest': {},
+        'ten newest': { ratio: 0.83 },
         facets: { ratio: 0.25 },
         negation: { ratio: 0.5 },
         phrase: { ratio: 0.25 },
         'words or title': {},
+        'several words, with a filter': {},
+        'several words, as an ORM sends them': {},
+        'several words, through db.sql over HTTP': {},
+        'BM25, all words, beside a writer': {},
+        ...underPolicyAndOnShards(
+          'BM25, all words',
+          'BM25, any word',
+          'several words by ts_rank',
+          'ten best by ts_rank',
+          'ten newest',
+        ),
+        'COPY of a text': { ratio: 0.33 },
+        'its index': { ratio: 0.33 },
       },
+      'hybrid-search': { 'rank fusion': {}, ...underPolicyAndOnShards('rank fusion') },
       'large-text-index': { 'size of the index': {}, 'ten best': {} },
       'vector-search': {
-        'ten nearest': { ratio: 1.5 },
+        'ten nearest': { ratio: 1.1 },
         'second sort key': {},
         'within a distance': {},
         'one topic, 6 %': { ratio: 2 },
         'range, 1 %': { ratio: 2 },
         'LIKE, 5 %': {},
+        'ten nearest, as an ORM sends them': {},
+        'ten nearest, under a policy': {},
+        'ten nearest, 4 shards': {},
+        'ten nearest, beside a writer': {},
+        'exact search': { ratio: 0.67 },
+        'COPY of a vector': { ratio: 0.77 },
+        'its index': { ratio: 4 },
       },
-      'large-vector-index': { 'size of the index': {}, 'ten nearest': {} },
+      'long-vectors': {
+        'ten nearest': { ratio: 1.1 },
+        'COPY of a vector': { ratio: 0.77 },
+        'its index': { ratio: 4 },
+      },
+      'large-vector-index': {
+        'ten nearest, cached': { ratio: 0.5 },
+        'size of the index': {},
+        'ten nearest': { ratio: 0.5 },
+      },
       traversal: {
         '3 hops': {},
         'shortest path': {},
         'weighted path': { ratio: 1 },
-        '3 hops, AQL': { ratio: 1 },
-        '3 hops, traverse()': { ratio: 0.2 },
-        '3 hops, WITH RECURSIVE': {},
+        '3 hops, AQL': { ratio: 2.5 },
+        '3 hops, traverse()': { ratio: 1 },
+        '3 hops, WITH RECURSIVE': { ratio: 0.4 },
+        'names within 3 hops': {},
+        'names within 2 hops of any vertex': { ratio: 0.83 },
+        '2 hops from any vertex, WITH RECURSIVE': { ratio: 0.4 },
+        ...underPolicyAndOnShards('3 hops, AQL', '3 hops, traverse()', '3 hops, WITH RECURSIVE'),
+        'adjacency lists, for a link': {},
       },
       'series-queries': {
         'weekly averages by tag': {},
         'daily maxima of one series': {},
         'last point of each series': {},
+        'weekly averages by tag, beside a table': { ratio: 4 },
+        'weekly averages by tag, 4 shards': {},
+        'COPY of a point': { ratio: 1 },
       },
       'time-series': { write: { value: 500_000 } },
-      geo: { 'ten nearest': {}, 'within 20 km': {}, 'join with 275 counties': {} },
+      geo: {
+        'ten nearest': { ratio: 0.77 },
+        'within 20 km': { ratio: 0.67 },
+        'join with 275 counties': { ratio: 0.33 },
+        'ten nearest, with a filter': {},
+        'ten nearest, as an ORM sends them': {},
+        'ten nearest, under a policy': {},
+        'within 20 km, under a policy': {},
+        'join with 275 counties, under a policy': {},
+        'ten nearest, 4 shards': {},
+        'within 20 km, 4 shards': {},
+        'join with 275 counties, 4 shards': {},
+        'ten nearest, beside a writer': {},
+      },
     },
   },
   {

@@ -31,12 +31,13 @@ import { spill } from './documents/spill.ts';
 import { geo } from './models/geo.ts';
 import { recall } from './models/recall.ts';
 import { relevance } from './models/relevance.ts';
+import { hybridSearch } from './models/hybrid-search.ts';
 import { textSearch } from './models/text-search.ts';
 import { timeSeries } from './models/time-series.ts';
 import { traversal } from './models/traversal.ts';
 import { largeTextIndex, largeVectorIndex } from './models/large-indexes.ts';
 import { seriesQueries } from './models/series-queries.ts';
-import { vectorSearch } from './models/vector-search.ts';
+import { longVectors, vectorSearch } from './models/vector-search.ts';
 import { backup } from './operations/backup.ts';
 import { growth } from './operations/growth.ts';
 import { idle } from './operations/idle.ts';
@@ -49,6 +50,8 @@ import { hostilePerson } from './security/hostile-person.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
 import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
+import { processes } from './sql/processes.ts';
+import { youngServer } from './sql/young-server.ts';
 import { givingWay } from './sql/giving-way.ts';
 import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
@@ -85,8 +88,10 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     queue,
     django,
     optuna,
+    youngServer,
     selectOnly,
     givingWay,
+    processes,
     triggerCost,
     policy,
     bookings,
@@ -104,10 +109,12 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     recall,
     relevance,
     textSearch,
+    hybridSearch,
     timeSeries,
     traversal,
     seriesQueries,
     vectorSearch,
+    longVectors,
     largeTextIndex,
     largeVectorIndex,
     clientRouting,

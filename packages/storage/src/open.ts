@@ -9,6 +9,7 @@ import { StoredIds } from './catalog/stored-ids.ts';
 import { ChangeLog, lastChange } from './changes/change-log.ts';
 import type { StateMachine } from './contract/command-log.ts';
 import type { IndexKind } from './contract/index-kind.ts';
+import type { IndexOwner } from './contract/index-owner.ts';
 import type { OwnedRanges } from './contract/shard.ts';
 import type { RulesFactory } from './contract/rules.ts';
 import { KeySpace, space } from './format/keys.ts';
@@ -31,6 +32,7 @@ import { ReadView, ReadViews } from './mvcc/read-views.ts';
 import { RecentWrites } from './mvcc/recent-writes.ts';
 import { defaultRetention, type Retention } from './mvcc/shard-state.ts';
 import type { DiskAdmission } from './contract/disk-admission.ts';
+import { announceTableLocks } from './participant/table-lock-notices.ts';
 import { LockTable } from './participant/lock-table.ts';
 import { Participant } from './participant/participant.ts';
 import { ownedIn } from './participant/preconditions.ts';
@@ -66,6 +68,8 @@ export interface OpenMachineOptions {
   readonly columnCacheBytes?: number | MemoryBudget | undefined;
   /** Replaces `Thresholds.segmentRows` for this store. */
   readonly segmentRows?: number | undefined;
+  /** Given if the engine is a mirror. The store then writes only what follows from the log entries of its owner. */
+  readonly owner?: IndexOwner | undefined;
   /** Whether the disk is memory, so that writing evicted columns to it would free nothing. */
   readonly isInMemory?: boolean;
   /**
@@ -112,7 +116,7 @@ export async function openMachine(
 
   pipeline.onApplied((last) => {
     if (last !== undefined) changes.noteApplied(last);
-    checkpointer.runWhenDue();
+    if (!context.isMirror) checkpointer.runWhenDue();
   });
   const parts = { changes, checkpointer, participant };
   return { store: new ShardStore(context, parts), machine: new ShardMachine(context, parts) };
@@ -130,7 +134,7 @@ function makeContext(
     readonly recovered: Recovered;
   },
 ): StoreContext {
-  const { env, engine, initialRanges = wholeRing } = options;
+  const { env, engine, initialRanges = wholeRing, owner } = options;
   const { keys, recovered } = parts;
   const { applied, catalog, counters, membership } = recovered;
   const clock = new HybridClock(env.clock, () =>
@@ -159,6 +163,7 @@ function makeContext(
   } = {
     env,
     engine,
+    isMirror: owner !== undefined,
     keys,
     clock,
     views,
@@ -184,7 +189,7 @@ function makeContext(
       catalog: () => whole.pipeline.catalog,
       metadataLocks: (writeSet) => metadataLocks(whole, writeSet),
     }),
-    locks: new LockTable(env, keys),
+    locks: new LockTable(env, keys, engine.mirrors && announceTableLocks(engine.mirrors, keys)),
     recentStates: new RecentStates(views, env),
     initialRanges,
     catalogs,
@@ -192,6 +197,7 @@ function makeContext(
     searchIndexes: new SearchIndexes({
       env,
       engine,
+      owner,
       keys,
       views,
       counters,

@@ -39,9 +39,12 @@ import {
   entriesIn,
   entriesOfRecords,
   hasPlainEntries,
+  immediately,
+  isUndecided,
   mustMatch,
   ProjectedRecord,
   resultOf,
+  undecided,
   uuidIn,
   type ColumnPath,
   type IndexEntry,
@@ -49,8 +52,10 @@ import {
   type InsertOptions,
   type LoadOptions,
   type LocalIndex,
+  type MeasureScope,
   type PlainFilter,
   type PutOptions,
+  type Reads,
   type RefusedRow,
   type RowLoader,
   type ScannedColumns,
@@ -73,12 +78,13 @@ import { coveredBy, derivedAttributes, printStored } from '@themisdb/planner';
 import { compileExactFilter, guardedBy, isWatchable, type QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 import { privilege } from './privileges.ts';
-import type {
-  Candidates,
-  CompiledPolicy,
-  PolicyFilter,
-  ReadPolicy,
-  VisibleRows,
+import {
+  listedRowsMax,
+  type Candidates,
+  type CompiledPolicy,
+  type PolicyFilter,
+  type ReadPolicy,
+  type VisibleRows,
 } from './visible-rows.ts';
 
 type PolicyFacts = Pick<QueryRun, 'callsVolatileCode' | 'decisiveAttributes' | 'estimate'>;
@@ -164,8 +170,8 @@ function keyOf(row: ValueObject, { attributes }: Admitted): string | undefined {
   return attributes && identityKey(attributes.map((name) => row[name] ?? null));
 }
 
-/** For each table, the conditions that `compile` has failed at. This only spares queries the attempt. */
-const uncompiled = new WeakMap<CollectionInfo, Set<string>>();
+/** For each table, the conditions that `compile` has refused, with their costs. This only spares queries the attempt. */
+const compilationCosts = new WeakMap<CollectionInfo, Map<string, number>>();
 
 /** The only rows that an index scan is to yield. */
 interface SoughtRows {
@@ -257,8 +263,7 @@ export class RowFilter implements TableReader, ReadPolicy {
   async list(costMax: number): ReturnType<ReadPolicy['list']> {
     const uuids = new Set<Uuid>();
     let cost = 0;
-    const onPlan: PolicyQuery['onPlan'] = ({ estimate }) =>
-      (cost = estimate!.cost + listedRowCost * estimate!.rows) <= costMax;
+    const onPlan: PolicyQuery['onPlan'] = ({ estimate }) => (cost = estimate!.cost) <= costMax;
     try {
       for await (const keys of this.#visibleKeys(undefined, batchRowsMax, onPlan)) {
         for (const key of keys) uuids.add(uuidOfKey(this.#table, key));
@@ -295,16 +300,15 @@ export class RowFilter implements TableReader, ReadPolicy {
     return this.#deps.visibleRows()?.prepare(this);
   }
 
-  compile(): Awaitable<CompiledPolicy | undefined> {
+  compile(costMax: number): ReturnType<ReadPolicy['compile']> {
     // A live query finds out from the plans of its policies whether they read the clock.
     if (this.#table.encryption !== undefined || this.#inner.readFilters !== undefined)
-      return undefined;
+      return Infinity;
     const condition = this.#condition;
-    if (uncompiled.get(this.#table)?.has(condition) === true) return undefined;
-    let isSuitable = true;
+    let cost = compilationCosts.get(this.#table)?.get(condition) ?? 0;
+    if (cost >= costMax) return cost;
     const onPlan: PolicyQuery['onPlan'] = ({ estimate, callsVolatileCode }) =>
-      (isSuitable =
-        callsVolatileCode !== true && estimate!.cost < thresholds.compiledPolicyCostMax);
+      (cost = callsVolatileCode === true ? Infinity : estimate!.cost) < costMax;
     return this.asFilter('with lists', onPlan).then((policy) => {
       const isPlain = ([name, ...rest]: ColumnPath): boolean =>
         rest.length === 0 && !derivedAttributes.includes(name!);
@@ -312,13 +316,12 @@ export class RowFilter implements TableReader, ReadPolicy {
         const attributes = policy.guard.paths.map((steps) => ({ steps }));
         return { attributes, ...compileExactFilter(policy.guard), filter: policy };
       }
-      // Otherwise it has failed for the settings or the memberships of this reader alone.
-      if (policy !== undefined || !isSuitable)
-        uncompiled.set(
-          this.#table,
-          (uncompiled.get(this.#table) ?? new Set<string>()).add(condition),
-        );
-      return undefined;
+      if (policy !== undefined) cost = Infinity;
+      // It has failed for the settings or the memberships of this reader alone.
+      if (cost < costMax) return Infinity;
+      const costs = compilationCosts.get(this.#table) ?? new Map<string, number>();
+      compilationCosts.set(this.#table, costs.set(condition, cost));
+      return cost;
     });
   }
 
@@ -650,11 +653,17 @@ export class RowFilter implements TableReader, ReadPolicy {
     const all = policy && this.#all.tryLocalIndex(index);
     if (all === undefined) return undefined;
     const { attributes, filter } = policy!;
+    const search: LocalIndex['search'] = (request) =>
+      this.#visibleHits(
+        all.search(guardedSearch(index, request, request.projection && attributes, filter)),
+      );
     return {
-      search: (request) =>
-        this.#visibleHits(
-          all.search(guardedSearch(index, request, request.projection && attributes, filter)),
-        ),
+      search,
+      measure(query) {
+        if (isCountOfMatches(query)) return countHits(search({ query, projection: [] }));
+        const scope = scopeOf(policy!);
+        return scope === undefined ? immediately(undecided) : all.measure(query, scope);
+      },
     };
   }
 
@@ -702,26 +711,34 @@ export class RowFilter implements TableReader, ReadPolicy {
     return areStored && this.#table.encryption === undefined ? names.map(pathOf) : undefined;
   }
 
-  /** A count of matches tests only those. Any other statistic, such as that of a word, is summed over the visible rows. */
+  /**
+   * A count of matches tests only those. Any other statistic, such as that of a word, is summed over the visible rows,
+   * which the index selects itself if it can.
+   */
   async *measure(
     index: IndexInfo,
     query: Value,
-    among?: ReadonlySet<Uuid>,
+    { among }: MeasureScope = {},
   ): AsyncGenerator<void, readonly number[], void> {
     const totals: number[] = [];
     const add = (numbers: readonly number[]): void =>
       numbers.forEach((each, i) => (totals[i] = (totals[i] ?? 0) + each));
-    if (attribute(query, 'condition') !== null) {
+    if (isCountOfMatches(query)) {
       for await (const hits of this.search(index, { query, among, projection: [] })) {
         add([hits.length]);
         yield;
       }
       return totals;
     }
+    const known = this.#deps.visibleRows();
+    await known?.prepare(this);
+    const scope = known?.compiled && scopeOf(known.compiled);
+    const byIndex = scope ? yield* this.#all.measure(index, query, { ...scope, among }) : undecided;
+    if (!isUndecided(byIndex)) return byIndex;
     for await (const keys of this.#visibleKeys(undefined, measuredRowsMax)) {
       const uuids = keys.map((key) => uuidOfKey(this.#table, key));
       const visible = new Set(uuids.filter((uuid) => among?.has(uuid) !== false));
-      add(yield* this.#all.measure(index, query, visible));
+      add(yield* this.#all.measure(index, query, { among: visible }));
       yield;
     }
     return totals;
@@ -739,6 +756,10 @@ export class RowFilter implements TableReader, ReadPolicy {
 
   tryReach(): undefined {
     return undefined;
+  }
+
+  tryEdges(): EdgeLists {
+    return [];
   }
 
   runOnShards(): Promise<undefined> {
@@ -966,6 +987,28 @@ function guardedSearch(
   return { ...request, filters, projection };
 }
 
+function isCountOfMatches(query: Value): boolean {
+  return attribute(query, 'condition') !== null;
+}
+
+function* countHits(steps: SearchSteps): Reads<readonly number[]> {
+  let count = 0;
+  for (const step of steps) {
+    if (step === undefined || step instanceof Promise) yield step;
+    else {
+      count += step.length;
+      yield;
+    }
+  }
+  return [count];
+}
+
+/** Returns the visible rows in a form that an index can select. */
+function scopeOf({ filter: { guard }, test }: CompiledPolicy): MeasureScope | undefined {
+  if (guard.paths.length > 0) return { filter: guard };
+  return test([]) === true ? {} : undefined;
+}
+
 /** Unless the policies read the key, it only has to tell the rows apart. */
 function partOf(record: StoredRecord, paths: readonly AttributePath[]): ValueObject {
   const row = makeObject();
@@ -1114,9 +1157,6 @@ async function* inParts<Item>(
 }
 
 const batchRowsMax = 256;
-const listedRowsMax = 20_000;
-/** The cost of deriving the uuid of a row from its key, and of keeping it. */
-const listedRowCost = 3;
 const sortedRowsMax = 4096;
 /** Skipping this many index entries takes as long as fetching a record and deriving its entry. */
 const entriesPerFetch = 4;

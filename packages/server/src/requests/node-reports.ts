@@ -21,9 +21,11 @@ import {
   shuttingDown,
   temporarySchemasInUse,
 } from '../contract/sql-connections.ts';
+import { addProcessMetrics } from '../telemetry/process-metrics.ts';
 import { sampleMs } from '../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../telemetry/storage-sizes.ts';
+import { runningQueriesIn, type RunningQueryBody } from './running-queries.ts';
 import type { Services } from './services.ts';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
@@ -50,7 +52,14 @@ const request = z.object({
     'history',
     'incidents',
     'scrub',
+    'queries',
+    'killQuery',
+    'processMetrics',
+    'usage',
+    'exportedSnapshot',
   ]),
+  query: z.string().optional(),
+  snapshot: z.string().optional(),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
@@ -73,6 +82,10 @@ interface ReportArguments {
   readonly period: { readonly lastMs: number; readonly stepMs: number };
   /** The cluster version that the node is to require. */
   readonly version: number;
+  /** The id of the query that the process is to stop. */
+  readonly query?: string | undefined;
+  /** The name of a snapshot that a session of the process may have exported. */
+  readonly snapshot?: string | undefined;
   /** The step of a recovery that the node is to perform. */
   readonly step?: unknown;
   /** The PostgreSQL connection whose statement the node is to cancel. */
@@ -118,6 +131,11 @@ interface Reports {
   readonly liveQueries: readonly LiveQueryBody[];
   readonly signalSession: boolean;
   readonly temporarySchemas: readonly string[];
+  readonly queries: readonly RunningQueryBody[];
+  readonly killQuery: boolean;
+  readonly processMetrics: string;
+  readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
+  readonly exportedSnapshot: readonly { readonly namespace: string; readonly timestamp: string }[];
 }
 
 const hourMs = 3_600_000;
@@ -130,21 +148,29 @@ const reports: {
     given: ReportArguments,
   ) => Reports[Name] | Promise<Reports[Name]>;
 } = {
-  async sizes({ data, disk, cluster, metricsHistory }, { shards }) {
+  async sizes(services, { shards }) {
+    const { data, disk, cluster } = services;
     if (!measurements.has(data)) measurements.set(data, new Serial());
     const sizes = await measurements.get(data)!.run(() => measureReplicas(data.shards, shards));
     await disk?.refresh();
+    const { found: usages } = await fromOwnProcesses(services, 'usage', {});
+    const cpus = usages.flatMap(({ cpu }) => cpu ?? []);
     const node = {
       id: cluster.nodes.nodeId,
       replicas: sizes.shards.length,
       data_bytes: sizes.shards.reduce((sum, { bytes }) => sum + bytes, 0),
       log_bytes: data.stats.wal().bytes,
       disk: disk?.read(),
-      memory_bytes: process.memoryUsage.rss(),
-      cpu: metricsHistory.points(3 * sampleMs, sampleMs).at(-1)?.cpu,
+      processes: cluster.nodes.processIds.length - 1 || undefined,
+      memory_bytes: usages.reduce((sum, usage) => sum + usage.memory_bytes, 0),
+      cpu: cpus.length === 0 ? undefined : cpus.reduce((sum, cpu) => sum + cpu),
     };
     return { ...sizes, node };
   },
+  usage: ({ metricsHistory }) => ({
+    memory_bytes: process.memoryUsage.rss(),
+    cpu: metricsHistory.points(3 * sampleMs, sampleMs).at(-1)?.cpu,
+  }),
   history: ({ metricsHistory }, { period }) => metricsHistory.points(period.lastMs, period.stepMs),
   statements: ({ statements }, { namespace }) => statements.statements(namespace),
   slowQueries: ({ statements }, { namespace }) => statements.slowQueries(namespace),
@@ -164,16 +190,28 @@ const reports: {
     return true;
   },
   temporarySchemas: ({ sqlConnections }) => temporarySchemasInUse(sqlConnections),
-  sessions: ({ sql }) =>
+  sessions: ({ sql, cluster }) =>
     Array.from(sql.sessions, (each) => ({
-      body: each.describe(),
+      body: { ...each.describe(), node: cluster.nodes.ownerId },
       id: each.lockSession,
       credential: credentialOf(each.access.caller.principal),
     })),
   liveQueries: ({ live, cluster }, { namespace }) =>
     live
       .costliest(namespace, 100)
-      .map((query) => ({ node: cluster.nodes.nodeId, ...query.describe() })),
+      .map((query) => ({ node: cluster.nodes.ownerId, ...query.describe() })),
+  queries: ({ database }, { namespace }) => runningQueriesIn(database, namespace),
+  killQuery({ database: { queries } }, { namespace, query: id }) {
+    const found = queries.running().find((query) => query.id === id);
+    if (found?.namespace === namespace) queries.kill(found.id);
+    return found?.namespace === namespace;
+  },
+  processMetrics: ({ metrics }) => metrics.registry.text(),
+  exportedSnapshot: ({ sql }, { snapshot = '' }) =>
+    [...sql.sessions].flatMap(({ block, access: { namespace } }) => {
+      const holder = block.holderOfSnapshot(snapshot);
+      return holder === undefined ? [] : { namespace, timestamp: String(holder.readTimestamp) };
+    }),
   counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
@@ -185,7 +223,7 @@ const reports: {
   backupPiece: ({ backups }, { piece }) => backups.pieces.advance(piece),
   setLogLevel({ logging, cluster }, { level }) {
     logging.level = level;
-    return cluster.nodes.nodeId;
+    return cluster.nodes.ownerId;
   },
   async catchUpWithUsers({ access }) {
     await access.catchUp();
@@ -243,13 +281,28 @@ export function reportForPeer(services: Services, asked: unknown): Promise<unkno
 }
 
 const deadlineMs = 10_000;
+/** These reports concern clients, so the session processes of a node make them too. */
+const ofEachProcess: ReadonlySet<keyof Reports> = new Set([
+  'statements',
+  'slowQueries',
+  'resetStatements',
+  'setLogLevel',
+  'sessions',
+  'locks',
+  'counters',
+  'liveQueries',
+  'history',
+  'diagnostics',
+] as const);
 
 /** Asks all nodes, including this one, for a report. Nodes that are down, fail or take too long are listed. */
 export async function fromAllNodes<Name extends keyof Reports>(
   services: Services,
   report: Name,
   argumentsFor: (node: number) => Partial<ReportArguments> = () => ({}),
-  ids: readonly number[] = services.cluster.nodes.memberIds,
+  ids: readonly number[] = services.cluster.nodes[
+    ofEachProcess.has(report) ? 'servingIds' : 'memberIds'
+  ],
 ): Promise<{ readonly found: Reports[Name][]; readonly unreachable: number[] }> {
   const { nodes } = services.cluster;
   const responses = await Promise.all(
@@ -272,6 +325,30 @@ export async function fromAllNodes<Name extends keyof Reports>(
   };
 }
 
+/** Asks the processes of this node for a report. Most nodes have only one. */
+export function fromOwnProcesses<Name extends keyof Reports>(
+  services: Services,
+  report: Name,
+  given: Partial<ReportArguments>,
+): ReturnType<typeof fromAllNodes<Name>> {
+  return fromAllNodes(services, report, () => given, services.cluster.nodes.processIds);
+}
+
+/** Returns the metrics of this node, to which its session processes add their share. */
+export async function scrapeNode(services: Services, withNames: boolean): Promise<string> {
+  const { metrics, sessionLinks, cluster } = services;
+  const own = await metrics.scrape({ withNames });
+  if (sessionLinks === undefined) return own;
+  const responding = cluster.nodes.processIds.filter((id) => sessionLinks.isResponding(id));
+  await Promise.all(
+    responding.map(async (id) => {
+      const [text] = (await fromAllNodes(services, 'processMetrics', undefined, [id])).found;
+      if (text !== undefined) metrics.ofSessions.set(id, text);
+    }),
+  );
+  return addProcessMetrics(own, [...metrics.ofSessions.values()]);
+}
+
 /** A node that takes longer is fenced off instead. */
 const catchUpMsMax = 1000;
 
@@ -286,7 +363,7 @@ export async function updateUsersOnOtherNodes({ nodes }: Services['cluster']): P
       return false;
     }
   };
-  const others = nodes.memberIds.filter((id) => id !== nodes.nodeId);
+  const others = nodes.servingIds.filter((id) => id !== nodes.nodeId);
   const confirmed = await Promise.all(others.map(confirms));
   return others.filter((_, i) => !confirmed[i]);
 }

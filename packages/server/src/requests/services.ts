@@ -2,9 +2,11 @@ import type { BackupService } from '@themisdb/backup';
 import type {
   AuditForwarder,
   AuditHeads,
-  AuditLog,
+  AuditTrail,
   Authenticator,
   AuthState,
+  LoginThrottle,
+  RequestLimit,
   Users,
   UserTraffic,
 } from '@themisdb/auth';
@@ -18,6 +20,7 @@ import type {
   LiveStream,
   OpenDatabase,
 } from '@themisdb/database';
+import type { SessionLinks } from '@themisdb/cluster';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { SqlEngine } from '@themisdb/sql-session';
 import type { ClusterGrowth } from '../contract/sharding-status.ts';
@@ -56,6 +59,8 @@ export interface Services extends BugHandlers {
   readonly liveStreams: Map<string, LiveStream>;
   /** The data of this node, for health, metrics and topology. */
   readonly data: NodeData;
+  /** Set in the owner of session processes. */
+  sessionLinks?: SessionLinks;
   readonly cluster: Cluster;
   readonly growth: ClusterGrowth;
   /** Users and their credentials. */
@@ -63,6 +68,9 @@ export interface Services extends BugHandlers {
   readonly authenticator: Authenticator;
   readonly users: Users;
   readonly traffic: UserTraffic;
+  readonly loginThrottle: Pick<LoginThrottle, 'attempt'>;
+  /** Undefined without `limits.userRequestsPerSecond`. */
+  readonly requestLimit: RequestLimit | undefined;
   readonly sql: SqlEngine;
   readonly sqlParser: ThreadedSqlParser;
   readonly sqlConnections: SqlConnections;
@@ -76,7 +84,7 @@ export interface Services extends BugHandlers {
   readonly jobs: JobRegistry;
   readonly recovery: MajorityRecovery;
   readonly backups: BackupService;
-  readonly audit: AuditLog;
+  readonly audit: AuditTrail;
   /** Undefined without `audit.url`. */
   readonly auditForwarder: AuditForwarder | undefined;
   readonly auditHeads: AuditHeads;

@@ -27,6 +27,8 @@ const dayMs = 86_400_000;
 
 /** The metrics of the HTTP layer, and those read from other components at each scrape. */
 export class ServerMetrics {
+  /** The last metrics of each session process. They stand in while it is silent, so that no counter falls. */
+  readonly ofSessions: Map<number, string> = new Map();
   readonly registry: MetricsRegistry = new MetricsRegistry();
   /** The metrics whose labels name the collections of all namespaces. */
   readonly #named = new MetricsRegistry();
@@ -194,7 +196,7 @@ export class ServerMetrics {
 
   /** Samples the main metrics into a history until `stopping` aborts. */
   keepHistory(
-    { env, store, stats, shards }: NodeData,
+    { env, store, stats, shards, replica: first }: NodeData,
     live: LiveQueries,
     stopping: AbortSignal,
   ): MetricsHistory {
@@ -202,7 +204,8 @@ export class ServerMetrics {
       durations: byKind((kind) => [...this.#durationsByKind[kind].counts]),
       compactionBytes: stats.engine().files?.pendingCompactionBytes ?? 0,
       lagEntries: Math.max(0, ...[...shards.values()].map((replica) => lagOf(replica.status()))),
-      commits: store.stats().commits,
+      // The owner counts the commits of a session process.
+      commits: first.isMirror === true ? 0 : store.stats().commits,
       syncs: stats.wal().syncs,
       errors: this.#errorCount,
       liveSubscriptions: live.subscriptions,

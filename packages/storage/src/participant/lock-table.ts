@@ -13,6 +13,7 @@ import {
 import { modeOfRecord } from '../commit/row-lock-modes.ts';
 import type { Effects } from '../commit/validation.ts';
 import { HoldersByMode } from './holders-by-mode.ts';
+import type { LockChange, LockListener } from './table-lock-notices.ts';
 import type { LockRequest } from './shard.ts';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -44,6 +45,8 @@ const earlyLocksMax = 256;
 export interface Holder {
   readonly id: string;
   session: string;
+  /** See `LockRequest.node`. */
+  node: number | undefined;
   /** Identifies this entry. A holder that loses its locks gets another grant. */
   readonly grant: number;
   readonly held: Map<KeyText, LockModes>;
@@ -87,6 +90,7 @@ export interface ProposedRow {
 export class LockTable {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'random'>;
   readonly #keys: KeySpace;
+  readonly #onChange: LockListener | undefined;
   readonly #holders = new Map<string, Holder>();
   readonly #grants = new Map<number, Holder>();
   readonly #owners = new HoldersByMode<Holder>();
@@ -98,7 +102,12 @@ export class LockTable {
   #sweepAtMs = 0;
   #drains = 0;
 
-  constructor(env: Pick<Env, 'clock' | 'timers' | 'random'>, keys: KeySpace) {
+  constructor(
+    env: Pick<Env, 'clock' | 'timers' | 'random'>,
+    keys: KeySpace,
+    onChange?: LockListener,
+  ) {
+    this.#onChange = onChange;
     this.#env = env;
     this.#keys = keys;
   }
@@ -127,7 +136,7 @@ export class LockTable {
    * Returns the holder of a request, and extends its lease.
    * @throws WRITE_CONFLICT if the request names a grant that has ended.
    */
-  enter({ holder: id, session, grant }: LockRequest): Holder {
+  enter({ holder: id, session, node, grant }: LockRequest): Holder {
     const { clock, random } = this.#env;
     if (grant !== undefined) this.mustHold(grant);
     let holder = this.#holders.get(id);
@@ -135,9 +144,11 @@ export class LockTable {
       // Grants start at a random number, so that a grant of another leader is not mistaken for one of these.
       this.#lastGrant = (this.#lastGrant ?? random.u32() * 2 ** 20) + 1;
       holder = this.#add(id, session, this.#lastGrant);
+      if (this.#sweep === undefined) this.#scheduleSweep();
     }
     // See `LockHolder.joinSession`.
     holder.session = session;
+    holder.node = node;
     holder.expiresMs = clock.monotonicMs() + lockLeaseMs;
     return holder;
   }
@@ -146,6 +157,7 @@ export class LockTable {
     const holder: Holder = {
       id,
       session,
+      node: undefined,
       grant,
       held: new Map(),
       sequence: 0,
@@ -156,7 +168,6 @@ export class LockTable {
     };
     this.#holders.set(id, holder);
     this.#grants.set(grant, holder);
-    if (this.#sweep === undefined) this.#scheduleSweep();
     return holder;
   }
 
@@ -182,6 +193,14 @@ export class LockTable {
       holder.expiresMs = this.#env.clock.monotonicMs() + lockLeaseMs;
       for (const [key, modes] of held) this.#setModes(holder, key, modes);
     }
+    if (holders.length > 0 && this.#sweep === undefined) this.#scheduleSweep();
+  }
+
+  /** In a mirror: copies a lock of the owner. It needs no lease, because the owner announces its end too. */
+  follow({ id, session, key, modes }: LockChange): void {
+    const holder = this.#holders.get(id) ?? this.#add(id, session, 0);
+    this.#setModes(holder, key, modes);
+    if (holder.held.size === 0) this.end(id);
   }
 
   /** @throws WRITE_CONFLICT if the locks of the grant are gone. */
@@ -247,9 +266,22 @@ export class LockTable {
     this.stopWaiting(holder);
     holder.held.forEach((modes, key) => {
       this.#owners.delete(key, modes, holder);
+      this.#onChange?.(holder, key, modes, 0);
       this.#wake(key);
     });
     holder.held.clear();
+  }
+
+  /** Extends the leases of a process that is known to exist, although it does not run. */
+  renewAllOf(node: number): void {
+    const expiresMs = this.#env.clock.monotonicMs() + lockLeaseMs;
+    for (const holder of this.#holders.values())
+      if (holder.node === node) holder.expiresMs = expiresMs;
+  }
+
+  /** Ends the holders of a process that is known to have ended, without waiting for their leases. */
+  endAllOf(node: number): void {
+    for (const holder of this.#holders.values()) if (holder.node === node) this.end(holder.id);
   }
 
   /**
@@ -418,6 +450,7 @@ export class LockTable {
   #setModes(holder: Holder, key: KeyText, modes: LockModes): void {
     const before = holder.held.get(key);
     if (before !== undefined) this.#owners.delete(key, before, holder);
+    this.#onChange?.(holder, key, before ?? 0, modes);
     if (modes === 0) return void holder.held.delete(key);
     holder.held.set(key, modes);
     this.#owners.add(key, modes, holder);

@@ -12,7 +12,7 @@ import type { Segment } from './segment.ts';
 import { narrowed, withCacheKey } from './slot-sets.ts';
 
 /** A selection is cached only if it keeps at most this share of a segment, so that it displaces few blocks. */
-const cachedShareMax = 1 / 16;
+const cachedShareMax = 1 / 4;
 /** A filter whose selectivity is not known counts as selective if it keeps at most this share of a sample. */
 const selectiveShareMax = 1 / 16;
 /** A sample has this many runs of this many slots. */
@@ -37,7 +37,7 @@ interface Selection {
 }
 
 /** The slots of one page. */
-interface SlotRun {
+export interface SlotRun {
   readonly page: number;
   readonly slots: Int32Array;
 }
@@ -210,7 +210,7 @@ export class ColumnSearch {
   }
 }
 
-function* allRuns(end: number): Generator<SlotRun, void> {
+export function* allRuns(end: number): Generator<SlotRun, void> {
   for (let page = 0; page * pageSlots < end; page++) {
     const first = page * pageSlots;
     const slots = new Int32Array(Math.min(pageSlots, end - first));

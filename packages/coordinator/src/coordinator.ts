@@ -80,7 +80,6 @@ import { DistributedWatches } from './watch/distributed-watches.ts';
 import type { PriorityHolder } from './locks/retry-priority.ts';
 import { RetryWaits } from './transaction/locks/retry-waits.ts';
 import { OpenViews } from './read/open-views.ts';
-import { LargeRecords } from './transaction/large-records.ts';
 import { KeyMaker } from './transaction/write/key-maker.ts';
 import { themisError } from '@themisdb/protocol';
 
@@ -532,7 +531,6 @@ export class Coordinator implements Store, ChangeFeed {
       syncCatalog: () => syncAtHome(this, undefined),
       keys,
       places: new RecordPlaces(keys, placeCacheBytes),
-      largeRecords: new LargeRecords(),
       views: new OpenViews(this.#viewDeps),
       indexReader: new DistributedReader({ indexKinds, keys }),
       fragments: this.fragments,

@@ -14,7 +14,6 @@ import type {
 import type { BodyArena, ShardContext } from '@themisdb/storage/commit';
 import type { KeySpace, RecordPlaces } from '@themisdb/storage/format';
 import type { TransactionCommitter } from './commit/transaction-committer.ts';
-import type { LargeRecords } from './large-records.ts';
 import type { RetryWaits } from './locks/retry-waits.ts';
 import type { PendingReleases } from '../locks/pending-releases.ts';
 import type { Fragments } from '../read/fragments.ts';
@@ -49,7 +48,6 @@ export interface TransactionDeps extends Pick<ShardContext, 'encoderOf' | 'rules
   /** Makes the keys of a transaction, which carry the prefix `virtualShard` wherever they are stored. */
   readonly keys: KeySpace;
   readonly places: RecordPlaces;
-  readonly largeRecords: LargeRecords;
   readonly views: OpenViews;
   readonly indexReader: DistributedReader;
   readonly fragments: Fragments;

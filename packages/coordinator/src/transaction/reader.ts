@@ -42,7 +42,6 @@ import {
 import { rowsPerRead, sizedScan } from '@themisdb/storage/mvcc';
 import { mergeScan, type ReadSet } from '@themisdb/storage/commit';
 import { keptRowsMax, type ViewCache } from './fetched-rows.ts';
-import { readKeys } from './read-keys.ts';
 import type { TransactionState } from './state.ts';
 import type { VisibleWrites } from './command-snapshot.ts';
 import { collectionVersion, countEntities } from '../read/scans.ts';
@@ -166,7 +165,7 @@ export function readRecords(
   }
   if (missing.length === 0) return out;
   const cache = missing.length <= keptRowsMax ? cacheToFill(state, visible) : undefined;
-  const reading = readKeys(state, state.stored(visible), missing, 'records');
+  const reading = state.stored(visible).get(missing);
   return andThen(reading, (found) => {
     cache?.makeRoom();
     found.forEach((envelope, i) => {
@@ -175,18 +174,6 @@ export function readRecords(
     });
     return out;
   });
-}
-
-/** Implements `TableReader.expectedBytes`. */
-export function expectedBytes(
-  state: TransactionState,
-  collection: CollectionInfo,
-  name: Uuid | IndexEntry,
-): number {
-  const { largeRecords } = state.deps;
-  return largeRecords.hasAnyIn(collection.id)
-    ? largeRecords.bytesOf(placeOf(state, collection, name).key)
-    : 0;
 }
 
 function placeOf(

@@ -238,7 +238,6 @@ export class TransactionState {
 
   /** Wraps a value that was read from the snapshot or from a staged layer. */
   recordOf(collection: CollectionInfo, key: Uint8Array, envelope: Uint8Array): CommittedRecord {
-    this.deps.largeRecords.note(collection.id, key, envelope.length);
     return isStaged(envelope)
       ? new StagedRecord(collection, key, envelope, this.cell)
       : new CommittedRecord(collection, key, envelope);

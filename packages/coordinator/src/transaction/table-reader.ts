@@ -106,10 +106,6 @@ export class StoreTableReader implements TableReader {
     });
   }
 
-  expectedBytes(name: Uuid | IndexEntry): number {
-    return reader.expectedBytes(this.#state, this.#table, name);
-  }
-
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined> {
     const state = this.#state;
     if (!(entry instanceof StoredEntry)) return this.get(entry.uuid);

@@ -56,11 +56,7 @@ export class StoreTableWriter implements TableWriter {
   }
 
   async prefetch(uuids: readonly Uuid[]): Promise<number> {
-    const reader = this.#transaction.reader(this.#table);
-    const expected = uuids.reduce((bytes, uuid) => bytes + reader.expectedBytes(uuid), 0);
-    // So many bytes are not worth holding: each write reads its own record instead.
-    if (expected > prefetchedBytesMax) return expected;
-    const records = await reader.getMany(uuids);
+    const records = await this.#transaction.reader(this.#table).getMany(uuids);
     return records.reduce((bytes, record) => bytes + (record?.byteLength ?? 0), 0);
   }
 
@@ -195,5 +191,3 @@ function start(write: Task<WriteResult>): Awaitable<WriteResult> {
     return Promise.reject(error as Error);
   }
 }
-
-const prefetchedBytesMax = 8 * 2 ** 20;

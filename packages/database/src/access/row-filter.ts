@@ -411,10 +411,6 @@ export class RowFilter implements TableReader, ReadPolicy {
     });
   }
 
-  expectedBytes(name: Uuid | IndexEntry): number {
-    return this.#all.expectedBytes(name);
-  }
-
   #getAll(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]> {
     return andThen(this.#all.getMany(names), (records) => this.#masked(records));
   }

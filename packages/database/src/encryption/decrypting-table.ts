@@ -68,10 +68,6 @@ export class DecryptingReader implements TableReader {
     return this.#decryption.decrypted(await this.#inner.get(uuid));
   }
 
-  expectedBytes(name: Uuid | IndexEntry): number {
-    return this.#inner.expectedBytes(name);
-  }
-
   async getMany(names: readonly (Uuid | IndexEntry)[]): Promise<(StoredRecord | undefined)[]> {
     return (await this.#inner.getMany(names)).map((record) => this.#decryption.decrypted(record));
   }

@@ -9,12 +9,7 @@ import {
   type BatchWriteResult,
   type ErrorBody,
 } from '@themisdb/protocol';
-import {
-  immediateConstraints,
-  type StoredRecord,
-  type TableReader,
-  type Transaction,
-} from '@themisdb/storage';
+import { immediateConstraints, type StoredRecord, type Transaction } from '@themisdb/storage';
 import { type Catalog, type CollectionInfo, mustHoldEntities } from '@themisdb/catalog';
 import { mustBeExternal } from '@themisdb/models';
 import { withoutAuthorization } from '../access/authorized-transaction.ts';
@@ -43,13 +38,8 @@ export function getEntities(
     let isCatalogChecked = false;
     while (results.length < references.length) {
       if (results.length > 0 && slice.isOver) await slice.next();
-      const targets = nextTargets(
-        transaction,
-        references,
-        results.length,
-        readBytesMax,
-        slice,
-        (reference) => resolveReference(transaction.catalog, session.namespace, reference),
+      const targets = nextTargets(references, results.length, readBytesMax, slice, (reference) =>
+        resolveReference(transaction.catalog, session.namespace, reference),
       );
       if (!isCatalogChecked && targets.some(isUnknownName)) {
         await session.mustHaveCurrentCatalog(transaction);
@@ -71,8 +61,7 @@ export function getEntities(
  * Resolves the items from `start` on that are to be read together. The size of a record is unknown until it is in
  * memory, so their number follows the sizes that were last seen in their collections.
  */
-function nextTargets<Item, Found extends Target | PutTarget>(
-  transaction: Transaction,
+function nextTargets<Item, Found extends Pick<Target, 'collection'>>(
   items: readonly Item[],
   start: number,
   bytesMax: number,
@@ -80,8 +69,6 @@ function nextTargets<Item, Found extends Target | PutTarget>(
   resolve: (item: Item) => Found,
 ): (Found | FailedItem)[] {
   const targets: (Found | FailedItem)[] = [];
-  let reader: TableReader | undefined;
-  let readerOf: CollectionInfo | undefined;
   const end = Math.min(items.length, start + readItemsMax);
   for (let i = start, bytes = 0; i < end && bytes < bytesMax; i++) {
     const target = attempt(() => resolve(items[i]!));
@@ -89,13 +76,7 @@ function nextTargets<Item, Found extends Target | PutTarget>(
     // Only errors are slow, because they look for a similar name.
     if ('error' in target) {
       if (slice.isOver) break;
-    } else if ('uuid' in target) {
-      const { collection, uuid } = target as Target;
-      if (collection !== readerOf) reader = withoutAuthorization(transaction).reader(collection);
-      readerOf = collection;
-      const usual = recordBytes.get(collection) ?? recordBytesAtFirst;
-      bytes += Math.max(usual, reader!.expectedBytes(uuid));
-    }
+    } else if ('uuid' in target) bytes += recordBytes.get(target.collection) ?? recordBytesAtFirst;
   }
   return targets;
 }
@@ -112,13 +93,8 @@ export function writeEntities(
     if (i === 0 || i === readEnd) {
       resolvedIn = transaction.catalog;
       // Records that are read ahead are not charged, so they must be few.
-      targets = nextTargets(
-        transaction,
-        items,
-        i,
-        thresholds.fetchedBytes,
-        session.timeSlice(),
-        (each) => putTarget(transaction.catalog, session.namespace, each),
+      targets = nextTargets(items, i, thresholds.fetchedBytes, session.timeSlice(), (each) =>
+        putTarget(transaction.catalog, session.namespace, each),
       );
       [readStart, readEnd] = [i, i + targets.length];
       // Each write starts with a read, and the transaction caches recent reads, so one round trip serves many items.

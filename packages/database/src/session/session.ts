@@ -7,7 +7,6 @@ import {
   retry,
   TimeSlice,
   type Awaitable,
-  type Lease,
   type Value,
 } from '@themisdb/base';
 import { parseJson, stringifyJson, themisError } from '@themisdb/protocol';
@@ -220,8 +219,9 @@ export class Session implements TransactionSource {
    */
   authorize = (transaction: Transaction): Transaction => {
     const { caller, database } = this;
-    const memory = transaction.readOnly ? undefined : this.leaseMemory();
-    if (memory !== undefined) transaction.chargeTo?.(memory);
+    // The server's own records, such as logins, must be writable when callers have used up the memory.
+    if (!transaction.readOnly && caller.namespace !== systemNamespace)
+      transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
     transaction.writeAs?.(caller, this);
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
@@ -230,15 +230,6 @@ export class Session implements TransactionSource {
       ? transaction
       : new AuthorizedTransaction(transaction, this);
   };
-
-  /** Implements `WriterScheduler.leaseMemory`. */
-  leaseMemory(): Lease | undefined {
-    const { caller, database } = this;
-    // The server's own records, such as logins, must be usable when callers have used up the memory.
-    return caller.namespace === systemNamespace
-      ? undefined
-      : database.queries.memory.lease(holderOf(caller.principal));
-  }
 
   get privileges(): Privileges {
     return this.caller.privileges ?? this.database.privileges;

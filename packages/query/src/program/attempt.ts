@@ -262,7 +262,7 @@ export class Attempt implements ExecutionServices {
   /** Like `record`. A short list takes one request to each shard. */
   records(table: CollectionInfo, uuids: readonly Uuid[]): readonly (StoredRecord | undefined)[] {
     if (uuids.length > this.#rowsLeft) throw tooLarge;
-    if (this.#waits !== undefined || uuids.length > keysAtOnceMax || this.#areLarge(table, uuids))
+    if (this.#waits !== undefined || uuids.length > keysAtOnceMax)
       return uuids.map((uuid) => this.record(table, uuid));
     const reading = this.reader(table).getMany(uuids);
     if (!(reading instanceof Promise) && !this.#isMissForced()) return reading;
@@ -274,13 +274,6 @@ export class Attempt implements ExecutionServices {
       ),
     );
     return noItems;
-  }
-
-  #areLarge(table: CollectionInfo, uuids: readonly Uuid[]): boolean {
-    const reader = this.reader(table);
-    let bytes = 0;
-    for (const uuid of uuids) bytes += reader.expectedBytes(uuid);
-    return bytes > bytesMax;
   }
 
   /** Where one read has had to wait, others will too. They are therefore not tried one by one, but fetched together. */

@@ -445,11 +445,6 @@ export interface TableReader extends OpenTable {
   get(uuid: Uuid): Awaitable<StoredRecord | undefined>;
   /** Returns the records in the same order. An entry of one of the collection's indexes is cheaper than its uuid. */
   getMany(names: readonly (Uuid | IndexEntry)[]): Awaitable<(StoredRecord | undefined)[]>;
-  /**
-   * The size of a record, if this node has seen that it is large, and otherwise 0. `getMany` fails if its records exceed the
-   * caller's memory, so a caller that does not need all of them at once asks for fewer.
-   */
-  expectedBytes(name: Uuid | IndexEntry): number;
   /** Returns the record to which an entry of one of the collection's indexes belongs. */
   fetch(entry: IndexEntry): Awaitable<StoredRecord | undefined>;
   /** Returns the entry that has these values in all fields of a unique index. They must pass `isUniqueLookup`. */
@@ -725,11 +720,9 @@ export interface Writer {
   readonly principal: { readonly type: string; readonly name?: string };
 }
 
-/** Lets the time slices of a long write take turns with the work of other callers, and charges large reads. */
+/** Lets the time slices of a long write take turns with the work of other callers. */
 export interface WriterScheduler {
   awaitTurn(): Promise<void> | undefined;
-  /** Opens a lease on the memory of the caller, unless that is not limited. */
-  leaseMemory?(): Lease | undefined;
 }
 
 /** The circumstances of a write on which a default or a check may depend. */

@@ -238,7 +238,6 @@ export class BulkChanger implements Changer {
           );
           if (precomputing !== undefined) await precomputing;
           this.#write(target, old, versions);
-          state.deps.largeRecords.note(this.#table.id, target.key, versions.body?.length ?? 0);
         } catch (error) {
           if (!isThemisError(error)) throw error;
           // An earlier line may yet be refused too.

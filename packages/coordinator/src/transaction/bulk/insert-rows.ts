@@ -3,8 +3,6 @@ import { type RefusedRow, keyText } from '@themisdb/storage';
 import { recordKeyBytes, space } from '@themisdb/storage/format';
 import type { TransactionDeps } from '../deps.ts';
 import { keyExists, BulkInsert, type RowBatch, RowTable } from '@themisdb/storage/commit';
-import { largeRecordBytes } from '../large-records.ts';
-import { readKeys } from '../read-keys.ts';
 import type { TransactionState } from '../state.ts';
 import { takesRows } from './row-encoder.ts';
 import { ownerWriter } from './owner.ts';
@@ -43,12 +41,10 @@ export async function insertRows(
     if (isTaken[i] === 0) {
       accepted.push(i);
       refused.push(undefined);
-      const bytes = rows.fields[i * rows.stride + 1]! - rows.fields[i * rows.stride]!;
-      if (bytes >= largeRecordBytes)
-        state.deps.largeRecords.note(collection.id, keyAt(keys, i), bytes);
       continue;
     }
-    state.noteRead(keyText(keyAt(keys, i)));
+    const key = keys.subarray(i * recordKeyBytes, (i + 1) * recordKeyBytes);
+    state.noteRead(keyText(key));
     refused.push({ error: keyExists(collection, rows.key(i)) });
   }
   if (accepted.length > 0) {
@@ -85,27 +81,23 @@ export function recordKeysOf(
   return out;
 }
 
-function keyAt(keys: Uint8Array, row: number): Uint8Array {
-  return keys.subarray(row * recordKeyBytes, (row + 1) * recordKeyBytes);
-}
-
 interface Marked {
   readonly rows: RowBatch;
   readonly keys: Uint8Array;
   readonly isTaken: Uint8Array;
 }
 
-/** Marks the rows whose key already exists in the snapshot. */
+/** Marks the rows whose key already exists in the snapshot, using a single round of reads. */
 async function markStored(state: TransactionState, { rows, keys, isTaken }: Marked): Promise<void> {
   const wanted: Uint8Array[] = [];
   const rowNumbers: number[] = [];
-  for (let i = 0; i < rows.count; i++) {
+  for (let i = 0, at = 0; i < rows.count; i++, at += recordKeyBytes) {
     if (rows.isMade[i] === 1) continue;
-    wanted.push(keyAt(keys, i));
+    wanted.push(keys.subarray(at, at + recordKeyBytes));
     rowNumbers.push(i);
   }
   if (wanted.length === 0) return;
-  const values = await readKeys(state, state.reads.view, wanted, 'existence');
+  const values = await state.reads.view.get(wanted);
   values.forEach((value, i) => {
     if (value !== undefined) isTaken[rowNumbers[i]!] = 1;
   });

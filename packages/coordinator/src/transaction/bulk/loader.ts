@@ -47,7 +47,6 @@ import {
 } from '@themisdb/storage/format';
 import { keyExists, RowBatch, lineBytes, lineOf } from '@themisdb/storage/commit';
 import { storedFormOf, tryAwaitDefaults } from '../write/new-row.ts';
-import { largeRecordBytes } from '../large-records.ts';
 import type { TransactionState } from '../state.ts';
 import { valueTaken } from '../write/value-taken.ts';
 import type { TransactionWriter } from '../write/writer.ts';
@@ -321,11 +320,6 @@ export class BulkLoader implements RowLoader {
     for (let i = first; i < indexes.length; i++) {
       const adding = indexes[i]!.add(records.out.bytes, start, start + headBytes, line);
       if (adding !== undefined) return adding.then(this.#end.bind(this, start, line, i + 1));
-    }
-    const bytes = records.out.length - start;
-    if (bytes >= largeRecordBytes) {
-      const owner = records.out.bytes.subarray(start, start + ownerBytes);
-      this.#host.state.deps.largeRecords.note(this.#collection.id, owner, bytes);
     }
     records.out.u32(line);
     records.endEntry(ownerBytes);

@@ -10,7 +10,6 @@ import {
   type Upserter,
 } from '@themisdb/storage';
 import { ownerBytes, space, spaceOf, type KeyText } from '@themisdb/storage/format';
-import { readKeys } from '../read-keys.ts';
 import type { TransactionState } from '../state.ts';
 
 /** A unique index on which rows can conflict. */
@@ -54,7 +53,7 @@ export class BulkUpserter implements Upserter {
       keysByRow.push(this.#arbiters.flatMap((arbiter) => this.#keysOf(row, arbiter)));
       if (slice.isOver) await slice.pause();
     }
-    const values = await readKeys(this.#state, this.#state.stored(), keysByRow.flat(), 'existence');
+    const values = await this.#state.stored().get(keysByRow.flat());
 
     const conflicts: (Conflict | undefined)[] = [];
     let at = 0;

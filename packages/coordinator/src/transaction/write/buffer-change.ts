@@ -3,13 +3,12 @@ import { andThen, equalBytes, type Awaitable } from '@themisdb/base';
 import { keyExists, modeOfWrite, PendingRecord } from '@themisdb/storage/commit';
 import { keyText } from '@themisdb/storage';
 import type { KeyText, CommittedRecord } from '@themisdb/storage/format';
-import { readKeys } from '../read-keys.ts';
 import type { TransactionState } from '../state.ts';
 import { bufferChanges, checkOwners, type EntryChange } from './index-changes.ts';
 import type { RowChange } from './row-change.ts';
 import { recordKeyOf } from './value-taken.ts';
 
-/** The values of those keys that exist beneath the write buffer. A record is sure to be whole only if it holds a unique value that a change wants. */
+/** The values of those keys that exist beneath the write buffer. */
 export type StoredValues = ReadonlyMap<KeyText, Uint8Array>;
 
 const noneStored: StoredValues = new Map();
@@ -34,7 +33,7 @@ export function readStored(
     for (const entry of change.entries) if (mustReadOwner(state, entry)) keys.push(entry.key);
   }
   if (keys.length === 0) return noneStored;
-  return andThen(readKeys(state, state.stored(), keys, 'existence'), (values) => {
+  return andThen(state.stored().get(keys), (values) => {
     let found: Map<KeyText, Uint8Array> | undefined;
     for (let i = 0; i < keys.length; i++) {
       const value = values[i];
@@ -79,7 +78,7 @@ async function withHolders(
         keys.push(recordKeyOf(state, collection, holder));
     }
   if (keys.length === 0) return found;
-  const records = await readKeys(state, state.stored(), keys, 'records');
+  const records = await state.stored().get(keys);
   records.forEach((record, i) => {
     if (record !== undefined) found.set(keyText(keys[i]!), record);
   });
@@ -108,7 +107,6 @@ export function bufferChange(
   }
   const entries = checkOwners(state, change, place.key, stored);
   state.mustFit(body?.length ?? 0, 1 + entries.length);
-  state.deps.largeRecords.note(collection.id, place.key, body?.length ?? 0);
 
   const committed =
     pending === undefined ? (before as CommittedRecord | undefined) : pending.committed;

@@ -58,11 +58,9 @@ export async function fetchPart(
     const name = names[0]!;
     return [await reader.get(typeof name === 'string' ? name : name.uuid)];
   }
-  const endMax = Math.min(names.length, start + (partRows.get(collection) ?? firstPartRows));
-  let end = start;
-  for (let expected = 0; end < endMax && expected < thresholds.fetchedBytes; end++)
-    expected += reader.expectedBytes(names[end]!);
-  const records = await reader.getMany(names.slice(start, end));
+  const records = await reader.getMany(
+    names.slice(start, start + (partRows.get(collection) ?? firstPartRows)),
+  );
   let [count, bytes] = [0, 1];
   // If the records are larger than expected, the rest is read again later.
   while (count < records.length && bytes < 2 * thresholds.fetchedBytes)

@@ -8,7 +8,6 @@ import type { IndexRange, ScanRequest, StoredRecord, TableReader } from '@themis
 import { textAfter, type Evaluate } from '@themisdb/expression';
 import { HeldMemory } from '../memory.ts';
 import type { Execution } from '../operator.ts';
-import { fetchPart } from './fetch-records.ts';
 import { fullScan, type Source } from './scan.ts';
 import { unfilteredReader } from './watch-filter.ts';
 
@@ -158,11 +157,7 @@ export function ginScan(
         for await (const uuids of rowsOf(query, { reader, index, ringRanges, run, held })) {
           if (run.checkpoint()) await run.pause();
           run.counters.documentLookups += uuids.length;
-          for (let start = 0; start < uuids.length;) {
-            const records = await fetchPart(collection, uuids, start, run, reader);
-            start += records.length;
-            yield records.filter((record) => record !== undefined);
-          }
+          yield (await reader.getMany(uuids)).filter((record) => record !== undefined);
         }
       } finally {
         held.release();

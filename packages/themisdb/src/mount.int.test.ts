@@ -103,11 +103,14 @@ describe.each(Object.entries(subjects))('%s', (_, openSubject) => {
         ? serve(mount.handle, mount.upgrade)
         : serve(adapted(mount)));
       const client = closing(new ThemisClient({ url, auth: { token } }));
-      const lists = client.live('SELECT title FROM tasks')[Symbol.asyncIterator]();
+      // The request and the result are large, although the row cannot be.
+      const query = 'SELECT repeat(title, 10) AS title FROM tasks';
+      const lists = client.live(query)[Symbol.asyncIterator]();
       expect((await lists.next()).value).toEqual([]);
       await db.sql(`INSERT INTO tasks VALUES ('bob', 'hidden')`);
       const title = 'x'.repeat(300_000);
-      await client.transaction((tx) => tx.sql(`INSERT INTO tasks VALUES ('ann', $1)`, [title]));
+      const insert = `INSERT INTO tasks VALUES ('ann', left($1, 30000))`;
+      await client.transaction((tx) => tx.sql(insert, [title]));
       expect((await lists.next()).value).toEqual([{ title }]);
       // After some requests, the client asks for another protocol.
       for (let i = 0; i < 12; i++) await client.sql('SELECT');

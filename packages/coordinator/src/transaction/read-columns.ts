@@ -103,7 +103,7 @@ async function recordsAt(
   const options = { batchEntries: 1024 };
   const isDense =
     keys.length > lookupCost && lookupCost * keys.length > positions.at(-1)! - positions[0]!;
-  const values = isDense ? [] : await view.get(keys);
+  const values = isDense ? [] : await state.readKeys(keys, view);
   if (isDense)
     for await (const batch of view.scan({ gte: keys[0]!, lt: keyAfter(keys.at(-1)!) }, options))
       for (const { key, value } of batch)

@@ -165,7 +165,7 @@ export function readRecords(
   }
   if (missing.length === 0) return out;
   const cache = missing.length <= keptRowsMax ? cacheToFill(state, visible) : undefined;
-  const reading = state.stored(visible).get(missing);
+  const reading = state.readKeys(missing, state.stored(visible));
   return andThen(reading, (found) => {
     cache?.makeRoom();
     found.forEach((envelope, i) => {

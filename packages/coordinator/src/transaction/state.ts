@@ -33,6 +33,7 @@ import type { TransactionDeps } from './deps.ts';
 import type { Effects, Locking } from '@themisdb/storage/commit';
 import { StagedLayer } from './bulk/staged-layer.ts';
 import { ReadState } from './read-state.ts';
+import type { RowGuard } from './row-guard.ts';
 import { StatementState } from './statement-state.ts';
 import { WriteState } from './write-state.ts';
 import type { PriorityHolder } from '../locks/retry-priority.ts';
@@ -53,6 +54,8 @@ export class TransactionState {
   readonly priorityLock: PriorityHolder | undefined;
   /** Set if the transaction works for a caller. */
   scheduler: WriterScheduler | undefined;
+  /** Set if that caller is not trusted. */
+  rowGuard: RowGuard | undefined;
   readonly reads: ReadState;
   /** The part that locks rows. Undefined while the transaction is optimistic. */
   locks: PessimisticLocks | undefined;
@@ -127,6 +130,14 @@ export class TransactionState {
     const { layers } = visible ?? this;
     const { view } = this.reads;
     return layers.length === 0 ? view : new StagedReader(view, layers);
+  }
+
+  /** Reads keys whose number the caller can choose. */
+  readKeys(
+    keys: readonly Uint8Array[],
+    reader: KeyReader = this.stored(),
+  ): ReturnType<KeyReader['get']> {
+    return this.rowGuard === undefined ? reader.get(keys) : this.rowGuard.read(reader, keys);
   }
 
   get layers(): readonly StagedLayer[] {
@@ -370,6 +381,7 @@ export class TransactionState {
     this.heldTables?.close();
     this.#statements?.close();
     this.#memory?.close();
+    this.rowGuard?.close();
   }
 }
 

@@ -16,12 +16,14 @@ import {
   type Transaction,
   type Writer,
   type WriterScheduler,
+  type RowLimits,
   type TableReader,
   type TableWriter,
   type TransactionConstraints,
   validatedError,
 } from '@themisdb/storage';
 import { mustHaveUnusedKeys, findIdempotencyRecord } from './idempotency.ts';
+import { RowGuard } from './row-guard.ts';
 import type { TransactionState } from './state.ts';
 import { TransactionWriter } from './write/writer.ts';
 import { keepNetChanges } from './bulk/net-changes.ts';
@@ -334,6 +336,10 @@ export class StoreTransaction implements Transaction {
 
   chargeTo(memory: Lease): void {
     this.#state.chargeTo(memory);
+  }
+
+  limitRows(limits: RowLimits): void {
+    this.#state.rowGuard ??= new RowGuard(limits);
   }
 
   writeAs(writer: Writer, scheduler?: WriterScheduler): void {

@@ -26,6 +26,8 @@ export interface TokenLimits {
   readonly tokenIdleMs: number;
   /** See `StatementSlots`. */
   readonly tokenConcurrencyMax: number;
+  /** See `RowGuard`. */
+  readonly tokenRowBytesMax: number;
 }
 
 const listOf = (...lines: string[]): ReadonlySet<string> => new Set(lines.join(', ').split(', '));

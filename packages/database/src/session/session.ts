@@ -223,6 +223,12 @@ export class Session implements TransactionSource {
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
       transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
     transaction.writeAs?.(caller, this);
+    const rowBytesMax = database.tokenLimitsOf(caller)?.tokenRowBytesMax;
+    if (rowBytesMax !== undefined)
+      transaction.limitRows?.({
+        rowBytesMax,
+        leaseMemory: () => database.queries.memory.lease(holderOf(caller.principal)),
+      });
     if (encryptedNamespaces(transaction.catalog).size > 0)
       return new DecryptingTransaction(transaction, this, database.cipher);
     return caller.principal.type === 'unrestricted' &&

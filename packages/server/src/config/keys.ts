@@ -373,6 +373,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     summary:
       'Maximum number of statements that such a caller runs on a node at once. The others wait for up to half of `limits.tokenStatementMs`.',
   },
+  'limits.tokenRowBytesMax': {
+    type: 'bytes',
+    default: 64 * 1024,
+    min: 1024,
+    max: 16 * MiB,
+    summary:
+      'Maximum size of a row that such a caller writes. The memory that one person can take beyond their share grows with it.',
+  },
   'limits.changefeedWaitMs': {
     type: 'duration',
     default: 60_000,

@@ -37,6 +37,7 @@ export function withRoles(
       tokenTransactionMs: serverDefault('tokenTransactionMs'),
       tokenIdleMs: serverDefault('tokenIdleMs'),
       tokenConcurrencyMax: serverDefault('tokenConcurrencyMax'),
+      tokenRowBytesMax: serverDefault('tokenRowBytesMax'),
     },
     isAllowed: (principal, request) => access.isAllowed(trusted(principal), request),
     roles: {

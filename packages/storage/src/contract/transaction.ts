@@ -420,6 +420,11 @@ export interface Transaction extends TransactionControl {
    * fit on an idle server. Only the first call has an effect. Wrappers of a transaction omit this method.
    */
   chargeTo?(memory: Lease): void;
+  /**
+   * For an untrusted caller. Only the first call has an effect, so the limits also hold for stored code that runs as another role.
+   * Wrappers of a transaction omit this method.
+   */
+  limitRows?(limits: RowLimits): void;
   /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
   writeAs?(writer: Writer, scheduler?: WriterScheduler): void;
 }
@@ -718,6 +723,13 @@ export interface Writer {
   /** Whether it belongs to an SQL session. */
   readonly hasSession?: boolean;
   readonly principal: { readonly type: string; readonly name?: string };
+}
+
+export interface RowLimits {
+  /** A write of a larger row throws LIMIT_EXCEEDED. */
+  readonly rowBytesMax: number;
+  /** Opens a lease to which a read of many keys is charged. */
+  leaseMemory(): Lease;
 }
 
 /** Lets the time slices of a long write take turns with the work of other callers. */

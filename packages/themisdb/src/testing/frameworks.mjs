@@ -42,10 +42,10 @@ for (const [name, start] of Object.entries(servers)) {
   const origin = `http://127.0.0.1:${server.address().port}`;
   const token = await db.tokenFor({ role: 'member', claims: { sub: 'ann' } });
   const page = new ThemisClient({ url: `${origin}/db`, auth: { token } });
-  const lengths = page.live('SELECT length(title) FROM tasks');
+  const lengths = page.live('SELECT title::int AS length FROM tasks');
   await lengths.next();
   // This body is larger than the default limits of the frameworks' parsers.
-  await page.sql('INSERT INTO tasks VALUES ($1)', ['x'.repeat(1_100_000)]);
+  await page.sql('INSERT INTO tasks VALUES (length($1::text)::text)', ['x'.repeat(1_100_000)]);
   const [{ length }] = (await lengths.next()).value;
   const { status } = await fetch(`${origin}/db/collections`);
   const headers = { 'content-type': 'application/json' };

@@ -19,8 +19,16 @@ export function mayInsertRows(
     !writes.hasRows &&
     takesRows(deps, collection) &&
     writes.count + rows.count <= limits.transactionWritesMax &&
-    rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax
+    rows.bytes.length * 2 + rows.count * 512 <= limits.transactionBytesMax &&
+    (state.rowGuard?.admits(largestRowBytes(rows)) ?? true)
   );
+}
+
+function largestRowBytes({ fields, stride, count }: RowBatch): number {
+  let largest = 0;
+  for (let at = 0; at < count * stride; at += stride)
+    largest = Math.max(largest, fields[at + 1]! - fields[at]!);
+  return largest;
 }
 
 /** Buffers the rows whose key is free. */
@@ -87,7 +95,7 @@ interface Marked {
   readonly isTaken: Uint8Array;
 }
 
-/** Marks the rows whose key already exists in the snapshot, using a single round of reads. */
+/** Marks the rows whose key already exists in the snapshot. */
 async function markStored(state: TransactionState, { rows, keys, isTaken }: Marked): Promise<void> {
   const wanted: Uint8Array[] = [];
   const rowNumbers: number[] = [];
@@ -97,7 +105,7 @@ async function markStored(state: TransactionState, { rows, keys, isTaken }: Mark
     rowNumbers.push(i);
   }
   if (wanted.length === 0) return;
-  const values = await state.reads.view.get(wanted);
+  const values = await state.readKeys(wanted, state.reads.view);
   values.forEach((value, i) => {
     if (value !== undefined) isTaken[rowNumbers[i]!] = 1;
   });

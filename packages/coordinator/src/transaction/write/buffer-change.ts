@@ -33,7 +33,7 @@ export function readStored(
     for (const entry of change.entries) if (mustReadOwner(state, entry)) keys.push(entry.key);
   }
   if (keys.length === 0) return noneStored;
-  return andThen(state.stored().get(keys), (values) => {
+  return andThen(state.readKeys(keys), (values) => {
     let found: Map<KeyText, Uint8Array> | undefined;
     for (let i = 0; i < keys.length; i++) {
       const value = values[i];
@@ -78,7 +78,7 @@ async function withHolders(
         keys.push(recordKeyOf(state, collection, holder));
     }
   if (keys.length === 0) return found;
-  const records = await state.stored().get(keys);
+  const records = await state.readKeys(keys);
   records.forEach((record, i) => {
     if (record !== undefined) found.set(keyText(keys[i]!), record);
   });
@@ -105,6 +105,7 @@ export function bufferChange(
     state.statements.noteConflictingRow(text!);
     throw keyExists(collection, name);
   }
+  if (body !== undefined) state.rowGuard?.mustAdmit(collection, body.length);
   const entries = checkOwners(state, change, place.key, stored);
   state.mustFit(body?.length ?? 0, 1 + entries.length);
 

@@ -29,7 +29,7 @@ test.each(
     12,
   ),
 )('$title', async ({ steps, transcript }) => {
-  expect(await withSessions((sessions) => play(steps, sessions))).toBe(transcript);
+  expect(await withSessions((sessions) => play(steps, sessions, transcript))).toBe(transcript);
 });
 
 // A node with several processes refuses `pg_current_snapshot()`.

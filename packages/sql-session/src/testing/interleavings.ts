@@ -28,20 +28,40 @@ export const scripts: readonly Script[] = readdirSync(folder).map((name) => {
   return { name, path, preface: preface!, scenarios };
 });
 
-/** Returns a transcript. The outcome of a statement that had to wait follows the step that let it end. */
-export async function play(steps: readonly string[], sessions: Sessions): Promise<string> {
+/** Returns for each step of a transcript the sessions whose statements end with it. */
+function endingsOf(transcript: string): string[][] {
+  return transcript
+    .split(/\n(?=\w: )/)
+    .map((step) => [...step.matchAll(/^--> (\w):/gm)].map(([, session]) => session!));
+}
+
+/**
+ * Returns a transcript. The outcome of a statement that had to wait follows the step that let it end.
+ *
+ * @param expected Has each step wait for the statements that end with it in this transcript. A real server of ThemisDB needs
+ * that, because a waiter names its blockers until it has learned that the lock is granted. Nothing else is taken from it.
+ */
+export async function play(
+  steps: readonly string[],
+  sessions: Sessions,
+  expected = '',
+): Promise<string> {
   await sessions.query('a', setUp);
+  const endings = endingsOf(expected);
   const running = new Set<string>();
+  const statements = new Map<string, Promise<void>>();
   const transcript: string[] = [];
-  for (const step of steps) {
+  for (const [i, step] of steps.entries()) {
     const [session, text] = [step[0]!, step.slice(3)];
     if (running.has(session)) return [...transcript, `${step}: still waiting`].join('\n');
     running.add(session);
-    void sessions.query(session, text).then((outcome) => {
+    const statement = sessions.query(session, text).then((outcome) => {
       running.delete(session);
       transcript[transcript.length - 1] += `\n--> ${session}: ${outcome}`.trimEnd();
     });
+    statements.set(session, statement);
     transcript.push(step);
+    for (const ending of endings[i] ?? []) await statements.get(ending);
     await sessions.settled(running);
     const [first, ...outcomes] = transcript.pop()!.split('\n');
     transcript.push([first, ...outcomes.sort()].join('\n'));

@@ -15,6 +15,8 @@ export interface SessionBody {
   readonly query_started?: string | undefined;
   /** The beginning of the running statement, or else of the last one. */
   readonly query: string;
+  /** How far a large statement has come, such as "40000 rows written". */
+  readonly progress?: string | undefined;
   readonly waiting_for?: 'row lock' | 'table lock' | 'advisory lock' | undefined;
   /** The process IDs of the sessions in the way. A request without a session has the ID 0. */
   readonly blocked_by: readonly number[];

@@ -53,6 +53,11 @@ export const setupSessions: Setup = (command, terminal, fail) => {
     );
 };
 
+function stateText({ state, waiting_for, progress }: SessionBody): string {
+  if (waiting_for !== undefined) return `waiting for ${waiting_for}`;
+  return progress === undefined ? state : `${state}, ${progress}`;
+}
+
 function sessionsText(sessions: readonly SessionBody[]): string {
   if (sessions.length === 0) return 'No SQL session is open.\n';
   const rows = sessions.map((each) => [
@@ -61,7 +66,7 @@ function sessionsText(sessions: readonly SessionBody[]): string {
     each.namespace,
     each.user,
     each.application,
-    each.waiting_for === undefined ? each.state : `waiting for ${each.waiting_for}`,
+    stateText(each),
     each.transaction_ms === undefined ? '' : `${(each.transaction_ms / 1000).toFixed(1)} s`,
     each.blocked_by.join(', '),
     each.query.replaceAll(/\s+/g, ' ').slice(0, queryLengthMax),

@@ -298,6 +298,8 @@ export interface QueryRequest {
   readonly sql?: SqlSource | undefined;
   /** Called if the query is killed while it works, to end the waits of its session's functions. */
   readonly onKill?: ((reason: Error) => void) | undefined;
+  /** Receives each new value of `RunningQuery.progress`. */
+  readonly onProgress?: ((progress: string) => void) | undefined;
   /** The session that answers for the measured memory, because it can keep values after the query has ended. */
   readonly heapConsumer?: HeapConsumer | undefined;
   /** Whether the caller may stop early, so that no row must have its effects before it is asked for. */

@@ -65,6 +65,7 @@ interface ExecutionOptions {
   readonly session?: EvaluationContext['session'];
   readonly profiler: Profiler | undefined;
   readonly heapConsumer?: HeapConsumer | undefined;
+  readonly onProgress?: ((progress: string) => void) | undefined;
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
   readonly owner?: {
@@ -285,6 +286,7 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
 
   report(progress: string): void {
     this.progress = progress;
+    this.#options.onProgress?.(progress);
   }
 
   allowance(): ReturnType<Execution['allowance']> {

@@ -4,6 +4,7 @@ import {
   bind,
   connectSql,
   execute,
+  message,
   outcomeOf,
   parse,
   query,
@@ -88,6 +89,21 @@ test.each([
     expect(
       await rowsOf(admin!, 'SELECT count(*) FROM pg_stat_statements WHERE lock_wait_time >= 400'),
     ).toEqual([['1']]);
+});
+
+test('another node sees the progress of a COPY until it ends', async () => {
+  const other = await connect(cluster.nodes[2]!);
+  await other.query('CREATE TABLE notes (body text)');
+  const client = await RawClient.loggedIn(cluster.nodes[1]!.running!.port);
+  onTestFinished(() => void client.socket.destroy());
+  const rows = Buffer.from(`${'x'.repeat(1000)}\n`.repeat(100));
+  client.socket.write(Buffer.concat([query('COPY notes FROM STDIN'), message('d', rows)]));
+  const progress = "SELECT progress FROM pg_stat_activity WHERE query LIKE 'COPY notes%'";
+  await expect
+    .poll(() => rowsOf(other, progress), patiently)
+    .toEqual([[expect.stringMatching(/^\d+ rows read$/)]]);
+  await client.exchange(message('c'));
+  expect(await rowsOf(other, progress)).toEqual([[null]]);
 });
 
 test('a waiter that disconnects in the middle of a batch releases its locks', async () => {

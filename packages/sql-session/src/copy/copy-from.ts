@@ -43,6 +43,7 @@ export interface CopyFromDeps {
   readonly isAtHome: boolean;
   readonly signal: Abortable;
   makeList(): ValueList;
+  onProgress(progress: string): void;
   /** Returns the context in which the triggers and defaults of a transaction run. */
   contextIn(transaction: Transaction): SqlContext;
   print(text: StoredSql): string;
@@ -185,8 +186,10 @@ export class CopyFrom {
     const batches = this.#deps.makeList();
     const insertAll = async (transaction: Transaction): Promise<number> => {
       let count = 0;
-      for (let i = 0; i < batches.length; i++)
+      for (let i = 0; i < batches.length; i++) {
         count += await insert(transaction, await batches.at(i));
+        this.#deps.onProgress(`${count} rows written`);
+      }
       return count;
     };
     const optionsIn = (transaction: Transaction): StatementOptions => ({
@@ -273,6 +276,7 @@ export class CopyFrom {
         ) {
           throwIfAborted(signal);
           block.mustNotBeAborted();
+          this.#deps.onProgress(`${count + records.lines.length} rows read`);
           await write(records);
         }
       } catch (error) {

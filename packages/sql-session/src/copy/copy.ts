@@ -166,6 +166,7 @@ export async function copy(
     receive,
     isAtHome,
     makeList: () => makeList(target),
+    onProgress: target.activity.onProgress,
     contextIn: (transaction) =>
       contextOf({ scope: target, parser: target.engine.cache.parser, transaction, signal }),
   });

@@ -233,15 +233,18 @@ test(
       const { participant } = opened.stores.get(1)!;
       const stage = participant.stage.bind(participant);
       let progress: string | undefined;
+      let activity: string | undefined;
       vi.spyOn(participant, 'stage').mockImplementation((name, argument) => {
         if (name === 'addRun' && progress === undefined) {
           progress = opened.open.queries.running()[0]!.progress;
+          activity = sql.session.describe().progress;
           sql.session.cancel(sqlError('57014', 'cancelled'));
         }
         return stage(name, argument);
       });
       expect(await sql.query('UPDATE t SET u = -u')).toBe('ERROR 57014');
       expect(progress).toMatch(/^\d+ rows written$/);
+      expect([activity, sql.session.describe().progress]).toEqual([progress, undefined]);
       expect(await other.must('UPDATE t SET u = 0 WHERE id = 1; SELECT min(u) FROM t')).toBe('0');
       expect(await opened.env.disk.list('sort')).toEqual([]);
     }),

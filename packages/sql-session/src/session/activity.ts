@@ -16,6 +16,8 @@ export class Activity {
   query = '';
   /** The `lockSession` of each session for which this one waits. */
   blockers: readonly string[] = [];
+  /** How far the running statement has come, if it reports that. */
+  progress: string | undefined;
   readonly #clock: Env['clock'];
   #lockWaitMs = 0;
 
@@ -33,6 +35,7 @@ export class Activity {
 
   pause(): void {
     this.isBusy = false;
+    this.progress = undefined;
     this.changedMs = preciseNowMs(this.#clock);
   }
 
@@ -59,6 +62,10 @@ export class Activity {
     this.#lockWaitMs = 0;
     return waitedMs;
   }
+
+  readonly onProgress = (progress: string): void => {
+    this.progress = progress;
+  };
 
   readonly setBlockers = (sessions: readonly string[]): void => {
     this.blockers = sessions;

@@ -48,6 +48,7 @@ export function describeSession(session: DescribedSession, user: string): Sessio
     query_started:
       activity.query === '' ? undefined : time(Math.max(activity.queryMs, transactionStartMs ?? 0)),
     query: isSecret ? normalizeSql(activity.query) : activity.query,
+    progress: activity.progress,
     waiting_for:
       activity.blockers.length === 0
         ? undefined

@@ -357,6 +357,7 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
 
   endStatement(statement: SessionStatement): void {
     this.sequences.endStatement();
+    this.activity.progress = undefined;
     const waitedMs = this.activity.takeLockWaitMs();
     if (waitedMs > 0)
       this.engine.host.onLockWait?.(this.access.namespace, statement.parsed?.text ?? '', waitedMs);

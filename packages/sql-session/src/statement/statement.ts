@@ -620,6 +620,7 @@ class PreparedQuery implements PreparedStatement {
       signal,
       authorize,
       onKill: scope.cancel,
+      onProgress: scope.activity.onProgress,
       heapConsumer: scope,
       isLazy,
       isDeferred,

@@ -81,6 +81,7 @@ export interface SqlScope extends SequenceUser {
     readonly query: string;
     readonly queryMs: number;
     readonly setBlockers: (sessions: readonly string[]) => void;
+    readonly onProgress: (progress: string) => void;
   };
   readonly sequences: SessionSequences;
   readonly block: {

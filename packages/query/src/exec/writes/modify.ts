@@ -429,9 +429,12 @@ export function documentIn(record: StoredRecord | undefined, run: Execution): Va
   return record.document();
 }
 
-/** Shows the progress of a write in the list of running queries. */
+/** A smaller write reports no progress, so that the statements of a trigger do not hide that of their caller. */
+const reportedRowsMin = 100;
+
+/** Shows the progress of a write in the lists of running queries and of sessions. */
 export function reportWrites(run: Execution, rows: number = run.counters.writesExecuted): void {
-  if (rows > 0) run.report(`${rows} rows written`);
+  if (rows >= reportedRowsMin) run.report(`${rows} rows written`);
 }
 
 /** Releases the memory of OLD and NEW, and of the values that a program has computed, once their rows have been passed on. */

@@ -43,6 +43,7 @@ function activityRows(catalog: SessionCatalog): SystemRow[] {
       state: each.state,
       query: each.query,
       backend_type: 'client backend',
+      progress: each.progress,
     };
   });
 }

@@ -128,7 +128,7 @@ pg_shseclabel 3592 objoid:oid classoid:oid provider:text label:text;
 pg_stat_activity 12222 datid:oid datname:name pid:int4 leader_pid:int4 usesysid:oid usename:name application_name:text
   client_addr:text client_hostname:text client_port:int4 backend_start:timestamptz xact_start:timestamptz
   query_start:timestamptz state_change:timestamptz wait_event_type:text wait_event:text state:text backend_xid:xid
-  backend_xmin:xid query_id:int8 query:text backend_type:text;
+  backend_xmin:xid query_id:int8 query:text backend_type:text progress:text;
 pg_stat_statements 12990 userid:oid dbid:oid toplevel:bool queryid:int8 query:text plans:int8 total_plan_time:float8
   calls:int8 total_exec_time:float8 min_exec_time:float8 max_exec_time:float8 mean_exec_time:float8
   stddev_exec_time:float8 rows:int8 shared_blks_hit:int8 shared_blks_read:int8 temp_blks_written:int8

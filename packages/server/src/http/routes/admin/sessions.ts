@@ -24,6 +24,10 @@ const session: z.ZodType<SessionBody> = z
     query: z
       .string()
       .meta({ description: 'The beginning of the running statement, or else of the last one.' }),
+    progress: z
+      .string()
+      .optional()
+      .meta({ description: 'How far a large statement has come, such as "40000 rows written".' }),
     waiting_for: z
       .enum(['row lock', 'table lock', 'advisory lock'])
       .optional()

@@ -20,6 +20,7 @@ import {
   type ReadOptions,
   type ScanOptions,
   keyAfter,
+  scanBatchBytes,
 } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { compactRange, Cursor, openNative, type NativeSession } from './binding.ts';
@@ -111,6 +112,11 @@ function pause(): Promise<void> {
 // A key that in practice sorts after all stored keys. It is used only for size estimates and compaction.
 const highKey = new Uint8Array(300).fill(0xff);
 const scrubStepBytes = 256 * 1024;
+const firstReadEntriesMax = 256;
+
+function entriesFitting(valueBytes: number): number {
+  return Math.ceil(scanBatchBytes / valueBytes);
+}
 
 /** A native snapshot. Creating and destroying one is costly, so all callers between two write batches share it. */
 interface SharedSession {
@@ -155,6 +161,7 @@ class Engine implements KvEngine {
   #closing: Promise<void> | undefined;
   #gets = 0;
   #scans = 0;
+  #largestScannedBytes = 1;
   #batches = 0;
   #operations = 0;
   #files: KvFileStats = { indexBytes: 0, pendingCompactionBytes: 0 };
@@ -229,15 +236,25 @@ class Engine implements KvEngine {
     try {
       let left = limit;
       let ahead: Promise<KvEntry[]> | undefined;
+      // The size of a value is unknown until it has been read, so reads start small, above all if the engine has large values.
+      let count = Math.min(
+        left,
+        batchEntries,
+        firstReadEntriesMax,
+        entriesFitting(this.#largestScannedBytes),
+      );
+      let largestBytes = 1;
       for (let batches = 0; left > 0; batches++) {
-        const count = Math.min(left, batchEntries);
         const entries = await native('scanning', () =>
           this.#pendingReads.watch(ahead ?? cursor.read(count)),
         );
         left -= entries.length;
         if (entries.length < count) left = 0;
+        for (const { value } of entries) largestBytes = Math.max(largestBytes, value.length);
+        this.#largestScannedBytes = Math.max(this.#largestScannedBytes, largestBytes);
+        count = Math.min(left, batchEntries, 4 * count, entriesFitting(largestBytes));
         // From the second batch on, read ahead while the consumer works.
-        ahead = batches > 0 && left > 0 ? cursor.read(Math.min(left, batchEntries)) : undefined;
+        ahead = batches > 0 && left > 0 ? cursor.read(count) : undefined;
         ahead?.catch(() => {});
         if (entries.length > 0) yield entries;
         this.#mustBeOpen();

@@ -165,6 +165,9 @@ export interface ReadOptions {
   readonly snapshot?: KvSnapshot | undefined;
 }
 
+/** Engines on disk end a batch of a scan at about this size, however many entries were asked for. */
+export const scanBatchBytes: number = 8 * 2 ** 20;
+
 export interface ScanOptions extends ReadOptions {
   readonly reverse?: boolean | undefined;
   /** The maximum total number of entries. Default: unlimited. */

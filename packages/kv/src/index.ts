@@ -1,4 +1,4 @@
-export type * from './engine.ts';
+export * from './engine.ts';
 export {
   makeMemoryEngine,
   type MemoryEngine,

@@ -1,4 +1,12 @@
-import type { Awaitable, Lease } from '@themisdb/base';
+import {
+  awaited,
+  perform,
+  Prng,
+  type Awaitable,
+  type Lease,
+  type Random,
+  type Task,
+} from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { memoryExhausted, systemNamespace, themisError } from '@themisdb/protocol';
 import type { RowLimits } from '@themisdb/storage';
@@ -6,22 +14,29 @@ import type { KeyReader } from '../read/distributed-view.ts';
 
 type Values = (Uint8Array | undefined)[];
 
-/** So many rows of the default `limits.tokenRowBytesMax` take 16 MiB. */
-const partKeys = 256;
+const firstPartKeys = 4;
+const partKeysMax = 256;
+/** A part has as many keys as rows of the largest size so far fit in this. */
+const partBytes = 16 * 2 ** 20;
+/** A smaller read is not worth a lease. */
+const chargedBytesMin = 2 ** 20;
 
 /**
  * Bounds the memory that the rows of an untrusted caller take. An engine tells the size of a row only by returning it, so a read
- * cannot be charged in advance. Instead, both factors of its size are limited: the rows that the caller stores, and the
- * number of keys that are read before the next charge.
+ * cannot be charged in advance. Instead, the caller can store only small rows, and keys are read in growing parts, each of which
+ * is charged before the next. Others may have stored large rows. The keys of a part are therefore drawn at random: however the
+ * caller has arranged them, the first part that has any large rows then has only a few.
  */
 export class RowGuard {
   readonly #limits: RowLimits;
+  readonly #random: Random;
   /** The charge for the last read in parts, whose rows are presumably in use until the next one. */
   #held: Lease | undefined;
   #isClosed = false;
 
-  constructor(limits: RowLimits) {
+  constructor(limits: RowLimits, random: Random) {
     this.#limits = limits;
+    this.#random = random;
   }
 
   admits(rowBytes: number): boolean {
@@ -40,28 +55,42 @@ export class RowGuard {
 
   /** @throws TOO_MANY_REQUESTS, QUERY_MEMORY */
   read(reader: KeyReader, keys: readonly Uint8Array[]): Awaitable<Values> {
-    return keys.length <= partKeys ? reader.get(keys) : this.#readInParts(reader, keys);
+    return keys.length <= firstPartKeys
+      ? reader.get(keys)
+      : perform(this.#readInParts(reader, keys));
   }
 
-  async #readInParts(reader: KeyReader, keys: readonly Uint8Array[]): Promise<Values> {
+  *#readInParts(reader: KeyReader, keys: readonly Uint8Array[]): Task<Values> {
     this.#held?.close();
-    const memory = this.#limits.leaseMemory();
-    const values: Values = [];
+    const values: Values = keys.map(() => undefined);
+    const unread = new Prng(this.#random.u32()).shuffle([...keys.keys()]);
+    let memory: Lease | undefined;
+    let readBytes = 0;
+    let largestBytes = 1;
     try {
-      while (values.length < keys.length) {
-        const part = await reader.get(keys.slice(values.length, values.length + partKeys));
-        const bytes = part.reduce((sum, value) => sum + (value?.length ?? 0), 0);
-        if (bytes > 0 && !memory.tryAdd(bytes)) throw refusal(memory, bytes);
-        values.push(...part);
+      for (let count = firstPartKeys; unread.length > 0;) {
+        const positions = unread.splice(-count).sort((a, b) => a - b);
+        const part = yield* awaited(reader.get(positions.map((position) => keys[position]!)));
+        for (const [i, value] of part.entries()) {
+          values[positions[i]!] = value;
+          readBytes += value?.length ?? 0;
+          largestBytes = Math.max(largestBytes, value?.length ?? 0);
+        }
+        if (readBytes >= chargedBytesMin) {
+          memory ??= this.#limits.leaseMemory();
+          const moreBytes = readBytes - memory.used;
+          if (moreBytes > 0 && !memory.tryAdd(moreBytes)) throw refusal(memory, moreBytes);
+        }
+        count = Math.min(4 * count, partKeysMax, Math.ceil(partBytes / largestBytes));
       }
     } catch (error) {
-      memory.close();
+      memory?.close();
       throw error;
     }
     // Another read may have ended in the meantime, or the transaction.
     this.#held?.close();
     this.#held = memory;
-    if (this.#isClosed) memory.close();
+    if (this.#isClosed) memory?.close();
     return values;
   }
 

@@ -339,7 +339,7 @@ export class StoreTransaction implements Transaction {
   }
 
   limitRows(limits: RowLimits): void {
-    this.#state.rowGuard ??= new RowGuard(limits);
+    this.#state.rowGuard ??= new RowGuard(limits, this.#state.deps.env.random);
   }
 
   writeAs(writer: Writer, scheduler?: WriterScheduler): void {

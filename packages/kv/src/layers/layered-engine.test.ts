@@ -4,7 +4,15 @@ import { makeSimEnv } from '@themisdb/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import { expect, test } from 'vitest';
 import { withApplyBuffer } from '../buffer/apply-buffer.ts';
-import type { KvBatch, KvEngine, KvEntry, KvRange, KvSnapshot, KvWrite } from '../engine.ts';
+import {
+  scanBatchBytes,
+  type KvBatch,
+  type KvEngine,
+  type KvEntry,
+  type KvRange,
+  type KvSnapshot,
+  type KvWrite,
+} from '../engine.ts';
 import { makeMemoryEngine } from '../memory/memory-engine.ts';
 import { entriesOfBlock, filterBlock, scanBlocks } from '../runs/block.ts';
 import { packEntries, packRuns, piecesOf, scanFiles } from '../runs/pack.ts';
@@ -185,6 +193,19 @@ test.each(seeds(byEffort(1, 2, 100)))(
     }
   },
 );
+
+test('a scan ends a batch of large values early', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const engine = await withLayers(makeMemoryEngine(), env, tiny);
+    const value = new Uint8Array(scanBatchBytes / 2);
+    for (const n of [1, 2, 3]) await engine.write([ingest(first, [n], () => value)]);
+    const lengths: number[] = [];
+    for await (const batch of engine.scan({})) lengths.push(batch.length);
+    expect(lengths).toEqual([2, 1]);
+    await engine.close();
+  });
+});
 
 test('an altered, torn or missing file is reported, and never read as data', longTest, async () => {
   const env = makeSimEnv(1);

@@ -31,6 +31,7 @@ import type {
   KvSpan,
   KvWrite,
 } from '../engine.ts';
+import { scanBatchBytes } from '../engine.ts';
 import { eachOperation } from '../puts.ts';
 import {
   blockOf,
@@ -589,14 +590,16 @@ export class LayeredEngine implements KvEngine {
     try {
       for (let left = options.limit!, isEnd = false, passed = 0; left > 0;) {
         const wanted = Math.min(left, batchEntries);
-        while (ready.length < wanted && !isEnd) {
+        for (let bytes = 0; ready.length < wanted && bytes < scanBatchBytes && !isEnd;) {
           const block = await blocks.next(
             Math.min(pauseEntries, wanted - ready.length + dead.count),
           );
           const trimmed = dead.note(block);
           if (trimmed !== undefined) this.maintenance.trim(region.gte, trimmed);
+          const before = ready.length;
           if (block === undefined) isEnd = true;
           else entriesOfBlock(withoutTombstones(block), ready);
+          for (let i = before; i < ready.length; i++) bytes += ready[i]!.value.length;
           if ((passed += block?.places.length ?? 0) < 4 * pauseEntries) continue;
           passed = 0;
           await this.store.env.timers.yield();

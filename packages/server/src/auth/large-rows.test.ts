@@ -120,6 +120,26 @@ describe('a read of many keys', () => {
     others.add(memory.max - memory.used - 5_000_000);
     const [response, counts] = await readsOf(requests[1]![1]);
     expect(response.code).toBe('TOO_MANY_REQUESTS');
-    expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(2 * 256);
+    expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(
+      5_000_000 / storedBytes + 256,
+    );
+  });
+
+  test('has only a few of the large rows of others in a part, even if it names them last', async () => {
+    const largeBytes = 2_000_000;
+    await admin.query(`INSERT INTO c (_key, doc) SELECT 'large' || g, jsonb_build_object('s', repeat('a', ${largeBytes}))
+      FROM generate_series(1, 60) g`);
+    const others = memory.lease();
+    onTestFinished(() => others.close());
+    others.add(memory.max - memory.used - 5_000_000);
+    const multiGet = vi.spyOn(engines, 'multiGet');
+    const keys = `APPEND((FOR i IN 1..100 RETURN CONCAT("absent", i)), (FOR i IN 1..60 RETURN CONCAT("large", i)))`;
+    const response = await aql(`FOR d IN DOCUMENT(c, ${keys}) RETURN d.n`);
+    expect(response.code).toBe('TOO_MANY_REQUESTS');
+    const rows = multiGet.mock.results.flatMap(({ value }) => value as (Uint8Array | undefined)[]);
+    const large = rows.filter((row) => row !== undefined && row.length > largeBytes);
+    // About five are read. More than 40 are less likely than one in a billion.
+    expect(large.length).toBeGreaterThan(0);
+    expect(large.length).toBeLessThanOrEqual(40);
   });
 });

@@ -287,3 +287,44 @@ WITH added AS (INSERT INTO noted VALUES (11), (12) RETURNING id, current_setting
 --> SELECT 2 (id 23, current_setting 25)
 --> ["11","11"]
 --> ["12","12"]
+
+-- A correlated subquery reads the settings of its own row, also if its table or its outer values stay the same.
+CREATE TABLE tagged (id int, tag text) PARTITION BY RANGE (id);
+--> CREATE TABLE
+CREATE TABLE tagged_low PARTITION OF tagged FOR VALUES FROM (0) TO (10);
+--> CREATE TABLE
+CREATE TABLE tagged_high PARTITION OF tagged DEFAULT;
+--> CREATE TABLE
+INSERT INTO tagged VALUES (1, 'a'), (2, 'b'), (11, 'b'), (12, 'c'), (13, 'c'), (14, 'c');
+--> INSERT 0 6
+CREATE TABLE plainly_tagged AS SELECT * FROM tagged;
+--> SELECT 6
+SET app.tag = '';
+--> SET
+CREATE VIEW tags AS SELECT * FROM unnest('{a,b,c}'::text[], '{1,1,1}'::int[]) t (tag, one);
+--> CREATE VIEW
+SELECT set_config('app.tag', t.tag, true), (SELECT count(*) FROM tagged WHERE tag = current_setting('app.tag') AND id >= t.one) FROM tags t;
+--> SELECT 3 (set_config 25, count 20)
+--> ["a","1"]
+--> ["b","2"]
+--> ["c","3"]
+SELECT set_config('app.tag', t.tag, true), (SELECT count(*) FROM plainly_tagged WHERE tag = current_setting('app.tag') AND id >= t.one) FROM tags t;
+--> SELECT 3 (set_config 25, count 20)
+--> ["a","1"]
+--> ["b","2"]
+--> ["c","3"]
+SELECT set_config('app.tag', t.tag, true), EXISTS (SELECT FROM plainly_tagged WHERE tag = current_setting('app.tag') AND id BETWEEN t.one + 1 AND 2) FROM tags t;
+--> SELECT 3 (set_config 25, exists 16)
+--> ["a","f"]
+--> ["b","t"]
+--> ["c","f"]
+SELECT set_config('app.tag', t.tag, true), ARRAY(SELECT id FROM (TABLE tagged_low UNION ALL TABLE tagged_high) u WHERE tag = current_setting('app.tag') AND id % 1 = t.one - 1 ORDER BY id) FROM tags t;
+--> SELECT 3 (set_config 25, array 1007)
+--> ["a","{1}"]
+--> ["b","{2,11}"]
+--> ["c","{12,13,14}"]
+SELECT tag, (SELECT sum(id) FROM tagged WHERE tag = current_setting('app.tag') AND id >= t.one) FROM (SELECT set_config('app.tag', tag, true) AS tag, one FROM tags OFFSET 0) t;
+--> SELECT 3 (tag 25, sum 20)
+--> ["a","1"]
+--> ["b","13"]
+--> ["c","39"]

@@ -215,6 +215,8 @@ export async function measure(
   { what, sql, runs, isUnprepared, write }: Case,
   executions: number = executionsMax,
 ): Promise<Measured> {
+  // The first execution can start work in the background, such as storing the columns of a policy with an index.
+  await system.query(sql, runs.at(-1), isUnprepared);
   await untilIdle(system.pid);
   const startMs = cpuMs(system.pid);
   const answers: Rows[] = [];

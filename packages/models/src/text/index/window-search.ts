@@ -11,6 +11,8 @@ import type { PostingCursor, PostingList } from './posting-list.ts';
  */
 const windowBits = 13;
 const windowSlots = 1 << windowBits;
+/** The work of scoring a candidate exactly, and of comparing it with an equal one. */
+const candidateUnits = 10;
 /**
  * Scratch space for the current window: the score accumulated so far for each document, and a bitmap of
  * the documents that have one. All searches share these arrays, so both are cleared before a search
@@ -100,12 +102,13 @@ export function* searchWindows(
     );
     let visited = 0;
     for (const word of strong) visited += addScores(word, first, end);
-    for (const slot of takeCandidates(first, byMax.slice(0, firstNeeded), reached, scoreMin)) {
+    const candidates = takeCandidates(first, byMax.slice(0, firstNeeded), reached, scoreMin);
+    for (const slot of candidates) {
       const score = scoreOf === undefined ? exactScore(terms, needed, slot) : scoreOf(slot);
       if (score === undefined || score < best.scoreMin || !accepts(slot, score)) continue;
       if (!excluded.some((each) => isAt(each, slot))) best.add({ slot, score });
     }
-    if (meter.work(visited + 100)) yield;
+    if (meter.work(visited + candidateUnits * candidates.length + 100)) yield;
   }
 }
 

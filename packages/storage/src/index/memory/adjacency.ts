@@ -26,6 +26,8 @@ const degreeMax = 131_072;
 const orderedDegreeMax = 8192;
 /** Limits the total length of the target ids in one response, which leaves out the remaining vertices. */
 const responseUnitsMax = 4_000_000;
+/** A response takes no further list once it has this many edges, so that it is made in a few milliseconds. */
+const responseEdgesMax = 50_000;
 /**
  * Limits the memory for vertex ids separately, because they are stored on the JavaScript heap, which has
  * its own limit.
@@ -143,6 +145,7 @@ export class Adjacency {
       edge >= 0 ? loaded.weights[attribute]![edge]! : written.weights[attribute]![~edge]!;
     const lengthMax = isUnordered === true ? degreeMax : orderedDegreeMax;
     let units = 0;
+    let edgeCount = 0;
     return vertices.map((vertex) => {
       const number = this.#numbers.get(vertex);
       const targets: string[] = [];
@@ -150,12 +153,14 @@ export class Adjacency {
       let edges: number[] = [];
       if (number !== undefined) {
         const degree = loaded.degreeOf(number, side) + written.degreeOf(number, side);
-        if (degree > lengthMax || (degree > 0 && units > responseUnitsMax)) return undefined;
+        const isResponseFull = units > responseUnitsMax || edgeCount >= responseEdgesMax;
+        if (degree > lengthMax || (degree > 0 && isResponseFull)) return undefined;
         edges = loaded.slotsOf(number, side, isLoadedVisible);
         const added = written.slotsOf(number, side, isWrittenVisible);
         for (const slot of added) edges.push(~slot);
         if (added.length > 0 && isUnordered !== true) edges = this.#inScanOrder(edges);
       }
+      edgeCount += edges.length;
       for (const edge of edges) {
         const other = edge >= 0 ? loaded.otherEndOf(edge, side) : written.otherEndOf(~edge, side);
         // An update can make such a row an edge, so a transaction has to read the row itself.

@@ -70,4 +70,5 @@ export { rangeOfSubject } from './placement/policy-moves.ts';
 export { ClusterIdentity } from './nodes/cluster-identity.ts';
 export { patientLimits } from './processes/link-rpc.ts';
 export { OwnerLink } from './processes/owner-link.ts';
+export { SnapshotLoans } from './processes/snapshot-loans.ts';
 export { SessionLinks } from './processes/session-links.ts';

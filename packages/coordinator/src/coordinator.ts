@@ -32,6 +32,7 @@ import {
   allowsLoads,
   isFarAhead,
   type CatalogView,
+  type ShardSnapshot,
   type ShardStore,
 } from '@themisdb/storage';
 import {
@@ -293,6 +294,15 @@ export class Coordinator implements Store, ChangeFeed {
       ? this.#views.open(options)
       : shareView(snapshotOf, options));
     return this.#beginOn(this.#transactionDeps.views.add(view), options);
+  }
+
+  /** Begins a read-only transaction on what `shardsOf` has returned in another process. It takes over the release of the states. */
+  async beginOnStates(
+    states: ReadonlyMap<number, ShardSnapshot>,
+    readTimestamp: Timestamp,
+  ): Promise<Transaction> {
+    const view = await this.#views.ofStates(states, readTimestamp);
+    return this.#beginOn(this.#transactionDeps.views.add(view), { readOnly: true });
   }
 
   shardsOf(snapshot: Transaction): ShardStates {

@@ -4,4 +4,4 @@ export { NodeReplicas, type NodeReplicasOptions } from './node-replicas.ts';
 export { type ReplicaOptions, type SharedOptions, noReceiver } from './open.ts';
 export { defaultTiming, timingOf, type Timing } from './contract/timing.ts';
 export { listSideloaded } from './log/sideloaded-runs.ts';
-export { MirrorReplicas } from './mirror.ts';
+export { MirrorReplicas, nodeNotices } from './mirror.ts';

@@ -12,6 +12,9 @@ import {
 } from '@themisdb/storage';
 import type { LogPositions, Replica, ReplicaStatus } from './contract/contract.ts';
 
+/** The log of the notices that concern no shard. See `KvMirrors.announce`. */
+export const nodeNotices = 0;
+
 export interface MirrorReplicasOptions {
   readonly mirror: EngineMirror;
   /** The id under which this process is known to the other processes of its node. */
@@ -21,6 +24,7 @@ export interface MirrorReplicasOptions {
   machineOptions(
     shard: number,
   ): Omit<OpenMachineOptions, 'engine' | 'shard'> & { owner: IndexOwner };
+  onNodeNotice(notice: ByteReader): void;
   /** Called if the feed cannot be applied. The process must not serve any further request. */
   onFailure(error: unknown): void;
 }
@@ -39,8 +43,10 @@ export class MirrorReplicas {
   private constructor(options: MirrorReplicasOptions) {
     this.#options = options;
     options.mirror.onOrigin = (shard, entries) => this.#apply(shard, entries);
-    options.mirror.onNotice = (shard, notice) =>
-      this.replicas.get(shard)?.store.context.locks.follow(readLockChange(notice));
+    options.mirror.onNotice = (log, notice) => {
+      if (log === nodeNotices) options.onNodeNotice(notice);
+      else this.replicas.get(log)?.store.context.locks.follow(readLockChange(notice));
+    };
     options.mirror.onOtherBatch = (writes) => {
       for (const { store } of this.replicas.values()) store.context.searchIndexes.noteOwner(writes);
     };

@@ -207,8 +207,10 @@ test('a pause of any process costs no session its locks or its database', () =>
     first.env.scheduler.pause();
     await cluster.sleep(15_000);
     expect((await b.query('SELECT pg_try_advisory_lock(1)')).rows).toEqual([['f']]);
-    await expect(b.query('DROP DATABASE other')).rejects.toThrow('55006');
+    const dropping = b.query('DROP DATABASE other');
+    await cluster.sleep(15_000);
     first.env.scheduler.resume();
+    await expect(dropping).rejects.toThrow('55006');
     expect((await a.query('SELECT pg_advisory_unlock(1)')).rows).toEqual([['t']]);
   }));
 

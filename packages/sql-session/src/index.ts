@@ -17,6 +17,12 @@ export type { Portal, SessionStatement } from './statement/portal.ts';
 export type { SqlRow } from './statement/statement.ts';
 export type { AuditedChange } from './system-catalog/scope.ts';
 export type { Monitor, SessionSignal } from './system-catalog/monitor.ts';
+export {
+  firstIdAt,
+  idStep,
+  type IdRegistry,
+  type OpenIds,
+} from './system-catalog/transaction-ids.ts';
 export { pidsOf } from './session/activity.ts';
 export { lockRows } from './system-catalog/tables/pg-locks.ts';
 export { mustAcceptConnections } from './system-catalog/databases.ts';

@@ -32,9 +32,6 @@ test.each(
   expect(await withSessions((sessions) => play(steps, sessions))).toBe(transcript);
 });
 
-// A node with several processes refuses `pg_current_snapshot()`.
-const supported = scripts.filter(({ name }) => name !== 'id-snapshots.sql');
-
-test.each(sampleByEffort(supported, 1, 3))('$name', async ({ text }) => {
+test.each(sampleByEffort(scripts, 1, 3))('$name', async ({ text }) => {
   expect(await themis.runScript(text)).toBe(text);
 });

@@ -50,6 +50,8 @@ export interface Peer {
   send(operation: string, body: Uint8Array): boolean;
   /** Breaks the channel, if it is up. The next attempt waits at least `pauseMs`. */
   disconnect(pauseMs: number): void;
+  /** If the peer is down, starts the next attempt without its delay. */
+  connectNow(): void;
   /** Calls `listener` on every change of state, with the error that brought the channel down. */
   onChange(listener: (state: PeerState, error: ThemisError | undefined) => void): void;
   close(): Promise<void>;
@@ -130,6 +132,12 @@ export class ConnectingPeer implements Peer {
     if (this.#channel === undefined) return;
     this.#nextAtMs = this.#options.env.clock.monotonicMs() + pauseMs;
     this.#connection!.destroy();
+  }
+
+  connectNow(): void {
+    if (this.#state !== 'down') return;
+    this.#timer?.cancel();
+    this.#connect();
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,11 @@
-import { emptyBytes, utf8Decode, utf8Encode, type Env, type Network } from '@themisdb/base';
+import {
+  emptyBytes,
+  hasCode,
+  utf8Decode,
+  utf8Encode,
+  type Env,
+  type Network,
+} from '@themisdb/base';
 import {
   Peers,
   serveChannels,
@@ -542,6 +549,19 @@ export class ClusterNodes {
   /** Asks another node for a report; see `NodeService.report`. */
   async reportAt(node: number, request: unknown, deadlineMs: number): Promise<unknown> {
     return parsed(await this.#mustPeer(node).call('report', jsonOf(request), { deadlineMs }));
+  }
+
+  /** Like `reportAt`, for a process of this node. It waits for one that is paused, and returns undefined for one that does not run. */
+  async reportAtProcess(process: number, request: unknown): Promise<unknown> {
+    const peer = this.#mustPeer(process);
+    // The process may have been replaced since the last attempt.
+    peer.connectNow();
+    try {
+      return parsed(await peer.call('report', jsonOf(request)));
+    } catch (error) {
+      if (hasCode(error, 'CONNECTION_FAILED', 'NOT_LEADER')) return undefined;
+      throw error;
+    }
   }
 
   /** Has another node run an SQL statement, without a time limit. */

@@ -37,8 +37,8 @@ export interface SessionLinksOptions {
   onEvicted(process: number, reason: string): void;
   /** Called every second for a process that has stopped sending heartbeats. */
   onSilent(process: number): void;
-  /** Called when the link of a process has closed. */
-  onEnded(process: number): void;
+  /** Called when the link of a process has closed. The promise resolves when none of its transactions can commit any more. */
+  onEnded(process: number, committing: Promise<void>): void;
   onBug(error: unknown): void;
 }
 
@@ -59,11 +59,18 @@ export class SessionLinks {
   readonly #leases = new Map<number, MirrorLease>();
   /** Intervals are counted instead of times, so that a pause of the owner makes nobody look silent. */
   readonly #missed = new Map<number, number>();
+  /** The commits in flight, each with its process. */
+  readonly #commits = new Map<Promise<unknown>, number>();
   #server: ChannelServer | undefined;
   #timer: TimerHandle | undefined;
 
   private constructor(options: SessionLinksOptions) {
     this.#options = options;
+    options.shards.onCommit = (process, committing) => {
+      const forget = (): void => void this.#commits.delete(committing);
+      this.#commits.set(committing, process);
+      committing.then(forget, forget);
+    };
   }
 
   static async open(options: SessionLinksOptions): Promise<SessionLinks> {
@@ -152,6 +159,13 @@ export class SessionLinks {
     this.#leases.delete(nodeId);
     this.#missed.delete(nodeId);
     this.#options.shards.releaseAllOf(nodeId);
-    this.#options.onEnded(nodeId);
+    this.#options.onEnded(nodeId, this.#awaitCommitsOf(nodeId));
+  }
+
+  async #awaitCommitsOf(ended: number): Promise<void> {
+    // The last calls may have arrived together with the end of the link.
+    await this.#options.env.timers.yield();
+    const own = [...this.#commits].filter(([, process]) => process === ended);
+    await Promise.allSettled(own.map(([committing]) => committing));
   }
 }

@@ -149,7 +149,7 @@ const schema = c.via<SchemaVersions, readonly (readonly number[])[]>(
 );
 const onState = { state: c.count, schema };
 const page = c.struct<Page>({ cursor: c.count, chunks: c.list(c.bytes) });
-const handle = c.struct<StateHandle>({
+export const stateHandle: c.Codec<StateHandle> = c.struct<StateHandle>({
   state: c.count,
   index: c.count,
   timestamp: c.u64,
@@ -255,11 +255,11 @@ export const methods: {
       validatesAt: c.optional(c.u64),
       isPartOfSnapshot: c.optional(c.flag),
     }),
-    c.struct({ handle, values, prefetched: c.optional(c.bytes), isValidated: c.flag }),
+    c.struct({ handle: stateHandle, values, prefetched: c.optional(c.bytes), isValidated: c.flag }),
   ],
   validate: [writeSet, c.nothing],
   latest: [c.nothing, c.u64],
-  open: [c.struct({ readTimestamp: c.u64, absent: c.list(c.count) }), handle],
+  open: [c.struct({ readTimestamp: c.u64, absent: c.list(c.count) }), stateHandle],
   changed: [c.u64, c.u64],
   commit: [writeSet, c.u64],
   expect: [c.nothing, c.text],
@@ -285,7 +285,7 @@ export const methods: {
       schema,
       scanned: c.list(c.struct({ shard: c.count, position: c.count })),
       own: c.list(c.struct({ shard: c.count, state: c.count })),
-      others: c.list(c.struct({ shard: c.count, node: c.optional(c.count), handle })),
+      others: c.list(c.struct({ shard: c.count, node: c.optional(c.count), handle: stateHandle })),
     }),
     page,
   ],

@@ -61,8 +61,8 @@ interface Held {
   readonly cursor?: Cursor;
   /** For a cursor, the ids of the snapshots that it reads. */
   readonly stateIds?: readonly number[];
-  /** Whether the snapshot belongs to a query on this node, which releases it. See `SnapshotLender`. */
-  readonly isLent?: boolean;
+  /** Set if the snapshot belongs to a transaction on this node, which releases it. See `SnapshotLender`. */
+  readonly onReturned?: (() => void) | undefined;
   usedMs: number;
 }
 
@@ -75,6 +75,8 @@ type Handlers = {
 
 /** Serves the calls of other nodes to the shards of this node. See `NodeCalls` for the other side. */
 export class ShardServer implements ShardService, SnapshotLender {
+  /** Is told of each call that can commit a transaction of another node. */
+  onCommit: ((node: number, committing: Promise<unknown>) => void) | undefined;
   readonly #shards: ReadonlyMap<number, Shard>;
   readonly #env: Pick<Env, 'clock' | 'timers' | 'tracer'>;
   readonly #calls: NodeCalls;
@@ -164,8 +166,8 @@ export class ShardServer implements ShardService, SnapshotLender {
     }
   }
 
-  lend(state: ShardSnapshot, node: number): StateHandle {
-    return this.#handleOf(state, node, true);
+  lend(state: ShardSnapshot, node: number, onReturned: () => void = () => {}): StateHandle {
+    return this.#handleOf(state, node, onReturned);
   }
 
   reclaim(id: number): void {
@@ -215,17 +217,16 @@ export class ShardServer implements ShardService, SnapshotLender {
     latest: (_, { shard }) => this.#shard(shard).latest(),
     changed: (after, { shard }) => this.#shard(shard).changed(after),
     commit: (writeSet, { node, shard }) =>
-      this.#shard(shard)
-        .commit(writeSet)
-        .then((timestamp) => {
-          // The caller's next write by key reads its own follower.
-          this.#shard(shard).announceCommit?.(node);
-          return timestamp;
-        }),
+      this.#noteCommit(node, this.#shard(shard).commit(writeSet)).then((timestamp) => {
+        // The caller's next write by key reads its own follower.
+        this.#shard(shard).announceCommit?.(node);
+        return timestamp;
+      }),
     expect: (_, { shard }) => this.#shard(shard).expect(),
     prepare: ({ id, primaryShard, writeSet }, { shard }) =>
       this.#shard(shard).prepare(id, primaryShard, writeSet),
-    decide: ({ id, ...decision }, { shard }) => this.#shard(shard).decide(id, decision),
+    decide: ({ id, ...decision }, { node, shard }) =>
+      this.#noteCommit(node, this.#shard(shard).decide(id, decision)),
     commitPrepared: ({ id, version }, { shard }) => this.#shard(shard).commitPrepared(id, version),
     abort: (id, { shard }) => this.#shard(shard).abort(id),
     outcome: (id, { shard }) => this.#shard(shard).outcome(id),
@@ -269,6 +270,11 @@ export class ShardServer implements ShardService, SnapshotLender {
     release: (ids) => Promise.resolve(ids.forEach((id) => this.#release(id))),
   };
 
+  #noteCommit<Result>(node: number, committing: Promise<Result>): Promise<Result> {
+    this.onCommit?.(node, committing);
+    return committing;
+  }
+
   async *#runFragment(
     { own, others, ...request }: RunArguments,
     caller: number,
@@ -306,10 +312,10 @@ export class ShardServer implements ShardService, SnapshotLender {
     return this.#use(state).state.withSchema(schema);
   }
 
-  #handleOf(state: ShardSnapshot, node: number, isLent = false): StateHandle {
+  #handleOf(state: ShardSnapshot, node: number, onReturned?: () => void): StateHandle {
     const { index, timestamp, historyStart, owned, isLogPrefix } = state;
     return {
-      state: this.#hold({ node, state, isLent }),
+      state: this.#hold({ node, state, onReturned }),
       index,
       timestamp,
       historyStart,
@@ -381,7 +387,8 @@ export class ShardServer implements ShardService, SnapshotLender {
     const held = this.#held.get(id);
     this.#held.delete(id);
     if (held?.cursor !== undefined) held.cursor.return().catch(() => undefined);
-    else if (held?.isLent === false) held.state.release();
+    else if (held?.onReturned !== undefined) held.onReturned();
+    else held?.state.release();
   }
 }
 

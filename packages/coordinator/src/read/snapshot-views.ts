@@ -1,9 +1,15 @@
 import { hasCode } from '@themisdb/base';
 import { catalogShardId, ringRangeOfPrefix } from '@themisdb/sharding';
-import type { Timestamp, TransactionOptions, CatalogView, ShardStore } from '@themisdb/storage';
+import type {
+  Timestamp,
+  TransactionOptions,
+  CatalogView,
+  ShardSnapshot,
+  ShardStore,
+} from '@themisdb/storage';
 import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
-import type { ShardStates } from './shard-states.ts';
-import { highest } from './snapshot-provider.ts';
+import { ShardStates } from './shard-states.ts';
+import { ClusterSnapshot, highest, mapOfStates } from './snapshot-provider.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
 
 /** Waits until this node's replica of shard 1 has applied a timestamp. */
@@ -101,6 +107,19 @@ export class SnapshotViews {
     const snapshot = await (sameAs === undefined
       ? takeSnapshot(this.#deps, { atLeast: highest([asOf, after]), sinceMs }, options)
       : snapshots.reopen(sameAs));
+    return await this.#viewOf(snapshot, options);
+  }
+
+  /** Returns a view of states that were pinned at one timestamp elsewhere. It takes over their release. */
+  ofStates(
+    states: ReadonlyMap<number, ShardSnapshot>,
+    timestamp: Timestamp,
+  ): Promise<DistributedView> {
+    const all = new ShardStates(mapOfStates(this.#deps.snapshots.map, states, new Map()), states);
+    return this.#viewOf(new ClusterSnapshot(all, timestamp, -Infinity).hold(), { readOnly: true });
+  }
+
+  async #viewOf(snapshot: ClusterSnapshot, options: TransactionOptions): Promise<DistributedView> {
     try {
       const view = new DistributedView(this.#deps, options, await this.catalogAt(snapshot));
       view.adopt(snapshot);

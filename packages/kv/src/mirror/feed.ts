@@ -63,6 +63,15 @@ export class FeedWriter {
     return this.bytesWritten - this.#starts.get(segment)!;
   }
 
+  get oldestSegment(): number {
+    return this.#starts.keys().next().value!;
+  }
+
+  /** Resolves when the files of the segments before `oldestSegment` are gone. */
+  async removed(): Promise<void> {
+    await this.#background;
+  }
+
   /**
    * Appends the record that `fill` writes, which must not be empty.
    * @throws DISK_FULL, DISK_IO. The feed may then end within a record, so it must not be used again.
@@ -76,7 +85,7 @@ export class FeedWriter {
     this.#file.writeNow!(this.#offset, out.subarray());
     this.#offset += length;
     this.bytesWritten += length;
-    if (this.#offset >= this.#options.segmentBytes) this.#endSegment();
+    if (this.#offset >= this.#options.segmentBytes) this.endSegment();
   }
 
   /** Removes the segments before this one. */
@@ -96,8 +105,8 @@ export class FeedWriter {
     await this.#disk.remove(this.#options.folder).catch(() => undefined);
   }
 
-  /** The segment goes on growing until the next one is open. */
-  #endSegment(): void {
+  /** The segment goes on growing until the next one is open, and this is called again. @throws DISK_FULL, DISK_IO */
+  endSegment(): void {
     const next = this.#next;
     if (next === 'opening') return;
     if (next === undefined) return this.#openNext();

@@ -262,6 +262,35 @@ test('a full disk under the feed evicts all mirrors before the write completes, 
   });
 });
 
+test('a purge waits for the readers of earlier bases, and leaves nothing in the feed', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const owner = await Owner.open(env);
+    const { mirror } = await owner.join();
+    const secret = new Uint8Array(100);
+    await owner.engine.write([{ type: 'put', key: keyOf(1, 1), value: secret }]);
+    await owner.engine.flush();
+    await mirror.catchUp();
+    const reader = mirror.engine.snapshot();
+    await owner.engine.write([{ type: 'delete', key: keyOf(1, 1) }]);
+    await owner.engine.flush();
+
+    let isPurged = false;
+    void owner.mirrors.purge(new AbortController().signal).then(() => (isPurged = true));
+    const follow = async (): Promise<void> => {
+      await env.timers.sleep(500);
+      await mirror.catchUp();
+      await env.timers.sleep(500);
+    };
+    await follow();
+    expect(isPurged).toBe(false);
+    reader.release();
+    await follow();
+    expect(isPurged).toBe(true);
+    expect(await env.disk.list('feed')).toEqual(['1.feed']);
+  });
+});
+
 test('the owner knows the oldest entry of a log that a mirror can still read', async () => {
   const env = makeSimEnv(1);
   await env.run(async () => {

@@ -47,6 +47,7 @@ interface Base {
 }
 
 const pageBytesMax = 2 ** 20;
+const purgePollMs = 50;
 
 /**
  * Lets other processes mirror an engine; see `openMirror`. It appends each step of the apply buffer and of the layers to the
@@ -59,7 +60,7 @@ const pageBytesMax = 2 ** 20;
  * 3. A base, with its run files, is kept until every mirror that was present at its creation has released it or ended.
  */
 export class Mirrors implements BufferObserver {
-  readonly #env: Pick<Env, 'disk'>;
+  readonly #env: Pick<Env, 'disk' | 'timers'>;
   readonly #options: MirrorsOptions;
   readonly #buffer: ApplyBuffer;
   readonly #layers: LayeredEngine;
@@ -71,12 +72,14 @@ export class Mirrors implements BufferObserver {
   #sealed: LogIndexes = new Map();
   #drained: LogIndexes = new Map();
   #lastBase = 0;
+  /** The bases from this one on have the same content. */
+  #lastEditedBase = 0;
   #feed: FeedWriter | undefined;
   /** Settles when the last feed has been opened or removed. */
   #changingFeed: Promise<unknown> = Promise.resolve();
 
   /** @param engine The result of `withApplyBuffer` on that of `withLayers`. */
-  constructor(engine: KvEngine, env: Pick<Env, 'disk'>, options: MirrorsOptions) {
+  constructor(engine: KvEngine, env: Pick<Env, 'disk' | 'timers'>, options: MirrorsOptions) {
     assert(engine instanceof ApplyBuffer, 'a mirrored engine has an apply buffer');
     assert(engine.inner instanceof LayeredEngine, 'a mirrored engine has layers');
     this.#env = env;
@@ -110,6 +113,25 @@ export class Mirrors implements BufferObserver {
       const lease = await this.#buffer.whenEmpty(() => this.#feed && this.#add(onEvicted));
       if (lease !== undefined) return lease;
     }
+  }
+
+  /**
+   * Waits until nothing keeps the data that has been deleted so far for a mirror: neither a segment of the feed, nor a base.
+   * @throws DISK_FULL, DISK_IO
+   */
+  async purge(signal: AbortSignal): Promise<void> {
+    const feed = this.#feed;
+    if (feed === undefined) return;
+    const { segment } = feed.end;
+    const base = this.#lastEditedBase;
+    const isKept = (): boolean =>
+      feed.oldestSegment <= segment || [...this.#bases.keys()].some((number) => number < base);
+    while (this.#feed === feed && isKept()) {
+      if (feed.end.segment === segment) feed.endSegment();
+      this.#removeReadSegments();
+      await this.#env.timers.sleep(purgePollMs, signal);
+    }
+    await Promise.all([feed.removed(), this.#changingFeed]);
   }
 
   /** Evicts all mirrors, and removes the feed. */
@@ -157,7 +179,8 @@ export class Mirrors implements BufferObserver {
       isManifestKey(key) || settings.isIndex(keyOfInner(key));
     if (writes.length === 0) return;
     this.#append(recordType.edited, (out) => {
-      out.varint(this.#addBase(this.#members));
+      this.#lastEditedBase = this.#addBase(this.#members);
+      out.varint(this.#lastEditedBase);
       writeOperations(out, eachOperation(writes), needsValue);
     });
   }

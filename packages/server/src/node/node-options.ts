@@ -56,6 +56,9 @@ export interface ProcessAddresses {
   readonly link: string;
 }
 
+/** The part of the data folder that has the feed, the transaction ids, and the temporary files of each session process. */
+export const processesFolder = 'processes';
+
 export interface OwnerRole extends ProcessAddresses {
   readonly role: 'owner';
   readonly mirrors: MirrorsOptions;
@@ -70,7 +73,7 @@ export interface SessionRole extends ProcessAddresses {
   readonly clusterUuid: string;
   /** When the owner has started. */
   readonly startedMs?: number;
-  /** The data folder, which is only read. */
+  /** The data folder. The process writes only its transaction ids to it. */
   readonly ownerDisk: Disk;
   /** Called if the owner has ended, or cannot be followed. It must end the process at once. */
   onLost(error: unknown): void;

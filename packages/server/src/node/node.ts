@@ -21,6 +21,7 @@ import {
   ShardAccess,
   StateCopy,
   type ClusterNodesOptions,
+  SnapshotLoans,
   type SessionLinks,
 } from '@themisdb/cluster';
 import {
@@ -98,6 +99,7 @@ import {
   betweenProcesses,
 } from './processes/join-processes.ts';
 import { openMirrorData } from './processes/open-mirror.ts';
+import { OwnerIds, type SharedIds } from './processes/shared-ids.ts';
 import type { OwnerServices } from './processes/owner-services.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
@@ -152,6 +154,7 @@ interface NodeDeps
   /** Undefined in a session process, which has `owner` instead. */
   readonly audit: AuditLog | undefined;
   readonly owner?: OwnerServices | undefined;
+  readonly sharedIds?: SharedIds | undefined;
   /** When the node has started, if that was before this process. */
   readonly startedMs?: number | undefined;
   readonly statements: StatementStatistics;
@@ -172,6 +175,7 @@ export class DatabaseNode {
   readonly #postgres: PostgresListener;
   readonly #shardServer: ShardAccess['server'];
   readonly #watchdog: NodeWatchdog | undefined;
+  readonly #sharedIds: SharedIds | undefined;
   readonly #stopping = new AbortController();
   readonly #stopNow = new AbortController();
   #owner: FolderOwner | undefined;
@@ -185,6 +189,7 @@ export class DatabaseNode {
     const { leaderWaitMs } = config.cluster;
     this.#data = data;
     this.#watchdog = deps.watchdog;
+    this.#sharedIds = deps.sharedIds;
     this.certificates = deps.certificates;
     const shards = deps.shards.leaderships;
     this.#shardServer = deps.shards.server;
@@ -377,6 +382,8 @@ export class DatabaseNode {
           : await openMirrorData(source, dataOptions);
       await nodes.bootstrap();
       if (processes !== undefined) await connectProcesses(nodes, processes);
+      const ownerRole = processes?.role === 'owner' ? processes : undefined;
+      const ownerIds = ownerRole && (await OwnerIds.create(ownerRole, env, data.mirrors!));
       const audit = source === undefined ? await openAudit(config, data.env) : undefined;
       const incidents = new Incidents(data.clock);
       if (reserve !== undefined) await incidents.noteStart(env);
@@ -386,6 +393,7 @@ export class DatabaseNode {
         config,
         data,
         owner: source?.owner,
+        sharedIds: ownerIds ?? source?.ids,
         startedMs: session?.startedMs,
         nodes,
         shards,
@@ -409,11 +417,11 @@ export class DatabaseNode {
         openBackups,
         onReplica: (replica) => endWhenReplicaFails([replica], env, onReplicaFailed),
       });
-      if (processes?.role === 'owner')
+      if (ownerRole !== undefined)
         node.#services.sessionLinks = await acceptSessions(
-          processes,
+          ownerRole,
           node.#services,
-          { network, shards },
+          { network, shards, ids: ownerIds! },
           onBug,
         );
       return node;
@@ -652,6 +660,7 @@ export class DatabaseNode {
     }
     const timeoutMs = this.#closeMsMax;
     const hasClosed = await this.#finishesWithin(this.database.close(), timeoutMs);
+    await this.#sharedIds?.close();
     await this.#cluster.close();
     await this.#watchdog?.stop();
     await this.#services.tracer?.close();
@@ -945,7 +954,8 @@ function makeServices(
       connectToPublisher: given.connectToPublisher ?? connectToPostgres,
       onLockWait: statements.recordLockWait,
       parse: (text, sender) => sqlParser.parse(text, sender),
-      hasOtherNodes: () => cluster.nodes.hasOthers || cluster.nodes.hasProcesses,
+      hasOtherNodes: () => cluster.nodes.hasOthers,
+      sharedIds: given.sharedIds,
       clusterUuid: () => cluster.nodes.clusterUuid,
       hasCatalogLeader: () => cluster.leadership.leader !== undefined,
     });
@@ -965,6 +975,7 @@ function makeServices(
     },
     database,
     data,
+    snapshotLoans: new SnapshotLoans(cluster.nodes, given.shards.server, env),
     cluster,
     growth,
     access,

@@ -7,10 +7,11 @@ import { limitYoungGeneration, tuneGarbageCollector } from '../env/tune-gc.ts';
 import { withGrownCluster } from '../node/cluster/growth.ts';
 import { envOf } from '../node/storage/open.ts';
 import { DatabaseNode } from '../node/node.ts';
+import { processesFolder } from '../node/node-options.ts';
 import { openFronts, type ClientPort } from '../node/open-fronts.ts';
 import { startRouter } from './router/start-router.ts';
 import { once, type RunningServer, type StartOptions, type StopOptions } from './running-server.ts';
-import { processesFolder, SessionProcesses } from './sessions/session-processes.ts';
+import { SessionProcesses } from './sessions/session-processes.ts';
 import { suggestProcesses } from './sessions/suggest-processes.ts';
 import { Watchdog } from './watchdog/watchdog.ts';
 
@@ -38,7 +39,7 @@ export async function startInThisProcess(
   const hasOwnFolder = config.engine !== 'memory' && options.env === undefined;
   const openPorts = async (): Promise<readonly [ClientPort, ...ClientPort[]]> => {
     await node.addFirstUser();
-    if (hasOwnFolder) await node.env.disk.remove(processesFolder);
+    if (hasOwnFolder && sessions === undefined) await node.env.disk.remove(processesFolder);
     if (hasOwnFolder) await node.shareFolder();
     await sessions?.start(node, watchdog);
     return sessions === undefined ? await openFronts(config, node) : [sessions];

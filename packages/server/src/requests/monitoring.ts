@@ -9,14 +9,15 @@ import {
   type SizesBody,
 } from '@themisdb/protocol';
 import { shardName } from '@themisdb/sharding';
-import { sqlError } from '@themisdb/sql';
 import type { Monitor, SessionSignal } from '@themisdb/sql-session';
 import { nodesOfConnection } from '../contract/sql-connections.ts';
 import { mustReadStatements, readsAllStats } from '../telemetry/statement-statistics.ts';
 import { mergeTotals, statementBody } from '../telemetry/statement-totals.ts';
 import { addSizes } from '../telemetry/storage-sizes.ts';
+import { beginOnLent } from './lent-snapshots.ts';
 import {
   credentialOf,
+  forSystemView,
   fromAllNodes,
   fromOwnProcesses,
   type ReportedSession,
@@ -27,36 +28,27 @@ export function monitorOf(request: ClientRequest): Monitor {
   return {
     signal: (pid, signal) => signalSession(request, pid, signal),
     async pidsIn(namespace) {
-      const { nodes } = request.services.cluster;
-      const { found, unreachable } = await fromAllNodes(request.services, 'sessions');
-      // A process that has ended has no sessions, but one that is only slow has.
-      if (nodes.hasProcesses && unreachable.some((id) => nodes.peerOf(id)?.state === 'up'))
-        throw sqlError(
-          '55006',
-          'a session process does not respond, so its connections are unknown',
-          {
-            hint: 'Try again. The process is ended if it stays silent for a minute.',
-          },
-        );
+      const { found } = await forSystemView(request.services, 'sessions');
       return found.flat().flatMap(({ body }) => (body.namespace === namespace ? body.pid : []));
     },
-    async findSnapshot(snapshot) {
-      const { found } = await fromOwnProcesses(request.services, 'exportedSnapshot', { snapshot });
-      const [exported] = found.flat();
-      return exported && { ...exported, timestamp: BigInt(exported.timestamp) };
+    async borrowSnapshot(name) {
+      const { services } = request;
+      const snapshot = { name, borrower: services.cluster.nodes.nodeId };
+      const [lent] = (await fromOwnProcesses(services, 'lendSnapshot', { snapshot })).flat();
+      return lent && { namespace: lent.namespace, holder: await beginOnLent(services, lent) };
     },
     async collect(kind) {
       const { services, principal, namespace } = request;
-      if (kind === 'sessions') return await sessionsOf(request);
+      if (kind === 'sessions') return await sessionsOf(request, forSystemView);
       if (kind === 'locks') {
-        const { found, unreachable } = await fromAllNodes(services, 'locks', () => ({ namespace }));
+        const { found, unreachable } = await forSystemView(services, 'locks', { namespace });
         return { locks: found.flat(), unreachable };
       }
       const observes = (each: string): boolean =>
         services.isAllowed(principal, { permission: 'server:observe', namespace: each });
       if (kind === 'counters') {
         if (!observes(namespace)) return { unreachable: [] };
-        const { found, unreachable } = await fromAllNodes(services, 'counters');
+        const { found, unreachable } = await forSystemView(services, 'counters');
         return { counters: found.flat().filter((each) => observes(each.namespace)), unreachable };
       }
       if (kind === 'sizes') {
@@ -65,9 +57,7 @@ export function monitorOf(request: ClientRequest): Monitor {
         return { sizes: collections, unreachable };
       }
       mustReadStatements(request, services.database);
-      const { found, unreachable } = await fromAllNodes(services, 'statements', () => ({
-        namespace,
-      }));
+      const { found, unreachable } = await forSystemView(services, 'statements', { namespace });
       const catalog = services.database.store.catalog();
       return {
         statements: mergeTotals(found.flat()).map((totals) => statementBody(totals, catalog)),
@@ -90,8 +80,11 @@ function mayManage(
 }
 
 /** Lists the sessions that block others first, and then those with the oldest transactions. */
-export async function sessionsOf(request: ClientRequest): Promise<SessionsBody> {
-  const { found, unreachable } = await fromAllNodes(request.services, 'sessions');
+export async function sessionsOf(
+  request: ClientRequest,
+  gather: typeof fromAllNodes | typeof forSystemView = fromAllNodes,
+): Promise<SessionsBody> {
+  const { found, unreachable } = await gather(request.services, 'sessions');
   const sessions = found
     .flat()
     .filter(

@@ -26,6 +26,7 @@ import { sampleMs } from '../telemetry/metrics-history.ts';
 import type { StatementTotals } from '../telemetry/statement-totals.ts';
 import { measureReplicas, type ReplicaSizes } from '../telemetry/storage-sizes.ts';
 import { runningQueriesIn, type RunningQueryBody } from './running-queries.ts';
+import { lendSnapshot, type LentSnapshot } from './lent-snapshots.ts';
 import type { Services } from './services.ts';
 
 export const logLevels = ['debug', 'info', 'warn', 'error'] as const;
@@ -56,10 +57,10 @@ const request = z.object({
     'killQuery',
     'processMetrics',
     'usage',
-    'exportedSnapshot',
+    'lendSnapshot',
   ]),
   query: z.string().optional(),
-  snapshot: z.string().optional(),
+  snapshot: z.object({ name: z.string(), borrower: z.int() }).optional(),
   period: z.object({ lastMs: z.int(), stepMs: z.int() }).default({ lastMs: 0, stepMs: sampleMs }),
   session: z.object({ id: z.string(), signal: z.enum(['cancel', 'terminate']) }).optional(),
   key: z.object({ processId: z.int(), secret: z.int() }).optional(),
@@ -84,8 +85,8 @@ interface ReportArguments {
   readonly version: number;
   /** The id of the query that the process is to stop. */
   readonly query?: string | undefined;
-  /** The name of a snapshot that a session of the process may have exported. */
-  readonly snapshot?: string | undefined;
+  /** A snapshot that a session of the process may have exported, and the process that wants to read it. */
+  readonly snapshot?: { readonly name: string; readonly borrower: number } | undefined;
   /** The step of a recovery that the node is to perform. */
   readonly step?: unknown;
   /** The PostgreSQL connection whose statement the node is to cancel. */
@@ -135,7 +136,7 @@ interface Reports {
   readonly killQuery: boolean;
   readonly processMetrics: string;
   readonly usage: Pick<NodeSize, 'memory_bytes' | 'cpu'>;
-  readonly exportedSnapshot: readonly { readonly namespace: string; readonly timestamp: string }[];
+  readonly lendSnapshot: readonly LentSnapshot[];
 }
 
 const hourMs = 3_600_000;
@@ -153,7 +154,12 @@ const reports: {
     if (!measurements.has(data)) measurements.set(data, new Serial());
     const sizes = await measurements.get(data)!.run(() => measureReplicas(data.shards, shards));
     await disk?.refresh();
-    const { found: usages } = await fromOwnProcesses(services, 'usage', {});
+    const { found: usages } = await fromAllNodes(
+      services,
+      'usage',
+      undefined,
+      cluster.nodes.processIds,
+    );
     const cpus = usages.flatMap(({ cpu }) => cpu ?? []);
     const node = {
       id: cluster.nodes.nodeId,
@@ -207,11 +213,7 @@ const reports: {
     return found?.namespace === namespace;
   },
   processMetrics: ({ metrics }) => metrics.registry.text(),
-  exportedSnapshot: ({ sql }, { snapshot = '' }) =>
-    [...sql.sessions].flatMap(({ block, access: { namespace } }) => {
-      const holder = block.holderOfSnapshot(snapshot);
-      return holder === undefined ? [] : { namespace, timestamp: String(holder.readTimestamp) };
-    }),
+  lendSnapshot: (services, { snapshot }) => lendSnapshot(services, snapshot!),
   counters: ({ sql }) => sql.counters.report(),
   locks: ({ sql }, { namespace }) => lockRows(sql.sessions, namespace),
   signalSession({ sql }, { session: asked }) {
@@ -325,13 +327,34 @@ export async function fromAllNodes<Name extends keyof Reports>(
   };
 }
 
-/** Asks the processes of this node for a report. Most nodes have only one. */
-export function fromOwnProcesses<Name extends keyof Reports>(
+/**
+ * Asks the running processes of this node for a report. Most nodes have only one. It waits for a process that does not respond,
+ * which the owner ends after a minute, so the result is complete.
+ */
+export async function fromOwnProcesses<Name extends keyof Reports>(
   services: Services,
   report: Name,
   given: Partial<ReportArguments>,
+): Promise<Reports[Name][]> {
+  const { nodes } = services.cluster;
+  const asked = { report, ...given };
+  const responses = await Promise.all(
+    nodes.processIds.map((id) =>
+      id === nodes.nodeId ? reportForPeer(services, asked) : nodes.reportAtProcess(id, asked),
+    ),
+  );
+  return responses.filter((response) => response !== undefined) as Reports[Name][];
+}
+
+/** Gathers the rows of a system view. Only another node can be missing from them, never a process of this one. */
+export async function forSystemView<Name extends keyof Reports>(
+  services: Services,
+  report: Name,
+  given: Partial<ReportArguments> = {},
 ): ReturnType<typeof fromAllNodes<Name>> {
-  return fromAllNodes(services, report, () => given, services.cluster.nodes.processIds);
+  return services.cluster.nodes.hasProcesses
+    ? { found: await fromOwnProcesses(services, report, given), unreachable: [] }
+    : await fromAllNodes(services, report, () => given);
 }
 
 /** Returns the metrics of this node, to which its session processes add their share. */

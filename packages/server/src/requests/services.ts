@@ -20,7 +20,7 @@ import type {
   LiveStream,
   OpenDatabase,
 } from '@themisdb/database';
-import type { SessionLinks } from '@themisdb/cluster';
+import type { SessionLinks, SnapshotLoans } from '@themisdb/cluster';
 import type { JsonLimits } from '@themisdb/protocol';
 import type { SqlEngine } from '@themisdb/sql-session';
 import type { ClusterGrowth } from '../contract/sharding-status.ts';
@@ -61,6 +61,7 @@ export interface Services extends BugHandlers {
   readonly data: NodeData;
   /** Set in the owner of session processes. */
   sessionLinks?: SessionLinks;
+  readonly snapshotLoans: SnapshotLoans;
   readonly cluster: Cluster;
   readonly growth: ClusterGrowth;
   /** Users and their credentials. */

@@ -14,7 +14,7 @@ import { SessionCodeRunner } from './code-runner.ts';
 import { SqlSession } from './session.ts';
 import { statementTimedOut } from './statement-timeout.ts';
 import { TransactionSession } from './transaction-session.ts';
-import { TransactionIds } from '../system-catalog/transaction-ids.ts';
+import { TransactionIds, type IdRegistry } from '../system-catalog/transaction-ids.ts';
 import type { Monitor } from '../system-catalog/monitor.ts';
 import { compileBody } from '../plpgsql/compile-body.ts';
 import { CountersByDatabase } from '../system-catalog/database-counters.ts';
@@ -32,6 +32,8 @@ export interface SqlHost {
   readonly connectToPublisher?: ConnectToPublisher;
   /** Whether other nodes run transactions too. Default: never. */
   hasOtherNodes?(): boolean;
+  /** Set if other processes of this node run transactions too. */
+  readonly sharedIds?: IdRegistry | undefined;
   /** For `pg_postmaster_start_time()`. Default: now. */
   readonly startedMs?: number | undefined;
   /** The identity of the cluster, against which commit tokens are checked. Default: none. */
@@ -59,7 +61,12 @@ export class SqlEngine implements SharedState {
     this.cache = new StatementCache(() => database.sqlParser(), host.parse, cacheBytes);
     this.notifications = new Notifications(database);
     this.host = host;
-    this.transactionIds = new TransactionIds(database.env.clock, database.store, host.node ?? 1);
+    this.transactionIds = new TransactionIds(
+      database.env,
+      database.store,
+      host.node ?? 1,
+      host.sharedIds,
+    );
     database.store.storedCode.open = (transaction, origin) =>
       new SessionCodeRunner(this, transaction, origin);
     this.startedMs = Math.floor(host.startedMs ?? database.env.clock.nowMs());

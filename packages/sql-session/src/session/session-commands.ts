@@ -10,7 +10,7 @@ import {
   type pg,
   type SqlType,
 } from '@themisdb/sql';
-import { tryTimestamp, type TransactionOptions } from '@themisdb/storage';
+import { tryTimestamp, type Transaction } from '@themisdb/storage';
 import { copy, type CopyTarget } from '../copy/copy.ts';
 import { mustReplicate } from '../replication/slots.ts';
 import { Portal, type SessionStatement, type SqlColumns } from '../statement/portal.ts';
@@ -123,37 +123,34 @@ function awaitRole({ roles }: CommandTarget, { name, args }: pg.VariableSetStmt)
 
 async function importSnapshot(target: CommandTarget, name: string): Promise<string> {
   const asOf = tryTimestamp(name);
-  // Any timestamp can be given, and policies would judge old rows by old data.
-  if (asOf !== undefined) mustReplicate(target.access);
-  await target.block.importSnapshot(
-    asOf === undefined ? await findExported(target, name) : { asOf },
-  );
+  if (asOf === undefined) await importExported(target, name);
+  else {
+    // Any timestamp can be given, and policies would judge old rows by old data.
+    mustReplicate(target.access);
+    await target.block.importSnapshot({ asOf });
+  }
   return 'SET';
 }
 
-/** Another process of this node cannot share its transaction, so its snapshot is read at its timestamp. */
-async function findExported(
-  { engine, access, monitor }: CommandTarget,
+async function importExported(
+  { engine, access, block, monitor }: CommandTarget,
   name: string,
-): Promise<Pick<TransactionOptions, 'asOf' | 'snapshotOf'>> {
-  const mustBeOwn = (namespace: string): void => {
+): Promise<void> {
+  const importFrom = async (holder: Transaction, namespace: string): Promise<void> => {
     if (namespace !== access.namespace)
       throw sqlError('0A000', 'cannot import a snapshot from a different database');
+    await block.importSnapshot({ snapshotOf: holder });
   };
   for (const exporter of engine.sessions) {
     const holder = exporter.block.holderOfSnapshot(name);
-    if (holder === undefined) continue;
-    mustBeOwn(exporter.access.namespace);
-    return { snapshotOf: holder };
+    if (holder !== undefined) return await importFrom(holder, exporter.access.namespace);
   }
-  const elsewhere = await monitor.findSnapshot?.(name);
-  if (elsewhere !== undefined) {
-    mustBeOwn(elsewhere.namespace);
-    return { asOf: elsewhere.timestamp };
-  }
-  throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
-    hint: 'The exporting transaction must still be open, and both connections must go to the same node.',
-  });
+  const borrowed = await monitor.borrowSnapshot?.(name);
+  if (borrowed === undefined)
+    throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
+      hint: 'The exporting transaction must still be open, and both connections must go to the same node.',
+    });
+  await importFrom(borrowed.holder, borrowed.namespace).finally(() => borrowed.holder.rollback());
 }
 
 function show({ parameters }: CommandTarget, name: string): PreparedStatement {

@@ -405,18 +405,18 @@ export class SqlSession implements StatementScope, CodeSession, CommandTarget {
    * answering the client. It gives up on a leader that does not respond, whose locks expire by their lease.
    */
   readonly awaitReleases = (): Promise<void> | undefined => {
-    if (this.#lockSession === undefined) return undefined;
     const { store, env } = this.engine.database;
-    const releasing = store.takeReleases(this.#lockSession);
-    const { recovery } = this.block;
-    if (releasing === undefined && recovery === undefined) return undefined;
+    const releasing =
+      this.#lockSession === undefined ? undefined : store.takeReleases(this.#lockSession);
+    const { cleanup } = this.block;
+    if (releasing === undefined && cleanup === undefined) return undefined;
     return new Promise((resolve) => {
       const timer = env.timers.after(releaseWaitMsMax, resolve);
       const end = (): void => {
         timer.cancel();
         resolve();
       };
-      Promise.all([releasing, recovery]).then(end, end);
+      Promise.all([releasing, cleanup]).then(end, end);
     });
   };
 

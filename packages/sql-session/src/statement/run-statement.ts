@@ -102,7 +102,7 @@ export class StatementRunner {
     let count = 0;
     const mark = owner.markStatement();
     try {
-      if (block.recovery !== undefined) yield access.caller.wait(block.recovery);
+      if (block.cleanup !== undefined) yield access.caller.wait(block.cleanup);
 
       // Steps 2 to 4, unless the portal continues.
       const mustStart = !portal.hasStarted;

@@ -120,8 +120,11 @@ export interface BlockOwner extends SqlScope {
  * the same limits as one opened over HTTP.
  */
 export class TransactionBlock implements ConstraintModes {
-  /** The next statement waits for this, because a write to a table that is still locked would have to run again. */
-  recovery: Promise<void> | undefined;
+  /**
+   * Set while the tables of the last transaction are being unlocked, or other processes are told that its id has ended.
+   * The client's response and the next statement wait for it.
+   */
+  cleanup: Promise<unknown> | undefined;
   readonly #owner: BlockOwner;
   readonly #idle: IdleTimer;
   readonly #savepoints: NamedSavepoint[] = [];
@@ -690,19 +693,20 @@ export class TransactionBlock implements ConstraintModes {
   #end(): void {
     const { access, memory, advisoryLocks, sequences, transactionIds } = this.#owner;
     const begun = this.#begun;
-    transactionIds.endTransaction(begun?.transaction);
     while (this.#savepoints.length > 0) memory.release(this.#savepoints.pop()!.bytes);
     if (begun !== undefined) {
       this.#begun = access.schemaTransaction = undefined;
       if (!this.isNested) begun.transaction.rollback();
       else if (begun.transaction.constraints.modes === this)
         begun.transaction.constraints.modes = this.#lenderModes!;
-      if (begun.transaction.schema?.hasStaged === true) this.#startRecovery();
+      if (begun.transaction.schema?.hasStaged === true) this.#addCleanup(this.#recoverSchema());
       begun.slot?.close();
       memory.release(begun.lockBytes);
       sequences.endTransaction();
       this.#owner.roles.endTransaction();
     }
+    const endingId = transactionIds.endTransaction(begun?.transaction);
+    if (endingId !== undefined) this.#addCleanup(endingId);
     this.#exported?.forEach(({ holder, slot }) => {
       holder.rollback();
       slot.close();
@@ -729,11 +733,11 @@ export class TransactionBlock implements ConstraintModes {
     }
   }
 
-  #startRecovery(): void {
-    const recovery = this.#recoverSchema().finally(() => {
-      if (this.recovery === recovery) this.recovery = undefined;
+  #addCleanup(work: Promise<void>): void {
+    const cleanup = Promise.all([this.cleanup, work]).finally(() => {
+      if (this.cleanup === cleanup) this.cleanup = undefined;
     });
-    this.recovery = recovery;
+    this.cleanup = cleanup;
   }
 
   #undo({ writes, restore }: NamedSavepoint): void {

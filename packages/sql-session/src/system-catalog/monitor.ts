@@ -1,4 +1,5 @@
 import type { CollectionSize, SessionBody, StatementBody } from '@themisdb/protocol';
+import type { Transaction } from '@themisdb/storage';
 import { lockRows, type LockOwner } from './tables/pg-locks.ts';
 import type { SystemRow } from './tables/system-row.ts';
 import type { DatabaseCounters, CountersByDatabase } from './database-counters.ts';
@@ -28,10 +29,13 @@ export interface Monitor {
   ): Promise<ClusterStatistics & { readonly unreachable: readonly number[] }>;
   /** The process ids of all sessions in a namespace, including those that the user may not see. */
   pidsIn(namespace: string): Promise<readonly number[]>;
-  /** Finds a snapshot that a session of another process of this node has exported. Default: there is none. */
-  findSnapshot?(
+  /**
+   * Finds a snapshot that a session of another process of this node has exported. Default: there is none.
+   * The caller must end `holder`, which is a read-only transaction on that snapshot.
+   */
+  borrowSnapshot?(
     name: string,
-  ): Promise<{ readonly namespace: string; readonly timestamp: bigint } | undefined>;
+  ): Promise<{ readonly namespace: string; readonly holder: Transaction } | undefined>;
   /** Returns false if there is no such session. @throws PERMISSION_DENIED */
   signal(pid: number, signal: SessionSignal): Promise<boolean>;
 }

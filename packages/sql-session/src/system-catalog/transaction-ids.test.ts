@@ -93,8 +93,8 @@ test('after a restart, ids go on growing although the clock has gone back', () =
     await a.must(outbox);
     await env.timers.sleep(10);
     const stored = BigInt(await a.must('INSERT INTO outbox VALUES (1) RETURNING tx'));
-    const clock = { nowMs: () => env.clock.nowMs() - 60_000 };
-    expect(new TransactionIds(clock, store, 1).assign()).toBeGreaterThan(stored);
+    const clock = { nowMs: () => env.clock.nowMs() - 60_000, monotonicMs: () => 0 };
+    expect(new TransactionIds({ ...env, clock }, store, 1).assign()).toBeGreaterThan(stored);
   }));
 
 test('an imported snapshot and a cluster have no snapshot of ids', () =>

@@ -6,51 +6,92 @@
 // X1. If a snapshot calls an id finished, its statement sees all that this transaction will ever commit.
 //
 // The reverse does not hold for a commit that ends while the statement starts. Only one node's ids are known.
-import type { Clock } from '@themisdb/base';
+import type { Env, TimerHandle } from '@themisdb/base';
+import { failShared } from '@themisdb/base/shared-state';
 import { unsupported, type IdSnapshot } from '@themisdb/sql';
 import { msOfTimestamp, type Store, type Transaction } from '@themisdb/storage';
 
 type Work = Pick<Transaction, 'state'>;
 
-interface OpenIds {
+export interface OpenIds {
   /** In ascending order. */
   readonly open: readonly bigint[];
-  /** The ids from here on have not been assigned. */
+  /** No id from here on is finished. */
   readonly next: bigint;
 }
 
-/** The transaction ids of a node. An id has the milliseconds, a counter of 10 bits, and 10 bits of the node's id. */
+/** An id has the milliseconds, a counter of 10 bits, and 10 bits of the id of its node or process. */
+export const idStep = 1024n;
+
+export function firstIdAt(ms: number): bigint {
+  return BigInt(Math.floor(ms)) << 20n;
+}
+
+/** Knows which ids of a node are open. */
+export interface IdRegistry {
+  /** Whether other processes use it too. */
+  readonly isShared: boolean;
+  /** It is replaced at each change, so that a session keeps it at no cost. */
+  readonly current: OpenIds;
+  /** Opens an id above all earlier ones, which is `earliest` or a multiple of `idStep` later. */
+  open(earliest: bigint): bigint;
+  /** Returns a promise, which never rejects, unless all further snapshots have the id as finished. */
+  end(id: bigint): Promise<void> | undefined;
+}
+
+/** The registry of a node with one process. */
+class OwnIds implements IdRegistry {
+  readonly isShared = false;
+  current: OpenIds;
+
+  constructor(next: bigint) {
+    this.current = { open: [], next };
+  }
+
+  open(earliest: bigint): bigint {
+    const { open, next } = this.current;
+    const id = earliest > next ? earliest : next;
+    this.current = { open: [...open, id], next: id + idStep };
+    return id;
+  }
+
+  end(id: bigint): undefined {
+    this.current = { ...this.current, open: this.current.open.filter((each) => each !== id) };
+  }
+}
+
+/** Other processes learn within this time that a transaction has ended outside an SQL session. */
+const pollMs = 10;
+
+const isOpen = ({ state }: Work): boolean => state === 'open';
+
+/** The transaction ids of a process. */
 export class TransactionIds {
-  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #store: Store;
   readonly #node: bigint;
+  readonly #registry: IdRegistry;
   #hasAssigned = false;
-  /** It is replaced at each change, so that a session keeps it at no cost. */
-  #state: OpenIds;
   /** The ids that their sessions have given up, each with the transactions that may still be committing. */
   readonly #ending = new Map<bigint, readonly Work[]>();
   /** The ids of the transactions that were begun outside SQL. Any number of sessions can borrow one. */
   readonly #lent = new WeakMap<Work, bigint>();
+  #poll: TimerHandle | undefined;
 
-  constructor(clock: Pick<Clock, 'nowMs'>, store: Store, node: number) {
-    this.#clock = clock;
+  constructor(env: Pick<Env, 'clock' | 'timers'>, store: Store, node: number, shared?: IdRegistry) {
+    this.#env = env;
     this.#store = store;
-    this.#node = BigInt(node % 1024);
-    this.#state = { open: [], next: this.#firstOf(clock.nowMs()) };
-  }
-
-  #firstOf(ms: number): bigint {
-    return (BigInt(Math.floor(ms)) << 20n) + this.#node;
+    this.#node = BigInt(node) % idStep;
+    this.#registry = shared ?? new OwnIds(firstIdAt(env.clock.nowMs()) + this.#node);
   }
 
   assign(): bigint {
-    const { open, next } = this.current();
+    this.#forgetEnded();
     // The ids of an earlier run are no later than their commits, and the clock may have gone back since.
     const floorMs = this.#hasAssigned ? 0 : msOfTimestamp(this.#store.lastStoredCommit()) + 1;
+    const first = firstIdAt(Math.max(this.#env.clock.nowMs(), floorMs));
+    const id = this.#registry.open(first + this.#node);
     this.#hasAssigned = true;
-    const first = this.#firstOf(Math.max(this.#clock.nowMs(), floorMs));
-    const id = first > next ? first : next;
-    this.#state = { open: [...open, id], next: id + 1024n };
     return id;
   }
 
@@ -59,26 +100,42 @@ export class TransactionIds {
     let id = this.#lent.get(transaction);
     if (id === undefined) {
       this.#lent.set(transaction, (id = this.assign()));
-      this.end(id, [transaction]);
+      this.#endLater(id, [transaction]);
     }
     return id;
   }
 
-  end(id: bigint, transactions: readonly Work[]): void {
-    this.#ending.set(id, transactions);
+  /** Ends an id once its transactions have ended. If they have, the result is that of `IdRegistry.end`. */
+  end(id: bigint, transactions: readonly Work[]): Promise<void> | undefined {
+    if (!transactions.some(isOpen)) return this.#registry.end(id);
+    this.#endLater(id, transactions);
+    return undefined;
   }
 
   current(): OpenIds {
     if (this.#ending.size > 0) this.#forgetEnded();
-    return this.#state;
+    return this.#registry.current;
+  }
+
+  #endLater(id: bigint, transactions: readonly Work[]): void {
+    this.#ending.set(id, transactions);
+    if (this.#registry.isShared) this.#keepPolling();
   }
 
   #forgetEnded(): void {
     for (const [id, transactions] of this.#ending) {
-      if (transactions.some(({ state }) => state === 'open')) continue;
+      if (transactions.some(isOpen)) continue;
       this.#ending.delete(id);
-      this.#state = { ...this.#state, open: this.#state.open.filter((each) => each !== id) };
+      this.#registry.end(id)?.catch(failShared);
     }
+  }
+
+  #keepPolling(): void {
+    this.#poll ??= this.#env.timers.after(pollMs, () => {
+      this.#poll = undefined;
+      this.#forgetEnded();
+      if (this.#ending.size > 0) this.#keepPolling();
+    });
   }
 }
 
@@ -136,14 +193,16 @@ export class SessionIds {
     };
   }
 
-  endTransaction(transaction: Work | undefined): void {
+  /** See `TransactionIds.end`. */
+  endTransaction(transaction: Work | undefined): Promise<void> | undefined {
     this.#seen = undefined;
     this.#borrowed = undefined;
-    if (this.#own === undefined) return;
-    this.#all.end(
-      this.#own.id,
-      [this.#own.usedIn, transaction].filter((each) => each !== undefined),
-    );
+    if (this.#own === undefined) return undefined;
+    const { id, usedIn } = this.#own;
     this.#own = undefined;
+    return this.#all.end(
+      id,
+      [usedIn, transaction].filter((each) => each !== undefined),
+    );
   }
 }

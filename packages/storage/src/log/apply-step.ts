@@ -10,6 +10,7 @@ import type { AppliedCommand } from '../participant/recent-states.ts';
 import { encodeApplied } from './applied.ts';
 import type { StoreContext } from './context.ts';
 import type { PartCollector } from './entries.ts';
+import { forMirrors } from './mirrored-entries.ts';
 import type { Proposals, Proposed } from './proposals.ts';
 import { ReplicatedEffects } from './replicated-effects.ts';
 import { decodeOwnership, type Ownership } from '../format/owned-ranges.ts';
@@ -56,6 +57,7 @@ export class ApplyStep {
       'invariant 5 of the pipeline: each entry is applied once',
     );
     if (entry.membership !== undefined) this.membership = entry.membership;
+    const firstWrite = this.operations.length;
     const own = proposals.take(entry);
     const payload = own === undefined ? parts.add(entry.data) : own.built.command.payload;
     if (own !== undefined) this.#addOwn(own, parts);
@@ -65,7 +67,12 @@ export class ApplyStep {
     // restart begins at its first part.
     if (parts.isOpen) return;
     const { index, term, membership } = entry;
-    this.mirrored?.push({ index, term, data: payload, membership });
+    this.mirrored?.push({
+      index,
+      term,
+      data: payload && forMirrors(payload, this.operations.slice(firstWrite)),
+      membership,
+    });
     this.applied = { index, term, timestamp: this.applied.timestamp };
   }
 

@@ -1,8 +1,18 @@
 // The log entries from which a mirror derives a batch: for each, its index, term, command and membership.
 // A command of several parts is sent as one entry, because a mirror may have joined after its first part.
-import type { ByteReader } from '@themisdb/base';
-import type { BatchOrigin } from '@themisdb/kv';
+import { emptyBytes, type ByteReader } from '@themisdb/base';
+import type { BatchOrigin, KvBatch } from '@themisdb/kv';
 import type { LogEntry } from '../contract/command-log.ts';
+import { CommandWriter, timestampOfCommand } from '../format/command.ts';
+
+/** Leaves out the content of a file that a command loads. A mirror opens the file where the owner's layers have put it. */
+export function forMirrors(command: Uint8Array, writes: KvBatch): Uint8Array {
+  const [write] = writes;
+  if (writes.length > 1 || write?.type !== 'ingest') return command;
+  const short = new CommandWriter(timestampOfCommand(command), 64);
+  short.write({ type: 'ingest', region: write.region, file: emptyBytes });
+  return short.finish().payload;
+}
 
 /** @param writes The number of writes that the entries have caused. */
 export function originOf(

@@ -26,6 +26,22 @@ test('a transaction that was called aborted is never decided, whatever request c
   });
 });
 
+test('a staging area outlasts its lease only while its process is known to exist', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const { participant } = (await ShardGroup.open(env, 1, 1)).replicas[0]!.store;
+    const { id } = await participant.stage('openArea', undefined);
+    await env.timers.sleep(20_000);
+    participant.renewLeasesOf(901);
+    await env.timers.sleep(20_000);
+    await participant.stage('touchArea', { id });
+    await env.timers.sleep(40_000);
+    await expect(participant.stage('touchArea', { id })).rejects.toMatchObject({
+      code: 'WRITE_CONFLICT',
+    });
+  });
+});
+
 test('a decision that is asked for twice is made once', async () => {
   const env = makeSimEnv(1);
   await env.run(async () => {

@@ -469,6 +469,12 @@ export class Participant implements Shard {
 
   readonly watch: Shard['watch'] = (request) => this.watches.serve(request);
 
+  /** Extends the leases of the locks and the staging areas of a process that is known to exist, although it does not run. */
+  renewLeasesOf(process: number): void {
+    this.#context.locks.renewAllOf(process);
+    this.#context.staging.renewAll();
+  }
+
   readonly stage: Shard['stage'] = (call, argument) => this.#context.staging.stage(call, argument);
 
   lock(request: LockRequest): Awaitable<LockResult> {

@@ -104,6 +104,11 @@ export class StagingAreas implements Stager {
     }
   }
 
+  /** Extends all leases, for a writer that is known to exist although it does not run. An area does not know its writer. */
+  renewAll(): void {
+    for (const id of this.#areas.keys()) this.#renew(id);
+  }
+
   async stage<Name extends keyof StagingCalls>(
     call: Name,
     argument: StagingCalls[Name][0],

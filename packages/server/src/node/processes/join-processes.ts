@@ -14,11 +14,18 @@ import type { OwnerRole, ProcessAddresses, SessionRole } from '../node-options.t
 import type { MirrorSource } from './open-mirror.ts';
 import { OwnerDesk } from './owner-desk.ts';
 import { OwnerServices } from './owner-services.ts';
+import { MirroredIds, type OwnerIds } from './shared-ids.ts';
 
 interface World {
   readonly env: Env;
   readonly network: Network;
   readonly clusterId: string;
+}
+
+interface OwnerParts {
+  readonly network: Network;
+  readonly shards: ShardAccess;
+  readonly ids: OwnerIds;
 }
 
 /** Makes the processes peers, so that whatever works between nodes works between them. */
@@ -41,7 +48,8 @@ export async function linkToOwner(role: SessionRole, world: World): Promise<Mirr
     onClose: () => onFailure(themisError('CONNECTION_FAILED', { message: 'the owner has ended' })),
   });
   const owner = new OwnerServices(link, world.env);
-  return { link, owner, ownerId: peers[0]!.id, ownerDisk, nodeId, onFailure };
+  const ids = await MirroredIds.attach(role, link, owner);
+  return { link, owner, ids, ownerId: peers[0]!.id, ownerDisk, nodeId, onFailure };
 }
 
 /** In a session process: serves each shard that the owner adds. */
@@ -59,11 +67,11 @@ export function followShards({ data, cluster }: Services, shards: ShardAccess): 
 export function acceptSessions(
   role: OwnerRole,
   services: Services,
-  { network, shards }: { readonly network: Network; readonly shards: ShardAccess },
+  { network, shards, ids }: OwnerParts,
   onBug: (error: unknown) => void,
 ): Promise<SessionLinks> {
   const { data, cluster, config, env } = services;
-  const desk = new OwnerDesk(services);
+  const desk = new OwnerDesk(services, ids);
   return SessionLinks.open({
     env,
     network,
@@ -77,10 +85,10 @@ export function acceptSessions(
     answer: (request, asker) => desk.answer(request, asker),
     onEvicted: (process, reason) => role.onEvicted(process, reason),
     onSilent(process) {
-      for (const { store } of data.shards.values()) store.context.locks.renewAllOf(process);
+      for (const { store } of data.shards.values()) store.participant.renewLeasesOf(process);
     },
-    onEnded(process) {
-      desk.endAllOf(process);
+    onEnded(process, committing) {
+      desk.endAllOf(process, committing);
       for (const { store } of data.shards.values()) store.context.locks.endAllOf(process);
     },
   });

@@ -23,6 +23,7 @@ import {
 import { openQueries, type OpenDataOptions } from '../storage/open.ts';
 import type { OwnerServices } from './owner-services.ts';
 import { RemoteSequences } from './remote-sequences.ts';
+import type { MirroredIds } from './shared-ids.ts';
 
 export interface OpenMirrorOptions extends OpenDataOptions {
   /** Its disk is for temporary files only. */
@@ -35,6 +36,7 @@ export interface OpenMirrorOptions extends OpenDataOptions {
 export interface MirrorSource {
   readonly link: OwnerLink;
   readonly owner: OwnerServices;
+  readonly ids: MirroredIds;
   readonly ownerId: number;
   /** The data folder, which is only read. */
   readonly ownerDisk: Disk;
@@ -47,7 +49,7 @@ const idleCatchUpMs = 50;
 
 /** Opens the data of a session process: the same stores and coordinator as in `openData`, on a mirror of the owner's engine. */
 export async function openMirrorData(
-  { link, owner, ownerId, ownerDisk, nodeId, onFailure }: MirrorSource,
+  { link, owner, ids, ownerId, ownerDisk, nodeId, onFailure }: MirrorSource,
   options: OpenMirrorOptions,
 ): Promise<NodeData> {
   const { clock, version, retention, segmentLimits } = options;
@@ -58,6 +60,8 @@ export async function openMirrorData(
   const env = { ...options.env, clock, foreground: { events: 0, shortRequests: 0 } };
   const cipher = new DocumentCipher(options.rootKeys);
   const start = await link.join();
+  // The mirror has missed the earlier announcements.
+  await owner.ask('endIds', []);
   const mirror = await openMirror(
     { ...env, disk: ownerDisk },
     {
@@ -93,6 +97,7 @@ export async function openMirrorData(
       nodeId,
       ownerId,
       onFailure,
+      onNodeNotice: ids.follow,
       machineOptions: (shard) => ({
         ...shared,
         initialRanges: map.rangesOf(shard),

@@ -13,6 +13,7 @@ import {
   type SentPosition,
   type SentWaiter,
 } from './owner-requests.ts';
+import type { OwnerIds } from './shared-ids.ts';
 
 /** The process that has sent a request. The signal aborts if it ends before the response. */
 interface Asker {
@@ -33,6 +34,7 @@ type Outcome = ArgumentOf<'endLogin'>['outcome'];
 export class OwnerDesk {
   readonly #services: Services;
   readonly #sequences: LeasedSequences;
+  readonly #ids: OwnerIds;
   /** The logins whose passwords are being checked, by ticket. */
   readonly #logins = new Map<number, { readonly process: number; end(outcome: Outcome): void }>();
   /** The blocks of sequence values that are in use, by ticket. */
@@ -42,11 +44,12 @@ export class OwnerDesk {
   >();
   #lastTicket = 0;
 
-  constructor(services: Services) {
+  constructor(services: Services, ids: OwnerIds) {
     const { sequences } = services.data.coordinator;
     assert(sequences instanceof LeasedSequences, 'the owner leases the values of sequences');
     this.#services = services;
     this.#sequences = sequences;
+    this.#ids = ids;
   }
 
   answer(request: unknown, asker: Asker): Awaitable<unknown> {
@@ -54,8 +57,10 @@ export class OwnerDesk {
     return this.#handlers[name](argument, asker);
   }
 
-  /** Ends the logins that a process had begun, and its loans. */
-  endAllOf(ended: number): void {
+  /** Ends the logins that a process had begun, its loans, and its transaction ids once its last commits have settled. */
+  endAllOf(ended: number, committing: Promise<void>): void {
+    const ids = this.#ids.postedBy(ended);
+    void committing.then(() => this.#ids.endAll(ids));
     for (const { process, end } of this.#logins.values()) if (process === ended) end('undecided');
     for (const [loan, { process }] of this.#loans) if (process === ended) this.#endLoan(loan, []);
   }
@@ -79,6 +84,7 @@ export class OwnerDesk {
       return position === undefined ? null : sent(position);
     },
     releaseSequences: () => this.#sequences.release(),
+    endIds: (ids) => this.#ids.endAll(ids.map(BigInt)),
     recoverSchema: (cancelled) => this.#services.data.store.recoverSchema(cancelled),
     loadColumn: ({ shard, index, name }) => this.#indexesOf(shard).loadColumn(index, name),
     reportDamage: ({ shard, index, what }) => this.#indexesOf(shard).reportDamage(index, what),

@@ -34,6 +34,8 @@ interface OwnerRequests {
   sequencePosition: [number, SentPosition];
   reclaimSequence: [number, SentPosition | null];
   releaseSequences: [null, void];
+  /** Ends transaction ids, and announces the open ones in the feed. */
+  endIds: [readonly string[], void];
   recoverSchema: [readonly number[], void];
   loadColumn: [OfIndex & { name: string }, void];
   reportDamage: [OfIndex & { what: string }, void];

@@ -294,6 +294,7 @@ export async function openData(path: string, given: OpenDataOptions): Promise<No
       await wal.purge?.();
       await engine.rewriteRuns?.();
       await Promise.all([...shards.values()].map((shard) => shard.store.renewSnapshots(signal)));
+      await mirrors?.purge(signal);
       // A bounded range is compacted down to the last level.
       await engine.compact({ gte: Uint8Array.of() });
     },

@@ -106,6 +106,9 @@ const untilAllServe = (server: ServerProcess): Promise<unknown> =>
     (topology) => topology?.nodes[0]!.processes?.up === 2,
   );
 
+const delivered =
+  'SELECT array_agg(n ORDER BY n) FROM outbox WHERE tx < pg_snapshot_xmin(pg_current_snapshot())';
+
 describe('a node with two session processes', needsLinux, () => {
   let server: ServerProcess;
   let a: pg.Client;
@@ -161,15 +164,52 @@ describe('a node with two session processes', needsLinux, () => {
     }
   });
 
-  test('a session imports the snapshot of one in another process', async () => {
+  test('an imported snapshot has policies and series, and outlives its exporter in another process', async () => {
+    await a.query(`CREATE TABLE cpu () USING timeseries; CREATE ROLE reader; GRANT SELECT ON t TO reader;
+      ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY second ON t USING (id = 2)`);
+    const addPoint = 'INSERT INTO cpu (time, value) VALUES (clock_timestamp(), 1)';
+    await a.query(addPoint);
     await a.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
-    const name = await valueOf(a, 'SELECT pg_export_snapshot()');
-    await b.query('UPDATE t SET n = 9 WHERE id = 2');
-    await b.query(
-      `BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '${String(name)}'`,
+    const name = String(await valueOf(a, 'SELECT pg_export_snapshot()'));
+    await b.query(`UPDATE t SET n = 9 WHERE id = 2; ${addPoint}`);
+    await b.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '${name}'`);
+    await a.query('COMMIT');
+    expect(await valueOf(b, 'SELECT count(*)::int FROM cpu')).toBe(1);
+    await b.query('SET LOCAL ROLE reader');
+    expect(await valueOf(b, 'SELECT array_agg(n) FROM t')).toEqual([0]);
+    await b.query('COMMIT');
+  });
+
+  test('a paused process holds an outbox back, and a view of the locks waits for it', async () => {
+    await a.query('CREATE TABLE outbox (n int, tx xid8 DEFAULT pg_current_xact_id())');
+    await a.query('INSERT INTO outbox VALUES (1)');
+    expect(await valueOf(b, delivered)).toEqual([1]);
+    await a.query('BEGIN; SELECT pg_advisory_xact_lock(9); INSERT INTO outbox VALUES (2)');
+    const id = await valueOf(a, 'SELECT pg_current_xact_id()');
+    const paused = processOf(server, a);
+    process.kill(paused, 'SIGSTOP');
+    await b.query('INSERT INTO outbox VALUES (3)');
+    expect(await valueOf(b, delivered)).toEqual([1]);
+    expect(await valueOf(b, 'SELECT pg_snapshot_xip(pg_current_snapshot())')).toBe(id);
+    const locks = "SELECT objid::int FROM pg_locks WHERE locktype = 'advisory'";
+    await expect(b.query(`SET LOCAL statement_timeout = 50; ${locks}`)).rejects.toMatchObject({
+      code: '57014',
+    });
+    const listing = valueOf(b, locks);
+    process.kill(paused, 'SIGCONT');
+    expect(await listing).toBe(9);
+    await a.query('COMMIT');
+    expect(await valueOf(b, delivered)).toEqual([1, 2, 3]);
+  });
+
+  test('the files of a load do not pass through the feed', async () => {
+    await a.query('CREATE TABLE loaded (id int PRIMARY KEY, text text)');
+    const before = await metricOf(server, 'themis_feed_bytes_total');
+    await a.query(
+      `INSERT INTO loaded SELECT n, md5(n::text) || md5((-n)::text) FROM generate_series(1, 30000) n`,
     );
-    expect(await valueOf(b, 'SELECT n FROM t WHERE id = 2')).toBe(0);
-    await Promise.all([a.query('COMMIT'), b.query('COMMIT')]);
+    expect((await metricOf(server, 'themis_feed_bytes_total')) - before).toBeLessThan(100_000);
+    expect(await valueOf(b, 'SELECT sum(length(text))::int FROM loaded')).toBe(64 * 30_000);
   });
 
   test('the queries of all processes are listed, and can be stopped', async () => {
@@ -201,9 +241,11 @@ describe('a node with two session processes', needsLinux, () => {
     ['runs out of memory', 'SIGUSR2'],
     ...byEffort<[string, NodeJS.Signals][]>([], [], [['is stopped', 'SIGSTOP']]),
   ])(
-    'a process that %s ends only its own connections, frees its locks and is replaced',
+    'a process that %s ends only its own connections, frees its locks and ids, and is replaced',
     async (_, signal) => {
       await a.query('BEGIN; UPDATE t SET n = -1 WHERE id = 2; SELECT pg_advisory_lock(8)');
+      await a.query('INSERT INTO outbox VALUES (-1)');
+      await b.query('DELETE FROM outbox; INSERT INTO outbox VALUES (4)');
       const ended = once(a, 'end').catch(() => undefined);
       process.kill(processOf(server, a), signal);
       await b.query('UPDATE t SET n = 5 WHERE id = 1');
@@ -213,6 +255,13 @@ describe('a node with two session processes', needsLinux, () => {
       await untilAllServe(server);
       [a, b] = await connectApart(server);
       expect(await valueOf(a, 'SELECT n FROM t WHERE id = 1')).toBe(5);
+      for (const client of [a, b]) expect(await valueOf(client, delivered)).toEqual([4]);
+      for (const client of [a, b]) await client.query('SELECT pg_advisory_lock_shared(10)');
+      for (const client of [a, b])
+        expect(await valueOf(client, 'SELECT count(*)::int FROM pg_locks WHERE objid = 10')).toBe(
+          2,
+        );
+      for (const client of [a, b]) await client.query('SELECT pg_advisory_unlock_all()');
     },
   );
 

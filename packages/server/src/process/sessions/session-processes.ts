@@ -5,13 +5,10 @@ import { limitsOfSession, type ProcessPlan } from '../../config/processes.ts';
 import type { ServerConfig } from '../../config/server-config.ts';
 import { urlOf } from '../../http/transport/http-front.ts';
 import type { DatabaseNode } from '../../node/node.ts';
-import type { OwnerRole } from '../../node/node-options.ts';
+import { processesFolder, type OwnerRole } from '../../node/node-options.ts';
 import type { ClientPort } from '../../node/open-fronts.ts';
 import { Dealer } from './dealer.ts';
 import { SupervisedProcess } from './supervised-process.ts';
-
-/** The part of the data folder that has the feed, and the temporary files of each session process. */
-export const processesFolder = 'processes';
 
 const ownerId = 1;
 /** Transaction ids have room for 10 bits of the id of a process. */

@@ -191,7 +191,7 @@ for (const prefix of ['txid', 'pg'])
       const { engine, transactionIds } = scopeOf(catalog);
       if (engine.host.hasOtherNodes?.() === true || engine.isStandby())
         throw unsupported(
-          `${prefix}_current_snapshot() on a standby, a cluster of several nodes or a node of several processes`,
+          `${prefix}_current_snapshot() on a standby or a cluster of several nodes`,
           'Follow the table by logical replication or the change feed, which deliver rows in the order of their commits.',
         );
       return snapshotText(transactionIds.snapshot());

@@ -192,7 +192,7 @@ export const queryRoutes: readonly Route[] = [
     errors: ['QUERY_NOT_FOUND'],
     async handle({ services, namespace }, { params }) {
       const id = params['id']!;
-      const { found } = await fromOwnProcesses(services, 'killQuery', { namespace, query: id });
+      const found = await fromOwnProcesses(services, 'killQuery', { namespace, query: id });
       if (!found.includes(true))
         throw themisError('QUERY_NOT_FOUND', {
           message: `there is no running query ${JSON.stringify(id.slice(0, 100))}`,
@@ -238,7 +238,7 @@ function ofCursor(
 }
 
 async function listQueries({ services, namespace }: RequestContext): Promise<HttpResponse> {
-  const { found } = await fromOwnProcesses(services, 'queries', { namespace });
+  const found = await fromOwnProcesses(services, 'queries', { namespace });
   const queries = found.flat().sort((a, b) => Date.parse(a.started) - Date.parse(b.started));
   return json(200, { queries });
 }

@@ -1,5 +1,5 @@
 // `npm run sim:bugs [-- --starts 3 --seeds 300 --workers 2 --only TEXT]`: plants bugs one by one and
-// counts the seeds until each is found, from several starting seeds. A bug that names a test must fail that test.
+// counts the seeds until each is found, from several starting seeds. A bug that names a test must fail that test, at the effort of CI.
 // With `--standard`, there is one search, over exactly the seeds and sizes that the core of `.ci/run` runs.
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
@@ -47,7 +47,7 @@ async function failingTests(file: string, edits: PlantedBug['edits']): Promise<s
   const child = spawn(process.execPath, args, {
     env: {
       ...process.env,
-      ...(values.standard && { TEST_EFFORT: 'standard' }),
+      TEST_EFFORT: 'standard',
       TEST_EDITS: JSON.stringify(edits),
     },
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -145,7 +145,12 @@ async function importExported(
     const holder = exporter.block.holderOfSnapshot(name);
     if (holder !== undefined) return await importFrom(holder, exporter.access.namespace);
   }
-  const borrowed = await monitor.borrowSnapshot?.(name);
+  const borrowing = monitor.borrowSnapshot?.(name) ?? Promise.resolve(undefined);
+  const borrowed = await access.caller.wait(borrowing).catch((error: unknown) => {
+    // The loan can still arrive after the statement has given up.
+    borrowing.then((late) => late?.holder.rollback()).catch(() => undefined);
+    throw error;
+  });
   if (borrowed === undefined)
     throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
       hint: 'The exporting transaction must still be open, and both connections must go to the same node.',

@@ -180,6 +180,16 @@ describe('a node with two session processes', needsLinux, () => {
     await b.query('COMMIT');
   });
 
+  test('a snapshot is refused by a process that no longer has its schema', async () => {
+    await a.query('BEGIN ISOLATION LEVEL REPEATABLE READ');
+    const name = String(await valueOf(a, 'SELECT pg_export_snapshot()'));
+    for (let n = 0; n < 210; n++) await b.query(`COMMENT ON TABLE t IS '${n}'`);
+    await expect(
+      b.query(`BEGIN ISOLATION LEVEL REPEATABLE READ; SET TRANSACTION SNAPSHOT '${name}'`),
+    ).rejects.toMatchObject({ code: '55000' });
+    await Promise.all([a.query('ROLLBACK'), b.query('ROLLBACK')]);
+  });
+
   test('a paused process holds an outbox back, and a view of the locks waits for it', async () => {
     await a.query('CREATE TABLE outbox (n int, tx xid8 DEFAULT pg_current_xact_id())');
     await a.query('INSERT INTO outbox VALUES (1)');

@@ -134,6 +134,7 @@ export class RowSource {
       hasTokenLimits: request.hasTokenLimits,
       session: request.sql?.context,
       heapConsumer: request.heapConsumer,
+      sessionSettings: request.sql?.session?.parameters,
       onProgress: request.onProgress,
       profiler: this.profiler,
       owner: this,

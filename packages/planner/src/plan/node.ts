@@ -380,8 +380,6 @@ export interface SubqueryNode extends NodeBase {
   readonly when: Expression | undefined;
   /** Whether the subquery is uncorrelated, and therefore computed once per execution on first use. */
   readonly once: boolean;
-  /** Set if it reads settings that an earlier call may change for each row. Its runs then share nothing. */
-  readonly readsChangedSettings?: boolean | undefined;
   /** The values of the outer row that determine the result. Rows of a batch in which they are equal share it. */
   readonly determinedBy?: readonly Expression[] | undefined;
   readonly modifies: boolean;

@@ -26,14 +26,6 @@ export function namesSettingCall(list: unknown, { schema }: BindContext): boolea
   return found;
 }
 
-/** Whether the part of a statement that has been bound so far may change a setting. */
-export function hasBoundSettingCall({ routines, sessionCalls }: BindContext): boolean {
-  return (
-    settingFunctions.some((name) => sessionCalls.has(name)) ||
-    [...routines].some(({ sql }) => sql!.routine!.volatility === 'volatile')
-  );
-}
-
 /** Returns those that a statement still needs after a call that may change them, or undefined if there are none. */
 export function fixedSettingsOf(
   root: Pipeline,

@@ -320,7 +320,12 @@ export interface SqlSource {
   bind(catalog: Catalog, joinsSubqueries: boolean): BoundPlan;
   readonly context: SqlContext;
   /** The statement is not restarted with another plan once this count has changed. */
-  readonly session?: { readonly volatileCalls: number; markStatement(): SessionMark };
+  readonly session?: {
+    readonly volatileCalls: number;
+    /** `values` is replaced whenever a setting changes. */
+    readonly parameters: { readonly values: object };
+    markStatement(): SessionMark;
+  };
   /** Whether the query evaluates a policy for another one. Its statistics count hidden rows, so they are not reported. */
   readonly isPolicy?: true;
 }

@@ -1,6 +1,7 @@
 import type { Value } from '@themisdb/base';
 import type { Catalog } from '@themisdb/catalog';
 import {
+  readsSettings,
   canRunOnShard,
   isColocatedJoin,
   isEachMovable,
@@ -381,10 +382,8 @@ class Lowering implements LoweringTools {
     }
   }
 
-  #lowerDerived(
-    { id: nodeId, variable, bodies, keys, recursion }: DerivedNode,
-    isConsumed: boolean,
-  ): AnyOperator {
+  #lowerDerived(node: DerivedNode, isConsumed: boolean): AnyOperator {
+    const { id: nodeId, variable, bodies, keys, recursion } = node;
     const register = this.layout.declare(variable);
     const working = recursion && this.layout.declare(recursion.working);
     const chains = bodies.map((body) => this.chain(body, isConsumed && recursion === undefined));
@@ -411,6 +410,7 @@ class Lowering implements LoweringTools {
       registers: () => [register],
       conditions: [],
       readAheadRows: 0,
+      readsSettings: readsSettings([node]),
       ignoresOrder: this.unordered.has(nodeId),
       semiRegister: this.semiJoins.has(nodeId) ? this.layout.allocate() : undefined,
       position: this.layout.allocate(),

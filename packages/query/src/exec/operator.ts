@@ -139,6 +139,8 @@ export interface Execution {
   allowance(): Pick<Fragment, 'text' | 'runtimeMs' | 'memoryBytes'>;
   /** Results computed once per execution (hash tables, uncorrelated subqueries), by plan node. */
   shared<T>(nodeId: number, make: () => T): T;
+  /** Stands for the settings of the SQL session. It is another object after each change. */
+  sessionSettings(): object | undefined;
   /** Lists of values that may be too large for an array. A register refers to one by its number. */
   readonly spools: ValueSpools;
   /** Whether the query can still start again with another plan. */

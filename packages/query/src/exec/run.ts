@@ -65,6 +65,7 @@ interface ExecutionOptions {
   readonly session?: EvaluationContext['session'];
   readonly profiler: Profiler | undefined;
   readonly heapConsumer?: HeapConsumer | undefined;
+  readonly sessionSettings?: { readonly values: object } | undefined;
   readonly onProgress?: ((progress: string) => void) | undefined;
   /** The value of DATE_NOW(). Defaults to the current time. */
   readonly nowMs?: number;
@@ -282,6 +283,10 @@ export class QueryExecution implements Execution, ExecutionServices, HeapConsume
       if (typeof next.value === 'number') await this.#sleep(next.value);
       await this.pause();
     }
+  }
+
+  sessionSettings(): object | undefined {
+    return this.#options.sessionSettings?.values;
   }
 
   report(progress: string): void {

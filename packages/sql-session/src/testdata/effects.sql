@@ -328,3 +328,15 @@ SELECT tag, (SELECT sum(id) FROM tagged WHERE tag = current_setting('app.tag') A
 --> ["a","1"]
 --> ["b","13"]
 --> ["c","39"]
+SELECT t.tag, l.count FROM (SELECT set_config('app.tag', tag, true) AS tag, one FROM tags OFFSET 0) t,
+  LATERAL (SELECT count(*) FROM tagged WHERE tag = current_setting('app.tag') AND id >= t.one) l;
+--> SELECT 3 (tag 25, count 20)
+--> ["a","1"]
+--> ["b","2"]
+--> ["c","3"]
+SELECT set_config('app.tag', t.tag, true),
+  (SELECT count(*) FROM plainly_tagged a JOIN plainly_tagged b USING (id) WHERE b.tag = current_setting('app.tag') AND a.id >= t.one AND b.id >= t.one) FROM tags t;
+--> SELECT 3 (set_config 25, count 20)
+--> ["a","1"]
+--> ["b","2"]
+--> ["c","3"]

@@ -218,12 +218,7 @@ export function isRowByRow({ type }: PlanNode): boolean {
 }
 
 export function hasNoEffects(node: PlanNode): boolean {
-  return eachNode([node]).every(
-    (each) =>
-      !isWrite(each) &&
-      !(each.type === 'subquery' && each.readsChangedSettings === true) &&
-      expressionsOf(each).every(isMovable),
-  );
+  return eachNode([node]).every((each) => !isWrite(each) && expressionsOf(each).every(isMovable));
 }
 
 function isWrite({ type }: PlanNode): boolean {

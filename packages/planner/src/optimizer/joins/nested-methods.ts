@@ -181,9 +181,7 @@ function* planJoin(node: JoinNode, load: Load, context: SearchContext): Planning
 }
 
 function* planSubquery(node: SubqueryNode, load: Load, context: SearchContext): Planning<Planned> {
-  // The plan for a single run does not keep its first table in a hash table for later runs.
-  const isSingleRun = node.once || node.readsChangedSettings === true;
-  const body = yield* context.plan(node.body, isSingleRun ? once : { ...load, wanted: Infinity });
+  const body = yield* context.plan(node.body, node.once ? once : { ...load, wanted: Infinity });
   context.estimator.sizes.set(node.variable, body.rows);
   return {
     nodes: [{ ...node, body: body.nodes }],

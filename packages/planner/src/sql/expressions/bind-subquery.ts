@@ -2,9 +2,7 @@ import { isMovable } from '@themisdb/expression';
 import { arrayTypeOf, sqlError, types, type pg } from '@themisdb/sql';
 import type { Expression } from '../../plan/expression.ts';
 import type { PlanNode } from '../../plan/node.ts';
-import { readsSettings } from '../../plan/settings.ts';
 import { expressionsOf, variablesOfPipeline } from '../../plan/variables.ts';
-import { hasBoundSettingCall } from '../changed-settings.ts';
 import { mustBe, resolved, stackedArrays } from './coerce.ts';
 import { domainOfArray, mustBeStackable } from './domains.ts';
 import { bind, mustNodes, shared, type BoundSelect, type Site } from '../context.ts';
@@ -84,9 +82,6 @@ function emitSubquery(
     body,
     when: guard,
     once,
-    ...(!once &&
-      hasBoundSettingCall(context) &&
-      readsSettings(body) && { readsChangedSettings: true }),
     modifies: false,
     isJoinable,
   };

@@ -22,6 +22,8 @@ export interface HashJoinDeps {
   readonly outerKeys: readonly Calculation[];
   /** If the outer rows end within this number, the table gets only the inner rows with their keys. */
   readonly readAheadRows: number;
+  /** Whether the inner rows depend on the settings of the session, which the statement may change. */
+  readonly readsSettings: boolean;
   /** Other conditions on joined rows. */
   readonly conditions: Conditions;
   /** Whether the operators that follow do not depend on the order of the rows. */
@@ -69,10 +71,30 @@ interface Shared {
   isOpened: boolean;
   isOnDisk: boolean;
   table: Promise<Table | Spilled> | undefined;
+  /** The memory of `table`. */
+  readonly memory: HeldMemory;
+  /** The `sessionSettings` when the join was last opened. */
+  settings: object | undefined;
 }
 
 function sharedOf(nodeId: number, run: Execution): Shared {
-  return run.shared<Shared>(nodeId, () => ({ isOpened: false, isOnDisk: false, table: undefined }));
+  return run.shared<Shared>(nodeId, () => ({
+    isOpened: false,
+    isOnDisk: false,
+    table: undefined,
+    memory: new HeldMemory(run.memory),
+    settings: undefined,
+  }));
+}
+
+/** A subquery that runs again after `set_config` must not see the rows that the old settings have chosen. */
+function dropIfSettingsChanged(shared: Shared, run: Execution): void {
+  const settings = run.sessionSettings();
+  if (settings === shared.settings) return;
+  shared.settings = settings;
+  shared.isOpened = false;
+  shared.table = undefined;
+  shared.memory.release();
 }
 
 const keyRegisters = ({ innerKeys }: HashJoinDeps): number[] => innerKeys.map((_, k) => ~k);
@@ -82,6 +104,7 @@ async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Execution):
   const held = new HeldMemory(run.memory);
   const ahead = new ReadAhead(input, new HeldMemory(run.memory));
   try {
+    if (deps.readsSettings) dropIfSettingsChanged(shared, run);
     // A reduced table serves only one stream. If the join is opened again, the full table is built and shared.
     await ahead.fill(shared.isOpened ? 0 : deps.readAheadRows);
     shared.isOpened = true;
@@ -109,13 +132,7 @@ async function* joinRows(input: AnyBatches, deps: HashJoinDeps, run: Execution):
         return filter.toValue();
       };
       [outers, table] = [all, await buildTable({ row: row!, wantedKeys }, deps, run, held, wanted)];
-    } else
-      table = await (shared.table ??= buildTable(
-        { row: row! },
-        deps,
-        run,
-        new HeldMemory(run.memory),
-      ));
+    } else table = await (shared.table ??= buildTable({ row: row! }, deps, run, shared.memory));
     if ('partitions' in table) {
       shared.isOnDisk = true;
       return yield* joinOnDisk(outers, table, deps, run);

@@ -3,6 +3,7 @@ import type { Catalog } from '@themisdb/catalog';
 import { ProjectedRecord, type IndexEntry, type StoredRecord } from '@themisdb/storage';
 import { type Evaluate, isMovable } from '@themisdb/expression';
 import {
+  readsSettings,
   type Access,
   type HashAccess,
   type IndexAccess,
@@ -563,6 +564,7 @@ function lowerHashJoin(
     semiRegister: lowering.semiJoins.has(node.id) ? layout.allocate() : undefined,
     position: layout.allocate(),
     readAheadRows: readAheadRowsOf(node, isConsumed),
+    readsSettings: readsSettings([node]),
     conditions: node.filters.map((filter) => lowering.calculate(filter)),
   });
   if (byLookup === undefined) return byHash;

@@ -139,7 +139,7 @@ export interface Thresholds {
   readonly routedValuesMax: number;
   /** With more rows for each key, a GIN scan rechecks the rows of some keys without an intersection. */
   readonly intersectedRowsMax: number;
-  /** A scan that stops after so few rows runs on the coordinating node, and so may an index scan of less cost. */
+  /** A scan that stops after so few rows runs on the coordinating node, and so may an index scan or search of less cost. */
   readonly directRowsMax: number;
   /** A fragment with joins refers to every shard, which pays off only above this many rows for each. */
   readonly joinedRowsPerShardMin: number;

@@ -39,7 +39,7 @@ export { type BatchStep, keysParameter, stepPlan } from './plan/batch-steps.ts';
 export type { BoundPlan } from './plan/bound-plan.ts';
 export { binary, reference } from './plan/build.ts';
 export { keepsFirstRow, statementByKey, type StatementByKey } from './plan/by-key.ts';
-export { coveredBy } from './plan/covering.ts';
+export { columnsOf, coveredBy } from './plan/covering.ts';
 export type { Explanation, PlanTree, QueryWarning } from './plan/explanation.ts';
 export { withFullCount } from './plan/full-count.ts';
 export type { AnalysisNode } from './plan/graph/analysis.ts';

@@ -370,6 +370,7 @@ export const chunks: {
     write(out, hit) {
       c.flag.write(out, 'values' in hit);
       c.float.write(out, hit.score);
+      c.flag.write(out, hit.isSettled === true);
       if ('values' in hit) c.value.write(out, [hit.uuid, hit.values]);
       else {
         c.bytes.write(out, hit.key);
@@ -379,9 +380,11 @@ export const chunks: {
     read(from) {
       const isProjected = c.flag.read(from);
       const score = c.float.read(from);
-      if (!isProjected) return { score, key: c.bytes.read(from), value: c.bytes.read(from) };
+      const isSettled = c.flag.read(from);
+      if (!isProjected)
+        return { score, isSettled, key: c.bytes.read(from), value: c.bytes.read(from) };
       const [uuid, values] = c.value.read(from) as readonly [Uuid, readonly Value[]];
-      return { uuid, score, values };
+      return { uuid, score, isSettled, values };
     },
   }),
   measure: c.list(c.float),

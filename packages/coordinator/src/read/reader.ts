@@ -3,6 +3,7 @@ import type { Uuid } from '@themisdb/protocol';
 import {
   type EdgeLists,
   type EdgeRequest,
+  type IndexSearch,
   type InMemoryIndex,
   type SearchHit,
   type MeasureScope,
@@ -63,8 +64,11 @@ export class DistributedReader {
       wanted,
       ...(!isAltered(view, collection) && { where, filters, projection }),
     };
-    const bestFirst: (a: RankedHit, b: RankedHit) => number = hitOrder(this.#deps, collection);
-    const own = (yield* this.#scored(index, request, changed)).sort(bestFirst);
+    // Prepare the search even if there are no changes, because doing so validates the request.
+    const search = this.#emptyOf(index).search(request, noSlots);
+    const bestFirst: (a: RankedHit, b: RankedHit) => number =
+      search.isUnordered === true ? () => 0 : hitOrder(this.#deps, collection);
+    const own = (yield* scored(search, changed)).sort(bestFirst);
     const holders = view.holdersOf(snapshot.map, collection.id, ringRanges);
     const found = this.#requests(snapshot, collection, holders, request).map(([state, part]) =>
       state.search(index.id, part),
@@ -162,31 +166,28 @@ export class DistributedReader {
     return [...byShard].map(([shard, among]) => [snapshot.at(shard), { ...request, among }]);
   }
 
-  /** Yields an empty batch where the caller may pause. */
-  *#scored(
-    index: IndexInfo,
-    request: SearchRequest,
-    changes: readonly EntityChange[],
-  ): Generator<readonly SearchHit[], RankedHit[]> {
-    // Prepare the search even if there are no changes, because doing so validates the request.
-    const search = this.#emptyOf(index).search(request, noSlots);
-    const hits: RankedHit[] = [];
-    for (const { uuid, after: record } of changes) {
-      if (record === undefined) continue;
-      const scoring = scoreOf(search, record);
-      let next = scoring.next();
-      for (; next.done !== true; next = scoring.next()) yield [];
-      if (next.value !== undefined) hits.push({ uuid, score: next.value, record });
-    }
-    return hits;
-  }
-
   #emptyOf(index: IndexInfo): InMemoryIndex {
     let empty = this.#empty.get(index);
     if (empty === undefined)
       this.#empty.set(index, (empty = this.#deps.indexKinds.of(index).segments!.create(index)));
     return empty;
   }
+}
+
+/** Yields an empty batch where the caller may pause. */
+function* scored(
+  search: IndexSearch,
+  changes: readonly EntityChange[],
+): Generator<readonly SearchHit[], RankedHit[]> {
+  const hits: RankedHit[] = [];
+  for (const { uuid, after: record } of changes) {
+    if (record === undefined) continue;
+    const scoring = scoreOf(search, record);
+    let next = scoring.next();
+    for (; next.done !== true; next = scoring.next()) yield [];
+    if (next.value !== undefined) hits.push({ uuid, score: next.value, record });
+  }
+  return hits;
 }
 
 /** Whether this transaction has changed columns, which the shards then cannot filter by or return. */
@@ -216,12 +217,12 @@ function rankedHits(
 ): RankedHit[] {
   return hits.map((hit) => {
     if ('values' in hit) {
-      const { uuid, score, values } = hit;
-      return { uuid, score, record: new ProjectedRecord(uuid, projection!, values) };
+      const { uuid, score, isSettled, values } = hit;
+      return { uuid, score, isSettled, record: new ProjectedRecord(uuid, projection!, values) };
     }
-    const { key, value, score, local } = hit;
+    const { key, value, score, isSettled, local } = hit;
     const virtual = onShard(key, virtualShard);
     const record = new CommittedRecord(collection, virtual, value);
-    return { uuid: local?.uuid ?? record.uuid, score, record };
+    return { uuid: local?.uuid ?? record.uuid, score, isSettled, record };
   });
 }

@@ -267,6 +267,11 @@ export const sqlForms: Readonly<Record<FormName, CompileForm>> = {
 
   // The operands are a call of `@@` or `<->`, and the search by which an index finds its matches or its order.
   searched: ([test]) => test!,
+  // An expression, the variable `SearchAccess.settled`, and the value that the expression has for a settled hit.
+  settled:
+    ([computed, variable, known]) =>
+    (row, context) =>
+      variable!(row, context) === null ? computed!(row, context) : known!(row, context),
   // The keys of a GIN index. Each starts with the position of its column.
   gin: eager((lists) =>
     lists.flatMap((keys, i) => ((keys ?? []) as string[]).map((key) => `${i} ${key}`)),

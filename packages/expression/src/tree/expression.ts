@@ -84,6 +84,7 @@ export type FormName =
   | 'subscript'
   | 'slice'
   | 'searched'
+  | 'settled'
   | 'gin'
   | 'gin query'
   | 'collated'

@@ -20,7 +20,7 @@ export interface PlannedIndexKind extends IndexKind {
 export interface IndexPlanner {
   /**
    * Returns a plan that finds at least the rows that satisfy a condition. The engine still rechecks the
-   * condition.
+   * condition, unless the plan `settles` it.
    */
   forFilter?(condition: PlanExpression, scope: IndexScope): IndexPlan | undefined;
   /**
@@ -28,7 +28,8 @@ export interface IndexPlanner {
    * be removed.
    *
    * `filtered` is the plan that `forFilter` produced for the same index, if any. The new plan must find
-   * all rows that `filtered` would find or, without `filtered`, all rows of the collection.
+   * all rows that `filtered` would find or, without `filtered`, all rows of the collection. It must settle what
+   * `filtered` settles, and the score of a settled hit must be its negative sort key.
    */
   forSort?(key: SortKey, scope: IndexScope, filtered: IndexPlan | undefined): IndexPlan | undefined;
 }
@@ -62,4 +63,6 @@ export interface IndexPlan {
   readonly share: number;
   /** What EXPLAIN prints after the name of the index. */
   readonly text: string;
+  /** Whether the condition of `forFilter` is true for every settled hit (`SearchHit.isSettled`). */
+  readonly settles?: boolean;
 }

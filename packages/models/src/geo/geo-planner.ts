@@ -21,11 +21,23 @@ const touching: ReadonlySet<string> = new Set([
   'planar',
 ]);
 
+/** Those that hold for a point inside a polygon, and the positions that the point may have among their arguments. */
+const trueInside: Readonly<Record<string, readonly number[]>> = {
+  GEO_CONTAINS: [1],
+  GEO_INTERSECTS: [0, 1],
+  ST_CONTAINS: [1],
+  ST_WITHIN: [0],
+  ST_COVERS: [1],
+  ST_COVEREDBY: [0],
+  ST_INTERSECTS: [0, 1],
+};
+
 /** Plans the searches of a geo index. `GeoQuery` describes the inputs of the plans. */
 export const geoPlanner: IndexPlanner = {
   forFilter(condition, scope) {
     if (condition.type === 'Binary') {
       const { operator, left, right } = condition;
+      if (operator === '&&') return circleWithRim(left, right, scope);
       if (operator === '<' || operator === '<=') return nearerThan(left, right, scope);
       return operator === '>' || operator === '>=' ? nearerThan(right, left, scope) : undefined;
     }
@@ -41,11 +53,14 @@ export const geoPlanner: IndexPlanner = {
         inputs: { shape, planar },
         share: shareDefault,
         text: `touching ${scope.show(shape)}`,
+        settles:
+          trueInside[condition.name]?.some((at) => condition.arguments[at] !== shape) === true,
       };
     }
     const most = { ST_DWITHIN: 2, GEO_IN_RANGE: 3 }[condition.name];
     if (most === undefined) return undefined;
-    return circle(shape, condition.arguments[most], measureOf(condition), scope);
+    const plan = circle(shape, condition.arguments[most], measureOf(condition), scope);
+    return plan && { ...plan, settles: condition.name === 'ST_DWITHIN' };
   },
 
   forSort({ expression, descending, isNullLargest }, scope, filtered) {
@@ -58,12 +73,13 @@ export const geoPlanner: IndexPlanner = {
       ...(isNullLargest && { nullsLast }),
     };
     if (filtered === undefined) return { inputs: { nearest, ...measure }, share: 1, text };
-    const { shape, metres, byOutline, withNull } = filtered.inputs;
+    const { shape, ...limits } = filtered.inputs;
+    const { metres, byOutline } = limits;
     if ((byOutline === undefined) !== (measure['byOutline'] === undefined)) return undefined;
     // The filter and the sort can share one scan only if both measure the distance from the same
     // centre. Otherwise it is cheaper to scan the filter's region and sort the rows afterwards.
     if (metres === undefined || scope.show(shape!) !== scope.show(nearest)) return undefined;
-    const inputs = { nearest, metres, ...(withNull && { withNull }), ...measure };
+    const inputs = { nearest, ...limits, ...measure };
     return { inputs, share: filtered.share, text: `${filtered.text} ${text}` };
   },
 };
@@ -79,7 +95,24 @@ function nearerThan(
 ): IndexPlan | undefined {
   const plan = circle(centreOf(distance, scope), metres, measureOf(distance), scope);
   const withNull: PlanExpression = { type: 'Boolean', span: metres.span, value: true };
-  return plan && { ...plan, inputs: { ...plan.inputs, withNull } };
+  return plan && { ...plan, inputs: { ...plan.inputs, withNull }, settles: true };
+}
+
+/** Plans `ST_DWITHIN(a, b, outer) && (ST_DWITHIN(a, b, inner) || …)`, which is how SQL tests a distance on the spheroid. */
+function circleWithRim(
+  left: PlanExpression,
+  right: PlanExpression,
+  scope: IndexScope,
+): IndexPlan | undefined {
+  if (right.type !== 'Binary' || right.operator !== '||') return undefined;
+  const [outer, inner] = [left, right.left].map((test) =>
+    test.type === 'FunctionCall' && test.name === 'ST_DWITHIN'
+      ? geoPlanner.forFilter!(test, scope)
+      : undefined,
+  );
+  if (outer === undefined || inner === undefined) return undefined;
+  if (scope.show(outer.inputs['shape']!) !== scope.show(inner.inputs['shape']!)) return undefined;
+  return { ...outer, inputs: { ...outer.inputs, sureMetres: inner.inputs['metres']! } };
 }
 
 /**

@@ -32,6 +32,7 @@ export class GeoSearch {
   readonly #visible: SlotSet;
   readonly #meter: Meter;
   readonly #nodes = new ScoreHeap();
+  /** An item is twice its slot, plus one if it is settled. */
   readonly #slots: ScoreHeap;
 
   constructor(query: GeoQuery, tree: LocationTree, visible: SlotSet, meter: Meter) {
@@ -39,7 +40,7 @@ export class GeoSearch {
     this.#tree = tree;
     this.#visible = visible;
     this.#meter = meter;
-    this.#slots = new ScoreHeap((a, b) => visible.compare(a, b) < 0);
+    this.#slots = new ScoreHeap((a, b) => visible.compare(a >> 1, b >> 1) < 0);
   }
 
   /** The first batch has `wanted` hits. The next ones start small, because often only a few more are needed. */
@@ -53,10 +54,10 @@ export class GeoSearch {
     let size = Math.min(wanted, batchHitsMax);
     let nextSize = Math.ceil(size / 4);
     while (this.#nodes.size + this.#slots.size > 0) {
-      const rank = this.#slots.lowest;
-      if (this.#nodes.lowest <= rank && (this.#query.isOrdered || this.#slots.size === 0))
+      const isNodeNext = this.#nodes.lowest <= this.#slots.lowest;
+      if (isNodeNext && (this.#query.isOrdered || this.#slots.size === 0))
         yield* this.#open(this.#nodes.pop());
-      else if (hits.push({ slot: this.#slots.pop(), score: 0 - rank }) >= size) {
+      else if (hits.push(this.#takeHit()) >= size) {
         yield hits;
         hits = [];
         size = nextSize;
@@ -64,6 +65,12 @@ export class GeoSearch {
       }
     }
     if (hits.length > 0) yield hits;
+  }
+
+  #takeHit(): SlotHit {
+    const score = 0 - this.#slots.lowest;
+    const item = this.#slots.pop();
+    return { slot: item >> 1, score, isSettled: item % 2 === 1 };
   }
 
   *#open(node: number): Reads<void> {
@@ -75,7 +82,7 @@ export class GeoSearch {
 
   *#addUnlocated(): Reads<void> {
     for (const slot of yield* this.#tree.unlocated()) {
-      if (this.#visible.has(slot)) this.#slots.push(slot, this.#query.rankOfNull!);
+      if (this.#visible.has(slot)) this.#slots.push(2 * slot, this.#query.rankOfNull!);
       if (this.#meter.work(3)) yield;
     }
   }
@@ -86,11 +93,12 @@ export class GeoSearch {
       const id = idAt(caps, n);
       if (level === 0 && !this.#visible.has(id)) continue;
       const cap = capAt(caps, n);
-      let rank = query.roughRank(cap);
-      if (rank !== undefined && query.hasOutline) rank = yield* query.closeRank(cap, this.#meter);
-      if (rank === undefined) continue;
-      if (level === 0) this.#slots.push(id, rank);
-      else this.#nodes.push(id * levelsMax + level, rank);
+      let match = query.roughMatch(cap);
+      if (match !== undefined && query.hasOutline)
+        match = yield* query.closeMatch(cap, this.#meter);
+      if (match === undefined) continue;
+      if (level === 0) this.#slots.push(2 * id + Number(match.isSettled), match.rank);
+      else this.#nodes.push(id * levelsMax + level, match.rank);
     }
     if (this.#meter.work(10 * countOf(caps))) yield;
   }

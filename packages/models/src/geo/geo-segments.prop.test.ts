@@ -110,7 +110,10 @@ test.each(sampleByEffort([1, 2, 3], 1))('no place is missed (seed %i)', longTest
         [{ shape: place, metres, byOutline }, near],
         [{ nearest: place, metres, byOutline }, near],
       ] as const) {
-        const found = new Set(hitsOf(segment, query, visible).map(({ slot }) => slot));
+        const matches = hitsOf(segment, query, visible);
+        const found = new Set(matches.map(({ slot }) => slot));
+        for (const { slot } of matches.filter(({ isSettled }) => isSettled === true))
+          expect(Array.isArray(places[slot]) && expected.includes(slot)).toBe(true);
         expect(expected.filter((slot) => !found.has(slot))).toEqual([]);
         expect([...found].filter((slot) => !located.includes(slot))).toEqual([]);
         // The same holds for the writes of a transaction.

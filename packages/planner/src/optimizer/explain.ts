@@ -298,7 +298,7 @@ function isReverse({ order }: IndexAccess): boolean {
 }
 
 function searchText(
-  { index, text, score, rest, within, along }: SearchAccess,
+  { index, text, score, settled, rest, within, along }: SearchAccess,
   collection: CollectionInfo,
 ): string {
   const words = [`index ${index.name} ${text}`];
@@ -308,6 +308,7 @@ function searchText(
     const limits = accessText(within.access, collection);
     words.push(within.isNarrow ? `within ${limits}` : `within ${limits} if few pass`);
   }
+  if (settled !== undefined) words.push(', exact for points');
   if (rest === true) words.push(', then all others');
   return words.join(' ').replace(' ,', ',');
 }

@@ -1,5 +1,7 @@
 import { isPersistent } from '@themisdb/storage';
 import type { AttributePath, IndexInfo } from '@themisdb/catalog';
+import { sameSteps } from './attribute-access.ts';
+import type { ScanNode, SearchAccess } from './node.ts';
 
 /** The location of an attribute in an index entry. */
 export interface Covered {
@@ -28,4 +30,14 @@ function isPrefix(path: AttributePath, steps: readonly string[]): boolean {
     path.steps.length <= steps.length &&
     path.steps.every((step, i) => step === steps[i])
   );
+}
+
+/** The attributes that a covering search has to supply. See `SearchAccess.settled`. */
+export function columnsOf(
+  { output }: ScanNode,
+  { index, settled }: SearchAccess,
+): (readonly string[])[] {
+  const paths = output.projections.map(({ steps }) => steps);
+  if (settled === undefined) return paths;
+  return paths.filter((path) => !index.paths.some(({ steps }) => sameSteps(steps, path)));
 }

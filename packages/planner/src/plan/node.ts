@@ -251,6 +251,13 @@ export interface SearchAccess extends Scored {
   readonly acceptsAnyTarget?: boolean;
   /** Whether the hits are only candidates in no order, so that each shard can test its own. */
   readonly hasCandidates?: boolean;
+  /** The filter that a settled hit passes, and the distance that is its negative score. `settleByIndex` replaces this. */
+  readonly settles?: Settles | undefined;
+  /**
+   * The variable that gets the negative score of a settled hit (`SearchHit.isSettled`), and null for any other. If the
+   * search is `covering`, the indexed attributes of a settled hit may be read as null.
+   */
+  readonly settled?: string | undefined;
   /** The estimated number of hits, if known. */
   readonly rows?: number | undefined;
   /** The filters that the index can evaluate (`SearchRequest.where`). */
@@ -270,6 +277,11 @@ export interface SearchAccess extends Scored {
   readonly along?: IndexAccess | undefined;
   /** The description in EXPLAIN, such as "nearest to @q by cosine". */
   readonly text: string;
+}
+
+export interface Settles {
+  readonly filter: Expression | undefined;
+  readonly distance: Expression | undefined;
 }
 
 export interface IndexFilter {

@@ -164,8 +164,10 @@ export function nestedOf(node: PlanNode): readonly Pipeline[] {
 export function definitionsOf(node: PlanNode): readonly string[] {
   switch (node.type) {
     case 'scan': {
-      const score = 'score' in node.access ? node.access.score : undefined;
-      return score === undefined ? [node.variable] : [node.variable, score];
+      const { variable, access } = node;
+      if (access.type !== 'search' && access.type !== 'union') return [variable];
+      const settled = access.type === 'search' ? access.settled : undefined;
+      return [variable, access.score, settled].filter((name) => name !== undefined);
     }
     case 'enumerate':
     case 'analysis':

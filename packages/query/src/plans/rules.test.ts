@@ -48,6 +48,7 @@ const examples: Readonly<Record<string, string>> = {
   'use-text-index-for-sort': 'FOR d IN docs SORT FULLTEXT(d.t, "b") DESC LIMIT 2 RETURN d.n',
   'count-words-by-index': 'FOR d IN docs SORT FULLTEXT(d.t, "b"), d.n RETURN d.n',
   'score-by-index': 'FOR d IN docs FILTER FULLTEXT(d.t, "b") RETURN d.n * FULLTEXT(d.t, "b")',
+  'settle-by-index': 'FOR d IN docs FILTER GEO_DISTANCE(d.at, [0, 0]) < 200000 RETURN d.n',
   'use-time-series': 'FOR p IN cpu FILTER p.host == "b" && p.time > 1000 RETURN p.value',
   'limit-points-per-series': 'FOR p IN cpu SORT p.time DESC LIMIT 2 RETURN p.value',
   'read-ends-of-series':

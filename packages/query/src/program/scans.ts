@@ -53,7 +53,7 @@ import {
 import { uuidOf } from '../exec/scans/primary-scan.ts';
 import { entryReader, recordReader } from '../exec/scans/read-record.ts';
 import { type Reader, firstBatchRows } from '../exec/scans/scan.ts';
-import { hitReader } from '../exec/scans/search-scan.ts';
+import { declareHits } from '../exec/scans/search-scan.ts';
 import { type OrderedWalk, mayWalk, tryWalk } from '../exec/scans/top-rows.ts';
 import { type Attempt, missing } from './attempt.ts';
 import { type Compiler, type Link, type Source, type Visit, unsupported } from './compiler.ts';
@@ -215,7 +215,7 @@ function compileSearch(node: ScanNode, access: SearchAccess, compiler: Compiler)
     access.within?.isNarrow === true
       ? indexSource(whole, access.within.access, compiler, false)
       : undefined;
-  const score = access.score === undefined ? undefined : compiler.layout.declare(access.score);
+  const readerOf = declareHits(node, access, compiler.layout);
   const fields = declareFields(node, compiler);
   const test = compiler.test(node.filters);
   if (countsMatches(node, access, fields))
@@ -224,8 +224,7 @@ function compileSearch(node: ScanNode, access: SearchAccess, compiler: Compiler)
   const lazy = fields.map((field) =>
     field.deferred ? { ...field, deferred: 'record' as const } : field,
   );
-  const reader = hitReader(recordReader(lazy), score);
-  return loop(node, hitSource(node, access, within, compiler), reader, test);
+  return loop(node, hitSource(node, access, within, compiler), readerOf(lazy), test);
 }
 
 function compileHashJoin(node: ScanNode, access: HashAccess, compiler: Compiler): Link {

@@ -2,7 +2,7 @@
 import { type Value, objectFrom } from '@themisdb/base';
 import type { Row } from '@themisdb/expression';
 import { isMeasurable } from '@themisdb/models';
-import type { CountNode, ScanNode, SearchAccess } from '@themisdb/planner';
+import { columnsOf, type CountNode, type ScanNode, type SearchAccess } from '@themisdb/planner';
 import type { Uuid } from '@themisdb/protocol';
 import {
   type IndexEntry,
@@ -81,8 +81,7 @@ function compileRequest(
   const filters = (access.filters ?? []).map((filter) =>
     lowerSearchFilter(filter, node.variable, (part) => compiler.pure(part)),
   );
-  const projection =
-    access.covering === true ? node.output.projections.map(({ steps }) => steps) : undefined;
+  const projection = access.covering === true ? columnsOf(node, access) : undefined;
   return (row, attempt, among) => {
     const { context } = attempt;
     const value = attempt.comparable(query(row, context));

@@ -99,8 +99,6 @@ test.each(byEffort([1], [1, 4]))(
           const [text, params] = withParameters(query);
           const expected = await withThresholds({ programRowsMax: 0 }, () => measure(text, params));
           expect.soft(expected.result, text).toMatch(/^SELECT [1-9]/);
-          // Several shards test the candidates of a region themselves.
-          if (shards > 1 && text.includes('ST_DWithin')) continue;
           for (const readsPerForcedMiss of [Infinity, 1]) {
             const before = [...queries.operatorRuns];
             const { result } = await withThresholds({ readsPerForcedMiss }, () =>

@@ -134,7 +134,7 @@ export interface SegmentOutput {
 /** One search of one segment. */
 export interface IndexSearch {
   /**
-   * Whether the scores from `hits` are only upper bounds. Storage then rescores each hit with `score`,
+   * Whether the scores from `hits` are only upper bounds. Storage then rescores each hit that is not settled with `score`,
    * and emits it once no later hit can be better.
    */
   readonly isApproximate?: boolean;
@@ -248,6 +248,8 @@ export interface SlotHit {
    * many records to read first.
    */
   readonly likely?: number | undefined;
+  /** See `SearchHit`. With false, the hit has its whole record. An index whose hits are all alike leaves it out. */
+  readonly isSettled?: boolean | undefined;
 }
 
 /** One result of `TableReader.search`. */
@@ -255,6 +257,8 @@ export interface SearchHit {
   readonly record: StoredRecord;
   /** Higher is better. */
   readonly score: number;
+  /** Whether the index has found, without the record, that this is no mere candidate but a match with an exact score. */
+  readonly isSettled?: boolean | undefined;
 }
 
 /** Hits in batches, best first, and the points between them at which the reader must wait or may pause. */

@@ -359,15 +359,13 @@ export interface FragmentRequest {
 /** A record that a search found. */
 export type RecordHit = WholeHit | ProjectedHit;
 
-interface WholeHit extends KvEntry {
-  readonly score: number;
+interface WholeHit extends KvEntry, Omit<SearchHit, 'record'> {
   /** The same record. Only a shard on this node provides it. */
   readonly local?: SearchHit['record'];
 }
 
-interface ProjectedHit {
+interface ProjectedHit extends Omit<SearchHit, 'record'> {
   readonly uuid: Uuid;
-  readonly score: number;
   /** The attributes of `SearchRequest.projection`. */
   readonly values: readonly Value[];
 }

@@ -218,11 +218,11 @@ export class StateReader implements ShardSnapshot {
       changes,
     );
     for await (const hits of found)
-      yield hits.map(({ record, score }) => {
+      yield hits.map(({ record, score, isSettled }) => {
         if (record instanceof ProjectedRecord)
-          return { uuid: record.uuid, score, values: record.values };
+          return { uuid: record.uuid, score, isSettled, values: record.values };
         const { recordKey: key, envelope: value } = record as CommittedRecord;
-        return { key, value, score, local: record };
+        return { key, value, score, isSettled, local: record };
       });
   }
 

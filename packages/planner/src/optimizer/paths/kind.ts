@@ -1,4 +1,4 @@
-import type { IndexPlan, IndexScope } from '@themisdb/models';
+import type { IndexPlan, IndexPlanner, IndexScope } from '@themisdb/models';
 import type { IndexInfo } from '@themisdb/catalog';
 import { isMovable, operandsOf } from '@themisdb/expression';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
@@ -11,7 +11,7 @@ import { isKnown, wantedHits, type AccessPath, type PathRequest } from './access
 import type { SearchAccess } from '../../plan/node.ts';
 import type { Expression, Property } from '../../plan/expression.ts';
 
-/** The paths of the indexes whose kind brings an `IndexPlanner`, such as geo indexes. Filters are still rechecked. */
+/** The paths of the indexes whose kind brings an `IndexPlanner`, such as geo indexes. Filters are rechecked, but see `settleByIndex`. */
 export function kindPaths(request: PathRequest): AccessPath[] {
   const { scan, filters, order, context } = request;
   if (!context.indexesReadable || scan.hint !== undefined) return [];
@@ -20,6 +20,12 @@ export function kindPaths(request: PathRequest): AccessPath[] {
     if (planner === undefined || index.state !== 'ready') return [];
     const scope = scopeOf(index, request);
     const name = `use-${index.type}-index`;
+    const [best] = filters
+      .flatMap((filter) => plansFor(filter, planner, scope))
+      .sort((a, b) => a.plan.share - b.plan.share);
+    const key = order?.limit && order.keys[0];
+    const search = key && operandsOf(sortedValueOf(key.expression, request.later), 'searched')[1];
+    const distance = search ?? key?.expression;
     const pathOf = (
       plan: IndexPlan | undefined,
       sorted: number,
@@ -33,6 +39,7 @@ export function kindPaths(request: PathRequest): AccessPath[] {
         query: queryOf(plan),
         text: plan.text,
         rows,
+        settles: { filter: best?.settled, distance: sorted === 0 ? undefined : distance },
         ...(sorted === 0
           ? { wanted: undefined, hasCandidates: true }
           : {
@@ -46,19 +53,27 @@ export function kindPaths(request: PathRequest): AccessPath[] {
       const totalCost = costs.search + rows * hitCost;
       return [{ access, covered: [], sorted, rows, startupCost: costs.search, totalCost, uses }];
     };
-    const [filtered] = filters
-      .flatMap((filter) => conjuncts(operandsOf(filter, 'valid shapes')[0] ?? filter))
-      .flatMap((filter) => planner.forFilter?.(filter, scope) ?? [])
-      .sort((a, b) => a.share - b.share);
-    const key = order?.limit && order.keys[0];
-    const search = key && operandsOf(sortedValueOf(key.expression, request.later), 'searched')[1];
-    const ordered =
-      key && planner.forSort?.({ ...key, expression: search ?? key.expression }, scope, filtered);
+    const filtered = best?.plan;
+    const ordered = key && planner.forSort?.({ ...key, expression: distance! }, scope, filtered);
     return [
       ...pathOf(filtered, 0, [name]),
       ...pathOf(ordered, 1, [...(filtered ? [name] : []), `${name}-for-sort`]),
     ];
   });
+}
+
+/** Returns the plan for a whole filter, or else those for its conjuncts. `settled` is the filter, if the plan settles it. */
+function plansFor(
+  filter: Expression,
+  planner: IndexPlanner,
+  scope: IndexScope,
+): { readonly plan: IndexPlan; readonly settled?: Expression | undefined }[] {
+  const condition = operandsOf(filter, 'valid shapes')[0] ?? filter;
+  const whole = planner.forFilter?.(condition, scope);
+  if (whole !== undefined) return [{ plan: whole, settled: whole.settles ? filter : undefined }];
+  return conjuncts(condition)
+    .flatMap((part) => planner.forFilter?.(part, scope) ?? [])
+    .map((plan) => ({ plan }));
 }
 
 function queryOf({ inputs }: IndexPlan): Expression {

@@ -51,8 +51,8 @@ function isCheaperToReadDirectly(
   nodes: Pipeline,
   { statistics }: RuleContext,
 ): boolean {
-  if (access.type !== 'index') return false;
-  if (access.top !== undefined) return true;
+  if (access.type !== 'index' && access.type !== 'search') return false;
+  if (access.type === 'index' && access.top !== undefined) return true;
   const hasPolicy = (statistics.policyCost?.(collection) ?? 0) > 0;
   const readsForEachRow = (node: PlanNode): boolean =>
     (node.type === 'subquery' || node.type === 'derived') &&

@@ -35,6 +35,7 @@ import { replaceCountWithJoin } from './replace-count-with-join.ts';
 import { replaceOrWithIn } from './replace-or-with-in.ts';
 import { reuseFunctionResults } from './reuse-function-results.ts';
 import { scoreByIndex } from './score-by-index.ts';
+import { settleByIndex } from './settle-by-index.ts';
 import { sortLimit } from './sort-limit.ts';
 import { splitFilters } from './split-filters.ts';
 import { totalBucketsOfSeries } from './total-buckets-of-series.ts';
@@ -80,6 +81,7 @@ export const normalizations: readonly Rule[] = [
 export const refinements: readonly Rule[] = [
   countWordsByIndex,
   scoreByIndex,
+  settleByIndex,
   readEndsOfSeries,
   totalBucketsOfSeries,
   routeByShardKey,

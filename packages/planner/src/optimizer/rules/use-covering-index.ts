@@ -1,18 +1,19 @@
 import { tokensAt } from '@themisdb/catalog';
-import { coveredBy } from '../../plan/covering.ts';
-import type { IndexAccess, PlanNode, ScanNode } from '../../plan/node.ts';
+import { columnsOf, coveredBy } from '../../plan/covering.ts';
+import type { IndexAccess, Pipeline, PlanNode, ScanNode } from '../../plan/node.ts';
 import { partUsage } from '../../plan/usage.ts';
 import { hasPolicies, type Rule, type RuleContext } from '../rule.ts';
 import { canBeColumns, isTextSearch } from '../search/index-columns.ts';
+import { skipsIndexed } from './settle-by-index.ts';
 
 /** Uses an index-only scan if the index contains all attributes that the query needs. */
 export const useCoveringIndex: Rule = {
   name: 'use-covering-index',
   apply(pipeline, context) {
     let changed = false;
-    const out = pipeline.map((node): PlanNode => {
+    const out = pipeline.map((node, i): PlanNode => {
       if (node.type !== 'scan' || !['none', 'uuid'].includes(node.output.document)) return node;
-      const rewritten = covering(node, context);
+      const rewritten = covering(node, pipeline.slice(i + 1), context);
       changed ||= rewritten !== node;
       return rewritten;
     });
@@ -20,15 +21,18 @@ export const useCoveringIndex: Rule = {
   },
 };
 
-function covering(node: ScanNode, context: RuleContext): ScanNode {
+function covering(node: ScanNode, rest: Pipeline, context: RuleContext): ScanNode {
   const { access } = node;
   const paths = node.output.projections.map(({ steps }) => steps);
   // Columns are not worth their memory for the few hits that a LIMIT keeps.
   const readsMany = node.limit === undefined || hasPolicies(node, context);
-  if (access.type === 'search')
-    return readsMany && isTextSearch(access) && canBeColumns(paths, node, access.index)
-      ? { ...node, access: { ...access, covering: true } }
-      : node;
+  if (access.type === 'search') {
+    const isCovering =
+      readsMany &&
+      (isTextSearch(access) || skipsIndexed([node, ...rest], access)) &&
+      canBeColumns(columnsOf(node, access), node, access.index);
+    return isCovering ? { ...node, access: { ...access, covering: true } } : node;
+  }
   if (access.type === 'union') {
     const parts = access.parts.map((part, i) => {
       const usage = partUsage(access, i, node.variable);

@@ -46,6 +46,7 @@ const invisible: readonly Callee[] = [
   comparablePointTime,
   storePointTime,
   'searched',
+  'settled',
   'valid shapes',
   'first',
   'collated',

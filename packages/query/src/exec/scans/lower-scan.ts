@@ -15,6 +15,7 @@ import {
   isLocal,
   keyOf,
   lookupRangeOf,
+  columnsOf,
   coveredBy,
   partUsage,
   reference,
@@ -36,6 +37,7 @@ import { makePointColumnScan, pointsScan, type PointsScanDeps } from './points-s
 import { makePrimaryScan, primarySource } from './primary-scan.ts';
 import { entryReader, recordReader, type Field } from './read-record.ts';
 import {
+  declareHits,
   hitReader,
   matchCount,
   searchScan,
@@ -308,16 +310,15 @@ function sourceOf(
   }
   if (access.type === 'search') {
     const deps = searchParts(node, access, lowering);
-    const score = access.score === undefined ? undefined : lowering.layout.declare(access.score);
-    const projection =
-      access.covering === true ? node.output.projections.map(({ steps }) => steps) : undefined;
+    const readerOf = declareHits(node, access, lowering.layout);
+    const projection = access.covering === true ? columnsOf(node, access) : undefined;
     return (fields) => {
       if (countsMatches(node, access, fields))
         return { source: matchCount(deps), reader: noFields };
       const reader = recordReader(fields);
       const test = lowering.test(access.bounds ?? []);
       const source = searchScan({ ...deps, projection, bounds: test && { test, reader } });
-      return { source, reader: hitReader(reader, score) };
+      return { source, reader: readerOf(fields) };
     };
   }
   if (access.type === 'points') {

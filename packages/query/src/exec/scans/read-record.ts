@@ -1,7 +1,12 @@
 import { assert } from '@themisdb/base';
-import { PathReader, type IndexEntry, type StoredRecord } from '@themisdb/storage';
+import {
+  PathReader,
+  type IndexEntry,
+  type ProjectedRecord,
+  type StoredRecord,
+} from '@themisdb/storage';
 import type { IndexInfo } from '@themisdb/catalog';
-import { coveredBy } from '@themisdb/planner';
+import { coveredBy, sameSteps } from '@themisdb/planner';
 import { attributeAt } from '../attribute-path.ts';
 import { recordValue } from './materialize.ts';
 import type { Row } from '../operator.ts';
@@ -68,6 +73,18 @@ function together<Item>(reads: readonly Read<Item>[]): Read<Item> {
   return (item, row) => {
     for (const read of reads) read(item, row);
   };
+}
+
+/** Reads the attributes of a `ProjectedRecord` that has these paths. Any other attribute becomes null. */
+export function projectionReader(
+  fields: readonly Field[],
+  paths: readonly (readonly string[])[],
+): Reader<StoredRecord> {
+  const reads = fields.map(({ register, steps }): Read<StoredRecord> => {
+    const at = paths.findIndex((path) => sameSteps(path, steps));
+    return (record, row) => void (row[register] = (record as ProjectedRecord).values[at] ?? null);
+  });
+  return { early: together(reads), late: together([]) };
 }
 
 /** Reads from index entries alone, for covering scans. */

@@ -1,5 +1,6 @@
 import type { Awaitable, Value } from '@themisdb/base';
 import { isMeasurable } from '@themisdb/models';
+import { columnsOf, type ScanNode, type SearchAccess } from '@themisdb/planner';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import {
@@ -11,8 +12,10 @@ import {
 } from '@themisdb/storage';
 import type { Evaluate } from '@themisdb/expression';
 import type { Test } from '../filter.ts';
+import type { Layout } from '../layout.ts';
 import type { Row, Execution } from '../operator.ts';
 import { fetchPart } from './fetch-records.ts';
+import { projectionReader, recordReader, type Field } from './read-record.ts';
 import { inGrowingBatches, type Reader, type Source } from './scan.ts';
 import type { FilterCode } from './search-filter.ts';
 
@@ -188,6 +191,32 @@ export function hitReader(
     },
     late: ({ record }, row) => records.late(record, row),
     bytesOf: ({ record }) => record.byteLength,
+  };
+}
+
+/** Declares the variables of a search, and returns a function that creates the reader of its hits. */
+export function declareHits(
+  node: ScanNode,
+  access: SearchAccess,
+  layout: Layout,
+): (fields: readonly Field[]) => Reader<SearchHit> {
+  const score = access.score === undefined ? undefined : layout.declare(access.score);
+  if (access.settled === undefined) return (fields) => hitReader(recordReader(fields), score);
+  const settled = layout.declare(access.settled);
+  const columns = columnsOf(node, access);
+  return (fields) => {
+    const whole = recordReader(fields);
+    const projected = projectionReader(fields, columns);
+    const readerOf = ({ record, isSettled }: SearchHit): Reader<StoredRecord> =>
+      isSettled === true && record instanceof ProjectedRecord ? projected : whole;
+    return {
+      early(hit, row) {
+        row[settled] = hit.isSettled === true ? 0 - hit.score : null;
+        readerOf(hit).early(hit.record, row);
+      },
+      late: (hit, row) => readerOf(hit).late(hit.record, row),
+      bytesOf: ({ record }) => record.byteLength,
+    };
   };
 }
 

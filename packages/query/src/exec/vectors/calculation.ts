@@ -234,7 +234,7 @@ class VectorCompiler {
       (expression.type === 'Ternary' && expression.then !== undefined);
     if (
       (!isChoice && !eagerTypes.has(expression.type)) ||
-      isCallOf(expression, 'where', 'sized', 'searched')
+      isCallOf(expression, 'where', 'sized', 'searched', 'settled')
     )
       return undefined;
     const nodes = operands.map((operand) => this.compile(operand));

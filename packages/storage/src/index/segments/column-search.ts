@@ -152,12 +152,15 @@ export class ColumnSearch {
   }
 
   /** Returns the projected attributes of each hit, or undefined for a hit whose record must be read. */
-  *project(hits: readonly SegmentHit[]): Reads<(readonly Value[] | undefined)[]> {
+  *project(
+    hits: readonly SegmentHit[],
+    mayProject: (hit: SegmentHit) => boolean,
+  ): Reads<(readonly Value[] | undefined)[]> {
     const names = this.#projection;
     if (names === undefined) return [];
-    if (names.length === 0) return hits.map(() => names);
+    if (names.length === 0) return hits.map((hit) => (mayProject(hit) ? names : undefined));
     const rows = new Array<readonly Value[] | undefined>(hits.length).fill(undefined);
-    for (const [segment, byPage] of positionsByPage(hits))
+    for (const [segment, byPage] of positionsByPage(hits, mayProject))
       for (const pages of inGroups(byPage.keys()))
         for (const [i, columns] of (yield* this.#columnsOf(segment, names, pages)).entries())
           if (columns !== undefined)
@@ -239,10 +242,15 @@ function* inGroups<T>(items: Iterable<T>): Generator<readonly T[], void> {
   if (group.length > 0) yield group;
 }
 
-/** Returns the positions of the hits, by segment and page. */
-function positionsByPage(hits: readonly SegmentHit[]): Map<Segment, Map<number, number[]>> {
+/** Returns the positions of the wanted hits, by segment and page. */
+function positionsByPage(
+  hits: readonly SegmentHit[],
+  isWanted: (hit: SegmentHit) => boolean,
+): Map<Segment, Map<number, number[]>> {
   const bySegment = new Map<Segment, Map<number, number[]>>();
-  hits.forEach(({ segment, slot }, at) => {
+  hits.forEach((hit, at) => {
+    if (!isWanted(hit)) return;
+    const { segment, slot } = hit;
     let byPage = bySegment.get(segment);
     if (byPage === undefined) bySegment.set(segment, (byPage = new Map()));
     const page = Math.floor(slot / pageSlots);

@@ -5,7 +5,7 @@ import type { HitOrder, Ranked } from './hit-order.ts';
 
 export type RankedHit = SearchHit & Pick<Ranked, 'owner'>;
 
-interface Held extends Ranked {
+interface Held extends Ranked, Pick<SearchHit, 'isSettled'> {
   readonly weight: number;
   /** Undefined if it has to be read again. */
   readonly record: StoredRecord | undefined;
@@ -33,11 +33,12 @@ export class HeldHits {
   }
 
   /** A hit without an owner is a write of the transaction, whose record cannot be read again. */
-  add({ score, owner, record }: RankedHit): void {
+  add({ score, owner, record, isSettled }: RankedHit): void {
     const { uuid } = record;
     const isKept = owner === undefined || this.#recordBytes < recordBytesMax;
     if (isKept) this.#recordBytes += record.byteLength;
-    this.#heap.push({ uuid, score, owner, weight: -score, record: isKept ? record : undefined });
+    const kept = isKept ? record : undefined;
+    this.#heap.push({ uuid, score, owner, isSettled, weight: -score, record: kept });
   }
 
   /** Whether a hit is at least as good as a bound. Without one, any is. */
@@ -54,9 +55,10 @@ export class HeldHits {
       const again =
         dropped.length === 0 ? [] : yield* this.#read(dropped.map(({ owner }) => owner!));
       let next = 0;
-      yield ready.map(({ score, owner, record }) => ({
+      yield ready.map(({ score, owner, record, isSettled }) => ({
         score,
         owner,
+        isSettled,
         record: record ?? again[next++]!,
       }));
     }

@@ -97,10 +97,11 @@ function* nextHits({ segment, steps }: Stream): Reads<SegmentHit[]> {
 }
 
 function hitsOf(segment: Segment, hits: readonly SlotHit[]): SegmentHit[] {
-  return hits.map(({ slot, score, likely }) => ({
+  return hits.map(({ slot, score, likely, isSettled }) => ({
     slot,
     score,
     likely,
+    isSettled,
     segment,
     owner: undefined,
   }));

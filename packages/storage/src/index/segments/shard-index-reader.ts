@@ -247,10 +247,10 @@ export class ShardIndexReader {
         yield* readOwners([...passing, worst]);
         const committed =
           isChanged.size === 0 ? passing : passing.filter((hit) => !isChanged.has(uuidOf(hit)));
-        const hits = yield* request.projection === undefined || search.isApproximate === true
+        const hits = yield* request.projection === undefined
           ? withRecords(asked, search, committed)
           : withProjection(asked, search, committed, request.projection);
-        if (held.isEmpty && search.isApproximate !== true) yield hits;
+        if (held.isEmpty && portion.every((hit) => hasExactScore(hit, search))) yield hits;
         else {
           for (const hit of hits) held.add(hit);
           const bound = { uuid: uuidOf(worst), score: worst.score, owner: worst.owner };
@@ -356,6 +356,10 @@ function* recordsOf(
   });
 }
 
+function hasExactScore({ isSettled }: SegmentHit, { isApproximate }: IndexSearch): boolean {
+  return isSettled === true || isApproximate !== true;
+}
+
 function* withRecords(
   asked: Asked,
   search: IndexSearch,
@@ -365,34 +369,42 @@ function* withRecords(
   if (found.length === 0) return hits;
   const owners = found.map(({ owner }) => owner!);
   for (const [i, record] of (yield* recordsOf(asked, owners)).entries()) {
-    const { owner, score: estimate } = found[i]!;
-    asked.columns.noteFetched(found[i]!, record);
-    const score = search.isApproximate === true ? yield* scoreOf(search, record) : estimate;
-    if (score !== undefined) hits.push({ score, record, owner });
+    const hit = found[i]!;
+    const { owner, isSettled } = hit;
+    asked.columns.noteFetched(hit, record);
+    const score = hasExactScore(hit, search) ? hit.score : yield* scoreOf(search, record);
+    if (score !== undefined) hits.push({ score, record, owner, isSettled });
   }
   return hits;
 }
 
-/** Reads only the records of the hits whose attributes are not all in columns. */
+/** Reads only the records of the hits that have to be tested or rescored, or whose attributes are not all in columns. */
 function* withProjection(
   asked: Asked,
   search: IndexSearch,
   found: readonly SegmentHit[],
   paths: NonNullable<SearchRequest['projection']>,
 ): Reads<RankedHit[]> {
-  const projected = yield* asked.columns.project(found);
+  const projected = yield* asked.columns.project(
+    found,
+    (hit) => hit.isSettled !== false && hasExactScore(hit, search),
+  );
   const others = yield* withRecords(
     asked,
     search,
     found.filter((_, i) => projected[i] === undefined),
   );
+  const hits: RankedHit[] = [];
   let next = 0;
-  return found.map((hit, i) => {
+  for (let i = 0; i < found.length; i++) {
+    const { score, owner, isSettled } = found[i]!;
     const values = projected[i];
-    if (values === undefined) return others[next++]!;
-    const { score, owner } = hit;
-    return { score, owner, record: new ProjectedRecord(owner!, paths, values) };
-  });
+    if (values !== undefined)
+      hits.push({ score, record: new ProjectedRecord(owner!, paths, values), owner, isSettled });
+    // Rescoring may have dropped the hit.
+    else if (others[next]?.owner === owner) hits.push(others[next++]!);
+  }
+  return hits;
 }
 
 interface Portion {

@@ -1,5 +1,5 @@
 // The rows that a browser writes and fetches take a bounded amount of memory. See `RowGuard`.
-import { makeMemoryEngine, type KvEngine } from '@themisdb/kv';
+import { makeMemoryEngine, scanBatchBytes, type KvEngine } from '@themisdb/kv';
 import { afterAll, afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RequestContext } from '../http/routing/request-context.ts';
 import { connectSql, outcomeOf } from '../testing/postgres-client.ts';
@@ -123,6 +123,17 @@ describe('a read of many keys', () => {
     expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(
       5_000_000 / storedBytes + 256,
     );
+  });
+
+  test('of the hits of a search begins small, and then follows the size of their rows', async () => {
+    await admin.query(`CREATE TABLE texts (words tsvector, s text); CREATE INDEX ON texts USING gin (words);
+      INSERT INTO texts SELECT 'w', repeat('a', 300000) FROM generate_series(1, 80); GRANT SELECT ON texts TO web`);
+    const [response, counts] = await readsOf(() =>
+      sql(`SELECT sum(length(texts::text)) FROM texts WHERE words @@ 'w'`),
+    );
+    expect(response.status).toBe(200);
+    const [first, ...later] = counts.filter((count) => count > 0);
+    expect([first, Math.max(...later)]).toEqual([32, Math.ceil(scanBatchBytes / 300_000)]);
   });
 
   test('has only a few of the large rows of others in a part, even if it names them last', async () => {

@@ -11,6 +11,12 @@ interface Held extends Ranked, Pick<SearchHit, 'isSettled'> {
   readonly record: StoredRecord | undefined;
 }
 
+interface RecordSource {
+  read(owners: readonly Uint8Array[]): Reads<StoredRecord[]>;
+  /** How many records may be read together. */
+  countMax(): number;
+}
+
 /** Beyond this size, the records of further hits are dropped. */
 const recordBytesMax = 16 * 2 ** 20;
 const batchHitsMax = 256;
@@ -18,13 +24,13 @@ const batchHitsMax = 256;
 /** Hits with exact scores, held back until no better hit can follow. If many entities are equal, that can be all of them. */
 export class HeldHits {
   readonly #bestFirst: HitOrder;
-  readonly #read: (owners: readonly Uint8Array[]) => Reads<StoredRecord[]>;
+  readonly #records: RecordSource;
   readonly #heap: MinHeap<Held>;
   #recordBytes = 0;
 
-  constructor(bestFirst: HitOrder, read: (owners: readonly Uint8Array[]) => Reads<StoredRecord[]>) {
+  constructor(bestFirst: HitOrder, records: RecordSource) {
     this.#bestFirst = bestFirst;
-    this.#read = read;
+    this.#records = records;
     this.#heap = new MinHeap((a, b) => bestFirst(a, b) < 0);
   }
 
@@ -53,7 +59,7 @@ export class HeldHits {
       const ready = this.#take(bound);
       const dropped = ready.filter(({ record }) => record === undefined);
       const again =
-        dropped.length === 0 ? [] : yield* this.#read(dropped.map(({ owner }) => owner!));
+        dropped.length === 0 ? [] : yield* this.#records.read(dropped.map(({ owner }) => owner!));
       let next = 0;
       yield ready.map(({ score, owner, record, isSettled }) => ({
         score,
@@ -66,7 +72,8 @@ export class HeldHits {
 
   #take(bound: Ranked | undefined): Held[] {
     const ready: Held[] = [];
-    while (ready.length < batchHitsMax && this.hasReady(bound)) {
+    const countMax = Math.min(batchHitsMax, this.#records.countMax());
+    while (ready.length < countMax && this.hasReady(bound)) {
       const best = this.#heap.pop()!;
       this.#recordBytes -= best.record?.byteLength ?? 0;
       ready.push(best);

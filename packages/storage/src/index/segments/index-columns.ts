@@ -49,6 +49,7 @@ interface ColumnOwner {
   readonly layout: Layout;
   readonly isLoaded: boolean;
   pin(at: number): { readonly layout: Layout; release(): void };
+  readonly recordsAtOnce: number;
   readRecords(
     owners: readonly Uint8Array[],
     snapshot: KvSnapshot,
@@ -290,8 +291,8 @@ export class IndexColumns {
       const all = await index.store.run(segmentsAt(pin.layout, view.index));
       const visible = all.find((each) => each.segment === segment)?.visible;
       if (visible === undefined) return false;
-      for (let from = first; from < end; from += batchEntries) {
-        const length = Math.min(batchEntries, end - from);
+      for (let from = first, length; from < end; from += length) {
+        length = Math.min(batchEntries, index.recordsAtOnce, end - from);
         const slots = Array.from({ length }, (_, i) => from + i).filter((at) => visible.has(at));
         const owners = await index.store.run(segment.ownersOf(slots));
         for (const [i, { key, value }] of (await index.readRecords(owners, snapshot)).entries()) {

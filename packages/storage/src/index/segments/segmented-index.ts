@@ -38,7 +38,7 @@ import {
   Serial,
   type TimerHandle,
 } from '@themisdb/base';
-import type { KvSnapshot } from '@themisdb/kv';
+import { scanBatchBytes, type KvSnapshot } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { CollectionInfo } from '@themisdb/catalog';
 import { ownedPrefixBytes, rangeOf, space, type KeySpace } from '../../format/keys.ts';
@@ -138,6 +138,7 @@ export class SegmentedIndex {
   /** In a mirror: the adoption of the last manifest, and the number of those that have not ended. */
   #adopting: Promise<void> | undefined;
   #adoptions = 0;
+  #largestRecordBytes = 1;
   /** The error that the last attempt to load or to seal has met. */
   #failure: unknown;
   #waiters: (() => void)[] = [];
@@ -366,9 +367,16 @@ export class SegmentedIndex {
     snapshot: KvSnapshot,
   ): Awaitable<{ readonly key: Uint8Array; readonly value: Uint8Array | undefined }[]> {
     const keys = owners.map((owner) => this.recordKey(owner));
-    return andThen(this.#deps.engine.multiGet(keys, { snapshot }), (values) =>
-      keys.map((key, i) => ({ key, value: values[i] })),
-    );
+    return andThen(this.#deps.engine.multiGet(keys, { snapshot }), (values) => {
+      for (const value of values)
+        this.#largestRecordBytes = Math.max(this.#largestRecordBytes, value?.length ?? 0);
+      return keys.map((key, i) => ({ key, value: values[i] }));
+    });
+  }
+
+  /** How many records may be read together, judging by the largest one that `readRecords` has met. */
+  get recordsAtOnce(): number {
+    return Math.ceil(scanBatchBytes / this.#largestRecordBytes);
   }
 
   dropColumns(): void {

@@ -228,21 +228,27 @@ export class ShardIndexReader {
     );
     const { search } = searches.at(-1)!;
     const isChanged = new Set<Uuid>(changed.map(({ uuid }) => uuid));
-    const held = new HeldHits(hitOrder(this.#context, asked.collection), (owners) =>
-      recordsOf(asked, owners),
-    );
+    const held = new HeldHits(hitOrder(this.#context, asked.collection), {
+      read: (owners) => recordsOf(asked, owners),
+      countMax: () => asked.segmented.recordsAtOnce,
+    });
     for (const [i, { after: record }] of changed.entries()) {
       const score = record && (yield* scoreOf(search, record));
       if (score !== undefined) held.add({ score, record: record! });
       if (i % changesPerStep === changesPerStep - 1) yield;
     }
     const filled = searches.filter(({ segment }) => segment.count > 0);
+    // The size of a record is unknown until it has been read, so the portions grow.
+    let fetched = 0;
+    const sizeMax = (): number =>
+      Math.min(firstPortionMax + 3 * fetched, asked.segmented.recordsAtOnce);
     for (const step of mergeHits(filled, wanted)) {
       if (!isBatch(step) || step.length === 0) {
         yield isBatch(step) ? undefined : step;
         continue;
       }
-      for (const { portion, worst } of portionsOf(step, wanted)) {
+      for (const { portion, worst } of portionsOf(step, wanted, sizeMax)) {
+        fetched += portion.length;
         const passing = yield* asked.columns.filter(portion);
         yield* readOwners([...passing, worst]);
         const committed =
@@ -312,6 +318,7 @@ export class ShardIndexReader {
 
 /** The writes of a transaction that a search scores between two pauses. */
 const changesPerStep = 512;
+const firstPortionMax = 32;
 
 interface Asked {
   readonly view: ReadView;
@@ -417,15 +424,17 @@ interface Portion {
  * Divides hits into batches whose records are read together. If the scores are only estimates, the first batch
  * is limited to the hits that could be among the best `wanted`.
  */
-function portionsOf(hits: readonly SegmentHit[], wanted: number | undefined): Portion[] {
+function* portionsOf(
+  hits: readonly SegmentHit[],
+  wanted: number | undefined,
+  sizeMax: () => number,
+): Generator<Portion, void> {
   const likely = wanted === undefined ? undefined : hits[wanted - 1]?.likely;
   const cut = likely === undefined ? -1 : hits.findIndex(({ score }) => score < likely);
-  const worst = hits.at(-1)!;
-  if (cut <= 0) return [{ portion: hits, worst }];
-  return [
-    { portion: hits.slice(0, cut), worst: hits[cut]! },
-    { portion: hits.slice(cut), worst },
-  ];
+  for (let start = 0, end; start < hits.length; start = end) {
+    end = Math.min(start + sizeMax(), start < cut ? cut : hits.length);
+    yield { portion: hits.slice(start, end), worst: hits[end] ?? hits[end - 1]! };
+  }
 }
 
 function uuidOf({ owner }: SegmentHit): Uuid {

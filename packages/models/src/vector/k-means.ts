@@ -1,37 +1,75 @@
 import type { Steps } from '../contract/meter.ts';
-import { rowsMax } from './arena.ts';
 import { quantize, type Quantized } from './quantization.ts';
-import { listsOf, type VectorList } from './vector-list.ts';
+import { ScoreHeap } from './score-heap.ts';
+import { listLengthMax, listsOf, type VectorList } from './vector-list.ts';
 
 const iterations = 4;
+/** A mean is computed without a pause, and equal vectors all join one cluster. */
+const averagedMax = 256;
 /** The number of vector components that can be compared in about 2 ms. */
 const sliceNumbers = 12_000_000;
-const scores = new Float64Array(rowsMax);
+/** The mean size of a group of centroids. One of over four times that size is divided. */
+const groupSize = 64;
+const groupsVisited = 12;
 
-/** Returns the number of the centroid that is nearest to each vector, by Euclidean distance. */
-export function* nearestCentroids(
-  centroids: readonly VectorList[],
-  vectors: readonly Quantized[],
-): Steps<Int32Array> {
-  const nearest = new Int32Array(vectors.length);
-  const best = new Float64Array(vectors.length).fill(-Infinity);
-  let numbers = 0;
-  for (const list of centroids) {
-    list.load();
-    for (let i = 0; i < vectors.length; i++) {
-      list.compare(vectors[i]!, true, scores);
-      for (let row = 0; row < list.length; row++) {
-        if (scores[row]! <= best[i]!) continue;
-        best[i] = scores[row]!;
-        nearest[i] = list.slots[row]!;
-      }
-      if ((numbers += list.length * (list.rowBytes + 64)) < sliceNumbers) continue;
-      numbers = 0;
-      yield;
-      list.load();
-    }
+/**
+ * Finds centroids near vectors, by Euclidean distance. If there are many centroids, they are clustered into groups, and a
+ * vector is compared only with the nearest groups. That sometimes misses the nearest centroid, which costs little recall.
+ */
+export class CentroidFinder {
+  /** The slot of a centroid is its number. */
+  readonly #groups: readonly VectorList[];
+  /** Finds the groups to visit. Without it, all are visited. */
+  readonly #ofGroups: CentroidFinder | undefined;
+
+  private constructor(groups: readonly VectorList[], ofGroups?: CentroidFinder) {
+    this.#groups = groups;
+    this.#ofGroups = ofGroups;
   }
-  return nearest;
+
+  static *of(centroids: readonly Quantized[]): Steps<CentroidFinder> {
+    const rowBytes = centroids[0]?.numbers.length ?? 0;
+    if (centroids.length <= groupsVisited * groupSize)
+      return new CentroidFinder(listsOf(centroids, rowBytes));
+    const centres = yield* kMeans(centroids, Math.ceil(centroids.length / groupSize));
+    const lengthMax = Math.min(4 * groupSize, listLengthMax(rowBytes));
+    const groups: VectorList[] = [];
+    const centreOfEach: Quantized[] = [];
+    for (const [centre, members] of (yield* clustersOf(centroids, centres)).entries())
+      while (members.length > 0) {
+        const numbers = members.splice(0, lengthMax);
+        const vectors = numbers.map((number) => centroids[number]!);
+        groups.push(...listsOf(vectors, rowBytes, numbers));
+        centreOfEach.push(centres[centre]!);
+      }
+    return new CentroidFinder(groups, new CentroidFinder(listsOf(centreOfEach, rowBytes)));
+  }
+
+  /** Returns, for each vector, the numbers of up to `count` centroids. Their scores are negated squared distances. */
+  *nearest(vectors: readonly Quantized[], count: number): Steps<ScoreHeap[]> {
+    const nearest = vectors.map(() => new ScoreHeap(undefined, count + 1));
+    const visitors = yield* this.#visitorsOfGroups(vectors);
+    let numbers = 0;
+    for (const [number, group] of this.#groups.entries()) {
+      group.load();
+      for (const i of visitors[number]!) {
+        group.keepNearest(vectors[i]!, true, nearest[i]!, count);
+        if ((numbers += group.length * (group.rowBytes + 64)) < sliceNumbers) continue;
+        numbers = 0;
+        yield;
+        group.load();
+      }
+    }
+    return nearest;
+  }
+
+  *#visitorsOfGroups(vectors: readonly Quantized[]): Steps<number[][]> {
+    if (this.#ofGroups === undefined) return this.#groups.map(() => [...vectors.keys()]);
+    const visitors = this.#groups.map((): number[] => []);
+    for (const [i, groups] of (yield* this.#ofGroups.nearest(vectors, groupsVisited)).entries())
+      while (groups.size > 0) visitors[groups.pop()]!.push(i);
+    return visitors;
+  }
 }
 
 /**
@@ -45,19 +83,34 @@ export function* kMeans(sample: readonly Quantized[], count: number): Steps<Quan
     (_, i) => sample[Math.floor((i * sample.length) / count)]!,
   );
   for (let round = 0; round < iterations; round++) {
-    const members = centroids.map((): Quantized[] => []);
-    const nearest = yield* nearestCentroids(listsOf(centroids, rowBytes), sample);
-    nearest.forEach((centroid, i) => members[centroid]!.push(sample[i]!));
+    const clusters = yield* clustersOf(sample, centroids);
     centroids = [];
     let numbers = 0;
-    for (const cluster of members) {
-      if (cluster.length > 0) centroids.push(meanOf(cluster));
-      if ((numbers += 16 * (cluster.length + 4) * rowBytes) < sliceNumbers) continue;
+    for (const cluster of clusters) {
+      const members = cluster.slice(0, averagedMax).map((i) => sample[i]!);
+      if (members.length > 0) centroids.push(meanOf(members));
+      if ((numbers += 16 * (members.length + 4) * rowBytes) < sliceNumbers) continue;
       numbers = 0;
       yield;
     }
   }
   return centroids;
+}
+
+/** Returns, for each centroid, the positions of the vectors that are nearest to it. */
+function* clustersOf(
+  vectors: readonly Quantized[],
+  centroids: readonly Quantized[],
+): Steps<number[][]> {
+  const finder = yield* CentroidFinder.of(centroids);
+  const clusters = centroids.map((): number[] => []);
+  const batch = listLengthMax(vectors[0]!.numbers.length);
+  for (let first = 0; first < vectors.length; first += batch) {
+    const nearest = yield* finder.nearest(vectors.slice(first, first + batch), 1);
+    nearest.forEach((heap, i) => clusters[heap.pop()]!.push(first + i));
+    yield;
+  }
+  return clusters;
 }
 
 function meanOf(vectors: readonly Quantized[]): Quantized {

@@ -1,22 +1,22 @@
 import { ByteReader, ByteWriter } from '@themisdb/base';
 import { rowsMax } from './arena.ts';
+import { BestFirst } from './best-first.ts';
 import type { Metric } from './metric.ts';
 import type { Quantized } from './quantization.ts';
-import { ScoreHeap } from './score-heap.ts';
 import { hasSketches } from './sketches.ts';
 import { VectorList } from './vector-list.ts';
 
 /** The blocks of a vector segment on disk. */
 export const section = {
-  /** Block 0 is the `ListDirectory`. Block 1 has the place of each slot's vector, or `noPlace`. */
+  /** Block 0 is the `ListDirectory`. Blocks 1 and 2 are `Assignment.homes` and `Assignment.guests`. */
   head: 0,
-  /** The 8-bit codes of all lists, each divided into pages. A page is a `VectorList`. */
+  /** The 8-bit codes of the vectors at home in each list, divided into pages. A page is a `VectorList`. */
   pages: 1,
-  /** The sketches of each list, if vectors of this size have any. */
+  /** The `SketchList` of each list, if vectors of this size have any. */
   sketches: 2,
 } as const;
 
-/** A place is the number of a list, followed by this many bits for the row. */
+/** A place is the number of a list, followed by this many bits for the row. The guests of a list are its last rows. */
 export const rowBits: number = Math.log2(rowsMax);
 export const noPlace = -1;
 /** Recall is measured on this many nearest neighbours. */
@@ -34,6 +34,9 @@ export class ListDirectory {
   readonly origin: readonly number[] | undefined;
   /** The centroid of each list. Its slot is the number of the list. */
   readonly centroids: readonly VectorList[];
+  /** The number of vectors that are at home in each list. */
+  readonly homes: readonly number[];
+  /** The same with the guests. */
   readonly lengths: readonly number[];
   /** The number of vectors. */
   readonly count: number;
@@ -42,39 +45,43 @@ export class ListDirectory {
   /** The number of the first page of each list, and then the number of pages. */
   readonly #firstPages: Int32Array;
   readonly #pageRows: number;
-  /** For each true neighbour of the sample queries, the number of vectors that are read to find it. Ascending. */
+  /** For each true neighbour of the sample queries, the number of rows that are read to find it. Ascending. */
   needed: readonly number[] = [];
 
   constructor(
     origin: readonly number[] | undefined,
     centroids: readonly VectorList[],
-    lengths: readonly number[],
+    { homes, lengths }: Pick<ListDirectory, 'homes' | 'lengths'>,
   ) {
     this.origin = origin;
     this.centroids = centroids;
     this.lengths = lengths;
-    this.count = lengths.reduce((sum, length) => sum + length, 0);
+    this.homes = homes;
+    this.count = homes.reduce((sum, length) => sum + length, 0);
     this.squares = Float64Array.from(centroids.flatMap(({ squares }) => [...squares]));
     this.#pageRows = pageRowsOf(centroids[0]?.rowBytes ?? 0);
     this.#firstPages = new Int32Array(lengths.length + 1);
-    for (const [list, length] of lengths.entries())
+    for (const [list, length] of homes.entries())
       this.#firstPages[list + 1] = this.#firstPages[list]! + Math.ceil(length / this.#pageRows);
   }
 
   static decode(bytes: Uint8Array, rowBytes: number): ListDirectory {
     const from = new ByteReader(bytes);
     const numbers = (): number[] => Array.from({ length: from.varint() }, () => from.f64());
-    const [origin, lengths, needed] = [numbers(), numbers(), numbers()];
+    const [origin, homes, lengths, needed] = [numbers(), numbers(), numbers(), numbers()];
     const centroids: VectorList[] = [];
     while (!from.isAtEnd) centroids.push(new VectorList(from.sized().slice(), rowBytes));
-    const directory = new ListDirectory(origin.length > 0 ? origin : undefined, centroids, lengths);
+    const directory = new ListDirectory(origin.length > 0 ? origin : undefined, centroids, {
+      homes,
+      lengths,
+    });
     directory.needed = needed;
     return directory;
   }
 
   encode(): Uint8Array {
     const out = new ByteWriter();
-    for (const numbers of [this.origin ?? [], this.lengths, this.needed]) {
+    for (const numbers of [this.origin ?? [], this.homes, this.lengths, this.needed]) {
       out.varint(numbers.length);
       for (const each of numbers) out.f64(each);
     }
@@ -96,7 +103,17 @@ export class ListDirectory {
 
   /** The greatest number of rows in a page of the list of a place. */
   pageRowsAt(place: number): number {
-    return Math.min(this.#pageRows, this.lengths[place >> rowBits]!);
+    return Math.min(this.#pageRows, this.homes[place >> rowBits]!);
+  }
+
+  /** Numbers the places at home with few gaps, unlike the places themselves. */
+  codeNumberOf(place: number): number {
+    return this.#firstPages[place >> rowBits]! * this.#pageRows + (place % rowsMax);
+  }
+
+  /** An upper bound of `codeNumberOf`. */
+  get codeNumberEnd(): number {
+    return this.pageCount * this.#pageRows;
   }
 
   centroidOf(list: number): Quantized {
@@ -105,7 +122,7 @@ export class ListDirectory {
   }
 
   get byteLength(): number {
-    const numbers = (this.origin?.length ?? 0) + 3 * this.lengths.length + this.needed.length;
+    const numbers = (this.origin?.length ?? 0) + 4 * this.lengths.length + this.needed.length;
     return this.centroids.reduce((sum, { byteLength }) => sum + byteLength, 8 * numbers);
   }
 
@@ -120,19 +137,25 @@ export class ListDirectory {
     return products;
   }
 
-  /** Returns a function that gives the numbers of the lists, the most promising first, and then undefined. */
-  listsNear(products: Float64Array, metric: Metric): () => number | undefined {
-    const heap = new ScoreHeap(undefined, products.length);
-    for (let i = 0; i < products.length; i++)
-      heap.push(i, -promiseOf(products[i]!, this.squares[i]!, metric));
-    return () => (heap.size > 0 ? heap.pop() : undefined);
+  /** Returns the numbers of the lists, the most promising first. */
+  listsNear(products: Float64Array, metric: Metric): BestFirst {
+    const { squares } = this;
+    // Each part but the last fills whole runs, so a position is the number of a list.
+    const lists = new BestFirst(products.length);
+    for (let first = 0; first < products.length; first += rowsMax) {
+      const count = Math.min(rowsMax, products.length - first);
+      for (let i = 0; i < count; i++)
+        scores[i] = promiseOf(products[first + i]!, squares[first + i]!, metric);
+      lists.add(scores, count);
+    }
+    return lists;
   }
 
   /**
-   * Returns the number of vectors to read for a recall. The sample queries are stored vectors, which are easier to
+   * Returns the number of rows to read for a recall. The sample queries are stored vectors, which are easier to
    * find than real queries, so they may miss only a fifth as many neighbours.
    */
-  vectorsFor(recall: number, wanted: number): number {
+  rowsFor(recall: number, wanted: number): number {
     const { needed } = this;
     const measured = needed[Math.floor((1 - (1 - recall) / 5) * needed.length)] ?? Infinity;
     return Math.max(measured * Math.sqrt(Math.max(1, wanted / measuredNearest)), 20 * wanted, 256);

@@ -1,18 +1,20 @@
 // One search of a vector segment on disk. It narrows the vectors down in three stages:
 //
-// 1. The centroids choose the lists, until these have as many vectors as the recall needs.
+// 1. The centroids choose the lists, until these have as many rows as the recall needs.
 // 2. The sketches of those lists give each vector a rough bound. Short vectors, and the few that a filter keeps, skip this.
+//    Only this stage sees the guests of a list; see `assignment.ts`.
 // 3. The 8-bit codes of the best ones give a close bound, until no rough bound is above the hits that are wanted.
 //
 // Storage then scores the hits by their records.
 import type { Cached, Pause, Reads, SegmentBlocks, SlotHit, SlotSet } from '@themisdb/storage';
 import { rowsMax } from './arena.ts';
+import type { BestFirst } from './best-first.ts';
 import { Candidates } from './candidates.ts';
 import { noPlace, rowBits, section, type ListDirectory } from './list-directory.ts';
 import { metricOf, type Metric } from './metric.ts';
 import { likelyScore, quantize, ScoreBounds, type Quantized } from './quantization.ts';
 import { Ranking } from './ranking.ts';
-import { hasSketches, SketchTarget } from './sketches.ts';
+import { hasSketches, SketchList, SketchTarget } from './sketches.ts';
 import { listLengthMax, VectorList } from './vector-list.ts';
 import type { VectorSearch } from './vector-search.ts';
 
@@ -36,7 +38,7 @@ interface KeptVectors extends Cached {
 }
 
 /** The places in list n are those from `starts[n]` to `starts[n + 1]`. */
-interface PlacesByList {
+interface PlacesByList extends Cached {
   readonly starts: Int32Array;
   readonly places: Int32Array;
 }
@@ -76,23 +78,26 @@ export class ListSearch {
     const directory = this.#directory;
     const { recall, wanted } = this.#search;
     const { few, at } = this.#visible;
-    const budget = directory.vectorsFor(recall, wanted);
+    const budget = directory.rowsFor(recall, wanted);
     if (few && at !== undefined && few.length < Math.min(budget, readBytes / this.#rowBytes)) {
       for (const list of yield* this.#keptBy(few, at)) this.#rank(list, list.length);
       return yield* this.#best(Infinity);
     }
-    this.#filtered = few && (yield* this.#placesByList(few));
     const share = few === undefined ? 1 : few.length / directory.count;
     if (hasSketches(this.#rowBytes) && share * sketchesPerCode > 1)
       this.#sketched = {
         target: new SketchTarget(this.#target, !this.#metric.isSimilarity, recall),
-        // The last list that is read can exceed the budget.
-        candidates: new Candidates(Math.min(Math.ceil(budget / share) + rowsMax, directory.count)),
+        // The last list exceeds the budget, and each list is padded.
+        candidates: new Candidates(directory, 1.25 * Math.min(budget / share, 2 * directory.count)),
       };
+    this.#filtered = few && (yield* this.#placesByList(few, at));
+    const products = directory.productsWith(this.#target);
+    const nearest = directory.listsNear(products, this.#metric);
     try {
-      yield* this.#rounds(budget);
+      yield* this.#rounds(nearest, products, budget);
     } finally {
       this.#sketched?.candidates.close();
+      nearest.close();
     }
   }
 
@@ -100,18 +105,16 @@ export class ListSearch {
    * Only the vectors that a filter keeps count, so it makes the search read further. If the reader continues, each later
    * round reads four times as many.
    */
-  *#rounds(budget: number): Hits {
+  *#rounds(nearest: BestFirst, products: Float64Array, budget: number): Hits {
     const directory = this.#directory;
-    const products = directory.productsWith(this.#target);
-    const nextList = directory.listsNear(products, this.#metric);
-    let list = nextList();
+    let list = nearest.take();
     for (let read = 0, size = this.#search.firstHits; list !== undefined; budget *= 4, size *= 4) {
       while (list !== undefined && read < budget) {
         const lists: number[] = [];
         for (
           let bytes = 0;
           list !== undefined && read < budget && bytes < readBytes;
-          list = nextList()
+          list = nearest.take()
         ) {
           const rows = this.#rowsKeptIn(list);
           if (rows > 0) lists.push(list);
@@ -141,11 +144,12 @@ export class ListSearch {
     if (this.#sketched !== undefined) {
       const { target, candidates } = this.#sketched;
       const { lengths, squares } = this.#directory;
-      const sketches = yield* this.#blocks.cached(section.sketches, lists, (bytes) => bytes);
+      const decode = (bytes: Uint8Array): SketchList => new SketchList(bytes, this.#rowBytes);
+      const sketches = yield* this.#blocks.cached(section.sketches, lists, decode);
       target.load();
       lists.forEach((list, i) => {
         const bounds = target.bounds(sketches[i]!, products[list]!, squares[list]!);
-        candidates.add(list, bounds, lengths[list]!, this.#placesKeptIn(list));
+        candidates.add(sketches[i]!.homes, bounds, lengths[list]!, this.#placesKeptIn(list));
       });
     } else if (this.#filtered === undefined) {
       // Without sketches, each list is one page.
@@ -182,13 +186,13 @@ export class ListSearch {
     const candidates = this.#sketched?.candidates;
     if (candidates === undefined) return Math.min(ranking.left, wanted);
     for (let unpaused = 0; ;) {
-      const bound = candidates.best();
+      const bound = candidates.best;
       const ready = ranking.countFrom(bound);
       if (ready >= wanted || bound === -Infinity) return ready;
       const count = Math.max(candidatesMin, wanted, ranking.left >> 2);
-      const places = candidates.take(Math.min(count, listLengthMax(this.#rowBytes)));
-      yield* this.#rankPlaces(places);
-      if ((unpaused += places.length) < listLengthMax(this.#rowBytes)) continue;
+      const taken = Math.min(count, listLengthMax(this.#rowBytes));
+      yield* this.#rankPlaces(candidates.take(taken));
+      if ((unpaused += taken) < listLengthMax(this.#rowBytes)) continue;
       unpaused = 0;
       yield;
     }
@@ -249,7 +253,7 @@ export class ListSearch {
     const key = `kept ${at}`;
     const known = cache.get(key) as KeptVectors | undefined;
     if (known !== undefined) return known.lists;
-    const { places } = yield* this.#placesByList(slots);
+    const { places } = yield* this.#placesByList(slots, undefined);
     const lists: VectorList[] = [];
     for (const some of this.#portionsOf(places)) {
       const list = VectorList.withLength(some.length, this.#rowBytes);
@@ -273,23 +277,36 @@ export class ListSearch {
     return this.#blocks.cached(section.pages, numbers, decode);
   }
 
-  *#placesByList(slots: Int32Array): Reads<PlacesByList> {
+  /** Includes the places of guests if the search reads sketches. Caches the result if the filter has a key `at`. */
+  *#placesByList(slots: Int32Array, at: number | undefined): Reads<PlacesByList> {
+    const { cache } = this.#blocks;
+    const key = at === undefined ? undefined : `places ${at}`;
+    const known = key === undefined ? undefined : (cache.get(key) as PlacesByList | undefined);
+    if (known !== undefined) return known;
     const decode = ({ buffer }: Uint8Array): Int32Array => new Int32Array(buffer);
-    const [places] = yield* this.#blocks.cached(section.head, [1], decode);
-    return groupByList(slots, places!, this.#directory.lengths.length);
+    const tables = yield* this.#blocks.cached(section.head, this.#sketched ? [1, 2] : [1], decode);
+    const grouped = groupByList(slots, tables, this.#directory.lengths.length);
+    if (key !== undefined) cache.set(key, grouped);
+    return grouped;
   }
 }
 
-/** A counting sort. */
-function groupByList(slots: Int32Array, bySlot: Int32Array, lists: number): PlacesByList {
+/** A counting sort. Each table has a place for each slot. */
+function groupByList(
+  slots: Int32Array,
+  tables: readonly Int32Array[],
+  lists: number,
+): PlacesByList {
   const starts = new Int32Array(lists + 2);
-  for (let i = 0; i < slots.length; i++)
-    if (bySlot[slots[i]!] !== noPlace) starts[(bySlot[slots[i]!]! >> rowBits) + 2]!++;
+  for (const bySlot of tables)
+    for (let i = 0; i < slots.length; i++)
+      if (bySlot[slots[i]!] !== noPlace) starts[(bySlot[slots[i]!]! >> rowBits) + 2]!++;
   for (let list = 2; list < starts.length; list++) starts[list]! += starts[list - 1]!;
   const places = new Int32Array(starts[lists + 1]!);
-  for (let i = 0; i < slots.length; i++) {
-    const place = bySlot[slots[i]!]!;
-    if (place !== noPlace) places[starts[(place >> rowBits) + 1]!++] = place;
-  }
-  return { starts, places };
+  for (const bySlot of tables)
+    for (let i = 0; i < slots.length; i++) {
+      const place = bySlot[slots[i]!]!;
+      if (place !== noPlace) places[starts[(place >> rowBits) + 1]!++] = place;
+    }
+  return { starts, places, byteLength: starts.byteLength + places.byteLength };
 }

@@ -9,9 +9,9 @@
 // The term in parentheses is stored as the offset, so one set of tables for s·q serves all lists. The error of the
 // estimate is about normal, with a standard deviation of 0.6 f |q − c|.
 import { Prng } from '@themisdb/base';
-import { sharedArena } from './arena.ts';
+import { rowsMax, sharedArena } from './arena.ts';
 import type { Quantized } from './quantization.ts';
-import type { VectorList } from './vector-list.ts';
+import { listLengthMax } from './vector-list.ts';
 
 /** The kernel estimates this many vectors at once. A group has byte 0 of all signs, then byte 1, …, the offsets, and the factors. */
 const groupRows = 16;
@@ -24,18 +24,69 @@ export function hasSketches(rowBytes: number): boolean {
   return rowBytes >= 128;
 }
 
-/** Returns the sketches of a list, as they are stored. */
-export function sketchesOf(list: VectorList, centroid: Quantized, isDistance: boolean): Uint8Array {
-  const { rowBytes, length } = list;
-  const signBytes = (groupRows * rowBytes) / 8;
-  const groupBytes = signBytes + 2 * 4 * groupRows;
-  const bytes = new Uint8Array(Math.ceil(length / groupRows) * groupBytes);
-  const floats = new Float32Array(bytes.buffer);
-  const centre = rotate(centroid, new Float64Array(rowBytes));
-  const vector = new Float64Array(rowBytes);
-  for (let row = 0; row < length; row++) {
-    rotate(list.at(row), vector);
-    const group = Math.floor(row / groupRows) * groupBytes;
+/** The greatest number of sketches in a list. They fit into a block of the arena. */
+export function sketchesMax(rowBytes: number): number {
+  return Math.min(rowsMax, 4 * listLengthMax(rowBytes));
+}
+
+function signBytesOf(rowBytes: number): number {
+  return (groupRows * rowBytes) / 8;
+}
+
+function groupBytesOf(rowBytes: number): number {
+  return signBytesOf(rowBytes) + 2 * 4 * groupRows;
+}
+
+/** The sketches of a list in one buffer, which is also their format on disk. */
+export class SketchList {
+  readonly groups: Uint8Array;
+  /** For each row, the place where the vector is at home, and has its code. */
+  readonly homes: Int32Array;
+
+  /** @param bytes Must begin at the start of its buffer. */
+  constructor(bytes: Uint8Array, rowBytes: number) {
+    const count = bytes.length / (groupBytesOf(rowBytes) + 4 * groupRows);
+    this.groups = bytes.subarray(0, count * groupBytesOf(rowBytes));
+    this.homes = new Int32Array(bytes.buffer, this.groups.length, count * groupRows);
+  }
+
+  get byteLength(): number {
+    return this.groups.length + this.homes.byteLength + 300;
+  }
+}
+
+/** Scratch space for a rotated vector. */
+let rotated = new Float64Array(0);
+
+/** Fills the bytes of a `SketchList`. */
+export class SketchWriter {
+  readonly bytes: Uint8Array;
+  readonly #homes: Int32Array;
+  readonly #floats: Float32Array;
+  readonly #centre: Float64Array;
+  readonly #isDistance: boolean;
+
+  constructor(length: number, centroid: Quantized, isDistance: boolean) {
+    const rowBytes = centroid.numbers.length;
+    const count = Math.ceil(length / groupRows);
+    this.bytes = new Uint8Array(count * (groupBytesOf(rowBytes) + 4 * groupRows));
+    this.#homes = new SketchList(this.bytes, rowBytes).homes;
+    this.#floats = new Float32Array(this.bytes.buffer);
+    this.#centre = rotate(centroid, new Float64Array(rowBytes));
+    this.#isDistance = isDistance;
+  }
+
+  get byteLength(): number {
+    return this.bytes.length + this.#centre.byteLength;
+  }
+
+  set(row: number, code: Quantized, home: number): void {
+    const { bytes } = this;
+    const centre = this.#centre;
+    const rowBytes = centre.length;
+    if (rotated.length !== rowBytes) rotated = new Float64Array(rowBytes);
+    const vector = rotate(code, rotated);
+    const group = Math.floor(row / groupRows) * groupBytesOf(rowBytes);
     const lane = row % groupRows;
     let restByRest = 0;
     let restByCentre = 0;
@@ -53,11 +104,11 @@ export function sketchesOf(list: VectorList, centroid: Quantized, isDistance: bo
     const factor = signsByRest === 0 ? 0 : restByRest / signsByRest;
     const offset = restByCentre - factor * signsByCentre;
     // The score of a distance is 2 x·q − |x|² − |q|².
-    const at = (group + signBytes) / 4 + lane;
-    floats[at] = isDistance ? 2 * offset - list.squares[row]! : offset;
-    floats[at + groupRows] = isDistance ? 2 * factor : factor;
+    const at = (group + signBytesOf(rowBytes)) / 4 + lane;
+    this.#floats[at] = this.#isDistance ? 2 * offset - code.square : offset;
+    this.#floats[at + groupRows] = this.#isDistance ? 2 * factor : factor;
+    this.#homes[row] = home;
   }
-  return bytes;
 }
 
 /** A query, prepared for comparison with sketches. */
@@ -79,7 +130,7 @@ export class SketchTarget {
     this.#square = target.square;
     this.#isDistance = isDistance;
     // Only a small part of the misses that the recall allows is then due to the sketches.
-    this.#deviations = Math.sqrt(-1.75 * Math.log(1 - recall));
+    this.#deviations = Math.sqrt(-1.25 * Math.log(1 - recall));
     const query = rotate(target, new Float64Array(length));
     let total = 0;
     let widest = 0;
@@ -107,13 +158,13 @@ export class SketchTarget {
    * @param product The inner product of the query and the centroid of the list.
    * @param square The squared norm of that centroid.
    */
-  bounds(sketches: Uint8Array, product: number, square: number): Float32Array {
+  bounds({ groups }: SketchList, product: number, square: number): Float32Array {
     const squaredDistance = Math.max(0, this.#square - 2 * product + square);
     const roundingVariance = ((this.#rowBytes / 4) * this.#unit ** 2) / 12;
     const deviation = Math.sqrt(errorPerDistance ** 2 * squaredDistance + roundingVariance);
     const base = this.#isDistance ? 2 * product - this.#square : product;
     const shift = this.#lowest + this.#deviations * deviation;
-    return sharedArena().estimate(sketches, this.#rowBytes, base + underflow, this.#unit, shift);
+    return sharedArena().estimate(groups, this.#rowBytes, base + underflow, this.#unit, shift);
   }
 }
 

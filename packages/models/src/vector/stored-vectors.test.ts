@@ -1,10 +1,11 @@
 import { objectFrom, Prng, type Value } from '@themisdb/base';
 import { parseAttributePath, type IndexInfo } from '@themisdb/catalog';
 import type { SegmentIndex, SlotHit, SlotSet, StoredRecord } from '@themisdb/storage';
-import { sampleByEffort } from '@themisdb/testing/effort';
+import { longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
 import { hitsIn, writeSegment } from '../testing/segments.ts';
 import { section } from './list-directory.ts';
+import { cosine } from './measures.ts';
 import { metrics } from './metric.ts';
 import { vectorIndex } from './vector-index.ts';
 
@@ -132,6 +133,55 @@ describe.each([20, 128])('a segment with %i components', (dimension) => {
     expect(new Set(batches.flat().map(({ slot }) => slot)).size).toBe(2500);
     expect(Math.max(...batches.map(({ length }) => length))).toBeLessThanOrEqual(1024);
   });
+
+  test('gives each vector once if full lists are continued, with guests among their rows', () => {
+    const vectors = Array.from({ length: 3000 }, (_, i) => filled(i % 3 === 0 ? 1 : 5));
+    const slots = batchesOf(vectors).flatMap((batch) => batch.map(({ slot }) => slot));
+    expect(slots.slice(0, 1000).filter((slot) => slot % 3 !== 0)).toEqual([]);
+    expect(slots.sort((a, b) => a - b)).toEqual([...vectors.keys()]);
+  });
+});
+
+describe('a large segment', () => {
+  const dimension = 128;
+  const prng = new Prng(7);
+  // Like the embedding of a text, each vector is the sum of a few words, so it belongs to several clusters at once.
+  const words = Array.from({ length: 3000 }, () =>
+    Array.from({ length: dimension }, () => prng.float() - 0.5),
+  );
+  const word = (): readonly number[] => words[Math.floor(words.length ** prng.float())]!;
+  const text = (): number[] =>
+    [word(), word(), word()].reduce<number[]>(
+      (sum, each) => sum.map((number, i) => number + each[i]!),
+      Array<number>(dimension).fill(0),
+    );
+
+  test(
+    'has grouped centroids, and reaches the recall with a small part of its sketches',
+    longTest,
+    () => {
+      const vectors = Array.from({ length: 40_000 }, text);
+      const index = merged(infoOf('cosine', dimension), [vectors]);
+      const all = slotsWhere(vectors.length, () => true);
+      const queries = 30;
+      let found = 0;
+      reads.length = 0;
+      for (let i = 0; i < queries; i++) {
+        const query = text();
+        const first = hitsIn(index.search({ query, wanted: 10 }, all))
+          .next()
+          .value!.slice(0, 12);
+        const scores = Float64Array.from(vectors, (vector) => cosine(vector, query));
+        const tenth = scores.toSorted().at(-10)!;
+        found += Math.min(10, first.filter(({ slot }) => scores[slot]! >= tenth).length);
+      }
+      const lists = reads.filter((read) => read.section === section.sketches);
+      const sketches = lists.reduce((sum, { bytes }) => sum + bytes, 0) / (dimension / 8 + 12);
+      expect(found / queries / 10).toBeGreaterThanOrEqual(0.95);
+      // Without guests, it would need over three quarters as many sketches as there are vectors.
+      expect(sketches / queries).toBeLessThan(vectors.length / 2);
+    },
+  );
 });
 
 describe('a search by sketches', () => {

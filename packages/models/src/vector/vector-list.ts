@@ -1,8 +1,10 @@
 import type { Reads } from '@themisdb/storage';
 import { blockBytes, rowsMax, sharedArena } from './arena.ts';
 import type { Quantized } from './quantization.ts';
+import type { ScoreHeap } from './score-heap.ts';
 
 const headerBytes = 3 * 8 + 4;
+const sharedScores = new Float64Array(rowsMax);
 
 /** The number of vectors that the kernel can compare in one call. */
 export function listLengthMax(rowBytes: number): number {
@@ -127,6 +129,19 @@ export class VectorList {
     for (let row = 0; row < count; row++) {
       const product = products[row]! * scales[row]! * scale;
       scores[row] = isDistance ? 2 * product - squares[row]! - square : product;
+    }
+  }
+
+  /** Adds the slots of the loaded vectors to a heap, which keeps the `count` with the best scores of `compare`. */
+  keepNearest(target: Quantized, isDistance: boolean, nearest: ScoreHeap, count: number): void {
+    const scores = sharedScores;
+    this.compare(target, isDistance, scores);
+    let least = nearest.size < count ? -Infinity : nearest.lowest;
+    for (let row = 0; row < this.length; row++) {
+      if (scores[row]! <= least) continue;
+      nearest.push(this.slots[row]!, scores[row]!);
+      if (nearest.size > count) nearest.pop();
+      if (nearest.size === count) least = nearest.lowest;
     }
   }
 }

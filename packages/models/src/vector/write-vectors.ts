@@ -3,15 +3,16 @@
 //
 // The vectors need not fit in memory, because each step reads the sources again:
 // 1. Draw a sample, and find the centroids by k-means.
-// 2. Assign each vector to a list. Meanwhile, find the true neighbours of some sample queries.
-// 3. Measure how many vectors a search has to read to find those neighbours.
+// 2. Assign each vector to its lists (`assignment.ts`). Meanwhile, find the true neighbours of some sample queries.
+// 3. Measure how many rows a search has to read to find those neighbours.
 // 4. Collect and write as many lists at a time as the memory allows, each with its sketches.
 import { Prng } from '@themisdb/base';
 import type { Reads, SegmentOutput } from '@themisdb/storage';
 import { rowsMax } from './arena.ts';
-import { kMeans, nearestCentroids } from './k-means.ts';
+import { Assignment } from './assignment.ts';
+import { kMeans } from './k-means.ts';
 import {
-  ListDirectory,
+  type ListDirectory,
   measuredNearest,
   noPlace,
   pageRowsOf,
@@ -21,13 +22,12 @@ import {
 import type { Metric } from './metric.ts';
 import { quantize, rowBytesOf, type Quantized } from './quantization.ts';
 import { ScoreHeap } from './score-heap.ts';
-import { hasSketches, sketchesOf } from './sketches.ts';
-import { listLengthMax, listsOf, VectorList, type VectorContents } from './vector-list.ts';
+import { hasSketches, SketchWriter } from './sketches.ts';
+import { listLengthMax, VectorList, type VectorContents } from './vector-list.ts';
 
 const sampledPerCentroid = 16;
 const queriesMax = 200;
 const bufferBytesMin = 2 ** 20;
-const scores = new Float64Array(rowsMax);
 
 export interface VectorInput extends VectorContents {
   readonly newSlots: Int32Array;
@@ -36,7 +36,14 @@ export interface VectorInput extends VectorContents {
 interface SampleQuery {
   readonly vector: Quantized;
   readonly slot: number;
+  /** Usually includes the query itself. */
   readonly nearest: ScoreHeap;
+}
+
+/** A list in memory, until it is written. */
+interface OpenList {
+  readonly codes: VectorList;
+  readonly sketches: SketchWriter | undefined;
 }
 
 /** Writes one vector segment. The top of this file describes the steps. */
@@ -46,8 +53,7 @@ export class VectorWriter {
   readonly #metric: Metric;
   readonly #rowBytes: number;
   readonly #origin: readonly number[] | undefined;
-  readonly #bufferRows: number;
-  readonly #places: Int32Array;
+  readonly #bufferBytes: number;
 
   constructor(
     inputs: readonly VectorInput[],
@@ -60,51 +66,37 @@ export class VectorWriter {
     this.#rowBytes = rowBytesOf(dimension);
     // The vectors of the largest source are not quantized again.
     this.#origin = inputs.toSorted((a, b) => b.count - a.count)[0]!.origin;
-    this.#bufferRows = Math.max(out.memoryBytes, bufferBytesMin) / (this.#rowBytes + 32);
-    this.#places = new Int32Array(out.count).fill(noPlace);
+    this.#bufferBytes = Math.max(out.memoryBytes, bufferBytesMin);
   }
 
   *write(): Reads<void> {
     const { centroids, queries } = yield* this.#train();
-    const directory = yield* this.#assign(centroids, queries);
-    yield* this.#measure(directory, queries);
+    const assignment = yield* this.#assign(centroids, queries);
+    const directory = assignment.finish(this.#origin);
+    yield* this.#measure(directory, assignment, queries);
     yield* this.#out.put(section.head, 0, directory.encode());
-    yield* this.#out.put(section.head, 1, new Uint8Array(this.#places.buffer));
-    const { lengths } = directory;
-    for (let first = 0; first < lengths.length;) {
-      const lists: VectorList[] = [];
-      for (let rows = 0; rows < this.#bufferRows && first + lists.length < lengths.length;) {
-        lists.push(VectorList.withLength(lengths[first + lists.length]!, this.#rowBytes));
-        rows += lists.at(-1)!.length;
-      }
-      yield* this.#collect(first, lists);
+    yield* this.#out.put(section.head, 1, new Uint8Array(assignment.homes.buffer));
+    if (hasSketches(this.#rowBytes))
+      yield* this.#out.put(section.head, 2, new Uint8Array(assignment.guests.buffer));
+    for (let first = 0; first < directory.lengths.length;) {
+      const lists = yield* this.#open(directory, first);
+      yield* this.#collect(assignment, first, lists);
       for (const list of lists) yield* this.#put(directory, first++, list);
     }
   }
 
-  *#put(directory: ListDirectory, number: number, list: VectorList): Reads<void> {
-    const pageRows = pageRowsOf(this.#rowBytes);
-    for (let row = 0; row < list.length; row += pageRows) {
-      const page = directory.pageOf((number << rowBits) | row);
-      yield* this.#out.put(section.pages, page, list.slice(row, pageRows).bytes);
-    }
-    if (!hasSketches(this.#rowBytes)) return;
-    const sketches = sketchesOf(list, directory.centroidOf(number), !this.#metric.isSimilarity);
-    yield* this.#out.put(section.sketches, number, sketches);
-    yield;
-  }
-
   *#train(): Reads<{ readonly centroids: Quantized[]; readonly queries: SampleQuery[] }> {
     const stored = this.#inputs.reduce((sum, { count }) => sum + count, 0);
-    const count = Math.ceil(2 * Math.sqrt(Math.min(stored, this.#out.count)));
-    const size = queriesMax + Math.ceil(Math.min(count * sampledPerCentroid, this.#bufferRows / 2));
+    const count = centroidsFor(Math.min(stored, this.#out.count));
+    const sampledMax = this.#bufferBytes / (this.#rowBytes + 32) / 2;
+    const size = queriesMax + Math.ceil(Math.min(count * sampledPerCentroid, sampledMax));
     // Reservoir sampling, in the variant that also shuffles.
     const random = new Prng(stored);
     const sample: Omit<SampleQuery, 'nearest'>[] = [];
     let seen = 0;
     yield* this.#eachList((list) => {
       list.slots.forEach((slot, row) => {
-        const at = slot < 0 ? size : random.below(++seen);
+        const at = random.below(++seen);
         if (at >= size) return;
         if (sample.length < size) sample.push(sample[at]!);
         const { numbers, scale, square } = list.at(row);
@@ -120,91 +112,116 @@ export class VectorWriter {
     return { centroids, queries };
   }
 
-  /** A list that is full is continued by another one with the same centroid. */
-  *#assign(centroids: readonly Quantized[], queries: readonly SampleQuery[]): Reads<ListDirectory> {
-    const packed = listsOf(centroids, this.#rowBytes);
-    const lengthMax = listLengthMax(this.#rowBytes);
-    const openLists = new Int32Array(centroids.length).fill(-1);
-    const ofLists: Quantized[] = [];
-    const lengths: number[] = [];
-    const [places, isDistance] = [this.#places, !this.#metric.isSimilarity];
-    yield* this.#eachList(function* (list) {
-      const rows = [...list.slots.keys()].filter((row) => list.slots[row]! >= 0);
-      const vectors = rows.map((row) => list.at(row));
-      for (const [i, centroid] of (yield* nearestCentroids(packed, vectors)).entries()) {
-        if ((lengths[openLists[centroid]!] ?? lengthMax) === lengthMax) {
-          openLists[centroid] = lengths.push(0) - 1;
-          ofLists.push(centroids[centroid]!);
-        }
-        const number = openLists[centroid]!;
-        places[list.slots[rows[i]!]!] = (number << rowBits) | lengths[number]!++;
-      }
+  *#assign(centroids: readonly Quantized[], queries: readonly SampleQuery[]): Reads<Assignment> {
+    const assignment = new Assignment(centroids, this.#rowBytes, this.#out.count);
+    const isDistance = !this.#metric.isSimilarity;
+    yield* this.#eachList((list) => {
       list.load();
-      for (const query of queries) keepNearest(query, list, isDistance);
+      for (const { vector, nearest } of queries)
+        list.keepNearest(vector, isDistance, nearest, measuredNearest + 1);
+      return assignment.add(list);
     });
-    return new ListDirectory(this.#origin, listsOf(ofLists, this.#rowBytes), lengths);
+    return assignment;
   }
 
-  *#measure(directory: ListDirectory, queries: readonly SampleQuery[]): Reads<void> {
+  *#measure(
+    directory: ListDirectory,
+    { homes, guests }: Assignment,
+    queries: readonly SampleQuery[],
+  ): Reads<void> {
     const needed: number[] = [];
     const readBy = new Float64Array(directory.lengths.length);
-    for (const { vector, nearest } of queries) {
-      const next = directory.listsNear(directory.productsWith(vector), this.#metric);
-      for (let list = next(), read = 0; list !== undefined; list = next())
+    const readFor = (place: number = noPlace): number =>
+      place === noPlace ? Infinity : readBy[place >> rowBits]!;
+    for (const { vector, slot, nearest } of queries) {
+      const lists = directory.listsNear(directory.productsWith(vector), this.#metric);
+      for (let list = lists.take(), read = 0; list !== undefined; list = lists.take())
         readBy[list] = read += directory.lengths[list]!;
-      while (nearest.size > 0) needed.push(readBy[this.#places[nearest.pop()]! >> rowBits]!);
-      if (needed.length % 100 === 0) yield;
+      lists.close();
+      while (nearest.size > 0) {
+        const other = nearest.pop();
+        if (other !== slot) needed.push(Math.min(readFor(homes[other]), readFor(guests[other])));
+      }
+      yield;
     }
     directory.needed = needed.sort((a, b) => a - b);
   }
 
+  /** Allocates as many lists as the memory allows, from number `first` on. */
+  *#open(directory: ListDirectory, first: number): Reads<OpenList[]> {
+    const { homes, lengths } = directory;
+    const isDistance = !this.#metric.isSimilarity;
+    const lists: OpenList[] = [];
+    for (let i = first, bytes = 0; i < lengths.length && bytes < this.#bufferBytes; i++) {
+      const codes = VectorList.withLength(homes[i]!, this.#rowBytes);
+      const sketches = hasSketches(this.#rowBytes)
+        ? new SketchWriter(lengths[i]!, directory.centroidOf(i), isDistance)
+        : undefined;
+      bytes += codes.byteLength + (sketches?.byteLength ?? 0);
+      if (lists.push({ codes, sketches }) % 64 === 0) yield;
+    }
+    return lists;
+  }
+
   /** Fills the lists from number `first` on. */
-  #collect(first: number, lists: readonly VectorList[]): Reads<void> {
+  #collect({ homes, guests }: Assignment, first: number, lists: readonly OpenList[]): Reads<void> {
+    const listAt = (place: number): OpenList | undefined => lists[(place >> rowBits) - first];
     return this.#eachList((list) => {
       list.slots.forEach((slot, row) => {
-        const place = slot < 0 ? noPlace : this.#places[slot]!;
-        if (place !== noPlace)
-          lists[(place >> rowBits) - first]?.set(
-            place % rowsMax,
-            list.at(row),
-            slot,
-            list.steps[row],
-          );
+        const home = homes[slot]!;
+        listAt(home)?.codes.copy(home % rowsMax, list, row);
+        for (const place of [home, guests[slot] ?? noPlace])
+          listAt(place)?.sketches?.set(place % rowsMax, list.at(row), home);
       });
     });
   }
 
-  /** Visits all vectors, relative to the new origin. Their slots are those of the new segment, or -1. */
+  *#put(directory: ListDirectory, number: number, { codes, sketches }: OpenList): Reads<void> {
+    const pageRows = pageRowsOf(this.#rowBytes);
+    for (let row = 0; row < codes.length; row += pageRows) {
+      const page = directory.pageOf((number << rowBits) | row);
+      yield* this.#out.put(section.pages, page, codes.slice(row, pageRows).bytes);
+    }
+    if (sketches !== undefined) yield* this.#out.put(section.sketches, number, sketches.bytes);
+  }
+
+  /**
+   * Visits the vectors of the new segment, with their new slots and relative to the new origin. The list is overwritten
+   * after each visit.
+   */
   *#eachList(visit: (list: VectorList) => Reads<void> | void): Reads<void> {
-    let rows = 0;
+    const batch = VectorList.withLength(listLengthMax(this.#rowBytes), this.#rowBytes);
+    let filled = 0;
+    let unpaused = 0;
     for (const input of this.#inputs) {
       const shift = differenceOf(input.origin, this.#origin);
       const next = input.lists();
       for (let list = yield* next(); list !== undefined; list = yield* next()) {
-        list.slots.set(list.slots.map((slot) => input.newSlots[slot]!));
         if (shift !== undefined) move(list, shift);
-        yield* visit(list) ?? [];
-        if ((rows += list.length) < listLengthMax(this.#rowBytes)) continue;
-        rows = 0;
+        for (let row = 0; row < list.length; row++) {
+          const slot = input.newSlots[list.slots[row]!]!;
+          if (slot < 0) continue;
+          batch.copy(filled, list, row);
+          batch.slots[filled++] = slot;
+          if (filled < batch.length) continue;
+          yield* visit(batch) ?? [];
+          filled = 0;
+        }
+        if ((unpaused += list.length) < batch.length) continue;
+        unpaused = 0;
         yield;
       }
     }
+    if (filled > 0) yield* visit(batch.slice(0, filled)) ?? [];
   }
 }
 
-function keepNearest(
-  { vector, slot, nearest }: SampleQuery,
-  list: VectorList,
-  isDistance: boolean,
-): void {
-  list.compare(vector, isDistance, scores);
-  let least = nearest.size < measuredNearest ? -Infinity : nearest.lowest;
-  for (let row = 0; row < list.length; row++) {
-    if (scores[row]! <= least || list.slots[row]! < 0 || list.slots[row] === slot) continue;
-    nearest.push(list.slots[row]!, scores[row]!);
-    if (nearest.size > measuredNearest) nearest.pop();
-    if (nearest.size === measuredNearest) least = nearest.lowest;
-  }
+/**
+ * More lists fit the vectors better, so a search reads fewer rows, but it compares the query with every centroid. This
+ * number balances the two on embeddings: about 700 for 30,000 vectors, and 7,500 for a million.
+ */
+function centroidsFor(vectors: number): number {
+  return Math.ceil(0.75 * Math.cbrt(vectors) ** 2);
 }
 
 /** Returns undefined if the origins are equal. */

@@ -125,11 +125,16 @@ export function variantOf(original: Case, suffix: string): Case {
   return { ...original, what: `${original.what}, ${suffix}`, sql: `${original.sql} -- ${suffix}` };
 }
 
-/** Compares cases as the reader of `tenantPolicy`, and then on four shards. */
+/**
+ * Compares cases as the reader of `tenantPolicy`, and then on four shards.
+ * @param compareOn Measures some cases on a system and on the peer.
+ */
 export async function* compareVariants(
   context: Context,
   { own, peer, startSharded }: { own: System; peer: System; startSharded(): Promise<System> },
   cases: readonly Case[],
+  compareOn = (system: System, some: readonly Case[]): AsyncIterable<Result> =>
+    compare(context, system, () => peer, some),
 ): AsyncIterable<Result> {
   const named = (suffix: string): Case[] =>
     chosen(
@@ -140,10 +145,10 @@ export async function* compareVariants(
     await system.query(`SET request.jwt.claims = '{"tenant": 1}'`);
     await system.query('SET ROLE reader');
   }
-  yield* compare(context, own, () => peer, named('under a policy'));
-  await peer.query('RESET ROLE');
+  yield* compareOn(own, named('under a policy'));
+  for (const system of [own, peer]) await system.query('RESET ROLE');
   const sharded = named('4 shards');
-  if (sharded.length > 0) yield* compare(context, await startSharded(), () => peer, sharded);
+  if (sharded.length > 0) yield* compareOn(await startSharded(), sharded);
 }
 
 /** Opens a connection that prepares its statements. */

@@ -7,6 +7,7 @@ import {
   connect,
   copy,
   executionsMax,
+  loadCosts,
   measure,
   writeCsv,
   type Case,
@@ -48,7 +49,7 @@ export const largeVectorIndex: Workload = comparison(
     title:
       'searches in a large vector index, beside pgvector, and with a cache of under a quarter of its size',
     // The cache takes some thousands of searches to fill.
-    defaults: { rows: 385_000, seconds: 25 },
+    defaults: { rows: 385_000, seconds: 20 },
   },
   async function* (context, systems) {
     const all = definitions();
@@ -65,6 +66,7 @@ export const largeVectorIndex: Workload = comparison(
     };
     const own = await systems.themis(setup);
     const peer = await systems.postgres('pgvector', setup);
+    yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
     yield* compareNearest(context, own, peer, [{ ...search, what: 'ten nearest, cached' }]);
     yield* withBothCaches(context, own, search);
   },

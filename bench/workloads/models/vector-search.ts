@@ -10,6 +10,7 @@ import {
   agreement,
   chosen,
   compare,
+  compareVariants,
   comparison,
   copy,
   executionsMax,
@@ -23,10 +24,11 @@ import {
 } from './comparison.ts';
 
 const nearest = 'ORDER BY e <=> $1';
+const byTopic = 'one topic, 6 %';
 const clauses = {
   'second sort key': `${nearest}, id`,
   'within a distance': `WHERE e <=> $1 < 0.4 ${nearest}`,
-  'one topic, 6 %': `WHERE topic = 5 ${nearest}`,
+  [byTopic]: `WHERE topic = 5 ${nearest}`,
   'range, 1 %': `WHERE price < 1 ${nearest}`,
   'LIKE, 5 %': `WHERE title LIKE '%er' ${nearest}`,
 };
@@ -48,24 +50,31 @@ export const vectorSearch: Workload = comparison(
     yield* loadCosts('COPY of a vector', '\\copy', context.rows, [own, peer]);
     yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
     const plain: Case = { what: 'ten nearest', sql: searchBy(nearest), runs };
+    const others = Object.entries(clauses).map(([what, clause]) => ({
+      what,
+      sql: searchBy(clause),
+      runs,
+    }));
+    const exact: Case = { what: 'exact search', sql: exactly(plain.sql), runs, agreementMin: 0.99 };
     const variant = (name: string): Case => variantOf(plain, name);
-    yield* compareNearest(context, own, peer, [
+    const compareOn = async function* (
+      system: System,
+      cases: readonly Case[],
+    ): AsyncIterable<Result> {
+      for (const each of cases)
+        yield* each.what.startsWith(exact.what)
+          ? compare(context, system, () => peer, [each])
+          : compareNearest(context, system, peer, [each]);
+    };
+    yield* compareOn(own, [
       plain,
-      ...Object.entries(clauses).map(([what, clause]) => ({ what, sql: searchBy(clause), runs })),
+      ...others,
       { ...variant('as an ORM sends them'), isUnprepared: true },
+      exact,
     ]);
-    yield* compare(context, own, () => peer, [
-      { what: 'exact search', sql: exactly(plain.sql), runs, agreementMin: 0.99 },
-    ]);
-
-    for (const system of [own, peer]) {
-      await system.query(`SET request.jwt.claims = '{"tenant": 1}'`);
-      await system.query('SET ROLE reader');
-    }
-    yield* compareNearest(context, own, peer, [variant('under a policy')]);
-    for (const system of [own, peer]) await system.query('RESET ROLE');
-    for (const sharded of chosen(context, [variant('4 shards')]))
-      yield* compareNearest(context, await systems.themis(setup, 4), peer, [sharded]);
+    const startSharded = (): Promise<System> => systems.themis(setup, 4);
+    const main = [plain, others.find(({ what }) => what === byTopic)!, exact];
+    yield* compareVariants(context, { own, peer, startSharded }, main, compareOn);
     const write = `UPDATE items SET e = e + e WHERE id = $1::int * 7919 % ${context.rows}`;
     yield* compareNearest(context, own, peer, [{ ...variant('beside a writer'), write }]);
   },
@@ -84,7 +93,11 @@ export const longVectors: Workload = comparison(
     yield* loadCosts('COPY of a vector', '\\copy', context.rows, [own, peer]);
     yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
     const search: Case = { what: 'ten nearest', sql: searchBy(nearest), runs };
-    yield* compareNearest(context, own, peer, [search]);
+    const compareOn = (system: System, cases: readonly Case[]): AsyncIterable<Result> =>
+      compareNearest(context, system, peer, cases);
+    yield* compareOn(own, [search]);
+    const startSharded = (): Promise<System> => systems.themis(setup, 4);
+    yield* compareVariants(context, { own, peer, startSharded }, [search], compareOn);
   },
 );
 

@@ -94,7 +94,7 @@ export class ListSearch {
     const products = directory.productsWith(this.#target);
     const nearest = directory.listsNear(products, this.#metric);
     try {
-      yield* this.#rounds(nearest, products, budget);
+      yield* this.#rounds(nearest, products);
     } finally {
       this.#sketched?.candidates.close();
       nearest.close();
@@ -103,12 +103,14 @@ export class ListSearch {
 
   /**
    * Only the vectors that a filter keeps count, so it makes the search read further. If the reader continues, each later
-   * round reads four times as many.
+   * round gives four times as many hits, and reads as far as a search that wants half of them.
    */
-  *#rounds(nearest: BestFirst, products: Float64Array, budget: number): Hits {
+  *#rounds(nearest: BestFirst, products: Float64Array): Hits {
     const directory = this.#directory;
+    const { recall, wanted, firstHits } = this.#search;
     let list = nearest.take();
-    for (let read = 0, size = this.#search.firstHits; list !== undefined; budget *= 4, size *= 4) {
+    for (let read = 0, size = firstHits; list !== undefined; size *= 4) {
+      const budget = directory.rowsFor(recall, size === firstHits ? wanted : size / 2);
       while (list !== undefined && read < budget) {
         const lists: number[] = [];
         for (

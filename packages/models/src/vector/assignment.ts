@@ -14,6 +14,8 @@ import type { ScoreHeap } from './score-heap.ts';
 import { hasSketches, sketchesMax } from './sketches.ts';
 import { listLengthMax, listsOf, VectorList } from './vector-list.ts';
 
+/** See `CentroidFinder`. */
+const groupsVisited = 12;
 /** The second list is that of one of this many nearest centroids. */
 const hostsConsidered = 12;
 /** The weight of the part of r′ that is parallel to r. */
@@ -47,7 +49,7 @@ export class Assignment {
   }
 
   *add(batch: VectorList): Steps<void> {
-    this.#finder ??= yield* CentroidFinder.of(this.#centroids);
+    this.#finder ??= yield* CentroidFinder.of(this.#centroids, groupsVisited);
     const vectors = Array.from(batch.slots, (_, row) => batch.at(row));
     const count = hasSketches(this.#rowBytes) ? hostsConsidered : 1;
     for (const [row, near] of (yield* this.#finder.nearest(vectors, count)).entries()) {

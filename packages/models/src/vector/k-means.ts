@@ -10,7 +10,14 @@ const averagedMax = 256;
 const sliceNumbers = 12_000_000;
 /** The mean size of a group of centroids. One of over four times that size is divided. */
 const groupSize = 64;
-const groupsVisited = 12;
+/** Clustering tolerates more misses than the final choice of lists. */
+const groupsVisitedInClustering = 4;
+
+interface GroupChoice {
+  readonly centres: CentroidFinder;
+  /** The number of groups that are visited for each vector. */
+  readonly visited: number;
+}
 
 /**
  * Finds centroids near vectors, by Euclidean distance. If there are many centroids, they are clustered into groups, and a
@@ -19,17 +26,17 @@ const groupsVisited = 12;
 export class CentroidFinder {
   /** The slot of a centroid is its number. */
   readonly #groups: readonly VectorList[];
-  /** Finds the groups to visit. Without it, all are visited. */
-  readonly #ofGroups: CentroidFinder | undefined;
+  /** Without it, all groups are visited. */
+  readonly #choice: GroupChoice | undefined;
 
-  private constructor(groups: readonly VectorList[], ofGroups?: CentroidFinder) {
+  private constructor(groups: readonly VectorList[], choice?: GroupChoice) {
     this.#groups = groups;
-    this.#ofGroups = ofGroups;
+    this.#choice = choice;
   }
 
-  static *of(centroids: readonly Quantized[]): Steps<CentroidFinder> {
+  static *of(centroids: readonly Quantized[], visited: number): Steps<CentroidFinder> {
     const rowBytes = centroids[0]?.numbers.length ?? 0;
-    if (centroids.length <= groupsVisited * groupSize)
+    if (centroids.length <= visited * groupSize)
       return new CentroidFinder(listsOf(centroids, rowBytes));
     const centres = yield* kMeans(centroids, Math.ceil(centroids.length / groupSize));
     const lengthMax = Math.min(4 * groupSize, listLengthMax(rowBytes));
@@ -42,7 +49,8 @@ export class CentroidFinder {
         groups.push(...listsOf(vectors, rowBytes, numbers));
         centreOfEach.push(centres[centre]!);
       }
-    return new CentroidFinder(groups, new CentroidFinder(listsOf(centreOfEach, rowBytes)));
+    const choice = { centres: new CentroidFinder(listsOf(centreOfEach, rowBytes)), visited };
+    return new CentroidFinder(groups, choice);
   }
 
   /** Returns, for each vector, the numbers of up to `count` centroids. Their scores are negated squared distances. */
@@ -64,9 +72,10 @@ export class CentroidFinder {
   }
 
   *#visitorsOfGroups(vectors: readonly Quantized[]): Steps<number[][]> {
-    if (this.#ofGroups === undefined) return this.#groups.map(() => [...vectors.keys()]);
+    if (this.#choice === undefined) return this.#groups.map(() => [...vectors.keys()]);
+    const { centres, visited } = this.#choice;
     const visitors = this.#groups.map((): number[] => []);
-    for (const [i, groups] of (yield* this.#ofGroups.nearest(vectors, groupsVisited)).entries())
+    for (const [i, groups] of (yield* centres.nearest(vectors, visited)).entries())
       while (groups.size > 0) visitors[groups.pop()]!.push(i);
     return visitors;
   }
@@ -102,7 +111,7 @@ function* clustersOf(
   vectors: readonly Quantized[],
   centroids: readonly Quantized[],
 ): Steps<number[][]> {
-  const finder = yield* CentroidFinder.of(centroids);
+  const finder = yield* CentroidFinder.of(centroids, groupsVisitedInClustering);
   const clusters = centroids.map((): number[] => []);
   const batch = listLengthMax(vectors[0]!.numbers.length);
   for (let first = 0; first < vectors.length; first += batch) {

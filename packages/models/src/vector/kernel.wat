@@ -1,29 +1,48 @@
-;; Inner products of quantized vectors, with SIMD, sixteen components at a time. `kernel.test.ts` compiles
+;; Inner products of quantized vectors, with SIMD. `kernel.test.ts` compiles
 ;; this file to `kernel-code.ts`.
 (module
   (import "arena" "memory" (memory 1 65536))
 
-  ;; The inner product of two rows of 8-bit numbers from -127 to 127. $bytes is a multiple of 16, and not 0.
-  (func $dot (param $a i32) (param $b i32) (param $bytes i32) (result i32)
-    (local $sum v128) (local $end i32)
-    (local.set $end (i32.add (local.get $a) (local.get $bytes)))
+  ;; Stores the inner products of $target with the rows $a to $d at $products. Four rows share each load of the target.
+  ;; The numbers have 8 bits, and range from -127 to 127. $bytes is a multiple of 16, and not 0.
+  (func $dotFour
+    (param $target i32) (param $a i32) (param $b i32) (param $c i32) (param $d i32) (param $bytes i32) (param $products i32)
+    (local $at i32) (local $part v128) (local $sumA v128) (local $sumB v128) (local $sumC v128) (local $sumD v128)
     (loop $next
-      (local.set $sum
+      (local.set $part (v128.load8x8_s (i32.add (local.get $target) (local.get $at))))
+      (local.set $sumA
         (i32x4.add
-          (local.get $sum)
-          (i32x4.add
-            (i32x4.dot_i16x8_s (v128.load8x8_s (local.get $a)) (v128.load8x8_s (local.get $b)))
-            (i32x4.dot_i16x8_s
-              (v128.load8x8_s offset=8 (local.get $a))
-              (v128.load8x8_s offset=8 (local.get $b))))))
-      (local.set $b (i32.add (local.get $b) (i32.const 16)))
-      (br_if $next
-        (i32.ne
-          (local.tee $a (i32.add (local.get $a) (i32.const 16)))
-          (local.get $end))))
-    (i32.add
-      (i32.add (i32x4.extract_lane 0 (local.get $sum)) (i32x4.extract_lane 1 (local.get $sum)))
-      (i32.add (i32x4.extract_lane 2 (local.get $sum)) (i32x4.extract_lane 3 (local.get $sum)))))
+          (local.get $sumA)
+          (i32x4.dot_i16x8_s (v128.load8x8_s (i32.add (local.get $a) (local.get $at))) (local.get $part))))
+      (local.set $sumB
+        (i32x4.add
+          (local.get $sumB)
+          (i32x4.dot_i16x8_s (v128.load8x8_s (i32.add (local.get $b) (local.get $at))) (local.get $part))))
+      (local.set $sumC
+        (i32x4.add
+          (local.get $sumC)
+          (i32x4.dot_i16x8_s (v128.load8x8_s (i32.add (local.get $c) (local.get $at))) (local.get $part))))
+      (local.set $sumD
+        (i32x4.add
+          (local.get $sumD)
+          (i32x4.dot_i16x8_s (v128.load8x8_s (i32.add (local.get $d) (local.get $at))) (local.get $part))))
+      (br_if $next (i32.ne (local.tee $at (i32.add (local.get $at) (i32.const 8))) (local.get $bytes))))
+    (v128.store
+      (local.get $products)
+      (call $addPairs
+        (call $addPairs (local.get $sumA) (local.get $sumB))
+        (call $addPairs (local.get $sumC) (local.get $sumD)))))
+
+  ;; Adds neighbouring lanes: the first two results come from $x, and the others from $y.
+  (func $addPairs (param $x v128) (param $y v128) (result v128)
+    (i32x4.add
+      (i8x16.shuffle 0 1 2 3 8 9 10 11 16 17 18 19 24 25 26 27 (local.get $x) (local.get $y))
+      (i8x16.shuffle 4 5 6 7 12 13 14 15 20 21 22 23 28 29 30 31 (local.get $x) (local.get $y))))
+
+  ;; The address at $at, or the last one if the addresses end before it.
+  (func $rowAt (param $at i32) (param $end i32) (result i32)
+    (i32.load
+      (select (local.get $at) (i32.sub (local.get $end) (i32.const 4)) (i32.lt_u (local.get $at) (local.get $end)))))
 
   ;; Bounds the scores of the sketches from $groups to $end, sixteen at a time; see `sketches.ts`. Each half of a byte of
   ;; signs selects an entry of a table, as in André, Kermarrec and Le Scouarnec (2015). $tables end at $tablesEnd.
@@ -76,6 +95,7 @@
         (i32.ne (local.tee $groups (i32.add (local.get $groups) (i32.const 64))) (local.get $end)))))
 
   ;; Compares $target with $count rows, whose addresses stand at $rows; the products go to $products.
+  ;; Their number is rounded up to a multiple of four.
   (func (export "compare")
     (param $target i32) (param $bytes i32) (param $rows i32) (param $count i32) (param $products i32)
     (local $end i32) (local $at i32) (local $row i32)
@@ -92,11 +112,14 @@
       (br_if $touch
         (i32.ne (local.tee $at (i32.add (local.get $at) (i32.const 4))) (local.get $end))))
     (loop $next
-      (i32.store
-        (local.get $products)
-        (call $dot (i32.load (local.get $rows)) (local.get $target) (local.get $bytes)))
-      (local.set $products (i32.add (local.get $products) (i32.const 4)))
+      (call $dotFour
+        (local.get $target)
+        (i32.load (local.get $rows))
+        (call $rowAt (i32.add (local.get $rows) (i32.const 4)) (local.get $end))
+        (call $rowAt (i32.add (local.get $rows) (i32.const 8)) (local.get $end))
+        (call $rowAt (i32.add (local.get $rows) (i32.const 12)) (local.get $end))
+        (local.get $bytes)
+        (local.get $products))
+      (local.set $products (i32.add (local.get $products) (i32.const 16)))
       (br_if $next
-        (i32.ne
-          (local.tee $rows (i32.add (local.get $rows) (i32.const 4)))
-          (local.get $end))))))
+        (i32.lt_u (local.tee $rows (i32.add (local.get $rows) (i32.const 16))) (local.get $end))))))

@@ -55,9 +55,6 @@ export class SketchList {
   }
 }
 
-/** Scratch space for a rotated vector. */
-let rotated = new Float64Array(0);
-
 /** Fills the bytes of a `SketchList`. */
 export class SketchWriter {
   readonly bytes: Uint8Array;
@@ -80,12 +77,11 @@ export class SketchWriter {
     return this.bytes.length + this.#centre.byteLength;
   }
 
-  set(row: number, code: Quantized, home: number): void {
+  /** @param vector The result of `rotate`. */
+  set(row: number, vector: Float64Array, square: number, home: number): void {
     const { bytes } = this;
     const centre = this.#centre;
     const rowBytes = centre.length;
-    if (rotated.length !== rowBytes) rotated = new Float64Array(rowBytes);
-    const vector = rotate(code, rotated);
     const group = Math.floor(row / groupRows) * groupBytesOf(rowBytes);
     const lane = row % groupRows;
     let restByRest = 0;
@@ -105,7 +101,7 @@ export class SketchWriter {
     const offset = restByCentre - factor * signsByCentre;
     // The score of a distance is 2 x·q − |x|² − |q|².
     const at = (group + signBytesOf(rowBytes)) / 4 + lane;
-    this.#floats[at] = this.#isDistance ? 2 * offset - code.square : offset;
+    this.#floats[at] = this.#isDistance ? 2 * offset - square : offset;
     this.#floats[at + groupRows] = this.#isDistance ? 2 * factor : factor;
     this.#homes[row] = home;
   }
@@ -196,9 +192,9 @@ const flips = ((prng) => Int8Array.from({ length: 4093 }, () => (prng.chance(0.5
 );
 
 /** Mixes the first components, and then the last ones. Each part is a power of two, and they overlap. */
-function rotate({ numbers, scale }: Quantized, out: Float64Array): Float64Array {
+export function rotate({ numbers, scale }: Quantized, out: Float64Array): Float64Array {
   const { length } = numbers;
-  const size = 2 ** (31 - Math.clz32(length));
+  const size = 1 << (31 - Math.clz32(length));
   for (let i = 0; i < length; i++) out[i] = numbers[i]! * scale;
   mix(out, 0, size);
   if (size < length) mix(out, length - size, size);

@@ -22,11 +22,11 @@ import {
 import type { Metric } from './metric.ts';
 import { quantize, rowBytesOf, type Quantized } from './quantization.ts';
 import { ScoreHeap } from './score-heap.ts';
-import { hasSketches, SketchWriter } from './sketches.ts';
+import { hasSketches, rotate, SketchWriter } from './sketches.ts';
 import { listLengthMax, VectorList, type VectorContents } from './vector-list.ts';
 
 const sampledPerCentroid = 16;
-const queriesMax = 200;
+const queriesMax = 400;
 const bufferBytesMin = 2 ** 20;
 
 export interface VectorInput extends VectorContents {
@@ -166,12 +166,15 @@ export class VectorWriter {
   /** Fills the lists from number `first` on. */
   #collect({ homes, guests }: Assignment, first: number, lists: readonly OpenList[]): Reads<void> {
     const listAt = (place: number): OpenList | undefined => lists[(place >> rowBits) - first];
+    const rotated = new Float64Array(this.#rowBytes);
     return this.#eachList((list) => {
       list.slots.forEach((slot, row) => {
         const home = homes[slot]!;
         listAt(home)?.codes.copy(home % rowsMax, list, row);
-        for (const place of [home, guests[slot] ?? noPlace])
-          listAt(place)?.sketches?.set(place % rowsMax, list.at(row), home);
+        const sketched = [home, guests[slot] ?? noPlace].filter((place) => listAt(place)?.sketches);
+        if (sketched.length > 0) rotate(list.at(row), rotated);
+        for (const place of sketched)
+          listAt(place)!.sketches!.set(place % rowsMax, rotated, list.squares[row]!, home);
       });
     });
   }

@@ -48,8 +48,8 @@ export const largeVectorIndex: Workload = comparison(
     name: 'large-vector-index',
     title:
       'searches in a large vector index, beside pgvector, and with a cache of under a quarter of its size',
-    // The cache takes some thousands of searches to fill.
-    defaults: { rows: 385_000, seconds: 20 },
+    // This is enough for all executions. The cache takes some thousands of them to fill.
+    defaults: { rows: 385_000, seconds: 40 },
   },
   async function* (context, systems) {
     const all = definitions();
@@ -68,7 +68,7 @@ export const largeVectorIndex: Workload = comparison(
     const peer = await systems.postgres('pgvector', setup);
     yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
     yield* compareNearest(context, own, peer, [{ ...search, what: 'ten nearest, cached' }]);
-    yield* withBothCaches(context, own, search);
+    yield* withBothCaches({ ...context, seconds: context.seconds / 3 }, own, search);
   },
 );
 

@@ -41,6 +41,8 @@ const visitsMax = 30_000;
 const visitsPerWidth = 32;
 /** The number of vector components that can be compared in about 2 ms. */
 const sliceNumbers = 8_000_000;
+/** Testing and ranking a vector take as long as comparing this many components. */
+const numbersPerVector = 1024;
 /** Shared scratch space, which must be filled and read without yielding. */
 const batch = new Int32Array(rowsMax);
 const scores = new Float64Array(rowsMax);
@@ -232,7 +234,7 @@ export class MemoryVectors implements InMemoryIndex, VectorSource {
   ): Generator<void, void> {
     const { positions, from = 0, isWanted, isRaw = false } = which;
     const end = positions?.length ?? this.#codes.count;
-    const slice = Math.ceil(sliceNumbers / code.numbers.length);
+    const slice = Math.ceil(sliceNumbers / (code.numbers.length + numbersPerVector));
     let paused = from;
     for (let at = from; at < end;) {
       let count = 0;

@@ -3,7 +3,7 @@ import { ScoreHeap } from './score-heap.ts';
 
 /** The factor by which each batch is longer than the previous one. */
 const growth = 4;
-/** The records of a batch are read and scored without a pause. */
+/** A batch is sorted without a pause. */
 const batchMax = 1024;
 /** Scratch space, which `take` leaves empty. */
 const heap = new ScoreHeap();

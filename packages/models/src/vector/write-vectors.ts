@@ -28,6 +28,7 @@ import { listLengthMax, VectorList, type VectorContents } from './vector-list.ts
 const sampledPerCentroid = 16;
 const queriesMax = 400;
 const bufferBytesMin = 2 ** 20;
+const allocatedPerStep = 2 ** 19;
 
 export interface VectorInput extends VectorContents {
   readonly newSlots: Int32Array;
@@ -152,13 +153,18 @@ export class VectorWriter {
     const { homes, lengths } = directory;
     const isDistance = !this.#metric.isSimilarity;
     const lists: OpenList[] = [];
+    let pausedAt = 0;
     for (let i = first, bytes = 0; i < lengths.length && bytes < this.#bufferBytes; i++) {
       const codes = VectorList.withLength(homes[i]!, this.#rowBytes);
       const sketches = hasSketches(this.#rowBytes)
         ? new SketchWriter(lengths[i]!, directory.centroidOf(i), isDistance)
         : undefined;
       bytes += codes.byteLength + (sketches?.byteLength ?? 0);
-      if (lists.push({ codes, sketches }) % 64 === 0) yield;
+      lists.push({ codes, sketches });
+      // Allocations make the garbage collector work, and many at once would stall the event loop.
+      if (bytes < pausedAt + allocatedPerStep) continue;
+      pausedAt = bytes;
+      yield;
     }
     return lists;
   }

@@ -32,6 +32,11 @@ describe(`with ${rows} equal vectors and points`, needs('Linux', hasThreadTime),
       'query.runtimeMsMax': '1h',
     };
     server = await startServerProcess(folder, flags, [], 'serve-metered.ts');
+    // The first search of a process also compiles the planner, which is not what is measured here.
+    await sql('CREATE TABLE few (id int PRIMARY KEY, e vector(128))');
+    await sql('CREATE INDEX ON few USING hnsw (e vector_cosine_ops)');
+    await sql(`INSERT INTO few SELECT g, ${vector} FROM generate_series(1, 100) g`);
+    await sql(`SELECT id FROM few ORDER BY e <=> ${vector} LIMIT 3`);
     await sql('CREATE TABLE items (id int PRIMARY KEY, e vector(128), place geography)');
     await sql(
       `INSERT INTO items SELECT g, ${vector}, 'POINT(10 85)' FROM generate_series(1, ${rows}) g`,

@@ -242,7 +242,10 @@ export class ShardIndexReader {
         yield isBatch(step) ? undefined : step;
         continue;
       }
-      for (const { portion, worst } of portionsOf(step, wanted)) {
+      const portions = portionsOf(step, wanted);
+      for (const { portion, worst } of search.isApproximate
+        ? portions.flatMap(inSteps)
+        : portions) {
         const passing = yield* asked.columns.filter(portion);
         yield* readOwners([...passing, worst]);
         const committed =
@@ -312,6 +315,8 @@ export class ShardIndexReader {
 
 /** The writes of a transaction that a search scores between two pauses. */
 const changesPerStep = 512;
+/** The records that an approximate search reads and scores between two pauses, in about a millisecond. */
+const rescoredPerStep = 64;
 
 interface Asked {
   readonly view: ReadView;
@@ -414,6 +419,19 @@ function portionsOf(hits: readonly SegmentHit[], wanted: number | undefined): Po
     { portion: hits.slice(0, cut), worst: hits[cut]! },
     { portion: hits.slice(cut), worst },
   ];
+}
+
+/** Divides a long portion. All its hits may be held back, so the reader cannot tell from them how much work it took. */
+function inSteps({ portion, worst }: Portion): Portion[] {
+  const steps: Portion[] = [];
+  for (let from = 0; from < portion.length; from += rescoredPerStep) {
+    const some = portion.slice(from, from + rescoredPerStep);
+    steps.push({
+      portion: some,
+      worst: from + some.length < portion.length ? some.at(-1)! : worst,
+    });
+  }
+  return steps;
 }
 
 function uuidOf({ owner }: SegmentHit): Uuid {

@@ -240,8 +240,9 @@ export class ShardIndexReader {
     const filled = searches.filter(({ segment }) => segment.count > 0);
     // The size of a record is unknown until it has been read, so the portions grow.
     let fetched = 0;
+    const stepMax = search.isApproximate === true ? rescoredPerStep : Infinity;
     const sizeMax = (): number =>
-      Math.min(firstPortionMax + 3 * fetched, asked.segmented.recordsAtOnce);
+      Math.min(firstPortionMax + 3 * fetched, stepMax, asked.segmented.recordsAtOnce);
     for (const step of mergeHits(filled, wanted)) {
       if (!isBatch(step) || step.length === 0) {
         yield isBatch(step) ? undefined : step;
@@ -319,6 +320,8 @@ export class ShardIndexReader {
 /** The writes of a transaction that a search scores between two pauses. */
 const changesPerStep = 512;
 const firstPortionMax = 32;
+/** The records that an approximate search scores between two pauses, in about a millisecond. All of them may be held back. */
+const rescoredPerStep = 64;
 
 interface Asked {
   readonly view: ReadView;

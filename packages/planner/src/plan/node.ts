@@ -333,7 +333,7 @@ export interface HashAccess {
   readonly type: 'hash';
   /** How the build side is read; does not depend on outer rows. */
   readonly build: FullAccess | IndexAccess;
-  /** Conditions on the inner variable only, evaluated while building the table. */
+  /** Conditions on the inner variable only, evaluated while building the table. With `lookup`, also those that `build` serves. */
   readonly buildFilters: readonly Expression[];
   readonly keys: readonly { readonly inner: Expression; readonly outer: Expression }[];
 

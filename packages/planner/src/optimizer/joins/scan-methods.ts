@@ -19,6 +19,8 @@ const spillingRowsMin = 1_500_000;
 const cheapLookupMax = 100;
 
 interface HashTable {
+  /** The conditions on the inner rows alone. */
+  readonly local: readonly Expression[];
   readonly access: HashAccess;
   readonly build: AccessPath;
   readonly covered: readonly Expression[];
@@ -126,7 +128,10 @@ export class ScanMethods {
     if (table.build.rows > spillingRowsMin && lookup.totalCost < cheapLookupMax) return undefined;
     const rows = this.#rowsFor(load);
     const isFiltered = !mayEndEarly && mayReduce(runs, table.rows, this.#request.context.repeats);
-    const access = { ...table.access, lookup: this.#lookupFor(table, lookup) };
+    const fallback = this.#lookupFor(table, lookup);
+    // A lookup does not read the index of the build side, so it has to test the conditions that this index serves.
+    const buildFilters = fallback === undefined ? table.access.buildFilters : table.local;
+    const access = { ...table.access, buildFilters, lookup: fallback };
     const { totalCost, startupCost, uses } = table.build;
     return {
       nodes: this.#nodes({ access, covered: table.covered }, rows, lookup.rows),
@@ -216,6 +221,7 @@ function hashTableOf({ scan, filters, context }: PathRequest): HashTable | undef
       keys: joining.map((filter) => keyOf(filter, variable)!),
     },
     build,
+    local,
     covered: [...joining, ...local],
     rows: count * context.estimator.selectivity(local, variable),
     losesRoute: joining.some(isRouting) && !local.some(isRouting),

@@ -67,7 +67,7 @@ export class DistributedReader {
     // Prepare the search even if there are no changes, because doing so validates the request.
     const search = this.#emptyOf(index).search(request, noSlots);
     const bestFirst: (a: RankedHit, b: RankedHit) => number =
-      search.isUnordered === true ? () => 0 : hitOrder(this.#deps, collection);
+      search.isScattered === true ? () => 0 : hitOrder(this.#deps, collection);
     const own = (yield* scored(search, changed)).sort(bestFirst);
     const holders = view.holdersOf(snapshot.map, collection.id, ringRanges);
     const found = this.#requests(snapshot, collection, holders, request).map(([state, part]) =>

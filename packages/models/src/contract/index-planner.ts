@@ -51,7 +51,8 @@ export interface IndexScope {
    * inputs.
    */
   isKnown(expression: PlanExpression): boolean;
-  /** The expression as EXPLAIN prints it. */
+  areSame(a: PlanExpression, b: PlanExpression): boolean;
+  /** The expression as EXPLAIN prints it. Different ones can look the same. */
   show(expression: PlanExpression): string;
 }
 

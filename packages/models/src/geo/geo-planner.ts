@@ -78,7 +78,7 @@ export const geoPlanner: IndexPlanner = {
     if ((byOutline === undefined) !== (measure['byOutline'] === undefined)) return undefined;
     // The filter and the sort can share one scan only if both measure the distance from the same
     // centre. Otherwise it is cheaper to scan the filter's region and sort the rows afterwards.
-    if (metres === undefined || scope.show(shape!) !== scope.show(nearest)) return undefined;
+    if (metres === undefined || !scope.areSame(shape!, nearest)) return undefined;
     const inputs = { nearest, ...limits, ...measure };
     return { inputs, share: filtered.share, text: `${filtered.text} ${text}` };
   },
@@ -111,7 +111,7 @@ function circleWithRim(
       : undefined,
   );
   if (outer === undefined || inner === undefined) return undefined;
-  if (scope.show(outer.inputs['shape']!) !== scope.show(inner.inputs['shape']!)) return undefined;
+  if (!scope.areSame(outer.inputs['shape']!, inner.inputs['shape']!)) return undefined;
   return { ...outer, inputs: { ...outer.inputs, sureMetres: inner.inputs['metres']! } };
 }
 

@@ -68,6 +68,7 @@ abstract class GeoSegment implements SegmentIndex {
       isApproximate: isOrdered,
       hasOrderedTies: true,
       isUnordered: !isOrdered,
+      isScattered: !isOrdered,
       hits: () => this.#hits(given, wanted, visible, meter),
       score: (record) => this.#score(given, record, meter),
     };

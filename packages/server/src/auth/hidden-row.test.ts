@@ -30,6 +30,7 @@ const queries = [
   'FOR d IN notes FILTER "secret" IN d.tags[*] RETURN d._key',
   'FOR d IN notes FILTER ASSERT(d.n < 50, d.text) SORT d.n RETURN d.n',
   'FOR d IN notes SORT GEO_DISTANCE(d.place, [9, 9]) LIMIT 1 RETURN d._key',
+  'FOR d IN notes FILTER GEO_DISTANCE(d.place, [9, 9]) < 1e7 SORT d._key RETURN [d._key, d.author]',
   'FOR e IN links FOR d IN notes FILTER d._id == e._to SORT d.n RETURN d.n',
   'FOR v, e IN 1..2 OUTBOUND "notes/a" links SORT e._key RETURN [e._key, v.n]',
   'FOR v IN 1..1 INBOUND "notes/a" links RETURN 1',

@@ -22,6 +22,9 @@ const searches = [
   `SELECT id, location FROM posts WHERE ${circle} ORDER BY id`,
   `SELECT id, location IS NOT NULL, ${rimmed} FROM posts WHERE ${rimmed} ORDER BY id`,
   `SELECT id, (SELECT ST_X(location::geometry)) FROM posts WHERE ${circle} AND id > 10 AND id <> 123 ORDER BY id`,
+  // The two centres differ only in a cast.
+  `SELECT p.id FROM (SELECT 1.4::float8 + id - id AS x FROM posts WHERE id = 1) c, LATERAL (SELECT id FROM posts
+   WHERE ST_DWithin(location, ST_MakePoint(x::int, 0)::geography, 2000) ORDER BY location <-> ST_MakePoint(x::real, 0)::geography LIMIT 3) p ORDER BY 1`,
   // Some points are on the border.
   ...['ST_Covers', 'ST_Contains', 'ST_Within', 'ST_Equals'].map(
     (test) => `SELECT id FROM posts WHERE ${test}(«'${square}'»::geography, location) ORDER BY id`,

@@ -142,6 +142,8 @@ export interface IndexSearch {
   readonly hasOrderedTies?: boolean;
   /** Whether the hits may come in any order. */
   readonly isUnordered?: boolean;
+  /** Whether unordered hits are far from the scan order, so that merging them in that order would gain nothing. */
+  readonly isScattered?: boolean;
   /**
    * Yields all matching slots, best first, in batches of any size. Slots added between batches are not visible to
    * this search.

@@ -4,7 +4,7 @@ import { isMovable, operandsOf } from '@themisdb/expression';
 import { asAccess, sameSteps } from '../../plan/attribute-access.ts';
 import { sortedValueOf } from '../../plan/nearness.ts';
 import { conjuncts } from '../../plan/rewrite.ts';
-import { show } from '../../plan/show.ts';
+import { sameExpression, show } from '../../plan/show.ts';
 import { costs } from '../cost-factors.ts';
 import { canTestOnColumns } from '../search/index-columns.ts';
 import { isKnown, wantedHits, type AccessPath, type PathRequest } from './access-path.ts';
@@ -92,6 +92,7 @@ function scopeOf(index: IndexInfo, request: PathRequest): IndexScope {
   return {
     index,
     show,
+    areSame: sameExpression,
     isKnown: (expression: Expression) => isMovable(expression) && isKnown(expression, request),
     areFields: (expressions: readonly Expression[]) =>
       expressions.length === index.paths.length &&

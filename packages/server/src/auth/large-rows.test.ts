@@ -67,7 +67,7 @@ describe('a browser cannot store a large row', () => {
     ['AQL', () => aql(`INSERT { s: "${s}" } INTO c`)],
     ['an entity', () => post('/entity/c', { s })],
     [
-      'a patch that is small enough by itself',
+      'a small patch',
       () => server.send('PATCH', '/entity/c/k0', { json: { more: s.slice(10_000) }, headers }),
     ],
     ['a batch', () => post('/batch/put', { items: [{ collection: 'c', entity: { s } }] })],

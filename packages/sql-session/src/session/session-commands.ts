@@ -132,6 +132,14 @@ async function importSnapshot(target: CommandTarget, name: string): Promise<stri
   return 'SET';
 }
 
+/** A snapshot can still arrive from another process after the statement has given up. */
+async function returnLateLoan(
+  borrowing: Promise<{ readonly holder: Transaction } | undefined>,
+): Promise<void> {
+  const late = await borrowing.catch(() => undefined);
+  late?.holder.rollback();
+}
+
 async function importExported(
   { engine, access, block, monitor }: CommandTarget,
   name: string,
@@ -146,11 +154,13 @@ async function importExported(
     if (holder !== undefined) return await importFrom(holder, exporter.access.namespace);
   }
   const borrowing = monitor.borrowSnapshot?.(name) ?? Promise.resolve(undefined);
-  const borrowed = await access.caller.wait(borrowing).catch((error: unknown) => {
-    // The loan can still arrive after the statement has given up.
-    borrowing.then((late) => late?.holder.rollback()).catch(() => undefined);
+  let borrowed: Awaited<typeof borrowing>;
+  try {
+    borrowed = await access.caller.wait(borrowing);
+  } catch (error) {
+    void returnLateLoan(borrowing);
     throw error;
-  });
+  }
   if (borrowed === undefined)
     throw sqlError('22023', `invalid snapshot identifier: "${name}"`, {
       hint: 'The exporting transaction must still be open, and both connections must go to the same node.',

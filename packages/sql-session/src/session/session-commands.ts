@@ -136,7 +136,7 @@ async function importSnapshot(target: CommandTarget, name: string): Promise<stri
 async function returnLateLoan(
   borrowing: Promise<{ readonly holder: Transaction } | undefined>,
 ): Promise<void> {
-  const late = await borrowing.catch(() => undefined);
+  const late = await borrowing;
   late?.holder.rollback();
 }
 
@@ -158,7 +158,7 @@ async function importExported(
   try {
     borrowed = await access.caller.wait(borrowing);
   } catch (error) {
-    void returnLateLoan(borrowing);
+    returnLateLoan(borrowing).catch(() => undefined);
     throw error;
   }
   if (borrowed === undefined)

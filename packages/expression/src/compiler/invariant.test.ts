@@ -3,7 +3,8 @@ import { resolveFunction, types } from '@themisdb/sql';
 import { expect, test } from 'vitest';
 import { compileExpression } from './compile.ts';
 import { immutableCall, type Expression } from '../tree/expression.ts';
-import type { EvaluationContext, Row } from '../runtime/contract.ts';
+import type { Evaluate, EvaluationContext, Row } from '../runtime/contract.ts';
+import { ReplayLog } from '../runtime/steps.ts';
 import { testContext, testScope } from '../testing/evaluate.ts';
 
 const names = Array.from({ length: 5000 }, (_, i) => `n${i}`);
@@ -52,20 +53,41 @@ test('a list that differs between rows is made for each', () => {
   expect(rows).toEqual([false, true, true, true, false, false, false, true]);
 });
 
-test('a call of parameters is not repeated for each row', () => {
+/** Compiles `md5(x) = md5($1)`, for rows of these two values. */
+function compileHashes(): Evaluate {
   const { span } = parseExpression('1');
   const hashOf = (name: string): Expression =>
     immutableCall(resolveFunction('md5', [types.text]), [{ type: 'Reference', span, name }]);
-  const evaluate = compileExpression(
+  return compileExpression(
     { type: 'Binary', span, operator: '==', left: hashOf('x'), right: hashOf('@1') },
     testScope({ variables: { x: '', '@1': '' } }),
   );
+}
+
+const long = 'a'.repeat(100_000);
+
+test('a call of parameters is not repeated for each row', () => {
+  const evaluate = compileHashes();
   let work = 0;
   const context = { ...testContext(), work: (units: number) => (work += units) < 0 };
-  const long = 'a'.repeat(100_000);
   evaluate(['a', long], context);
   const first = work;
   for (let i = 0; i < 20; i++) evaluate(['a', long], context);
   expect(work).toBeLessThan(3 * first);
   expect(evaluate(['a', 'a'], context)).toBe(true);
+});
+
+test('a call of parameters is not repeated when a paused expression is evaluated again', () => {
+  const evaluate = compileHashes();
+  let work = 0;
+  const context = { ...testContext(), work: (units: number) => (work += units) < 0 };
+  evaluate(['a', long], context);
+  const first = work;
+  for (let i = 0; i < 20; i++) {
+    const replaying = { ...context, replayLog: new ReplayLog() };
+    expect(evaluate(['a', long], replaying)).toBe(false);
+    replaying.replayLog.rewind();
+    expect(evaluate(['a', long], replaying)).toBe(false);
+  }
+  expect(work).toBeLessThan(3 * first);
 });

@@ -4,6 +4,7 @@ import { hasPart } from '../tree/map-node.ts';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
 import type { CompileScope, EvaluationContext, Row } from '../runtime/contract.ts';
 import { isMovable } from './movable.ts';
+import { once } from '../runtime/steps.ts';
 import { valueBytes } from '../runtime/value-bytes.ts';
 
 /** Whether an expression depends on nothing but constants and the statement's parameters, whose names start with `@`. */
@@ -36,12 +37,13 @@ function valueFor(
 ): Value {
   const last = context.invariants.get(code);
   const isSame = last !== undefined && registers.every((at, i) => row[at] === last.inputs[i]);
-  const known = isSame ? last.value : undefined;
-  if (known !== undefined && context.replayLog === undefined) return known;
-  const value = code.run(row, context);
-  // When a paused expression is evaluated again, it must repeat the same steps, so the value has been
-  // recomputed. Return the cached copy anyway, because an array's hash index is already built.
+  const cached = isSame ? last.value : undefined;
+  // A replay must take the same path as the attempt before it, although that attempt may have cached the value.
+  const known = context.replayLog === undefined ? cached : once(context, () => cached);
   if (known !== undefined) return known;
+  const value = code.run(row, context);
+  // The cached copy is preferred, because an array's hash index may already be built for it.
+  if (cached !== undefined) return cached;
   if (isSame) {
     context.invariants.set(code, { inputs: last.inputs, value }, valueBytes(value));
   } else {

@@ -4,14 +4,28 @@ export interface ChargedMemory {
   release(bytes: number): void;
 }
 
+interface Entry<Result> {
+  readonly result: Result;
+  readonly bytes: number;
+  readonly isPinned: boolean;
+}
+
+const bytesMax = 8 * 1024 * 1024;
+const pinnedMax = 16;
+
 /**
  * A cache for one query execution, charged to that query's memory. Above `bytesMax` it evicts the oldest entries, so
  * that a query over many rows does not retain a result for each row.
+ *
+ * Two large results that every row needs would evict each other again and again. A key that returns after its eviction
+ * is therefore pinned: its result stays, and does not count towards `bytesMax`.
  */
-export class QueryLocalCache<Key, Result> {
+export class QueryLocalCache<Key extends object, Result> {
   readonly #memory: ChargedMemory;
-  #entries: Map<Key, { readonly result: Result; readonly bytes: number }> | undefined;
-  #bytes = 0;
+  #entries: Map<Key, Entry<Result>> | undefined;
+  #evicted: WeakSet<Key> | undefined;
+  #unpinnedBytes = 0;
+  #pinnedCount = 0;
 
   constructor(memory: ChargedMemory) {
     this.#memory = memory;
@@ -22,23 +36,26 @@ export class QueryLocalCache<Key, Result> {
   }
 
   set(key: Key, result: Result, bytes: number): void {
-    this.#evict(key);
+    this.#remove(key);
     this.#memory.charge(bytes);
-    this.#bytes += bytes;
-    (this.#entries ??= new Map()).set(key, { result, bytes });
-    for (const oldest of this.#entries.keys()) {
-      if (this.#bytes <= bytesMax || oldest === key) break;
-      this.#evict(oldest);
+    const isPinned = this.#evicted?.has(key) === true && this.#pinnedCount < pinnedMax;
+    if (isPinned) this.#pinnedCount++;
+    else this.#unpinnedBytes += bytes;
+    (this.#entries ??= new Map()).set(key, { result, bytes, isPinned });
+    for (const [oldest, entry] of this.#entries) {
+      if (this.#unpinnedBytes <= bytesMax || oldest === key) break;
+      if (entry.isPinned) continue;
+      this.#remove(oldest);
+      (this.#evicted ??= new WeakSet()).add(oldest);
     }
   }
 
-  #evict(key: Key): void {
-    const bytes = this.#entries?.get(key)?.bytes;
-    if (bytes === undefined) return;
+  #remove(key: Key): void {
+    const entry = this.#entries?.get(key);
+    if (entry === undefined) return;
     this.#entries!.delete(key);
-    this.#bytes -= bytes;
-    this.#memory.release(bytes);
+    if (entry.isPinned) this.#pinnedCount--;
+    else this.#unpinnedBytes -= entry.bytes;
+    this.#memory.release(entry.bytes);
   }
 }
-
-const bytesMax = 8 * 1024 * 1024;

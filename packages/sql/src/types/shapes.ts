@@ -136,9 +136,12 @@ export function shapeOfJson(value: Value, context: SqlContext): Shape {
 
 /** As in PostGIS, a coordinate has a limited number of decimal places, and an exponent only if it is tiny. */
 export function coordinateText(value: number, placesMax: number): string {
+  const shortest = String(value);
+  const places = Number.isInteger(value) ? 0 : shortest.length - shortest.indexOf('.') - 1;
+  if (places <= placesMax && !shortest.includes('e')) return shortest;
   const [mantissa, exponent] = value.toExponential().split('e') as [string, string];
   const isTiny = value !== 0 && Math.abs(value) <= 1e-8;
-  const digits = parseDecimal(isTiny ? mantissa : String(value));
+  const digits = parseDecimal(isTiny ? mantissa : shortest);
   return decimalText(trimScale(round(digits, placesMax))) + (isTiny ? `e${exponent}` : '');
 }
 

@@ -13,7 +13,7 @@ import { makeMemoryEngine, removeSortFiles, withLayers, type KvEngine } from '@t
 import { verify, regions } from '@themisdb/storage';
 import { rangeOf, space } from '@themisdb/storage/format';
 import { allOf, longTime } from '@themisdb/storage/testing';
-import { alwaysStaged, makeSimEnv, type SimEnv } from '@themisdb/testing';
+import { alwaysStaged, makeSimEnv, type SimEnv, withThresholds } from '@themisdb/testing';
 import { byEffort, longTest } from '@themisdb/testing/effort';
 import { TestConnection } from '../testing/sql-connection.ts';
 
@@ -348,6 +348,29 @@ test(
       expect(inner.stats().operations).toBeLessThan(0.01 * 3 * 8000);
       expect((await allOf(inner.scan({}))).length).toBeLessThan(0.01 * 8000);
     }),
+);
+
+test.each([1, 3])(
+  'a table with a search index stages a large load only while it is empty, on %i shards',
+  (shards) =>
+    withThresholds({ loadedRowsMin: 10, stagedRowsMin: 100 }, () =>
+      withLayered({ shards, limits: { bulkBytesMin: 512 } }, async ({ sql, files }) => {
+        const writesRuns = async (from: number, to: number): Promise<boolean> => {
+          const before = files.engine.stats().runs!.files;
+          await sql.must(
+            `INSERT INTO t SELECT g, 'word' || g % 2 FROM generate_series(${from}, ${to}) g`,
+          );
+          return files.engine.stats().runs!.files > before;
+        };
+        const matches = `SELECT count(*) FROM t WHERE to_tsvector('simple', body) @@ 'word1'`;
+        await sql.must(`CREATE TABLE t (id int PRIMARY KEY, body text);
+          CREATE INDEX ON t USING gin (to_tsvector('simple', body))`);
+        expect(await writesRuns(1, 150)).toBe(true);
+        expect(await sql.must(matches)).toBe('75');
+        expect(await writesRuns(151, 300)).toBe(false);
+        expect(await sql.must(matches)).toBe('150');
+      }),
+    ),
 );
 
 test.each([

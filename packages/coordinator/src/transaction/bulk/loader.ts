@@ -54,7 +54,12 @@ import { JsonRowWriter } from './json-row.ts';
 import { ownerWriter, type OwnerWriter } from './owner.ts';
 import { RowCopier } from './row-copier.ts';
 import { SortedRows, type Duplicate } from './sorted-rows.ts';
-import { prefersStaging, stageCollection, tryLockTable } from './stage-writes.ts';
+import {
+  prefersStaging,
+  sparesSearchIndexes,
+  stageCollection,
+  tryLockTable,
+} from './stage-writes.ts';
 import type { StagedLayer } from './staged-layer.ts';
 import { getNewest, overlaid } from './staged-reads.ts';
 import { TextRowWriter, type TextRow } from './text-row.ts';
@@ -267,16 +272,14 @@ export class BulkLoader implements RowLoader {
       !rows.hasSpilled &&
       state.usedShare + state.shareOf(this.#count, rows.bytes, this.#count * rows.parts.length) <
         0.7);
-    // A link makes text and vector indexes start over, which is not worth it for a small addition.
-    const isSearched = collection.indexes.some((index) =>
-      state.deps.catalogShard.indexKinds.isSearched(index),
-    );
     const avoidsLock =
       this.#options.avoidsLock === true &&
       transaction.schema?.isPrivate(collection.id) !== true &&
       !prefersStaging(state, collection, this.#count);
     const { mayLock = true } = this.#options;
-    if (fits && (rows.isSmall || isSearched || avoidsLock || !mayLock)) return await this.#insert();
+    if (fits && (rows.isSmall || avoidsLock || !mayLock)) return await this.#insert();
+    if (fits && (await sparesSearchIndexes(state, collection, this.#count)))
+      return await this.#insert();
     const layer = (this.#layer ??= await this.#openLayer(fits));
     if (layer === undefined) return await this.#insert();
     try {

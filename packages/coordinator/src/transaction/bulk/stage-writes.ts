@@ -12,6 +12,7 @@ import {
   sentFileBytes,
 } from '@themisdb/storage/format';
 import { type PendingEntry, type PendingRecord, bufferedEvents } from '@themisdb/storage/commit';
+import { countEntities } from '../../read/scans.ts';
 import type { TransactionState } from '../state.ts';
 import { LayerWriter } from './layer-writer.ts';
 import type { StagedLayer } from './staged-layer.ts';
@@ -60,19 +61,40 @@ async function lockChosenTables(state: TransactionState): Promise<void> {
 
 /**
  * Whether a statement should stage rows that would fit into the write buffer, because that is cheaper. Its table lock must end with
- * the statement, its rows must need all shards anyway, and no text or vector index must have to start over.
+ * the statement.
  */
 export function prefersStaging(
   state: TransactionState,
   collection: CollectionInfo,
   rows: number,
 ): boolean {
-  const { options, deps } = state;
+  return state.options.isAutocommit === true && isLargeOnAllShards(state, collection, rows);
+}
+
+/**
+ * Whether a load should avoid staging, because a link would make the table's search indexes start over. Many rows for an
+ * empty table are staged all the same: its indexes lose nothing, and a commit of buffered rows is one long step.
+ */
+export async function sparesSearchIndexes(
+  state: TransactionState,
+  collection: CollectionInfo,
+  rows: number,
+): Promise<boolean> {
+  const { indexKinds } = state.deps.catalogShard;
+  if (!collection.indexes.some((index) => indexKinds.isSearched(index))) return false;
+  if (!isLargeOnAllShards(state, collection, rows)) return true;
+  return (await countEntities(state.reads.view, collection.id)) > 0;
+}
+
+/** Staging needs all shards, which costs nothing if the rows need them anyway. */
+function isLargeOnAllShards(
+  state: TransactionState,
+  collection: CollectionInfo,
+  rows: number,
+): boolean {
   return (
-    options.isAutocommit === true &&
     rows >= thresholds.stagedRowsMin &&
-    (state.writes.points ?? collection.shardKey ?? collection.colocatedIn) === undefined &&
-    !collection.indexes.some((index) => deps.catalogShard.indexKinds.isSearched(index))
+    (state.writes.points ?? collection.shardKey ?? collection.colocatedIn) === undefined
   );
 }
 

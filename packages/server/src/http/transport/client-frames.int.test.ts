@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { CallContext } from '@themisdb/channel';
 import { encodeRequest } from '@themisdb/protocol';
+import { until } from '@themisdb/testing/until';
 import { expect, onTestFinished, test } from 'vitest';
-import { sleep } from '../../testing/test-cluster.ts';
 import { startTestServer } from '../../testing/test-server.ts';
 import { FrameTransport, type BufferedBytes } from './frame-transport.ts';
 
@@ -17,7 +17,10 @@ test('a rejected upgrade closes the connection, whatever the client does', async
   expect(String(await once(socket, 'data'))).toMatch(/^HTTP\/1.1 4\d\d Refused/);
   socket.on('error', () => undefined);
   // Writes fail only after the server has closed its end of the socket.
-  for (; !socket.destroyed; await sleep(50)) socket.write('x');
+  await until(() => {
+    socket.write('x');
+    return socket.destroyed;
+  });
 });
 
 const mebibyte = new Uint8Array(1 << 20);

@@ -193,7 +193,7 @@ function operationRows(): Row[] {
       'replica-move-slow',
       'throughput lost',
       (percent) => percent < 1,
-      ` at ${withUnit(resultOf('replica-move-slow', 'rate'))} and half the peak load, with a noise of ${withUnit(resultOf('replica-move-slow', 'noise, two standard errors'))}; see below. Under a light load, ${withUnit(resultOf('replica-move-fast', 'throughput lost'))} at the highest rate`,
+      ` at ${withUnit(resultOf('replica-move-slow', 'rate'))} and half the peak load; see below. Under a light load, ${withUnit(resultOf('replica-move-fast', 'throughput lost'))} at the highest rate`,
     ),
     measured(
       'A restored byte is written once',

@@ -164,7 +164,6 @@ const topics: readonly Topic[] = [
       ['Split a shard', 'split', 'rate'],
       ['Merge two shards', 'merge', 'rate'],
       ['Throughput lost during a split', 'split', 'throughput lost'],
-      ['Uncertainty of that loss', 'split', 'noise, two standard errors'],
       ['Back up a table', 'backup', 'full backup, table'],
       ['Restore a table', 'backup', 'restore, table'],
       ['Reads on a secured server', 'security-cost', 'reads, one request each'],

@@ -82,7 +82,7 @@ function cellsOf({ result, peer, ratio, target, isMissed }: Row, above: Row | un
   const wanted =
     target.value === undefined
       ? String(target.ratio ?? '')
-      : withUnit({ ...result, value: target.value });
+      : withUnit({ unit: result.unit, value: target.value });
   const system = peer?.system === above?.peer?.system ? '' : `${peer?.system} `;
   const compared = peer ? [system + figure(peer.value), ratio!.toFixed(2)] : ['', ''];
   return [result.what, withUnit(result), ...compared, isMissed ? `**${wanted}**` : wanted];

@@ -19,7 +19,7 @@ export function figure(value: number): string {
 
 /** Formats a result for the terminal. The line of a peer also has the ratios of the earlier results. */
 export function lineOf(result: Result, earlier: readonly Result[]): string {
-  const { system, what, value, unit, p50Ms, p99Ms, cpuMs, note } = result;
+  const { system, what, unit, p50Ms, p99Ms, cpuMs, note } = result;
   const compared = earlier.filter((each) => each.what === what && isOurs(each) && !isOurs(result));
   const details = [
     p50Ms !== undefined && `p50 ${figure(p50Ms)} ms, p99 ${figure(p99Ms!)} ms`,
@@ -27,12 +27,17 @@ export function lineOf(result: Result, earlier: readonly Result[]): string {
     note,
     ...compared.map((each) => `ratio of ${each.system} ${ratioOf(each, result).toFixed(2)}`),
   ].filter(Boolean);
-  const line = `  ${system.padEnd(18)} ${figure(value).padStart(10)} ${unit.padEnd(9)} ${what}`;
+  const line = `  ${system.padEnd(18)} ${figureOrRange(result).padStart(10)} ${unit.padEnd(9)} ${what}`;
   return details.length === 0 ? line : `${line} (${details.join('; ')})`;
 }
 
-export function withUnit({ value, unit }: Pick<Result, 'value' | 'unit'>): string {
-  return `${figure(value)} ${unit}`.replace(/ \w+s\/s$/, '/s').trim();
+function figureOrRange({ value, uncertainty }: Pick<Result, 'value' | 'uncertainty'>): string {
+  if (uncertainty === undefined) return figure(value);
+  return `${figure(Math.floor(value - uncertainty))} to ${figure(Math.ceil(value + uncertainty))}`;
+}
+
+export function withUnit(result: Pick<Result, 'value' | 'unit' | 'uncertainty'>): string {
+  return `${figureOrRange(result)} ${result.unit}`.replace(/ \w+s\/s$/, '/s').trim();
 }
 
 export function verdictOf(ratio: number): string {

@@ -23,6 +23,8 @@ export interface Result {
   readonly value: number;
   /** More is better for rates, which end in `/s`, and for `score`. Any other unit is a cost. */
   readonly unit: string;
+  /** Two standard errors of a noisy value, which is then given as a range. */
+  readonly uncertainty?: number;
   readonly p50Ms?: number;
   readonly p99Ms?: number;
   /** The server's CPU time per query. Unlike a rate, it remains valid on a busy machine. */

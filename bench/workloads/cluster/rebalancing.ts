@@ -183,12 +183,10 @@ async function measure(
       trafficLine(when, traffic),
     ),
     // The time after a move is no yardstick, because old files are being removed then.
-    line(100 * (1 - during.perSecond / before.perSecond), '%', 'throughput lost'),
-    line(
-      (200 * Math.hypot(before.error, during.error)) / before.perSecond,
-      '%',
-      'noise, two standard errors',
-    ),
+    {
+      ...line(100 * (1 - during.perSecond / before.perSecond), '%', 'throughput lost'),
+      uncertainty: (200 * Math.hypot(before.error, during.error)) / before.perSecond,
+    },
     line(
       during.writes.percentile(99) / before.writes.percentile(99),
       '×',

@@ -35,6 +35,7 @@ export { MemoryVectors } from './vector/memory-vectors.ts';
 export { metricOf, metrics, type Metric } from './vector/metric.ts';
 export { searchOptionsOf } from './vector/search-options.ts';
 export { vectorIndex } from './vector/vector-index.ts';
+export { vectorQueryOf } from './vector/vector-search.ts';
 export { earthRadius } from './geo/vector.ts';
 export { isMeasurable, mustVector } from './vector/vector-value.ts';
 export { analyseValue, type AnalysedValue } from './text/analysed-value.ts';

@@ -23,6 +23,12 @@ export interface VectorSearch {
   readonly score: (record: StoredRecord) => number | undefined;
 }
 
+/** The query of a request is a vector, or an object with a vector and options. */
+export function vectorQueryOf(query: Value): { readonly vector: Value; readonly options: Value } {
+  const { vector = null, options } = isObject(query) ? query : objectFrom({ vector: query });
+  return { vector, options: options ?? objectFrom({}) };
+}
+
 /** A request is validated once for all segments. */
 let last: { readonly query: Value; readonly search: VectorSearch } | undefined;
 
@@ -31,9 +37,9 @@ export function vectorSearchOf(index: IndexInfo, request: SearchRequest): Vector
   const { query, wanted = wantedDefault } = request;
   if (last?.query === query && last.search.index === index && last.search.wanted === wanted)
     return last.search;
-  const { vector, options } = isObject(query) ? query : objectFrom({ vector: query });
-  const { recall } = searchOptionsOf(options ?? objectFrom({}));
-  const target = targetOf(vector!, index);
+  const { vector, options } = vectorQueryOf(query);
+  const { recall } = searchOptionsOf(options);
+  const target = targetOf(vector, index);
   const { measure, name } = metricOf(index);
   const score = (record: StoredRecord): number | undefined => {
     const stored = indexedVectorOf(record, index);

@@ -13,6 +13,8 @@ export interface VectorDistanceCall {
   readonly stored: Expression;
   readonly target: Expression;
   readonly options: Expression | undefined;
+  /** Whether the stored vector is cast first, which may round it. */
+  readonly isCast?: boolean;
 }
 
 export function vectorDistanceCallOf(node: Expression): VectorDistanceCall | undefined {
@@ -47,8 +49,9 @@ export function sqlDistanceOf(node: Expression, row: string): VectorDistanceCall
     const operands = sqlOperators[metric.name].flatMap((operator) => operandsOf(node, operator));
     for (const [i, operand] of operands.entries()) {
       const stored = storedVectorIn(operand);
-      if (stored !== undefined && asAccess(stored)?.variable === row)
-        return { metric, stored, target: operands[1 - i]!, options: undefined };
+      if (stored === undefined || asAccess(stored)?.variable !== row) continue;
+      const isCast = operandsOf(operand, conversions.load).length === 0;
+      return { metric, stored, target: operands[1 - i]!, options: undefined, isCast };
     }
   }
   return undefined;

@@ -1,7 +1,7 @@
 // The searches of a program: the hits of a text, vector or geo index, and their statistics.
 import { type Value, objectFrom } from '@themisdb/base';
 import type { Row } from '@themisdb/expression';
-import { isMeasurable } from '@themisdb/models';
+import { isMeasurable, vectorQueryOf } from '@themisdb/models';
 import { columnsOf, type CountNode, type ScanNode, type SearchAccess } from '@themisdb/planner';
 import type { Uuid } from '@themisdb/protocol';
 import {
@@ -85,7 +85,11 @@ function compileRequest(
   return (row, attempt, among) => {
     const { context } = attempt;
     const value = attempt.comparable(query(row, context));
-    if (access.acceptsAnyTarget === true && !isMeasurable(value, access.index)) attempt.abandon();
+    if (
+      access.acceptsAnyTarget === true &&
+      !isMeasurable(vectorQueryOf(value).vector, access.index)
+    )
+      attempt.abandon();
     const count = wanted?.(row, context);
     return {
       query: value,

@@ -135,7 +135,8 @@ export interface SegmentOutput {
 export interface IndexSearch {
   /**
    * Whether the scores from `hits` are only upper bounds. Storage then rescores each hit that is not settled with `score`,
-   * and emits it once no later hit can be better.
+   * and emits it once no later hit can be better. A vector index with a recall below 1 can still find a better hit later, which is
+   * then emitted out of order.
    */
   readonly isApproximate?: boolean;
   /** Whether an approximate search yields equal scores in scan order, as an exact one must. Ties are then the same on every replica. */

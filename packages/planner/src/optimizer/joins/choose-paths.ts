@@ -16,6 +16,7 @@ import {
   type SearchContext,
 } from './method.ts';
 import { once } from './nested-methods.ts';
+import { mendRoughOrder } from './rough-order.ts';
 
 /** Another form of a pipeline must be this much cheaper. */
 const gainMin = 1.5;
@@ -160,7 +161,9 @@ function* planPipeline(
     if (!join.isSingle) {
       const goal = goalOf({ graph, rest, rows: join.rows, wanted: demand.wanted, context });
       join = yield* search.best(goal, join.rows);
-      rest = goal.rest(join.sorted);
+      const mended = mendRoughOrder(join, rest, goal.order, context);
+      if (mended !== undefined) join = { ...join, nodes: mended.join };
+      rest = mended?.rest ?? goal.rest(join.sorted);
     } else if (
       rest[0]?.type === 'sort' &&
       join.uses.includes('use-indexes') &&

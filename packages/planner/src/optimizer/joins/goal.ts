@@ -11,6 +11,7 @@ import type { OrderKey, PlanningContext, WantedOrder } from '../paths/access-pat
 import { limitAfter, rowsWanted } from '../rules/sort-limit.ts';
 import type { Known } from '../statistics/parameters.ts';
 import { isRowByRow, type JoinGraph } from './join-graph.ts';
+import { cutIn } from './rough-order.ts';
 
 /** In the methods, `sorted` is the number of the order's keys that the join delivers. */
 export interface Goal {
@@ -143,6 +144,7 @@ function sortGoal(sort: SortNode, request: GoalRequest): Goal | undefined {
       keys,
       limit: limit === undefined ? estimate : rowsWanted(limit),
       isLimitExact: limit !== undefined,
+      mayBeRough: cutIn(after) !== undefined,
     },
     rowsRead,
     costAfter: (sorted) =>

@@ -50,6 +50,8 @@ export interface WantedOrder {
   readonly limit: Expression | undefined;
   /** Whether no row beyond `limit` can be needed. */
   readonly isLimitExact: boolean;
+  /** Whether rows that are only nearly in this order will do, because the needed ones can be sorted again. */
+  readonly mayBeRough?: boolean;
 }
 
 export interface OrderKey extends FieldOrder {

@@ -1,4 +1,4 @@
-import { isArray } from '@themisdb/base';
+import { isArray, objectFrom } from '@themisdb/base';
 import { vectorIndex } from '@themisdb/models';
 import type { IndexInfo } from '@themisdb/catalog';
 import { isMovable, literalValue, operandsOf } from '@themisdb/expression';
@@ -28,8 +28,8 @@ import {
 } from './access-path.ts';
 
 /**
- * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a search of a vector index, which delivers rows in the
- * order of their distance for as long as later nodes ask for more. Another index can restrict it to the rows that it finds.
+ * Serves `SORT APPROX_NEAR_COSINE(d.f, @q) DESC LIMIT n` with a search of a vector index, which delivers rows roughly in the
+ * order of their distance (see `rough-order.ts`) for as long as later nodes ask for more. Another index can restrict it to the rows that it finds.
  * SQL's `ORDER BY f <=> $1 LIMIT n` is served too. As in pgvector, the search leaves out the rows that have no distance.
  */
 export function vectorPaths(request: PathRequest, found: readonly AccessPath[]): AccessPath[] {
@@ -42,9 +42,13 @@ export function vectorPaths(request: PathRequest, found: readonly AccessPath[]):
   const nearness = inSql ?? vectorDistanceCallOf(key.expression);
   if (nearness === undefined) return [];
   const isSql = inSql !== undefined;
+  // Only an exhaustive search returns its hits in their exact order, and only by the vectors as they are stored.
+  const needsExactOrder = order!.mayBeRough !== true;
+  if (needsExactOrder && nearness.isCast === true) return [];
+  const options = needsExactOrder ? literal(exhaustive, key.expression.span) : nearness.options;
   const access =
     key.descending === (!isSql && nearness.metric.isSimilarity)
-      ? nearestAccess(scan, nearness)
+      ? nearestAccess(scan, { ...nearness, options })
       : undefined;
   if (access === undefined || !isKnown(access.query, request)) return [];
   const count = context.estimator.count(scan);
@@ -178,6 +182,7 @@ function elementComparison(node: Expression): Expression | undefined {
     : { type: 'Binary', span, operator: known, left, right: right! };
 }
 
+const exhaustive = objectFrom({ recall: 1 });
 /** Below this row count, an exact comparison is faster than an index search. */
 const rowsMin = 50;
 /** Below this selectivity, an unfiltered search would mostly return rows that the filters reject. */

@@ -174,6 +174,8 @@ export class SqlText {
     this.#tables.set(variable, collection);
     if ('scoreCall' in access && access.scoreCall !== undefined)
       this.#values.set(access.score!, this.of(access.scoreCall));
+    else if (access.type === 'search' && access.score !== undefined)
+      this.#values.set(access.score, 'score');
   }
 
   #declareResult(variable: string, body: Pipeline): void {

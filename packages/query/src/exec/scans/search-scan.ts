@@ -1,5 +1,5 @@
 import type { Awaitable, Value } from '@themisdb/base';
-import { isMeasurable } from '@themisdb/models';
+import { isMeasurable, vectorQueryOf } from '@themisdb/models';
 import { columnsOf, type ScanNode, type SearchAccess } from '@themisdb/planner';
 import type { Uuid } from '@themisdb/protocol';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
@@ -78,10 +78,11 @@ export function searchScan(deps: SearchScanDeps): Source<SearchHit> {
           ? withRecords(inGrowingBatches(hits, request.wanted), collection, run)
           : hits;
       }
-      if (deps.acceptsAnyTarget && !isMeasurable(request.query, index)) {
+      const target = deps.acceptsAnyTarget ? vectorQueryOf(request.query).vector : undefined;
+      if (target !== undefined && !isMeasurable(target, index)) {
         // The distance from a zero vector is NaN, which does not tie with null.
         const ties = (record: StoredRecord): boolean =>
-          request.query === null || record.read(index.paths[0]!) !== null;
+          target === null || record.read(index.paths[0]!) !== null;
         return yield* unranked(collection, ties, request, run);
       }
       const seen = new Set<Uuid>();

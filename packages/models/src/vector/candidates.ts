@@ -43,13 +43,11 @@ export class Candidates {
     return this.#bounds.best;
   }
 
-  /** Removes the `count` best sketches, and returns the places at home of those vectors that are new. */
-  take(count: number): number[] {
+  /** Removes the `count` best sketches above a bound, and returns the places at home of those vectors that are new. */
+  take(count: number, above: number): number[] {
     const places: number[] = [];
-    for (let i = 0; i < count; i++) {
-      const position = this.#bounds.take();
-      if (position === undefined) break;
-      const place = this.#homeAt(position);
+    for (let i = 0; i < count && this.best > above; i++) {
+      const place = this.#homeAt(this.#bounds.take()!);
       const number = this.#directory.codeNumberOf(place);
       const bit = 1 << (number & 7);
       if ((this.#taken[number >> 3]! & bit) === 0) places.push(place);

@@ -22,7 +22,7 @@ export const noPlace = -1;
 /** Recall is measured on this many nearest neighbours. */
 export const measuredNearest = 10;
 const scores = new Float64Array(rowsMax);
-const pageBytes = 4096;
+const pageBytes = 1024;
 
 /** A search by sketches reads single rows of many lists, so its pages are small. Otherwise a list is one page. */
 export function pageRowsOf(rowBytes: number): number {

@@ -6,16 +6,24 @@
 // 3. The 8-bit codes of the best ones give a close bound, until no rough bound is above the hits that are wanted.
 //
 // Storage then scores the hits by their records.
-import type { Cached, Pause, Reads, SegmentBlocks, SlotHit, SlotSet } from '@themisdb/storage';
+import {
+  spareHits,
+  type Cached,
+  type Pause,
+  type Reads,
+  type SegmentBlocks,
+  type SlotHit,
+  type SlotSet,
+} from '@themisdb/storage';
 import { rowsMax } from './arena.ts';
 import type { BestFirst } from './best-first.ts';
 import { Candidates } from './candidates.ts';
 import { noPlace, rowBits, section, type ListDirectory } from './list-directory.ts';
 import { metricOf, type Metric } from './metric.ts';
 import { likelyScore, quantize, ScoreBounds, type Quantized } from './quantization.ts';
-import { Ranking } from './ranking.ts';
+import { batchMax, Ranking, type RankedVector } from './ranking.ts';
 import { hasSketches, SketchList, SketchTarget } from './sketches.ts';
-import { listLengthMax, VectorList } from './vector-list.ts';
+import { codePageOf, listLengthMax, touch, VectorList, type CodePage } from './vector-list.ts';
 import type { VectorSearch } from './vector-search.ts';
 
 /** The blocks that are read together have about this size, which is compared in less than 2 ms. */
@@ -27,7 +35,7 @@ const candidatesMin = 24;
 /** Shared scratch space, which must be filled and read without yielding. */
 const scores = new Float64Array(rowsMax);
 let gathered: VectorList | undefined;
-/** Receives the results of `VectorList.touch`, so that the compiler does not remove the reads. */
+/** Receives the results of `touch`, so that the compiler does not remove the reads. */
 const touched = new Int32Array(1);
 
 type Hits = Generator<readonly SlotHit[] | Pause, void>;
@@ -74,7 +82,8 @@ export class ListSearch {
     this.#rowBytes = this.#target.numbers.length;
   }
 
-  *hits(): Hits {
+  /** See `IndexSearch.hits`. */
+  *hits(scoreMin: number | undefined): Hits {
     const directory = this.#directory;
     const { recall, wanted } = this.#search;
     const { few, at } = this.#visible;
@@ -94,7 +103,7 @@ export class ListSearch {
     const products = directory.productsWith(this.#target);
     const nearest = directory.listsNear(products, this.#metric);
     try {
-      yield* this.#rounds(nearest, products);
+      yield* this.#rounds(nearest, products, scoreMin);
     } finally {
       this.#sketched?.candidates.close();
       nearest.close();
@@ -105,7 +114,7 @@ export class ListSearch {
    * Only the vectors that a filter keeps count, so it makes the search read further. If the reader continues, each later
    * round gives four times as many hits, and reads as far as a search that wants half of them.
    */
-  *#rounds(nearest: BestFirst, products: Float64Array): Hits {
+  *#rounds(nearest: BestFirst, products: Float64Array, scoreMin: number | undefined): Hits {
     const directory = this.#directory;
     const { recall, wanted, firstHits } = this.#search;
     let list = nearest.take();
@@ -127,6 +136,8 @@ export class ListSearch {
         yield* this.#read(lists, products);
         if (list !== undefined && read < budget) yield;
       }
+      if (this.#sketched && size === firstHits && scoreMin !== undefined)
+        yield* this.#fewAbove(scoreMin);
       yield* this.#best(list === undefined ? Infinity : size);
     }
   }
@@ -154,8 +165,7 @@ export class ListSearch {
         candidates.add(sketches[i]!.homes, bounds, lengths[list]!, this.#placesKeptIn(list));
       });
     } else if (this.#filtered === undefined) {
-      // Without sketches, each list is one page.
-      for (const page of yield* this.#pages(lists)) this.#rank(page, page.length);
+      for (const page of yield* this.#lists(lists)) this.#rank(page, page.length);
     } else {
       const { starts, places } = this.#filtered;
       const kept: number[] = [];
@@ -167,33 +177,47 @@ export class ListSearch {
 
   /** Yields the best `count` vectors that have been read. Deleted ones count too, so that many of them lead to another round. */
   *#best(count: number): Hits {
-    const ranking = this.#ranking;
-    const visible = this.#visible;
-    // A reader needs a few more hits than it wants, to be sure of their order.
-    let size = this.#sketched ? this.#search.wanted + 2 : this.#search.firstHits;
+    let size = this.#sketched ? this.#search.wanted + spareHits : this.#search.firstHits;
     for (let given = 0; given < count; size = Math.ceil(given / 2)) {
       const ready = yield* this.#rankCandidates(Math.min(size, count - given));
       if (ready === 0) return;
-      const best = ranking.take(Math.min(ready, 2 * size, count - given));
+      const best = this.#ranking.take(Math.min(ready, 2 * size, count - given));
       given += best.length;
-      yield best
-        .filter(({ position }) => visible.isWhole || visible.has(position))
-        .map(({ position, score, likely }) => ({ slot: position, score, likely }));
+      yield this.#visibleAmong(best);
     }
   }
 
-  /** Ranks candidates until `wanted` ranked vectors are better than all others, or none is left. Returns how many are. */
-  *#rankCandidates(wanted: number): Reads<number> {
+  /** If only a few vectors can compete with those of other segments, yields them without reading the codes of the rest. */
+  *#fewAbove(scoreMin: number): Hits {
+    const wanted = this.#search.wanted + spareHits;
+    yield* this.#rankCandidates(wanted, scoreMin);
+    const count = this.#ranking.countFrom(scoreMin, 'score');
+    if (count >= Math.min(wanted, batchMax)) return;
+    yield [...this.#visibleAmong(this.#ranking.take(count)), { slot: -1, score: scoreMin }];
+  }
+
+  #visibleAmong(vectors: readonly RankedVector[]): SlotHit[] {
+    const visible = this.#visible;
+    return vectors
+      .filter(({ position }) => visible.isWhole || visible.has(position))
+      .map(({ position, score, likely }) => ({ slot: position, score, likely }));
+  }
+
+  /**
+   * Ranks candidates until `wanted` ranked vectors are better than all others, or none is left above `scoreMin`. Returns
+   * how many are.
+   */
+  *#rankCandidates(wanted: number, scoreMin: number = -Infinity): Reads<number> {
     const ranking = this.#ranking;
     const candidates = this.#sketched?.candidates;
     if (candidates === undefined) return Math.min(ranking.left, wanted);
     for (let unpaused = 0; ;) {
       const bound = candidates.best;
-      const ready = ranking.countFrom(bound);
-      if (ready >= wanted || bound === -Infinity) return ready;
+      const ready = ranking.countFrom(bound, 'likely');
+      if (ready >= wanted || bound <= scoreMin) return ready;
       const count = Math.max(candidatesMin, wanted, ranking.left >> 2);
       const taken = Math.min(count, listLengthMax(this.#rowBytes));
-      yield* this.#rankPlaces(candidates.take(taken));
+      yield* this.#rankPlaces(candidates.take(taken, scoreMin));
       if ((unpaused += taken) < listLengthMax(this.#rowBytes)) continue;
       unpaused = 0;
       yield;
@@ -243,9 +267,9 @@ export class ListSearch {
     return portions;
   }
 
-  #gather(places: readonly number[], pages: readonly VectorList[], into: VectorList): void {
+  #gather(places: readonly number[], pages: readonly CodePage[], into: VectorList): void {
     const rows = places.map((place) => this.#directory.rowInPage(place));
-    for (let i = 0; i < rows.length; i++) touched[0]! ^= pages[i]!.touch(rows[i]!);
+    for (let i = 0; i < rows.length; i++) touched[0]! ^= touch(pages[i]!, rows[i]!, this.#rowBytes);
     for (let i = 0; i < rows.length; i++) into.copy(i, pages[i]!, rows[i]!);
   }
 
@@ -270,11 +294,15 @@ export class ListSearch {
     return lists;
   }
 
-  #pagesOf(places: readonly number[]): Reads<VectorList[]> {
-    return this.#pages(places.map((place) => this.#directory.pageOf(place)));
+  #pagesOf(places: readonly number[]): Reads<readonly CodePage[]> {
+    const numbers = places.map((place) => this.#directory.pageOf(place));
+    if (!hasSketches(this.#rowBytes)) return this.#lists(numbers);
+    const decode = (block: Uint8Array): CodePage => codePageOf(block, this.#rowBytes);
+    return this.#blocks.cached(section.pages, numbers, decode, 'low');
   }
 
-  #pages(numbers: readonly number[]): Reads<VectorList[]> {
+  /** Without sketches, each list is one page. */
+  #lists(numbers: readonly number[]): Reads<VectorList[]> {
     const decode = (block: Uint8Array): VectorList => new VectorList(block, this.#rowBytes);
     return this.#blocks.cached(section.pages, numbers, decode);
   }

@@ -4,7 +4,7 @@ import { ScoreHeap } from './score-heap.ts';
 /** The factor by which each batch is longer than the previous one. */
 const growth = 4;
 /** A batch is sorted without a pause. */
-const batchMax = 1024;
+export const batchMax = 1024;
 /** Scratch space, which `take` leaves empty. */
 const heap = new ScoreHeap();
 
@@ -39,12 +39,13 @@ export class Ranking {
     for (let size = Math.max(1, first); this.left > 0; size *= growth) yield this.take(size);
   }
 
-  /** Counts the vectors whose likely score is at least a bound. */
-  countFrom(bound: number): number {
+  /** Counts the vectors whose score, or likely score, is at least a bound. */
+  countFrom(bound: number, by: 'score' | 'likely'): number {
     if (bound === -Infinity) return this.left;
     const cells = this.#cells;
+    const cell = by === 'score' ? 1 : 2;
     let count = 0;
-    for (let i = 0; i < this.left; i++) if (cells[3 * i + 2]! >= bound) count++;
+    for (let i = 0; i < this.left; i++) if (cells[3 * i + cell]! >= bound) count++;
     return count;
   }
 

@@ -204,7 +204,7 @@ describe('a search by sketches', () => {
       reads.length = 0;
       const first = hitsIn(search).next().value!.slice(0, 12);
       const pages = reads.filter((read) => read.section === section.pages);
-      expect(Math.max(...pages.map(({ bytes }) => bytes))).toBeLessThan(5000);
+      expect(Math.max(...pages.map(({ bytes }) => bytes))).toBeLessThan(1200);
       codes += pages.length / 10;
       const scores = vectors.map((vector) => search.score(recordOf(vector)) as number);
       const tenth = scores.toSorted((a, b) => b - a)[9]!;
@@ -217,6 +217,27 @@ describe('a search by sketches', () => {
     const { recall, codes } = measure('cosine', 3000, 1);
     expect(recall).toBeGreaterThanOrEqual(0.95);
     expect(codes).toBeLessThanOrEqual(200);
+  });
+
+  test('postpones the vectors below the score that other segments have reached', () => {
+    const count = 1000;
+    const index = merged(infoOf('l2', dimension), [Array.from({ length: count }, random)]);
+    const search = index.search(
+      { query: random(), wanted: 10 },
+      slotsWhere(count, () => true),
+    );
+    const firstBatch = (scoreMin?: number): { hits: SlotHit[]; pages: number } => {
+      reads.length = 0;
+      const hits = hitsIn(search, scoreMin).next().value!;
+      return { hits, pages: reads.filter((read) => read.section === section.pages).length };
+    };
+    const alone = firstBatch();
+    const scoreMin = alone.hits[1]!.score;
+    const competing = firstBatch(scoreMin);
+    expect(competing.hits).toEqual(alone.hits.slice(0, 2));
+    expect(competing.pages).toBeLessThan((2 / 3) * alone.pages);
+    const slots = [...hitsIn(search, scoreMin)].flat().map(({ slot }) => slot);
+    expect(slots.sort((a, b) => a - b)).toEqual([...Array(count).keys()]);
   });
 
   test.each([

@@ -29,7 +29,11 @@ export class StoredVectors implements SegmentIndex, VectorSource {
 
   search(request: SearchRequest, visible: SlotSet): IndexSearch {
     const search = vectorSearchOf(this.#index, request);
-    return { isApproximate: true, hits: () => this.#hits(search, visible), score: search.score };
+    return {
+      isApproximate: true,
+      hits: (scoreMin) => this.#hits(search, visible, scoreMin),
+      score: search.score,
+    };
   }
 
   *contents(): Reads<VectorContents> {
@@ -45,10 +49,15 @@ export class StoredVectors implements SegmentIndex, VectorSource {
     return { count, origin, lists };
   }
 
-  *#hits(search: VectorSearch, visible: SlotSet): Generator<readonly SlotHit[] | Pause, void> {
+  *#hits(
+    search: VectorSearch,
+    visible: SlotSet,
+    scoreMin: number | undefined,
+  ): Generator<readonly SlotHit[] | Pause, void> {
     if (visible.few?.length === 0) return;
     const directory = yield* this.#directory();
-    if (directory.count > 0) yield* new ListSearch(this.#blocks, directory, search, visible).hits();
+    if (directory.count > 0)
+      yield* new ListSearch(this.#blocks, directory, search, visible).hits(scoreMin);
   }
 
   *#directory(): Reads<ListDirectory> {

@@ -42,7 +42,7 @@ export const vectorIndex: IndexKind = {
   },
   check: (index) => (document) => void vectorIn(valueAt(document, index.paths[0]!.steps), index),
   segments: {
-    version: 3,
+    version: 4,
     create: (index) => new MemoryVectors(index),
     open: (index, blocks) => new StoredVectors(index, blocks),
     *write(index, sources, out) {

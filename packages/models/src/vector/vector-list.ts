@@ -1,4 +1,4 @@
-import type { Reads } from '@themisdb/storage';
+import type { Cached, Reads } from '@themisdb/storage';
 import { blockBytes, rowsMax, sharedArena } from './arena.ts';
 import type { Quantized } from './quantization.ts';
 import type { ScoreHeap } from './score-heap.ts';
@@ -11,8 +11,38 @@ export function listLengthMax(rowBytes: number): number {
   return Math.min(rowsMax, Math.floor(blockBytes / rowBytes));
 }
 
+/** A `VectorList` whose rows are only copied. It has a single view, because views take more memory than a few rows. */
+export interface CodePage extends Cached {
+  readonly length: number;
+  /** All bytes of the list. */
+  readonly words: Int32Array;
+}
+
+/** @param bytes Must begin at the start of its buffer. */
+export function codePageOf(bytes: Uint8Array, rowBytes: number): CodePage {
+  return {
+    length: bytes.length / (headerBytes + rowBytes),
+    words: new Int32Array(bytes.buffer, 0, bytes.length / 4),
+    byteLength: bytes.length + 250,
+  };
+}
+
+/**
+ * Reads a word of each part of a row, and returns their XOR. JavaScript has no prefetch, but the cache misses of a short
+ * loop over many rows overlap, whereas those of `VectorList.copy` do not.
+ */
+export function touch({ words, length }: CodePage, row: number, rowBytes: number): number {
+  const at = (headerBytes * length + row * rowBytes) >> 2;
+  const header =
+    words[2 * row]! ^
+    words[2 * (length + row)]! ^
+    words[2 * (2 * length + row)]! ^
+    words[6 * length + row]!;
+  return header ^ words[at]! ^ words[at + (rowBytes >> 3)]! ^ words[at + (rowBytes >> 2) - 1]!;
+}
+
 /** Up to `listLengthMax` quantized vectors in one buffer, which is also their format on disk. */
-export class VectorList {
+export class VectorList implements CodePage {
   readonly length: number;
   readonly rowBytes: number;
   readonly bytes: Uint8Array;
@@ -22,8 +52,7 @@ export class VectorList {
   readonly steps: Float64Array;
   readonly slots: Int32Array;
   readonly codes: Int8Array;
-  /** All bytes of the list, as words. */
-  readonly #words: Int32Array;
+  readonly words: Int32Array;
 
   /** @param bytes Must begin at the start of its buffer. */
   constructor(bytes: Uint8Array, rowBytes: number) {
@@ -37,7 +66,7 @@ export class VectorList {
     this.steps = new Float64Array(buffer, 16 * length, length);
     this.slots = new Int32Array(buffer, 24 * length, length);
     this.codes = new Int8Array(buffer, headerBytes * length, rowBytes * length);
-    this.#words = new Int32Array(buffer, 0, bytes.length / 4);
+    this.words = new Int32Array(buffer, 0, bytes.length / 4);
   }
 
   static withLength(length: number, rowBytes: number): VectorList {
@@ -70,15 +99,14 @@ export class VectorList {
   }
 
   /** Sets a row to a row of another list. */
-  copy(row: number, from: VectorList, its: number): void {
+  copy(row: number, from: CodePage, its: number): void {
     const { rowBytes } = this;
-    const [source, target] = [from.#words, this.#words];
+    const [source, target] = [from.words, this.words];
     let at = (headerBytes * from.length + its * rowBytes) >> 2;
     let to = (headerBytes * this.length + row * rowBytes) >> 2;
     // A view for `set` would cost more than copying a short vector.
     if (rowBytes > 256) target.set(source.subarray(at, at + (rowBytes >> 2)), to);
     else for (const end = at + (rowBytes >> 2); at < end;) target[to++] = source[at++]!;
-    // The other views of the source are not used, because each would be another cache miss.
     for (let part = 0; part < 3; part++) {
       at = 2 * (part * from.length + its);
       to = 2 * (part * this.length + row);
@@ -86,22 +114,6 @@ export class VectorList {
       target[to + 1] = source[at + 1]!;
     }
     this.slots[row] = source[6 * from.length + its]!;
-  }
-
-  /**
-   * Reads a word of each part of a row, and returns their XOR. JavaScript has no prefetch, but the cache misses of a short
-   * loop over many rows overlap, whereas those of `copy` do not.
-   */
-  touch(row: number): number {
-    const { length, rowBytes } = this;
-    const words = this.#words;
-    const at = (headerBytes * length + row * rowBytes) >> 2;
-    const header =
-      words[2 * row]! ^
-      words[2 * (length + row)]! ^
-      words[2 * (2 * length + row)]! ^
-      words[6 * length + row]!;
-    return header ^ words[at]! ^ words[at + (rowBytes >> 3)]! ^ words[at + (rowBytes >> 2) - 1]!;
   }
 
   /** Copies the first vectors into the kernel's scratch space, for `compare`. Do not yield between the two. */

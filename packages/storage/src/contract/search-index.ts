@@ -99,6 +99,7 @@ export interface SegmentBlocks {
     section: number,
     numbers: readonly number[],
     decode: (bytes: Uint8Array) => T,
+    priority?: CachePriority,
   ): Reads<T[]>;
   /** Returns a function that reads the blocks of a section in order, and reads ahead. */
   sequence(section: number): () => Reads<Uint8Array>;
@@ -110,6 +111,12 @@ export interface SegmentCache {
   get(key: string | number): Cached | undefined;
   set(key: string | number, value: Cached): void;
 }
+
+/**
+ * A block has a low priority if a search reads many like it, and only a row or two of each. A full cache admits it only
+ * in place of an entry that has long been idle. Default: normal.
+ */
+export type CachePriority = 'normal' | 'low';
 
 export interface Cached {
   /** The approximate memory use. */
@@ -159,6 +166,9 @@ export interface IndexSearch {
    */
   score(record: StoredRecord): number | undefined | Generator<void, number | undefined, void>;
 }
+
+/** The reader of an approximate search needs about this many more hits than it wants, to be sure of their order. */
+export const spareHits = 2;
 
 /** Computes `IndexSearch.score`, and yields where the caller may pause. */
 export function* scoreOf(

@@ -1,9 +1,9 @@
 import { compareBytes, hasCode, type Awaitable } from '@themisdb/base';
 import type {
   Cached,
+  CachePriority,
   Reads,
   SegmentBlocks,
-  SegmentCache,
   SegmentIndex,
   SlotSet,
 } from '../../contract/search-index.ts';
@@ -11,6 +11,7 @@ import { ownerBytes } from '../../format/keys.ts';
 import type { OwnerRange } from '../memory/record-writes.ts';
 import { Column, pageSlots, type ColumnBuilder } from './column.ts';
 import { blockKey, columnPageKey } from './local-keys.ts';
+import type { BlockCache } from './node-resources.ts';
 import type { OwnerPage, Segment } from './segment.ts';
 import { SortedSlots, type Deletions } from './slot-sets.ts';
 import { checked, type SegmentInfo } from './stored-state.ts';
@@ -24,7 +25,8 @@ export const section = {
   /** One block with the bits of `Deletions`. It is the only block that is ever overwritten. */
   deletions: 253,
 } as const;
-export const ownersPerPage = 256;
+/** A hit needs one owner of its page, so pages are small. */
+export const ownersPerPage = 64;
 const readAheadBytes = 256 * 1024;
 const readAheadBlocksMax = 64;
 const pagesAtOnce = 64;
@@ -33,7 +35,7 @@ export interface DiskSegmentDeps {
   read(keys: readonly Uint8Array[]): Awaitable<(Uint8Array | undefined)[]>;
   /** The prefix of the keys of the blocks. */
   readonly prefix: Uint8Array;
-  readonly cache: SegmentCache;
+  readonly cache: BlockCache;
   open(blocks: SegmentBlocks): SegmentIndex;
   /** Throws if the index was dropped or replaced, after which the keys may belong to another segment. */
   mustBeCurrent(): void;
@@ -48,7 +50,7 @@ export class DiskSegment implements Segment, SegmentBlocks {
   readonly versionMin: number;
   readonly versionMax: number;
   readonly prefix: Uint8Array;
-  readonly cache: SegmentCache;
+  readonly cache: BlockCache;
   readonly index: SegmentIndex;
   readonly columns: Map<string, ColumnBuilder> = new Map();
   readonly #deps: DiskSegmentDeps;
@@ -74,13 +76,14 @@ export class DiskSegment implements Segment, SegmentBlocks {
     of: number,
     numbers: readonly number[],
     decode: (bytes: Uint8Array) => T,
+    priority?: CachePriority,
   ): Reads<T[]> {
     const found = numbers.map((number) => this.cache.get(number * 256 + of) as T | undefined);
     if (!found.includes(undefined)) return found as T[];
     const missing = [...new Set(numbers.filter((_, i) => found[i] === undefined))];
     const blocks = yield* this.read(of, missing);
     const decoded = new Map(missing.map((number, i) => [number, decode(blocks[i]!)]));
-    for (const [number, value] of decoded) this.cache.set(number * 256 + of, value);
+    for (const [number, value] of decoded) this.cache.set(number * 256 + of, value, priority);
     return found.map((value, i) => value ?? decoded.get(numbers[i]!)!);
   }
 
@@ -195,7 +198,7 @@ export class DiskSegment implements Segment, SegmentBlocks {
   }
 
   #pages(numbers: readonly number[]): Reads<Uint8Array[]> {
-    return this.cached(section.owners, numbers, asIs);
+    return this.cached(section.owners, numbers, asIs, 'low');
   }
 
   #fetch(of: number, numbers: readonly number[]): Reads<(Uint8Array | undefined)[]> {

@@ -1,5 +1,11 @@
 import { compareBytes } from '@themisdb/base';
-import type { IndexSearch, Pause, Reads, SlotHit } from '../../contract/search-index.ts';
+import {
+  spareHits,
+  type IndexSearch,
+  type Pause,
+  type Reads,
+  type SlotHit,
+} from '../../contract/search-index.ts';
 import type { Segment } from './segment.ts';
 
 export interface SegmentHit extends SlotHit {
@@ -50,8 +56,9 @@ export function* mergeHits(
     if (hits.length > 0) queued = queued.concat(hits).sort(order);
   };
   const streams: Stream[] = [];
+  const enough = wanted === undefined || isExact ? wanted : wanted + spareHits;
   for (const { segment, search } of searches) {
-    const scoreMin = wanted === undefined ? undefined : queued[wanted - 1]?.score;
+    const scoreMin = enough === undefined ? undefined : queued[enough - 1]?.score;
     streams.push({ segment, steps: search.hits(scoreMin)[Symbol.iterator](), last: undefined });
     yield* pull(streams.at(-1)!);
   }

@@ -1,5 +1,5 @@
 import { Serial, type MemoryBudget } from '@themisdb/base';
-import type { Cached, SegmentCache } from '../../contract/search-index.ts';
+import type { Cached, CachePriority, SegmentCache } from '../../contract/search-index.ts';
 import { ReplayQueue } from './replay-queue.ts';
 import { UnsealedWrites } from './unsealed-writes.ts';
 
@@ -16,6 +16,10 @@ interface Entry {
   isUsed: boolean;
 }
 
+export interface BlockCache extends SegmentCache {
+  set(key: string | number, value: Cached, priority?: CachePriority): void;
+}
+
 /** The cache and the queues that the search indexes of all shards with one memory budget share. */
 export class NodeResources {
   /** Merges run one at a time, because each needs `writeBytes` of memory. */
@@ -28,6 +32,8 @@ export class NodeResources {
   readonly #entries = new Set<Entry>();
   /** It never reaches the end, because it removes each entry that it passes. */
   #hand: Iterator<Entry, undefined> | undefined;
+  /** The bytes that `#tryMakeRoom` has passed beyond those that were offered. */
+  #passedBytes = 0;
   #cachedBytes = 0;
   #cacheBytesMax = 0;
 
@@ -46,7 +52,7 @@ export class NodeResources {
   }
 
   /** Returns the part of the cache for a new segment. Its entries age out after the segment is deleted. */
-  newCache(): SegmentCache {
+  newCache(): BlockCache {
     const byKey: Entry['byKey'] = new Map();
     return {
       get(key) {
@@ -54,9 +60,10 @@ export class NodeResources {
         if (entry !== undefined) entry.isUsed = true;
         return entry?.value;
       },
-      set: (key, value) => {
+      set: (key, value, priority) => {
         const bytes = value.byteLength + String(key).length + entryBytes;
         if (byKey.has(key) || bytes > this.#cacheBytesMax) return;
+        if (priority === 'low' && !this.#tryMakeRoom(bytes)) return;
         const entry = { byKey, key, value, bytes, isUsed: false };
         byKey.set(key, entry);
         this.#entries.add(entry);
@@ -73,16 +80,31 @@ export class NodeResources {
     this.#evict();
   }
 
+  /**
+   * Unlike `#evict`, it advances the clock only by as many bytes as are offered, whether or not that frees any. The clock
+   * then turns slowly, and the entries in regular use are hit again before it returns to them.
+   */
+  #tryMakeRoom(bytes: number): boolean {
+    const fits = (): boolean => this.#cachedBytes + bytes <= this.#cacheBytesMax;
+    this.#passedBytes = Math.max(0, this.#passedBytes) - bytes;
+    while (this.#passedBytes < 0 && !fits()) this.#passedBytes += this.#advanceClock();
+    return fits();
+  }
+
   #evict(): void {
-    while (this.#cachedBytes > this.#cacheBytesMax) {
-      const entry = (this.#hand ??= this.#entries.values()).next().value!;
-      this.#entries.delete(entry);
-      if (entry.isUsed) this.#entries.add(entry);
-      else {
-        entry.byKey.delete(entry.key);
-        this.#cachedBytes -= entry.bytes;
-      }
-      entry.isUsed = false;
+    while (this.#cachedBytes > this.#cacheBytesMax) this.#advanceClock();
+  }
+
+  /** Passes one entry, and returns its size. */
+  #advanceClock(): number {
+    const entry = (this.#hand ??= this.#entries.values()).next().value!;
+    this.#entries.delete(entry);
+    if (entry.isUsed) this.#entries.add(entry);
+    else {
+      entry.byKey.delete(entry.key);
+      this.#cachedBytes -= entry.bytes;
     }
+    entry.isUsed = false;
+    return entry.bytes;
   }
 }

@@ -4,7 +4,7 @@ import { ownedPrefixBytes, ownerBytes } from '../../format/keys.ts';
 import type { OwnerRange, RecordWrite } from '../memory/record-writes.ts';
 
 /** The version of the manifest, the journal and the sections that storage itself adds to a segment. */
-const format = 1;
+const format = 2;
 
 /** Appends a checksum, which also covers the key, so that a misplaced value is detected. */
 export function withChecksum(key: Uint8Array, bytes: Uint8Array): Uint8Array {

@@ -1,3 +1,4 @@
+import { memoryBytesMin, planMemory } from '@themisdb/server';
 import { definitions, searches } from '../../harness/definitions.ts';
 import { sqlUrlOf } from '../../harness/programs.ts';
 import { ours, type Context, type Result, type Workload } from '../../harness/workload.ts';
@@ -15,8 +16,21 @@ import {
 } from './comparison.ts';
 import { compareNearest, embed, linesOf } from './vector-search.ts';
 
-/** The smallest node has 32 MiB for its indexes, and keeps a sixth of that for merges. */
-const smallNode = { memoryBytes: '640MiB', cacheBytes: (5 / 6) * 32 * 2 ** 20 };
+/** The pages of a vector index are small, so its cached form takes this much more than its blocks on disk. */
+const cachedPerStoredVectorByte = 1.3;
+
+/** A node keeps a sixth of the memory of its indexes for merges. */
+function cacheBytesOf(memoryBytes: number): number {
+  return (5 / 6) * planMemory(memoryBytes).indexBytes;
+}
+
+/** The largest node that caches at most a quarter of an index, or else the smallest node. */
+function memoryBytesFor(indexBytes: number): number {
+  const step = 2 ** 20;
+  let memoryBytes = memoryBytesMin;
+  while (cacheBytesOf(memoryBytes + step) <= indexBytes / 4) memoryBytes += step;
+  return memoryBytes;
+}
 
 export const largeTextIndex: Workload = comparison(
   {
@@ -47,7 +61,7 @@ export const largeVectorIndex: Workload = comparison(
   {
     name: 'large-vector-index',
     title:
-      'searches in a large vector index, beside pgvector, and with a cache of under a quarter of its size',
+      'searches in a large vector index, beside pgvector, and with a cache of a quarter of its size',
     // This is enough for all executions. The cache takes some thousands of them to fill.
     defaults: { rows: 385_000, seconds: 40 },
   },
@@ -68,7 +82,7 @@ export const largeVectorIndex: Workload = comparison(
     const peer = await systems.postgres('pgvector', setup);
     yield* loadCosts('its index', 'CREATE INDEX', context.rows, [own, peer]);
     yield* compareNearest(context, own, peer, [{ ...search, what: 'ten nearest, cached' }]);
-    yield* withBothCaches({ ...context, seconds: context.seconds / 3 }, own, search);
+    yield* withBothCaches(context, own, search, cachedPerStoredVectorByte);
   },
 );
 
@@ -80,18 +94,21 @@ function passages(all: readonly string[], count: number, lengthMin: number): str
   });
 }
 
-/** Measures a search on a node that can cache the whole index, and again after a restart as the smallest node. */
+/** Measures a search on a node that can cache the whole index, and again after a restart with a quarter of that cache. */
 async function* withBothCaches(
   context: Context,
   large: Awaited<ReturnType<Systems['themis']>>,
   search: Case,
+  cachedPerStoredByte = 1,
 ): AsyncIterable<Result> {
   const [size] = await large.query("SELECT pg_relation_size('large')");
-  yield ours('size of the index', Number(size![0]) / smallNode.cacheBytes, '× cache');
+  const indexBytes = Number(size![0]) * cachedPerStoredByte;
+  const memoryBytes = memoryBytesFor(indexBytes);
+  yield ours('size of the index', indexBytes / cacheBytesOf(memoryBytes), '× cache');
   const cached = await measure(context, large, search);
   const { server } = large.node;
   await server.stop();
-  server.configure({ memoryBytes: smallNode.memoryBytes });
+  server.configure({ memoryBytes });
   server.start();
   await server.untilReady();
   const { result, answers } = await measure(

@@ -9,6 +9,7 @@ export {
   type ConfigKey,
   type ConfigName,
 } from './config/keys.ts';
+export { memoryBytesMin, planMemory } from './config/memory.ts';
 export type { ServerConfig, ServerLimits, ServerQueryLimits } from './config/server-config.ts';
 export { open, type EmbeddedDatabase, type OpenOptions } from './embedded/index.ts';
 export { restoreInto, type RestoreIntoOptions } from './node/storage/restore.ts';

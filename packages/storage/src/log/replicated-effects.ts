@@ -87,7 +87,7 @@ export class ReplicatedEffects {
       version: timestamp,
       operations: operations.some(isBulkWrite) ? operations.filter(isKeyWrite) : operations,
       counts: changed.counts ?? noCounts,
-      changesCatalog: current !== catalog || ranges.length > 0,
+      hasUnlistedChanges: current !== catalog || ranges.length > 0,
     };
     return {
       catalog: current,
@@ -105,14 +105,14 @@ export class ReplicatedEffects {
       return command;
     }
     const version = versionOfCommit(command.operations);
-    if (version !== undefined && !command.changesCatalog) {
+    if (version !== undefined && !command.hasUnlistedChanges) {
       const committed = { ...command, version };
       end(committed);
       return committed;
     }
     // No state from before this command can be brought up to date, whatever its read timestamp.
     end('unknown');
-    return { ...command, version: 0n, changesCatalog: true };
+    return { ...command, version: 0n, hasUnlistedChanges: true };
   }
 
   #withDefinitions(catalog: CatalogView): CatalogView {

@@ -1,7 +1,8 @@
 import type { Env, TimerHandle } from '@themisdb/base';
-import { eachOperation, type KvWrite } from '@themisdb/kv';
+import { eachOperation, isBulkWrite, type KvWrite } from '@themisdb/kv';
 import type { Timestamp } from '../contract/transaction.ts';
-import { keyText, type KeySpace, type KeyText } from '../format/keys.ts';
+import { keyText, spaceOf, type KeySpace, type KeyText } from '../format/keys.ts';
+import { isEntitySpace } from '../format/regions.ts';
 import type { ReadView, ReadViews } from '../mvcc/read-views.ts';
 import type { BuiltCommand, CommitPosition } from '../mvcc/shard-state.ts';
 import { SortedTexts } from '../mvcc/sorted-texts.ts';
@@ -16,8 +17,8 @@ export interface AppliedCommand {
   readonly operations: readonly KvWrite[];
   /** The change in the number of entities, by collection. */
   readonly counts: ReadonlyMap<number, number>;
-  /** Whether it changed the catalog or the ownership of a ring range. */
-  readonly changesCatalog: boolean;
+  /** Whether it changed more than single keys: the catalog, the ownership of a ring range, or entities by a file. */
+  readonly hasUnlistedChanges: boolean;
 }
 
 /**
@@ -182,11 +183,11 @@ export function addToState(
 }
 
 /**
- * Whether the command's writes can be laid over an earlier snapshot key by key. Range deletes and catalog
+ * Whether the command's writes can be laid over an earlier snapshot key by key. Range deletes, files and catalog
  * changes cannot.
  */
-function isPatchable({ operations, changesCatalog }: AppliedCommand): boolean {
-  return !changesCatalog && operations.every(({ type }) => type !== 'deleteRange');
+function isPatchable({ operations, hasUnlistedChanges }: AppliedCommand): boolean {
+  return !hasUnlistedChanges && operations.every(({ type }) => type !== 'deleteRange');
 }
 
 /** Describes a command that this replica built and has applied, with its entries in the change log. */
@@ -196,8 +197,11 @@ export function appliedCommand(
   { index, timestamp }: CommitPosition,
 ): AppliedCommand {
   const { command, version = timestamp, counts = new Map<number, number>() } = built;
-  const operations = command.operations.filter(({ type }) => type !== 'ingest');
+  const operations = command.operations.filter((write) => !isBulkWrite(write));
   if (command.changes !== undefined) operations.push(putOfChanges(keys, index, command.changes));
-  const changesCatalog = built.catalog !== undefined;
-  return { index, timestamp, version, operations, counts, changesCatalog };
+  // A file in a staging area is invisible, but an index build adds files to the index itself.
+  const hasUnlistedChanges =
+    built.catalog !== undefined ||
+    command.operations.some((write) => isBulkWrite(write) && isEntitySpace(spaceOf(write.region)));
+  return { index, timestamp, version, operations, counts, hasUnlistedChanges };
 }

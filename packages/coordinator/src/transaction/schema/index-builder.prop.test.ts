@@ -66,3 +66,42 @@ test('concurrent batches on different shards find a duplicate value', () =>
       expect(store.catalog().byId(c.id)!.indexes).toEqual([]);
     }
   }));
+
+test('a unique index gets all claims if shards commit while its linked entries are read', () =>
+  withShards(
+    1,
+    3,
+    async ({ store, stores, env }) => {
+      const c = await store.createCollection('default', { name: 'c' });
+      const other = await store.createCollection('default', { name: 'other' });
+      const rows = Array.from({ length: 60 }, (_, n) => doc({ _key: `k${n}`, v: n }));
+      await runTransaction(store, {}, (t) => t.writer(c).insertMany(rows));
+      // After a snapshot, the shards keep their recent states for some seconds.
+      await store.refreshMap();
+
+      for (const { participant } of stores.values()) {
+        const open = participant.open.bind(participant);
+        const stage = participant.stage.bind(participant);
+        // Commits between the two rounds of a snapshot make the shards reconstruct their states.
+        participant.open = async (...args) => {
+          const empties = Array.from({ length: 20 }, () => doc({}));
+          await runTransaction(store, retried, (t) => t.writer(other).insertMany(empties));
+          return await open(...args);
+        };
+        // The removal of a staging area would begin a new base for those states.
+        participant.stage = async (name, argument) => {
+          if (name === 'closeArea') await env.timers.sleep(1000);
+          return await stage(name, argument);
+        };
+      }
+      await store.createIndex(c, { type: 'persistent', fields: ['v'], unique: true });
+
+      const indexed = store.catalog().byId(c.id)!;
+      for (let v = 0; v < rows.length; v++)
+        await expect(
+          runTransaction(store, {}, (t) => t.writer(indexed).insert(doc({ v }))),
+        ).rejects.toMatchObject({ code: 'UNIQUE_VIOLATION' });
+      await env.timers.sleep(2000);
+    },
+    { hasSortedRuns: true, limits: { bulkBytesMin: 256 } },
+  ));

@@ -373,6 +373,31 @@ test.each([1, 3])(
     ),
 );
 
+test.each([1, 3])(
+  'a snapshot from before a load into an empty table can still search it, on %i shards',
+  (shards) =>
+    withThresholds({ loadedRowsMin: 10, stagedRowsMin: 100 }, () =>
+      withLayered({ shards, limits: { bulkBytesMin: 512 } }, async ({ sql, open }) => {
+        await sql.must(`CREATE TABLE t (id int PRIMARY KEY, body text, e vector(2));
+          CREATE INDEX ON t USING gin (to_tsvector('simple', body));
+          CREATE INDEX ON t USING hnsw (e vector_l2_ops)`);
+        const found = `SELECT (SELECT count(*) FROM t WHERE to_tsvector('simple', body) @@ 'word1')
+          || ' ' || (SELECT count(*) FROM (SELECT id FROM t ORDER BY e <-> '[1,1]' LIMIT 3) s)`;
+        const reader = new TestConnection(open);
+        await reader.must('BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY');
+        expect(await reader.must(found)).toBe('0 0');
+        await sql.must(
+          `INSERT INTO t SELECT g, 'word' || g % 2, ARRAY[g, 1]::vector FROM generate_series(1, 150) g`,
+        );
+        // The indexes are being rebuilt at first, and are loaded the second time.
+        expect(await reader.must(found)).toBe('0 0');
+        expect(await sql.must(found)).toBe('75 3');
+        expect(await reader.must(found)).toBe('0 0');
+        await reader.must('COMMIT');
+      }),
+    ),
+);
+
 test.each([
   ['narrow', 250, 145],
   ['wide', 600, 230],

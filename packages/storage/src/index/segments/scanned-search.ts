@@ -95,16 +95,25 @@ export class ScannedSearch {
     }
   }
 
+  /** Whether the snapshot has no committed record of the collection. */
+  async isEmpty(): Promise<boolean> {
+    for await (const records of this.#committedRecords()) if (records.length > 0) return false;
+    return true;
+  }
+
   async *#records(among: ReadonlySet<Uuid> | undefined): AsyncGenerator<StoredRecord[], void> {
+    for await (const records of this.#committedRecords())
+      yield records.filter(({ uuid }) => !this.#changed.has(uuid) && among?.has(uuid) !== false);
+    for (const [uuid, record] of this.#changed)
+      if (record !== undefined && among?.has(uuid) !== false) yield [record];
+  }
+
+  async *#committedRecords(): AsyncGenerator<StoredRecord[], void> {
     const { engine, keys } = this.#context;
     const range = rangeOf(keys.owned(space.record, this.#collection.id));
     const options = { snapshot: this.#snapshot, batchEntries: 64 };
     for await (const batch of sizedScan(engine, range, options))
-      yield batch
-        .map(({ key, value }) => new CommittedRecord(this.#collection, key, value))
-        .filter(({ uuid }) => !this.#changed.has(uuid) && among?.has(uuid) !== false);
-    for (const [uuid, record] of this.#changed)
-      if (record !== undefined && among?.has(uuid) !== false) yield [record];
+      yield batch.map(({ key, value }) => new CommittedRecord(this.#collection, key, value));
   }
 
   #keyOf(uuid: Uuid): Uint8Array {

@@ -348,10 +348,7 @@ export class SegmentedIndex {
    */
   pin(at: number): PinnedLayout {
     this.store.mustBeReadable();
-    const layout =
-      this.#layout.from <= at
-        ? this.#layout
-        : this.#older.find((each) => each.layout.from <= at && at < each.until)?.layout;
+    const layout = this.#layoutAt(at);
     if (layout === undefined) throw replacedError(this.#deps.index);
     const pin = { layout, at };
     this.#pins.add(pin);
@@ -359,6 +356,17 @@ export class SegmentedIndex {
       if (this.#pins.delete(pin) && layout.disk !== this.#layout.disk) this.#release();
     };
     return { layout, release };
+  }
+
+  /** Whether a layout is old enough for the snapshot at log index `at`. */
+  reachesBackTo(at: number): boolean {
+    return this.#layoutAt(at) !== undefined;
+  }
+
+  #layoutAt(at: number): Layout | undefined {
+    return this.#layout.from <= at
+      ? this.#layout
+      : this.#older.find((each) => each.layout.from <= at && at < each.until)?.layout;
   }
 
   /** Reads the records of some entities. */

@@ -72,7 +72,8 @@ export class ShardIndexReader {
     changes: readonly EntityChange[],
   ): AsyncGenerator<readonly SearchHit[], void> {
     const { searchIndexes } = this.#context;
-    if (!searchIndexes.has(index)) return yield* this.#scanned(view, index, changes).hits(request);
+    if (!this.#isIndexed(view, index) && (await this.#mayScan(view, index)))
+      return yield* this.#scanned(view, index, changes).hits(request);
     if (!searchIndexes.find(index).isLoaded) for await (const _ of this.#loading(index)) yield [];
     for (const step of this.#searchLoaded(view, index, request, changes)) {
       if (step instanceof Promise) await step;
@@ -88,7 +89,7 @@ export class ShardIndexReader {
     scope: MeasureScope = {},
   ): AsyncGenerator<void, readonly number[], void> {
     const { searchIndexes } = this.#context;
-    if (!searchIndexes.has(index)) {
+    if (!this.#isIndexed(view, index) && (await this.#mayScan(view, index))) {
       if (scope.filter !== undefined) return undecided;
       const totals: number[] = [];
       const scanned = this.#scanned(view, index, changes);
@@ -108,10 +109,10 @@ export class ShardIndexReader {
     }
   }
 
-  /** Returns undefined unless the index is loaded. */
+  /** Returns undefined unless the index is loaded, and serves the snapshot. */
   tryLocal(view: ReadView, index: IndexInfo): LocalIndex | undefined {
     const { searchIndexes } = this.#context;
-    if (!searchIndexes.has(index) || !searchIndexes.find(index).isLoaded) return undefined;
+    if (!this.#isIndexed(view, index) || !searchIndexes.find(index).isLoaded) return undefined;
     return {
       search: (request) => this.#searchLoaded(view, index, request, []),
       measure: (query, scope) => this.#measureLoaded(view, index, { query, changes: [], ...scope }),
@@ -210,6 +211,21 @@ export class ShardIndexReader {
     const asked = { end: ends[0]!, vertices: [start], link, needsRecords };
     const build = this.#context.searchIndexes.adjacency.find(collectionId, view.index, asked);
     return build?.lists.reach(request, view.index);
+  }
+
+  #isIndexed(view: ReadView, index: IndexInfo): boolean {
+    const { searchIndexes } = this.#context;
+    return searchIndexes.has(index) && searchIndexes.find(index).reachesBackTo(view.index);
+  }
+
+  /**
+   * Whether a snapshot that its index does not serve is searched without it. That is so if the index is gone, or if there is
+   * nothing to scan, as before the first load into a table. Otherwise, another attempt with a newer snapshot is cheaper.
+   */
+  async #mayScan(view: ReadView, index: IndexInfo): Promise<boolean> {
+    return (
+      !this.#context.searchIndexes.has(index) || (await this.#scanned(view, index, []).isEmpty())
+    );
   }
 
   #scanned(view: ReadView, index: IndexInfo, changes: readonly EntityChange[]): ScannedSearch {

@@ -89,10 +89,11 @@ test('a unique index gets all claims if shards commit while its linked entries a
           return await open(...args);
         };
         // The removal of a staging area would begin a new base for those states.
-        participant.stage = async (name, argument) => {
+        const delayedStage: typeof stage = async (name, argument) => {
           if (name === 'closeArea') await env.timers.sleep(1000);
           return await stage(name, argument);
         };
+        Object.assign(participant, { stage: delayedStage });
       }
       await store.createIndex(c, { type: 'persistent', fields: ['v'], unique: true });
 

@@ -1,4 +1,6 @@
 import { invariants, probes } from '@themisdb/base';
+import { withThresholds } from '@themisdb/testing';
+import { largeRows } from '../sql/loads.ts';
 import { Workloads } from '../work/workloads.ts';
 import { Faults } from '../world/faults.ts';
 import { Repairs } from '../world/repairs.ts';
@@ -82,11 +84,14 @@ function onReplicas(settings: Settings): Run {
   };
 }
 
+/** Programs then leave the larger tables of the workloads to the operators, which read them through the column cache. */
+const serverThresholds = { programScanRowsMax: Math.floor(largeRows / 4) };
+
 function onServers(settings: Settings): Run {
   const run = new ServerRun(settings);
   return {
     world: run.cluster,
-    live: () => run.cluster.run(() => run.live()),
+    live: () => withThresholds(serverThresholds, () => run.cluster.run(() => run.live())),
     count: () => ({ operations: run.clients.size + run.sql.size, commands: 0 }),
   };
 }

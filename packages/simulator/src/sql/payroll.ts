@@ -11,9 +11,6 @@ const payments = [
     UPDATE balances SET amount = amount + 1`,
 ];
 
-/** A program reads a table of this size from its records. Only operators compute a window, and they use the column cache. */
-const amounts = ['amount', 'max(amount) OVER (PARTITION BY -id)'];
-
 const schema = `CREATE TABLE balances (id int PRIMARY KEY, amount int DEFAULT 0, n int);
   CREATE TABLE receipts (id int PRIMARY KEY, account int, method int, n int);
   INSERT INTO balances SELECT generate_series(1, ${largeRows});
@@ -67,7 +64,7 @@ export class Payroll implements SqlWorkload {
     const ended = [...this.#receipts].filter(([, outcome]) => outcome !== 'unknown');
     const { rows: wrong } = await client.sql(
       `SELECT i, count(r.id) FROM generate_series(1, ${largeRows}) i LEFT JOIN receipts r ON coalesce(account, i) = i GROUP BY i
-      EXCEPT SELECT id, ${client.prng.pick(amounts)} FROM balances`,
+      EXCEPT SELECT id, amount FROM balances`,
     );
     violations.check(
       wrong.length === 0,

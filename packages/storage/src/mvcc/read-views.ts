@@ -132,7 +132,10 @@ export class ReadViews {
 
   /** Replaces the current view by an equal one with a new engine snapshot, unless a write is about to replace it. */
   renew(same: ReadView): void {
-    if (!this.#isFrozen) this.replace(same);
+    if (this.#isFrozen) return;
+    // Later writes freeze only the new view, although a transaction may hold the old one without having read it yet.
+    this.freeze();
+    this.replace(same);
   }
 
   /**

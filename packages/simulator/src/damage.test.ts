@@ -165,6 +165,25 @@ test.each(Array.from({ length: byEffort(1, 3, 30) }, (_, n) => n + 1))(
     ),
 );
 
+test('a range is repaired in parts if each peer has damage within it', longTest, () =>
+  withSqlCluster({}, async ({ cluster, leader, followers, connect }) => {
+    const sql = await connect(leader);
+    const firsts = [0, 1000, 2000, 3000];
+    // The log has no copy of the file that a merge writes.
+    for (const first of firsts) await load(sql, first);
+    await cluster.sleep(5000);
+    const [victim, peer] = followers as [SimServer, SimServer];
+    for (const first of firsts) for (let n = 0; n < rows; n++) damageRow(victim, first + n);
+    damageRow(leader, 7);
+    damageRow(peer, 8);
+    await scrub(cluster);
+    for (const { damage } of await scrub(cluster)) expect(damage).toEqual([]);
+    const own = await connect(victim);
+    await own.query("SET themis.consistency = 'eventual'");
+    expect((await own.query(total)).rows).toEqual([[String(300 * firsts.length * rows)]]);
+  }),
+);
+
 test.each([
   [1, 'a bad bit'],
   [1, 'a missing file'],

@@ -200,3 +200,35 @@ test('the catalog survives a crash whole', async () => {
     expect(next.id).toBe(4);
   });
 });
+
+test('a rewrite whose copy has been removed by recovery fails with a conflict', () =>
+  withStore(1, async ({ store }) => {
+    const spec: CollectionSpec = {
+      name: 'c',
+      model: 'relational',
+      columns: [{ name: 'n', type: 'int' }],
+    };
+    const made = await store.createCollection('default', spec);
+    await write(store, (t) => t.writer(made).insert(doc({ n: 1 })));
+    const transaction = store.begin({ isolation: 'read committed', lockSession: 'a' });
+    const rewriting = transaction.locks!.runStatement(
+      () =>
+        transaction.schema!.migrateCollection(made, {
+          spec,
+          indexes: [],
+          keptColumns: new Map([['n', 'n']]),
+          changedColumns: new Set(),
+          rewrites: true,
+          async prepare(copy) {
+            await store.recoverSchema([copy.id]);
+            await write(store, (t) => t.writer(copy).insert(doc({ n: 1 })));
+          },
+        }),
+      {},
+    );
+    await expect(rewriting).rejects.toMatchObject({
+      code: 'WRITE_CONFLICT',
+      message: expect.stringContaining('the change of "c" was interrupted') as unknown,
+    });
+    transaction.rollback();
+  }));

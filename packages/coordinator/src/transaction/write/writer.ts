@@ -9,7 +9,7 @@ import {
   awaited,
   type Task,
 } from '@themisdb/base';
-import { themisError, type Uuid } from '@themisdb/protocol';
+import { retryError, themisError, type Uuid } from '@themisdb/protocol';
 import { mustBePrimary, type CollectionInfo } from '@themisdb/catalog';
 import {
   runsCode,
@@ -109,6 +109,9 @@ export class TransactionWriter {
       throw beingChanged(current);
     }
     if (current !== undefined) return current;
+    // Recovery removes the hidden copy of a table once its schema change has lost its locks.
+    if (given.state === 'hidden')
+      throw retryError('locks lost', `the change of "${given.name}" was interrupted; run it again`);
     throw themisError('COLLECTION_NOT_FOUND', {
       message: `collection "${given.name}" does not exist in this transaction's snapshot`,
     });

@@ -44,6 +44,17 @@ async function replace({ cluster, node }: Given, session: SimServer): Promise<vo
   await node.untilReady();
 }
 
+test('a session sees a write that another process has just acknowledged', () =>
+  withProcesses(1, 1, async ({ node, connect }) => {
+    const writer = await connect(node.sessions[0]!);
+    const reader = await connect(node.sessions[1]!);
+    await writer.query('CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)');
+    for (let n = 1; n <= 10; n++) {
+      await writer.query(`UPDATE t SET n = ${n} WHERE id = 1`);
+      expect((await reader.query('SELECT n FROM t WHERE id = 1')).rows).toEqual([[String(n)]]);
+    }
+  }));
+
 const words = 'red green blue black white small large old new cat dog bird fish tree'.split(' ');
 
 const drawnWord = `(ARRAY['${words.join("', '")}'])[1 + floor(random() * ${words.length})::int]`;

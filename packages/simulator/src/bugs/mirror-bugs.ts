@@ -5,7 +5,7 @@ const mirror = 'kv/src/mirror/mirror.test.ts';
 
 /** Bugs of the mirrors on which session processes run. */
 export const mirrorBugs: readonly PlantedBug[] = [
-  foundBy(sessions, 'a mirror does not catch up after a request', [
+  foundBy('simulator/src/mirrors.search.test.ts', 'a mirror does not catch up after a request', [
     'server/src/postgres/connection.ts',
     'this.#host.catchUp?.()',
     'undefined',

@@ -65,7 +65,10 @@ export class Inbox {
     const { type, from, term } = message;
     if (type === MessageType.PreVote && from === state.leader && term > state.term)
       this.#succeed(core);
-    if (holdsSnapshot(message.snapshot)) this.#deps.fetching.take(node, message, message.snapshot);
+    // The core declines a snapshot that it has already, as when a restart has cut off the acknowledgement.
+    const { snapshot } = message;
+    if (holdsSnapshot(snapshot) && snapshot.metadata.index > state.commitIndex)
+      this.#deps.fetching.take(node, message, snapshot);
     else core.step(message);
   }
 

@@ -70,6 +70,24 @@ test.each(
   }),
 );
 
+test('a snapshot is not fetched again if only its acknowledgement was lost', () =>
+  withStraggler(22, async (group, straggler) => {
+    const leader = (await group.leader()).nodeId;
+    let fetches = 0;
+    group.onFetch = () => void fetches++;
+    group.onChunk = (_to, bytes) => {
+      if (decodeChunk(bytes).type === 'end' && fetches === 1) group.cutOneWay(straggler, leader);
+    };
+    const replica = await group.open(straggler, [1, 2, 3]);
+    await group.until(() => replica.status().appliedIndex > 150);
+    group.crash(straggler);
+    group.heal();
+    await group.open(straggler, [1, 2, 3]);
+    await put(await group.leader(), 'k0', 1000);
+    await expectEqual(group, [1, 2, 3]);
+    expect(fetches).toBe(1);
+  }));
+
 test('an interrupted fetch resumes where it stopped', longTest, () =>
   withStraggler(50, async (group, straggler) => {
     const leader = (await group.leader()).nodeId;

@@ -228,6 +228,39 @@ test('of two transactions that each miss what the other writes, one is refused: 
     goOn();
   }));
 
+test('a read that waits for the removal of a series does not see its points', () =>
+  race(async ({ env, store, books, hold }) => {
+    const cpu = await store.createCollection('default', { name: 'cpu', model: 'timeseries' });
+    const hosts = ['a', 'b', 'c', 'd', 'e', 'f'];
+    const series = hosts.map((host) => idOf(cpu, JSON.stringify({ host })));
+    const now = Math.floor(env.clock.nowMs());
+    const putPoints = (t: Transaction, value: number): Promise<unknown> =>
+      t
+        .writer(cpu)
+        .putPoints(
+          hosts.map((host) => ({ tags: doc({ host }), times: [now + value], values: [value] })),
+        );
+    await runTransaction(store, {}, (t) => putPoints(t, 1));
+    await env.timers.sleep(100);
+    const held = hold('commitPrepared');
+    await runTransaction(store, {}, async (t) => {
+      for (const each of series) await t.writer(cpu).remove(each);
+      await putPoints(t, 2);
+    });
+    const goOn = await held;
+    const reading = runTransaction(store, { readOnly: true, attemptsMax: 2 }, async (t) => {
+      // Counting takes a snapshot of all shards, in which the removal is in doubt.
+      await t.reader(books).count();
+      const values: unknown[] = [];
+      for (const each of series)
+        for await (const points of t.reader(cpu).readPoints(each)) values.push(...points.values);
+      return values;
+    });
+    await env.timers.sleep(100);
+    goOn();
+    expect((await reading).result).toEqual(hosts.map(() => 2));
+  }));
+
 test('a read does not wait for ever for a transaction whose deciding shard is silent', () =>
   race(async ({ store, books, hold }) => {
     const silent = [hold('decide'), hold('outcome')];

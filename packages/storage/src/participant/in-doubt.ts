@@ -10,7 +10,7 @@ import { tokenOfKey } from '../format/ring-keys.ts';
 import type { ParticipantContext } from './context.ts';
 import { mustMatchSchema } from './preconditions.ts';
 import type { HeldLocks, Prepared } from './prepared-transactions.ts';
-import { addToState, type StateAt } from './recent-states.ts';
+import { addToState, isPatchable, type StateAt } from './recent-states.ts';
 import type { SchemaVersions } from './shard.ts';
 import { headOfTransfer } from './transfer.ts';
 import type { ShardWriteSet } from './write-set.ts';
@@ -103,7 +103,8 @@ function writesRing(
  * how it continues:
  *
  * - Aborted, or committed above the read timestamp: the state is correct without the transaction.
- * - Committed at or below the read timestamp: its writes are added to the state.
+ * - Committed at or below the read timestamp: its writes are added to the state. If they are more than single
+ *   keys, as when a series is removed, the read fails with WRITE_CONFLICT.
  * - Committed above the read timestamp, but possibly acknowledged before the reader began: the state is
  *   stale, and the read fails with WRITE_CONFLICT.
  */
@@ -178,6 +179,7 @@ export class PinnedState {
       const isVisible = result.version <= this.#readTimestamp;
       if (isVisible ? entry.changesMetadata : this.#mayBeAcknowledged(entry)) throw staleState();
       if (isVisible && this.mayLackDecision?.(entry) === true) throw staleState();
+      if (isVisible && !isPatchable(result)) throw staleState();
       if (isVisible) addToState(this.state, result);
     }
     this.#inDoubt = this.#inDoubt.filter((other) => other !== entry);

@@ -13,7 +13,7 @@ import { decodeWriteSet, indexOfEntry, type ShardWriteSet } from './write-set.ts
 import type { Transfer } from './transfer.ts';
 
 /** The writes of a prepared transaction that has committed. */
-export type CommittedWrites = Pick<AppliedCommand, 'version' | 'operations' | 'counts'>;
+export type CommittedWrites = Omit<AppliedCommand, 'index' | 'timestamp'>;
 
 /** A write set that is prepared on this shard. It holds its locks until it commits or aborts. */
 export class Prepared {

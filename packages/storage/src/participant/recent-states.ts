@@ -186,7 +186,10 @@ export function addToState(
  * Whether the command's writes can be laid over an earlier snapshot key by key. Range deletes, files and catalog
  * changes cannot.
  */
-function isPatchable({ operations, hasUnlistedChanges }: AppliedCommand): boolean {
+export function isPatchable({
+  operations,
+  hasUnlistedChanges,
+}: Pick<AppliedCommand, 'operations' | 'hasUnlistedChanges'>): boolean {
   return !hasUnlistedChanges && operations.every(({ type }) => type !== 'deleteRange');
 }
 

@@ -586,11 +586,17 @@ export class SchemaTransaction implements TransactionSchema {
     const id = index.collectionId;
     if (this.#hasWritten(id)) return await indexOwnRows(state, index);
     if (!this.#staged.has(id)) return;
-    await this.#deps.indexBuilder.fill(
-      index,
-      () => this.#host.checkAborted(),
-      this.catalog().byId(id),
-    );
+    try {
+      await this.#deps.indexBuilder.fill(
+        index,
+        () => this.#host.checkAborted(),
+        this.catalog().byId(id),
+      );
+    } catch (error) {
+      // The table is locked, so only recovery can have removed the index, after the locks were lost.
+      if (!hasCode(error, 'INDEX_NOT_FOUND')) throw error;
+      throw retryError('locks lost', `the schema change was interrupted (${error.message})`);
+    }
     await this.refresh();
   }
 }

@@ -32,6 +32,15 @@ test('CREATE INDEX CONCURRENTLY can directly follow a build that has failed', ()
       expect(await a.query(`CREATE UNIQUE INDEX ${how} ON d (v)`)).toBe('ERROR 23505');
   }));
 
+test('an index build whose index has been removed by recovery fails with a conflict', () =>
+  withAccounts({ shards: 2 }, async ({ a, env, store }) => {
+    const altering = a.query('ALTER TABLE t ADD UNIQUE (n, id)');
+    while (store.catalog().migrating.length === 0) await env.timers.sleep(0.1);
+    await store.recoverSchema(store.catalog().migrating.map(({ id }) => id));
+    expect(await altering).toBe('ERROR 40001');
+    await a.must('ALTER TABLE t ADD UNIQUE (n, id)');
+  }));
+
 test('a generated column gets no type in which its stored values differ from its expression', () =>
   withAccounts({ shards: 2 }, async ({ a }) => {
     await a.must('CREATE TABLE d (n numeric, g int GENERATED ALWAYS AS (n / 2) STORED)');

@@ -71,3 +71,29 @@ test(
     expect((await postgis!.differences(statements, [{ shards: 1 }])).join('\n')).toBe('');
   },
 );
+
+const spellings = [
+  'point ( -1.5e1\t.5 )',
+  'POINT(1. 2.50)',
+  'LINESTRING(0 0,1 1 ,\n2 0)',
+  'POLYGON ((0 0, 4 0, 4 4, 0 0), (2 1, 3 1, 3 2, 2 1))',
+  'MULTIPOINT(1 2, 3 4)',
+  'SRID=4326;MULTIPOINT((1 2), (3 4))',
+  'MULTILINESTRING((0 0, 1 1), (2 2, 3 3, 4 2))',
+  'SRID=4326;MULTIPOLYGON(((0 0, 1 0, 1 1, 0 0)), ((5 5, 6 5, 6 6, 5 5)))',
+  '{"type": "LineString", "coordinates": [[1.10, 2e0], [0.1234567890123456789012, -4]]}',
+];
+
+test(
+  'each kind of shape is read and written as in PostGIS',
+  needs('PostGIS', postgis !== undefined),
+  async () => {
+    const statements = [
+      'CREATE EXTENSION IF NOT EXISTS postgis',
+      ...spellings.map(
+        (text) => `SELECT g::text, ST_AsBinary(g) FROM CAST('${text}' AS geometry) g`,
+      ),
+    ];
+    expect((await postgis!.differences(statements, [{ shards: 1 }])).join('\n')).toBe('');
+  },
+);

@@ -91,3 +91,14 @@ test('a call of parameters is not repeated when a paused expression is evaluated
   }
   expect(work).toBeLessThan(3 * first);
 });
+
+test('all occurrences of a call with a long parameter share its result', () => {
+  const longer = long + long;
+  let work = 0;
+  const context = { ...testContext(), work: (units: number) => (work += units) < 0 };
+  expect(compileHashes()(['a', longer], context)).toBe(false);
+  const first = work;
+  for (let i = 0; i < 3; i++) expect(compileHashes()(['a', longer], context)).toBe(false);
+  expect(work).toBeLessThan(1.5 * first);
+  expect(compileHashes()([`${longer}b`, `${longer}b`], context)).toBe(true);
+});

@@ -1,4 +1,5 @@
 import type { Value } from '@themisdb/base';
+import type { Routine } from '@themisdb/sql';
 import { type Expression, hasArguments } from '../tree/expression.ts';
 import { hasPart } from '../tree/map-node.ts';
 import { dynamicCode, type Code, type Compiler } from './code.ts';
@@ -50,6 +51,31 @@ function valueFor(
     const inputs = registers.map((at) => row[at]!);
     context.invariants.set(code, { inputs, value: undefined }, 0);
   }
+  return value;
+}
+
+/** Whether parsing a value can take about as long as a time slice. */
+export function isLongText(value: Value): boolean {
+  return typeof value === 'string' && value.length > 100_000;
+}
+
+/**
+ * Computes a costly call once for all its occurrences in a plan. A condition such as `ST_Covers(ST_GeogFromText($1), place)`
+ * becomes a test for null, the query of an index and a filter, and each of them may be evaluated again after a pause.
+ */
+export function sharedResult(
+  routine: Routine,
+  inputs: readonly Value[],
+  compute: () => Value,
+  { invariants }: EvaluationContext,
+): Value {
+  const last = invariants.get(routine);
+  const isSame =
+    last?.inputs.length === inputs.length &&
+    inputs.every((input, i) => Object.is(input, last.inputs[i]));
+  if (isSame) return last.value!;
+  const value = compute();
+  invariants.set(routine, { inputs, value }, valueBytes(value));
   return value;
 }
 

@@ -21,6 +21,7 @@ import {
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { once, pauseIfDue, settle, settleCall } from '../runtime/steps.ts';
 import { dynamicCode, evaluateAll, foldedCode, type Code, type Compiler } from './code.ts';
+import { isLongText, sharedResult, usesOnlyParameters } from './invariant.ts';
 import { sqlForms } from './sql-forms.ts';
 import { jsonbFieldText, jsonbField } from '../tree/signatures.ts';
 
@@ -39,6 +40,7 @@ export function compileTypedCall(node: Call, compiler: Compiler): Code {
     node.routine,
     clock?.run,
     operands.map((operand) => operand.run),
+    node.volatility === 'immutable' && clock === undefined && usesOnlyParameters(node),
   );
   const attribute = attributeWithText(node);
   if (attribute?.type === 'Member') run = unlessText(compiler.compile(attribute).run, run);
@@ -65,10 +67,12 @@ export function compileSetCall(
   );
 }
 
+/** @param isInvariant Whether a scalar call has the same result wherever it occurs in a statement. */
 function invocation<Result>(
   callee: Routine,
   clock: Evaluate | undefined,
   operands: readonly Evaluate[],
+  isInvariant: boolean = false,
 ): (row: Value[], context: EvaluationContext) => Result | null {
   const { isStrict } = callee;
   const routine = implementationOf(callee) as (
@@ -78,6 +82,10 @@ function invocation<Result>(
   const [first, second] = operands;
   const call = (values: readonly Value[], context: EvaluationContext, time: Value): Result => {
     const inner = new CallContext(context, time);
+    if (isInvariant && values.some(isLongText)) {
+      const compute = routine.bind(undefined, values, inner) as () => Value;
+      return afterPause(() => sharedResult(callee, values, compute, context), context) as Result;
+    }
     if (context.replayLog === undefined && context.isOverdue !== true)
       return routine(values, inner);
     return afterPause(routine.bind(undefined, values, inner), context);

@@ -31,7 +31,7 @@ export interface EvaluationContext {
   charge(bytes: number): void;
   /** Hash indexes of long arrays, from the keys of `keysOf` to element positions. Without them, an array is searched from its start. */
   readonly listIndexes: QueryLocalCache<readonly Value[], KeyTable<number>> | undefined;
-  /** The most recent value of each expression that rarely changes, keyed by its compiled code. */
+  /** The most recent value of each expression that rarely changes, keyed by its compiled code or its routine. */
   readonly invariants: QueryLocalCache<object, InvariantValue>;
   /**
    * Accounts for work in units of about 20 ns, such as one loop iteration or sixteen copied characters. Returns true

@@ -42,6 +42,7 @@ export class QueryLocalCache<Key extends object, Result> {
     if (isPinned) this.#pinnedCount++;
     else this.#unpinnedBytes += bytes;
     (this.#entries ??= new Map()).set(key, { result, bytes, isPinned });
+    if (bytes === 0) return;
     for (const [oldest, entry] of this.#entries) {
       if (this.#unpinnedBytes <= bytesMax || oldest === key) break;
       if (entry.isPinned) continue;

@@ -28,12 +28,18 @@ const sliceUnits = 100_000;
 
 /** A meter for work outside of a query, such as that of an index. It signals the end of each time slice. */
 export class Slices implements Meter {
-  #left = sliceUnits;
+  readonly #units: number;
+  #left: number;
+
+  /** @param share The length of the slices, as a share of the usual one. */
+  constructor(share: number = 1) {
+    this.#left = this.#units = share * sliceUnits;
+  }
 
   work(units: number): boolean {
     this.#left -= units;
     if (this.#left > 0) return false;
-    this.#left = sliceUnits;
+    this.#left = this.#units;
     return true;
   }
 

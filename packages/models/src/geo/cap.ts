@@ -42,11 +42,34 @@ export function capOf(place: Value): Cap | undefined {
 
 function capOfShape(shape: ValueObject): Cap {
   const paths = geometriesOf(shape, unmetered).flatMap((each) => pathsIn(each['coordinates']));
-  const vertices = paths.flatMap((path) => path.map(vectorOf));
+  const { centre, radius } = capOfVertices(paths);
   if (paths.some((path) => sideOf(path as Positions) === 'larger')) return wholeEarth;
-  const { centre, radius } = capAround(vertices.map((vertex) => ({ centre: vertex, radius: 0 })));
   const widened = radius + planarMarginOf(shape);
   return widened < convexRadiusMax ? { centre, radius: widened } : wholeEarth;
+}
+
+/** Like `capAround`. It cannot yield, so it keeps no object for each of up to 100,000 vertices. */
+function capOfVertices(paths: readonly (readonly Value[])[]): Cap {
+  const vertices = new Float64Array(3 * paths.reduce((count, path) => count + path.length, 0));
+  const low = [Infinity, Infinity, Infinity];
+  const high = [-Infinity, -Infinity, -Infinity];
+  let length = 0;
+  for (const path of paths) {
+    for (const position of path) {
+      const vertex = vectorOf(position);
+      for (let axis = 0; axis < 3; axis++) {
+        vertices[length++] = vertex[axis]!;
+        low[axis] = Math.min(low[axis]!, vertex[axis]!);
+        high[axis] = Math.max(high[axis]!, vertex[axis]!);
+      }
+    }
+  }
+  const middle = (axis: number): number => (low[axis]! + high[axis]!) / 2;
+  const centre = normalized([middle(0), middle(1), middle(2)]) ?? wholeEarth.centre;
+  let radius = 0;
+  for (let at = 0; at < length; at += 3)
+    radius = Math.max(radius, angle(centre, [vertices[at]!, vertices[at + 1]!, vertices[at + 2]!]));
+  return { centre, radius: radius + slack };
 }
 
 /** Returns the lists of positions in GeoJSON's `coordinates`. */

@@ -60,7 +60,8 @@ export function* polygonsOf(
 export function sideOf(ring: Positions): 'smaller' | 'larger' {
   let area = 0;
   for (let i = 1; i < ring.length; i++) {
-    const [[x0, y0], [x1, y1]] = [ring[i - 1]!, ring[i]!];
+    const { 0: x0, 1: y0 } = ring[i - 1]!;
+    const { 0: x1, 1: y1 } = ring[i]!;
     if (Math.abs(x1 - x0) > 180 && Math.min(Math.abs(y0), Math.abs(y1)) < 90) return 'smaller';
     area += ((x1 - x0) * degree * (Math.sin(y0 * degree) + Math.sin(y1 * degree))) / 2;
   }

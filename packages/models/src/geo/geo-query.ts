@@ -6,6 +6,7 @@ import { isCompound, shapeAt, tryShapeInSteps, type GeoShape } from './geo-shape
 import { centroidDistance, distance } from './measure.ts';
 import { planarMarginOf } from './planar.ts';
 import { isInside } from './relate.ts';
+import { SharedSteps } from './shared-steps.ts';
 import { angle, earthRadius } from './vector.ts';
 
 /** What a query says about the locations in a cap. */
@@ -16,8 +17,8 @@ export interface Match {
   readonly isSettled: boolean;
 }
 
-/** A query is prepared once for all segments. */
-const prepared = new WeakMap<ValueObject, GeoQuery>();
+/** A query is prepared once for all segments and shards. */
+const prepared = new WeakMap<ValueObject, SharedSteps<GeoQuery>>();
 
 /**
  * The query of a geo index. It is sent as an object with these members:
@@ -56,14 +57,16 @@ export class GeoQuery {
   readonly #sureMetres: number;
   readonly #settlesInside: boolean;
 
-  static *of(given: ValueObject, meter: Meter): Steps<GeoQuery> {
-    let query = prepared.get(given);
-    if (query === undefined) {
-      const place = given['nearest'] ?? given['shape'] ?? null;
-      query = new GeoQuery(given, place, yield* tryShapeInSteps(place, meter));
-      prepared.set(given, query);
-    }
-    return query;
+  static of(given: ValueObject, meter: Meter): Steps<GeoQuery> {
+    let shared = prepared.get(given);
+    if (shared === undefined)
+      prepared.set(given, (shared = new SharedSteps(GeoQuery.#prepare(given, meter))));
+    return shared.result();
+  }
+
+  static *#prepare(given: ValueObject, meter: Meter): Steps<GeoQuery> {
+    const place = given['nearest'] ?? given['shape'] ?? null;
+    return new GeoQuery(given, place, yield* tryShapeInSteps(place, meter));
   }
 
   private constructor(given: ValueObject, place: Value, target: GeoShape | undefined) {

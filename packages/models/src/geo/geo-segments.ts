@@ -62,7 +62,8 @@ abstract class GeoSegment implements SegmentIndex {
   search({ query, wanted }: SearchRequest, visible: SlotSet): IndexSearch {
     const given = query as ValueObject;
     const isOrdered = given['nearest'] !== undefined;
-    const meter = new Slices();
+    // The searches of all shards of a node take a slice each before the event loop has a turn.
+    const meter = new Slices(1 / 4);
     return {
       // The cap of a line or a polygon gives only a bound.
       isApproximate: isOrdered,

@@ -49,9 +49,9 @@ export function planarMarginOf(geometry: Value): number {
 }
 
 /** Up to a quarter of a circle, a curve leaves its arc by less than a fifth of its greatest geodesic acceleration. */
-function marginOfEdge([x0, y0]: Position, [x1, y1]: Position): number {
-  const width = Math.abs(x1 - x0) * degree;
-  const height = Math.abs(y1 - y0) * degree;
+function marginOfEdge(start: Position, end: Position): number {
+  const width = Math.abs(end[0] - start[0]) * degree;
+  const height = Math.abs(end[1] - start[1]) * degree;
   const acceleration = width * (width / 2 + 2 * height);
-  return Math.hypot(width, height) > Math.PI / 2 ? Math.PI : acceleration / 5;
+  return width ** 2 + height ** 2 > (Math.PI / 2) ** 2 ? Math.PI : acceleration / 5;
 }

@@ -21,7 +21,7 @@ const roundingDegrees = 1e-6;
 /** Converts a position. A third number, the height, is ignored. */
 export function vectorOf(value: Value): Vector {
   const given = listOf(value, 2);
-  const [longitude, latitude] = given;
+  const { 0: longitude, 1: latitude } = given;
   if (typeof longitude !== 'number' || typeof latitude !== 'number' || given.length > 3) {
     throw new NotAShape('a position must be [longitude, latitude], two numbers');
   }

@@ -7,7 +7,8 @@ export const earthRadius = 6_371_000;
 export const degree: number = Math.PI / 180;
 
 export function fromDegrees(longitude: number, latitude: number): Vector {
-  const [phi, lambda] = [latitude * degree, longitude * degree];
+  const phi = latitude * degree;
+  const lambda = longitude * degree;
   const across = Math.cos(phi);
   return [across * Math.cos(lambda), across * Math.sin(lambda), Math.sin(phi)];
 }

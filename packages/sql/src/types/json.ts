@@ -189,15 +189,19 @@ export function fromJsonb(value: Value): Value {
 
 const limits = { depthMax: 1_000, attributesMax: Infinity };
 
-/** Parses a document. Unlike in a request, a repeated name replaces the earlier one, and numbers keep all their digits. */
+/**
+ * Parses a document. Unlike in a request, a repeated name replaces the earlier one, and numbers keep all their digits.
+ *
+ * @param numbers With `rounded`, which is much faster, they are doubles instead, and can be infinite.
+ */
 export function parseDocument(
   text: string,
   context: SqlContext,
-  keepsNumbers: boolean = true,
+  numbers: 'exact' | 'rounded' = 'exact',
 ): Value {
   const budget = budgetOf(context);
   const readNumber = (literal: string): Value => {
-    if (!keepsNumbers) return 0;
+    if (numbers === 'rounded') return Number(literal);
     budget.spend(2 * elementUnits);
     const number = tryNumber(literal);
     if (number !== undefined) return number;
@@ -279,7 +283,7 @@ export function objectOf(entries: Iterable<readonly [string, Value]>): ValueObje
 }
 
 function checkJson(text: string, context: SqlContext = utcContext): string {
-  parseDocument(text, context, false);
+  parseDocument(text, context, 'rounded');
   return text;
 }
 

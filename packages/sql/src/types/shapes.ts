@@ -16,7 +16,6 @@ import {
   viewOf,
   written,
 } from './define.ts';
-import { numberSyntax } from './floats.ts';
 import { decimalOf, parseDocument } from './json.ts';
 import { bytea } from './strings.ts';
 
@@ -96,6 +95,10 @@ function mustBeKind(kind: number): number {
   );
 }
 
+function coordinateOf(item: Value): number {
+  return typeof item === 'number' ? item : decimalToNumber(decimalOf(item) ?? 'NaN');
+}
+
 /** Validates a GeoJSON object or a pair of longitude and latitude, and leaves out its other members. */
 export function shapeOfJson(value: Value, context: SqlContext): Shape {
   const { type, coordinates } = isObject(value) ? value : { type: 'Point', coordinates: value };
@@ -106,12 +109,9 @@ export function shapeOfJson(value: Value, context: SqlContext): Shape {
     budget.spend(4 * elementUnits);
     if (!isArray(items)) throw invalidParameter('the coordinates of a shape must be arrays');
     if (kind === point) {
-      const [x, y] = items
-        .slice(0, 2)
-        .map((item) =>
-          typeof item === 'number' ? item : decimalToNumber(decimalOf(item) ?? 'NaN'),
-        );
-      if (items.length === 2 && Math.abs(x!) <= 180 && Math.abs(y!) <= 90) return [x! + 0, y! + 0];
+      const x = coordinateOf(items[0] ?? null);
+      const y = coordinateOf(items[1] ?? null);
+      if (items.length === 2 && Math.abs(x) <= 180 && Math.abs(y) <= 90) return [x + 0, y + 0];
       if (items.length > 2)
         throw invalidParameter(
           'a position has only a longitude and a latitude; keep the altitude in a column of its own',
@@ -162,6 +162,51 @@ export function shapeText({ type, coordinates }: Shape): string {
   );
 }
 
+/** A number in WKT, with the space before it. */
+const wktNumber = /\s*[+-]?(?=\.?\d)\d*(?:\.\d*)?(?:e[+-]?\d+)?(?=[\s(),])/iy;
+const wktMarks = { open: /\s*\(/y, close: /\s*\)/y, comma: /\s*,/y };
+
+/**
+ * Parses the coordinates in WKT, which begin at `start`. Other sessions wait meanwhile, so this allocates little besides its
+ * result: with a list of the tokens, a shape of 100,000 positions would take twice as long.
+ */
+function parseCoordinates(text: string, start: number, kind: number): List {
+  let at = start;
+  const accept = (token: RegExp): boolean => {
+    token.lastIndex = at;
+    if (!token.test(text)) return false;
+    at = token.lastIndex;
+    return true;
+  };
+  const number = (): number | undefined => {
+    const from = at;
+    return accept(wktNumber) ? Number(text.slice(from, at)) : undefined;
+  };
+  const position = (): List => {
+    const x = number();
+    const y = number();
+    if (x === undefined || y === undefined) throw invalidInput('geometry', text);
+    const items = [x, y];
+    for (let more = number(); more !== undefined; more = number()) items.push(more);
+    return items;
+  };
+  const parts = (partKind: number): List => {
+    const items: List[] = [];
+    do items.push(read(partKind));
+    while (accept(wktMarks.comma));
+    return items;
+  };
+  const read = (own: number): List => {
+    const isEnclosed = accept(wktMarks.open);
+    const items = own === point ? position() : parts(partOf(own));
+    if (isEnclosed ? !accept(wktMarks.close) : own !== point) throw invalidInput('geometry', text);
+    return items;
+  };
+  const coordinates = read(kind);
+  if (at < text.length) throw invalidInput('geometry', text);
+  return coordinates;
+}
+
 function parseWkt(text: string, context: SqlContext): Shape {
   const [, srid = '0', name, body] = /^(?:SRID=(\d+);)?([a-z ]+)(\(.*\))?$/is.exec(text) ?? [];
   if (name === undefined || (body === undefined && !/EMPTY$/i.test(name)))
@@ -170,21 +215,7 @@ function parseWkt(text: string, context: SqlContext): Shape {
   const kind = mustBeKind(
     shapeKinds.findIndex((each) => each.toUpperCase() === name.trim().toUpperCase()),
   );
-  const tokens = body!.match(/[(),]|[^(),\s]+/g)!.reverse();
-  const accept = (token: string): boolean => tokens.at(-1) === token && tokens.pop() === token;
-  const read = (own: number): List => {
-    const isEnclosed = accept('(');
-    const items: Value[] = [];
-    if (own === point)
-      while (numberSyntax.test(tokens.at(-1) ?? '')) items.push(Number(tokens.pop()));
-    else
-      do items.push(read(partOf(own)));
-      while (accept(','));
-    if (isEnclosed ? !accept(')') : own !== point) throw invalidInput('geometry', text);
-    return items;
-  };
-  const coordinates = read(kind);
-  if (tokens.length > 0) throw invalidInput('geometry', text);
+  const coordinates = parseCoordinates(text, text.length - body!.length, kind);
   return withSrid(
     shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context),
     Number(srid),
@@ -225,40 +256,50 @@ function parseWkb(bytes: Uint8Array, context: SqlContext = utcContext): Shape {
   return withSrid(shapeOfJson(objectFrom({ type: shapeKinds[kind]!, coordinates }), context), srid);
 }
 
+const headerBytes = 5;
+
+/** The length of the coordinates in WKB. */
+function wkbLength(kind: number, items: List): number {
+  if (kind === point) return 16;
+  let length = 4 + (kind >= multiPoint ? items.length * headerBytes : 0);
+  for (const item of items) length += wkbLength(partOf(kind), item as List);
+  return length;
+}
+
 /** WKB, or with an SRID other than 0, EWKB. */
 export function shapeBytes({ type, coordinates }: Shape, srid: number): Uint8Array {
-  const fields: (readonly [length: 1 | 4 | 8, value: number])[] = [];
-  const add = (kind: number, items: List): void => {
-    if (kind === point) return void fields.push([8, items[0] as number], [8, items[1] as number]);
-    fields.push([4, items.length]);
-    for (const item of items) {
-      if (kind >= multiPoint) fields.push([1, 1], [4, partOf(kind)]);
-      add(partOf(kind), item as List);
-    }
-  };
   const kind = shapeKinds.indexOf(type);
-  fields.push([1, 1], [4, srid === 0 ? kind : kind | hasSrid]);
-  if (srid !== 0) fields.push([4, srid]);
-  add(kind, coordinates);
-  return written(
-    fields.reduce((sum, [length]) => sum + length, 0),
-    (view) => {
-      let at = 0;
-      for (const [length, value] of fields) {
-        if (length === 8) view.setFloat64(at, value, true);
-        else if (length === 4) view.setUint32(at, value, true);
-        else view.setUint8(at, value);
-        at += length;
+  return written(headerBytes + (srid === 0 ? 0 : 4) + wkbLength(kind, coordinates), (view) => {
+    let at = 0;
+    const take = (length: number): number => (at += length) - length;
+    const integer = (value: number): void => view.setUint32(take(4), value, true);
+    const header = (flags: number): void => {
+      view.setUint8(take(1), 1);
+      integer(flags);
+    };
+    const write = (own: number, items: List): void => {
+      if (own === point) {
+        view.setFloat64(take(8), items[0] as number, true);
+        view.setFloat64(take(8), items[1] as number, true);
+        return;
       }
-    },
-  );
+      integer(items.length);
+      for (const item of items) {
+        if (own >= multiPoint) header(partOf(own));
+        write(partOf(own), item as List);
+      }
+    };
+    header(srid === 0 ? kind : kind | hasSrid);
+    if (srid !== 0) integer(srid);
+    write(kind, coordinates);
+  });
 }
 
 function parseShape(given: string, context: SqlContext): Shape {
   budgetOf(context).spend(8 * given.length);
   const text = given.trim();
   if (text.startsWith('{')) {
-    const value = parseDocument(text, context);
+    const value = parseDocument(text, context, 'rounded');
     return withSrid(shapeOfJson(value, context), declaredSrid(value) ?? 0);
   }
   const isHex = text.startsWith('0') && text.length % 2 === 0 && !/[^\da-f]/i.test(text);

@@ -145,3 +145,14 @@ test('hits that wait for their turn do not all keep their records', longTest, ()
     ).toEqual(Array.from({ length: 40 }, (_, i) => `${i + 1}|500000`));
   }),
 );
+
+test('a large constant polygon or document stays outside the plan', longTest, () =>
+  withSearchedTable(1, async ({ sql, search }) => {
+    const corners = Array.from({ length: 1441 }, (_, i) => `${(i % 1440) / 4 - 180} 80.125`);
+    const query = `SELECT id FROM posts WHERE ST_Covers('POLYGON((${corners.join()}))'::geography, location) ORDER BY id`;
+    const document = JSON.stringify({ corners: corners.map((corner) => ({ corner })) });
+    expect((await search(query)).rowsScanned).toBe(0);
+    for (const each of [query, `SELECT id FROM posts WHERE to_jsonb(title) <@ '${document}'`])
+      expect(JSON.stringify(await sql.rows(`EXPLAIN VERBOSE ${each}`))).not.toContain('80.125');
+  }),
+);

@@ -1,4 +1,4 @@
-import { isArray, isThemisError, thresholds, type Value } from '@themisdb/base';
+import { isArray, isObject, isThemisError, thresholds, type Value } from '@themisdb/base';
 import {
   callUnitsMax,
   commonType,
@@ -21,7 +21,7 @@ import {
   type SqlType,
   type Routine,
 } from '@themisdb/sql';
-import { relativeTime, valueBytes, type Call } from '@themisdb/expression';
+import { isSmall, relativeTime, valueBytes, type Call } from '@themisdb/expression';
 import type { Expression } from '../../plan/expression.ts';
 import type { BindContext } from '../context.ts';
 import type { ModifiedType } from '../tree.ts';
@@ -152,14 +152,19 @@ function tryEvaluate(
   }
 }
 
+/** Whether a value would become many nodes of an expression, as a long array, a document or a polygon can. */
+function hasManyParts(value: Value): boolean {
+  if (isArray(value)) return value.length > thresholds.inlinedElementsMax || !isSmall(value);
+  return isObject(value) && !isSmall(value);
+}
+
 export function constantOf(
   value: Value,
   type: SqlType,
   context: BindContext,
   location?: number,
 ): Typed {
-  if (!isArray(value) || value.length <= thresholds.inlinedElementsMax)
-    return constant(value, type, location);
+  if (!hasManyParts(value)) return constant(value, type, location);
   return typed(context.longLiteral(value), type, [], {
     constant: value,
     isNullable: false,

@@ -75,6 +75,7 @@ test(
 const spellings = [
   'point ( -1.5e1\t.5 )',
   'POINT(1. 2.50)',
+  'SRID=4326 ;\nPOINT\t(1 2)',
   'LINESTRING(0 0,1 1 ,\n2 0)',
   'POLYGON ((0 0, 4 0, 4 4, 0 0), (2 1, 3 1, 3 2, 2 1))',
   'MULTIPOINT(1 2, 3 4)',

@@ -208,7 +208,7 @@ function parseCoordinates(text: string, start: number, kind: number): List {
 }
 
 function parseWkt(text: string, context: SqlContext): Shape {
-  const [, srid = '0', name, body] = /^(?:SRID=(\d+);)?([a-z ]+)(\(.*\))?$/is.exec(text) ?? [];
+  const [, srid = '0', name, body] = /^(?:SRID=(\d+)\s*;)?([a-z\s]+)(\(.*\))?$/is.exec(text) ?? [];
   if (name === undefined || (body === undefined && !/EMPTY$/i.test(name)))
     throw invalidInput('geometry', text);
   mustBeWgs84(Number(srid));

@@ -66,13 +66,14 @@ def spirit():
     apps = [f"spirit.{part}" for part in parts.split()] + ["djconfig", "haystack"]
     middleware = ["djconfig.middleware.DjConfigMiddleware"]
     given = with_pages("spirit", apps, middleware, ["djconfig.context_processors.config"])
-    return {**given, "ST_SITE_URL": "http://localhost/", "ST_TOPIC_PRIVATE_CATEGORY_PK": 30}
+    return {**given, "ST_SITE_URL": "http://localhost/"}
 
 
-def set_up(name, address):
+def set_up(name, address, **further):
     url = urlparse(address)
     settings.configure(
         **{"oscar": oscar, "machina": machina, "helpdesk": helpdesk, "spirit": spirit}[name](),
+        **further,
         SECRET_KEY="unused",
         SITE_ID=1,
         STATIC_URL="/static/",

@@ -6,7 +6,8 @@ import sys
 from migrate import set_up
 
 task = json.loads(sys.argv[1])
-set_up("spirit", task["url"])
+# The private category of the generated data. The migrations insist on the default.
+set_up("spirit", task["url"], ST_TOPIC_PRIVATE_CATEGORY_PK=30)
 
 from pages import record
 from spirit.category.models import Category

@@ -1,9 +1,16 @@
 import { execFile } from 'node:child_process';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Runs a program and returns its output. Rejects if it fails. */
 export async function run(program: string, ...args: readonly (string | number)[]): Promise<string> {
-  return (await promisify(execFile)(program, args.map(String))).stdout;
+  return (await promisify(execFile)(pathOf(program), args.map(String))).stdout;
+}
+
+/** `pg_dump` and its relatives refuse a newer server, so they come from the peer's installation. */
+function pathOf(program: string): string {
+  const folder = process.env['POSTGRES_BIN'];
+  return folder !== undefined && program.startsWith('pg_') ? join(folder, program) : program;
 }
 
 export function psql(url: string, ...statements: readonly string[]): Promise<string> {

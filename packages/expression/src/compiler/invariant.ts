@@ -59,6 +59,9 @@ export function isLongText(value: Value): boolean {
   return typeof value === 'string' && value.length > 100_000;
 }
 
+/** Enough for the largest shape. Keeping a larger result could exhaust the memory of a query that uses it only once. */
+const sharedBytesMax = 16 * 1024 * 1024;
+
 /**
  * Computes a costly call once for all its occurrences in a plan. A condition such as `ST_Covers(ST_GeogFromText($1), place)`
  * becomes a test for null, the query of an index and a filter, and each of them may be evaluated again after a pause.
@@ -75,7 +78,8 @@ export function sharedResult(
     inputs.every((input, i) => Object.is(input, last.inputs[i]));
   if (isSame) return last.value!;
   const value = compute();
-  invariants.set(routine, { inputs, value }, valueBytes(value));
+  const bytes = valueBytes(value);
+  if (bytes <= sharedBytesMax) invariants.set(routine, { inputs, value }, bytes);
   return value;
 }
 

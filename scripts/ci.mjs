@@ -176,6 +176,7 @@ const steps = {
   system: () => vitest('system', tiers.system),
   browser: () => vitest('browser', tiers.browser),
   sdks,
+  upgrade: () => run('upgrade', ['node', 'scripts/suite.mjs', 'upgrade']),
   // These run in virtual time, so a busy machine cannot change their results.
   simulations: () =>
     vitest('simulations', tiers.search, { prefix: lowPriority, variables: { TEST_PATIENT: '1' } }),
@@ -185,6 +186,7 @@ const steps = {
 function isPlanned(name) {
   if (name === 'setup') return true;
   if (options.only.length > 0 && !options.only.includes(name)) return false;
+  if (name === 'upgrade') return options.all === true;
   return name === 'raft' ? checks.includes('raft') : files[name]?.length !== 0;
 }
 
@@ -215,7 +217,7 @@ async function runSteps() {
   if (!allPassed()) return;
   await Promise.all([inOrder('lint'), inOrder('test', 'search')]);
   await Promise.all([
-    inOrder('package', 'system', 'browser', 'sdks'),
+    inOrder('package', 'system', 'browser', 'sdks', 'upgrade'),
     inOrder('simulations'),
     inOrder('raft'),
   ]);

@@ -27,6 +27,7 @@ wanted=(
   '/usr/share/doc/ruby-activerecord ruby-activerecord Rails as a client of SQL'
   '/usr/share/doc/ruby-pg ruby-pg its driver'
   'pgbouncer pgbouncer a connection pool'
+  'nginx nginx-light a reverse proxy'
 )
 
 is_installed() {

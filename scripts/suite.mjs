@@ -37,6 +37,11 @@ const suites = {
     guide: 'examples/tasks/README.md',
     command: node('scripts/test.mjs', 'browser', '--effort', 'full', 'apps/admin/e2e/example'),
   },
+  upgrade: {
+    summary: "upgrades the last release's folders, cluster, backups and documented programs",
+    guide: 'tests/formats/README.md',
+    command: node('scripts/test.mjs', 'system', '--effort', 'full', 'tests/formats'),
+  },
   raft: {
     summary: "compares the Raft core with etcd's (needs Go)",
     guide: 'conformance/raft/oracle/README.md',

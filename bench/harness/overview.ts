@@ -134,6 +134,29 @@ const topics: readonly Topic[] = [
     ],
   },
   {
+    title: 'SQL in a cluster',
+    text: 'Connections are spread evenly. The pages are Gitea’s, on a tenth of the rows. A capacity is **computed**: the CPU time of a lone node over that of the busiest one. After only 10 s of warm-up, times vary threefold between runs. The tables are [whole](how-to/whole-tables.md), except where they are divided over eight shards. PostgreSQL has two synchronous standbys, which also serve reads.\n\n![The computed capacity of clusters](images/cluster-sql.svg)',
+    cases: [
+      ...['lookup', 'page with joins', 'ORM request', 'new order', 'function with ten updates'].map(
+        (name): Case => [
+          `Round trips: ${name}`,
+          'cluster-sql',
+          `${name} on 3x1: round trips, worst node`,
+        ],
+      ),
+      [
+        'Round trips: page of divided tables, beside a writer',
+        'cluster-sql',
+        'page beside a writer on 3x8-divided: round trips, worst node',
+      ],
+      ...['lookup', 'pages', 'ORM request', 'new order'].map((name): Case => [
+        `CPU time of three nodes: ${name}`,
+        'cluster-sql',
+        `${name} on 3x1: CPU time of all nodes`,
+      ]),
+    ],
+  },
+  {
     title: 'Several replicas',
     text: 'A write waits for syncs on two of three nodes. A failover lasts until a client’s next write succeeds. In other runs, a failover after a kill took up to 1.2 s, and live queries up to 60 ms.',
     cases: [
@@ -214,19 +237,21 @@ export function unmeasuredCases(): Case[] {
 }
 
 export function overviewPage(): string {
-  const cellsOf = ({ label, workload, result, peer }: Comparison): string[] => [
-    result.note !== undefined && workload === 'applications' ? `${label} (${result.note})` : label,
-    withUnit(result),
-    peer ? `${peer.system}: ${withUnit(peer)}` : '',
-    peer ? verdictOf(ratioOf(result, peer)) : '',
-    `\`${workload}\``,
-  ];
-  const head = ['', 'ThemisDB', 'Compared with', 'Result', 'Workload'];
-  const sectionOf = ({ title, text, cases }: Topic): string[] => [
-    `## ${title}`,
-    text,
-    table(head, cases.flatMap(compare).map(cellsOf)),
-  ];
+  const sectionOf = ({ title, text, cases }: Topic): string[] => {
+    const rows = cases.flatMap(compare);
+    // The column is named after its first peer, and a workload only in its first row.
+    const usual = rows.find(({ peer }) => peer !== undefined)?.peer!.system;
+    const cells = rows.map(({ label, workload, result, peer }, n) => [
+      result.note !== undefined && workload === 'applications'
+        ? `${label} (${result.note})`
+        : label,
+      withUnit(result),
+      peer ? `${peer.system === usual ? '' : `${peer.system}: `}${withUnit(peer)}` : '',
+      peer ? verdictOf(ratioOf(result, peer)) : '',
+      workload === rows[n - 1]?.workload ? '' : `\`${workload}\``,
+    ]);
+    return [`## ${title}`, text, table(['', 'ThemisDB', usual ?? '', 'Result', 'Workload'], cells)];
+  };
   const parts = [introduction, ...sectionOf(applications), overview, ...topics.flatMap(sectionOf)];
   return `${parts.join('\n\n')}\n`;
 }
@@ -244,6 +269,16 @@ export function processesPlot(): string {
     return measure === 'speed-up' ? { label: name!, ratio: value } : [];
   });
   return plot('Session processes against one process, as measured', bars);
+}
+
+export function clusterPlot(): string {
+  const bars = (load('cluster-sql')?.results ?? []).flatMap(({ what, value }) => {
+    const [, name, nodes, shards, divided] =
+      /^(pages|transactions) on (\d+)x(\d+)(-divided)?: computed/.exec(what) ?? [];
+    const layout = `${nodes} nodes, ${shards === '1' ? 'one shard' : `${shards} shards`}${divided ? ', divided' : ''}`;
+    return name === undefined ? [] : { label: `${layout}: ${name}`, ratio: value };
+  });
+  return plot('The capacity of a cluster against one node, as computed', bars);
 }
 
 export function applicationsPlot(): string {

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { foundingFiguresPage, growthSeries } from './founding-figures.ts';
 import {
   applicationsPlot,
+  clusterPlot,
   overviewPage,
   overviewPlot,
   processesPlot,
@@ -44,6 +45,7 @@ export function generatedFiles(): Record<string, string> {
     'docs/performance.md': overviewPage(),
     'docs/images/performance.svg': overviewPlot(),
     'docs/images/applications.svg': applicationsPlot(),
+    'docs/images/cluster-sql.svg': clusterPlot(),
     'docs/images/processes.svg': processesPlot(),
     'bench/results/founding-figures.md': foundingFiguresPage(),
     'docs/images/growth.svg': plotLines(growthSeries(), 'GB'),

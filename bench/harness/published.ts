@@ -397,8 +397,27 @@ export const published: readonly Section[] = [
     },
   },
   {
+    title: 'SQL in a cluster',
+    text: 'Connections are spread evenly over the nodes. `3x8` means three nodes and eight shards, with whole tables unless it says otherwise. A capacity is computed from the CPU time of the busiest node. That of transactions is a geometric mean of four.',
+    workloads: {
+      'cluster-sql': {
+        'lookup on 3x1: round trips, worst node': { value: 1 },
+        'page with joins on 3x1: round trips, worst node': { value: 1 },
+        'ORM request on 3x1: round trips, worst node': { value: 7 },
+        'new order on 3x1: round trips, worst node': { value: 9 },
+        'function with ten updates on 3x1: round trips, worst node': { value: 3 },
+        'page beside a writer on 3x8-divided: round trips, worst node': { value: 5 },
+        'ORM request on 3x8: round trips, worst node': { value: 7 },
+        'pages on 3x8: computed capacity over one node': { value: 2.25 },
+        'pages on 3x1: computed capacity over one node': { value: 2.7 },
+        'transactions on 3x1: computed capacity over one node': { value: 1.7 },
+        'lookup on 3x1: CPU time of all nodes over one node': { value: 2 },
+      },
+    },
+  },
+  {
     title: 'Several shards',
-    text: 'CPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores. `3x8` means three nodes and eight shards.',
+    text: 'CPU time of all nodes for one request. `shard-cost` has eight shards. `scale-out` compares nine nodes with three independent clusters of three on the same cores.',
     workloads: {
       'shard-cost': {
         get: { ratio: 0.67 },
@@ -413,11 +432,6 @@ export const published: readonly Section[] = [
         transfer: { ratio: 0.71 },
       },
       'request-cost': { 'counts above their limit': { value: 0 } },
-      'round-trips': {
-        'update by key on 3x1, worst node': { value: 2 },
-        'three updates on 3x1, worst node': { value: 8 },
-        'three updates on 3x8, worst node': { value: 10 },
-      },
       forwarding: { 'at a router': { value: 0.3 } },
       idle: { '1000 shards': { value: 2 } },
       'shard-memory': { manager: { value: 2 }, router: { value: 1 } },

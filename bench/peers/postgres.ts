@@ -9,6 +9,8 @@ export interface Postgres {
   readonly pid: number;
   readonly pool: pg.Pool;
   copyFile(table: string, path: string): void;
+  /** Starts a streaming standby, which `stop` stops too. */
+  addStandby(): Promise<PostgresProcess>;
   /** Changes `pid`, and ends all connections. */
   restart(): Promise<void>;
   stop(): Promise<void>;
@@ -34,6 +36,7 @@ export async function startPostgres(
   pool.on('error', () => undefined);
   const { rows } = await pool.query<{ server_version: string }>('SHOW server_version');
   console.error(`  peer: PostgreSQL ${rows[0]!.server_version}`);
+  const standbys: PostgresProcess[] = [];
   return {
     url: server.url,
     get pid() {
@@ -44,13 +47,17 @@ export async function startPostgres(
       const copy = `\\copy ${table}(doc) from '${path}' with (format csv, quote e'\\x01', delimiter e'\\x02')`;
       execFileSync('psql', ['-q', '-d', server.url, '-c', copy]);
     },
+    addStandby: async () => {
+      standbys.push(await server.startStandby(`${folder}-standby-${standbys.length}`));
+      return standbys.at(-1)!;
+    },
     restart: async () => {
       await server.end('SIGINT');
       await server.start();
     },
     stop: async () => {
       await pool.end();
-      await server.end('SIGINT');
+      for (const each of [server, ...standbys]) await each.end('SIGINT');
     },
   };
 }

@@ -19,7 +19,6 @@ import { writeProfile } from './cluster/write-profile.ts';
 import { channelCost } from './components/channel.ts';
 import { raft } from './components/raft.ts';
 import { requestCost } from './cost/request-cost.ts';
-import { roundTrips } from './cost/round-trips.ts';
 import { scaleOut, shardCost, sqlCost } from './cost/under-load.ts';
 import { durableWrite } from './documents/durable-write.ts';
 import { bulkImport } from './documents/import.ts';
@@ -49,6 +48,7 @@ import { securityDrills } from './security/drills.ts';
 import { hostilePerson } from './security/hostile-person.ts';
 import { hotRows } from './sql/hot-rows.ts';
 import { pgbenchRates, triggerCost } from './sql/pgbench.ts';
+import { clusterSql } from './sql/cluster/cluster-sql.ts';
 import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/transactions.ts';
 import { processes } from './sql/processes.ts';
 import { youngServer } from './sql/young-server.ts';
@@ -133,7 +133,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     apiCost,
     clientFrames,
     requestCost,
-    roundTrips,
+    clusterSql,
     scaleOut,
     shardCost,
     sqlCost,

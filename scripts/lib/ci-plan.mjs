@@ -11,6 +11,7 @@ export const core = [
   'packages/sql-session/src/scripts.test.ts',
   'packages/cli/src/commands/start-cluster.system.test.ts',
   'packages/themisdb/src/install.system.test.ts',
+  'tests/formats/unchanged.system.test.ts',
 ];
 
 /** The checks that are not test files: Raft's oracle, and the clients. `runtimes` are Bun, Deno and Chromium. */

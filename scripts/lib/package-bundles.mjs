@@ -181,7 +181,11 @@ export async function bundleServer(dist) {
         'session-process': compiled('server', 'process/sessions/session-process.js'),
         ...workerEntries(dist),
       },
-      resolve: { conditionNames: ['themis-unbundled', 'node'] },
+      resolve: {
+        conditionNames: ['themis-unbundled', 'node'],
+        // Its main file is UMD, whose calls of `require` a bundler cannot follow.
+        alias: { 'jsonc-parser': library('jsonc-parser/lib/esm/main.js') },
+      },
       plugins: [lazyLibraries, packedFiles, originalUrls(packages)],
       treeshake: { moduleSideEffects: [{ test: serverOnly, sideEffects: false }] },
     },

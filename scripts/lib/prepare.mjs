@@ -3,10 +3,13 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { isUnfinished, runStep } from './steps.mjs';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
+/** The files that exist while a step runs. They are outside `node_modules`, which an installation removes. */
+const markerOf = (step) => join(root, '.check/unfinished', step);
 const buildStamp = join(root, 'node_modules/.themis-built');
 
 export function checkNode() {
@@ -52,10 +55,15 @@ function isInstalled(folder) {
   });
 }
 
-export function install() {
-  if (isInstalled(root)) return;
+function installIn(cwd, ...flags) {
+  const marker = markerOf(`install-${cwd === root ? 'root' : basename(cwd)}`);
+  if (!isUnfinished(marker) && isInstalled(cwd)) return;
   console.error('Installing dependencies (once) …');
-  mustRun('npm ci', 'npm', ['ci', '--no-audit', '--no-fund', '--loglevel=error']);
+  runStep(marker, () => mustRun('npm ci', 'npm', ['ci', '--loglevel=error', ...flags], { cwd }));
+}
+
+export function install() {
+  installIn(root, '--no-audit', '--no-fund');
 }
 
 function newestSource(folder) {
@@ -97,15 +105,17 @@ export function buildConsole() {
     'packages/aql',
     'packages/base',
     'packages/client',
+    'packages/files',
     'packages/protocol',
     // The console bundles the function list for completion, and the demo data.
     'packages/expression/src/functions',
     'examples/src',
   ];
   const newest = Math.max(...parts.map((part) => newestSource(join(root, part))));
-  if (existsSync(built) && newest < statSync(built).mtimeMs) return;
+  const marker = markerOf('console');
+  if (!isUnfinished(marker) && existsSync(built) && newest < statSync(built).mtimeMs) return;
   console.error('Building the web console; this takes a few seconds …');
-  buildApp('admin');
+  runStep(marker, () => buildApp('admin'));
 }
 
 function buildApp(name, ...flags) {
@@ -124,20 +134,22 @@ function buildApp(name, ...flags) {
 /** Runs the build script of a folder in `tools/`. These are installed separately, so that `npm start` need not wait for them. */
 export function runTool(name, ...args) {
   const cwd = join(root, 'tools', name);
-  if (!isInstalled(cwd))
-    mustRun('npm ci', 'npm', ['ci', '--ignore-scripts', '--loglevel=error'], { cwd });
+  installIn(cwd, '--ignore-scripts');
   mustRun(`tools/${name}`, process.execPath, ['build.mjs', ...args], { cwd });
 }
 
 /** The packages must have been built, because the playground takes its data from the demo. */
 export function buildDocs(out = join(root, 'packages/server/site')) {
-  runTool('docs-site', out);
-  buildApp('playground', '--outDir', join(out, 'playground'));
+  runStep(markerOf('docs'), () => {
+    runTool('docs-site', out);
+    buildApp('playground', '--outDir', join(out, 'playground'));
+  });
 }
 
 /** Builds the documentation site if it is missing. The build has a low priority, and ends with this process. */
 export function buildDocsInBackground() {
-  if (existsSync(join(root, 'packages/server/site/playground/index.html'))) return;
+  const built = join(root, 'packages/server/site/playground/index.html');
+  if (!isUnfinished(markerOf('docs')) && existsSync(built)) return;
   // The build starts further programs, which a process group lets us stop too.
   const detached = process.platform !== 'win32';
   const child = spawn(process.execPath, [join(root, 'scripts/docs.mjs')], {

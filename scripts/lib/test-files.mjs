@@ -10,6 +10,11 @@ export const alsoTestedIn = {
   'packages/catalog': ['packages/database/'],
   'packages/cluster': ['packages/server/src/node/cluster/'],
   'packages/columnar': ['packages/query/'],
+  'packages/files': [
+    'packages/cli/src/input/',
+    'packages/cli/src/commands/import',
+    'packages/cli/src/commands/export',
+  ],
   'packages/graphql': ['packages/server/src/http/routes/query/graphql'],
   'packages/models': ['packages/query/'],
   'packages/pgwire': ['packages/server/src/postgres/'],

@@ -17,7 +17,6 @@ const locations = [
   [['clients/java/*pom.xml', 'clients/java/README.md'], /themisdb[\w-]*<\/artifactId>\s*<version>/],
   [
     [
-      'README.md',
       'docs/install.md',
       'docs/tutorial/first-application.md',
       'docs/how-to/deploy.md',

@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { clusterVersions } from '@themisdb/base';
 import { loadConfig, startServer } from '@themisdb/server';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
@@ -47,6 +48,36 @@ async function rendered(...values: readonly string[]): Promise<Record<string, Ma
 }
 
 describe('the Helm chart', needs('Helm', isInstalled('helm')), () => {
+  test('refuses to roll an upgrade that needs a full stop', async () => {
+    // Without a cluster, `lookup` finds nothing, so a copy of the chart takes its result from a value.
+    const chart = mkdtempSync(join(tmpdir(), 'themis-chart-'));
+    onTestFinished(() => rmSync(chart, { recursive: true }));
+    cpSync('deploy/helm/themisdb', chart, { recursive: true });
+    const nodes = join(chart, 'templates/nodes.yaml');
+    const text = readFileSync(nodes, 'utf8');
+    const upgrade = (running: object): Promise<string> => {
+      const found = `fromJson ${JSON.stringify(JSON.stringify(running))} `;
+      writeFileSync(nodes, text.replace(/lookup "apps\/v1" "StatefulSet"[^}]*/, found));
+      return run('helm', 'template', chart, '--kube-version=1.30.0', '--set=image.repository=a');
+    };
+    await expect(upgrade({ status: { replicas: 3 } })).rejects.toThrow('--replicas=0');
+    const annotations = { 'themisdb/cluster-version': String(clusterVersions.newest) };
+    expect(await upgrade({ status: { replicas: 0 } })).toContain(
+      `themisdb/cluster-version: "${clusterVersions.newest}"`,
+    );
+    expect(text).toContain(`$oldest := ${clusterVersions.oldest} `);
+    await upgrade({ metadata: { annotations }, status: { replicas: 3 } });
+  });
+
+  test('can leave out the hook, which Argo CD would run before the first installation', async () => {
+    const jobsOf = async (...values: string[]): Promise<string[]> =>
+      (await manifestsOf(...values))
+        .filter(({ kind }) => kind === 'Job')
+        .map(({ metadata }) => metadata.name);
+    expect(await jobsOf()).toEqual(['shop-join-1', 'shop-drain']);
+    expect(await jobsOf('upgradeHook=false')).toEqual(['shop-join-1']);
+  });
+
   test('gives each pod a valid configuration', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'themis-chart-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));

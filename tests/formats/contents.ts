@@ -101,6 +101,7 @@ export const laterScripts: readonly string[] = [
   "UPDATE shop.orders SET state = 'paid' WHERE id < 5; DELETE FROM shop.orders WHERE id > 55",
   "DELETE FROM places WHERE id = 27; UPDATE notes SET embedding = '[9,2,2]' WHERE _key = 'n50'",
   "INSERT INTO cpu (time, value, host) VALUES ('2020-01-01 00:00:30Z', 100, 'h0')",
+  "INSERT INTO places SELECT n, 'path', ST_MakePoint(7, 50.1), '2999-01-01' FROM generate_series(61, 70) n",
 ];
 
 /** Their results are stored with the fixture. The writes come last, and show that the rules still hold. */
@@ -143,4 +144,15 @@ export const checks: readonly string[] = [
 /** Backups leave these objects out. */
 export const folderChecks: readonly string[] = [
   'SELECT slot_name, subname FROM pg_replication_slots, pg_subscription',
+];
+
+/** It runs in a co-located namespace. */
+export const tenantScript = `CREATE TABLE invoices (id serial PRIMARY KEY, number text UNIQUE);
+  INSERT INTO invoices (number) SELECT 'R' || n FROM generate_series(1, 30) n`;
+
+export const tenantChecks: readonly string[] = [
+  "SELECT _urn, id FROM invoices WHERE number = 'R7'",
+  "INSERT INTO invoices (number) VALUES ('R30')",
+  // A co-located namespace refuses this.
+  'CREATE TABLE lines (invoice int PRIMARY KEY) WITH (shard_key = invoice)',
 ];

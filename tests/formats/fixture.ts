@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { isThemisError } from '@themisdb/base';
-import type { ThemisClient } from '@themisdb/client';
+import type { ThemisClient, ThemisError } from '@themisdb/client';
+import type { Layout } from './layout.ts';
 
-type Results = Readonly<Record<string, unknown>>;
+export type Results = Readonly<Record<string, unknown>>;
 
 /** The file beside an archive. It has its own queries, because later fixtures hold more. */
 export interface Expected {
@@ -13,7 +13,30 @@ export interface Expected {
   readonly results: Results;
 }
 
+export interface Contents {
+  readonly onlyInFolder: Results;
+  readonly results: Results;
+  readonly ofTenant: Results;
+  /** The identity under which its backups are stored. */
+  readonly source: string;
+}
+
+export interface Filled {
+  /** That of the certificate authorities. */
+  readonly passphrase: string;
+  readonly single: Contents;
+  readonly cluster: Contents;
+}
+
+/** The file beside an archive in `serversFolder`. */
+export interface ServersFixture extends Filled {
+  /** The time of the commit whose build has written it. */
+  readonly committed: string;
+  readonly layout: Layout;
+}
+
 export const releasesFolder: string = join(import.meta.dirname, 'releases');
+export const serversFolder: string = join(releasesFolder, 'servers');
 
 /** The settings of a server on a data folder within an unpacked archive. */
 export function settingsFor(folder: string, data: string): Record<string, string> {
@@ -21,14 +44,19 @@ export function settingsFor(folder: string, data: string): Record<string, string
 }
 
 /** Returns the rows of each statement, or its error code. */
-export async function resultsOf(client: ThemisClient, texts: readonly string[]): Promise<Results> {
+export async function resultsOf(
+  client: Pick<ThemisClient, 'sql'>,
+  texts: readonly string[],
+): Promise<Results> {
   const results: Record<string, unknown> = {};
   for (const text of texts)
     results[text] = await client.sql(text).then(
       ({ rows }) => rows,
       (error: unknown) => {
-        if (!isThemisError(error)) throw error;
-        return error.details['sqlstate'] ?? error.code;
+        // The client of another build has its own class of errors.
+        const { code, details } = error as Partial<ThemisError>;
+        if (details === undefined) throw error;
+        return details['sqlstate'] ?? code;
       },
     );
   return results;

@@ -2,7 +2,7 @@
 import assert from 'node:assert';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
@@ -14,10 +14,8 @@ import { releasesFolder, resultsOf, settingsFor, type Expected } from './fixture
 const { version } = JSON.parse(readFileSync('packages/themisdb/package.json', 'utf8')) as {
   version: string;
 };
-assert(
-  execFileSync('git', ['tag', '--list', `v${version}`]).length === 0,
-  `${version} is released, so its fixture must not change`,
-);
+const stem = join(releasesFolder, version);
+assert(!existsSync(`${stem}.json`), `the fixture of ${version} exists, and must not change`);
 
 // The fixture is years old from the start, so that its test cannot begin to fail as it ages.
 Date.now = () => Date.UTC(2021, 0) + Math.floor(performance.now());
@@ -102,8 +100,6 @@ const expected = await withServer<Expected>(async (client, themisdb) => {
   };
 });
 
-mkdirSync(releasesFolder, { recursive: true });
-const stem = join(releasesFolder, version);
 execFileSync('tar', ['-czf', `${stem}.tar.gz`, 'data', 'scheduled', 'downloaded', 'secret'], {
   cwd: folder,
 });

@@ -43,6 +43,20 @@ describe.each(versions)('the data of %s', (version) => {
     await expectContents(await start(settingsFor(folder, 'data')), { ...onlyInFolder, ...results });
   });
 
+  test('a table on its two shards is still divided, and is made whole', async () => {
+    const cli = await start(settingsFor((await unpack()).folder, 'data'));
+    await cli.run(['login', 'root'], password);
+    const run = async (statement: string): Promise<string> => {
+      const { code, out, err } = await cli.run(['shell', '-e', statement]);
+      expect(code, err).toBe(0);
+      return out;
+    };
+    expect(await run('EXPLAIN TABLE shop.customers')).toContain('scatter-gather');
+    await run('ALTER TABLE shop.customers SET (placement = whole)');
+    expect(await run('EXPLAIN TABLE shop.customers')).toContain('single shard');
+    await expectContents(cli, results);
+  });
+
   test.each(['scheduled', 'downloaded'])('its %s backup is restored', async (kind) => {
     const cli = await unpack();
     const path = (name: string): string => join(cli.folder, name);

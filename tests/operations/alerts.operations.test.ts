@@ -297,7 +297,7 @@ test.concurrent(
       certificates.node(1, { nowMs: Date.now() - 364 * dayMs }),
     );
     await cause('CertificateRevoked', () =>
-      post('/api/admin/revocations', { serial_number: '0a0b' }),
+      post('/api/admin/revocations', { serial_number: '0a0b'.repeat(8) }),
     );
     await post('/collections', { name: 'c', encryption: { fields: { '*': [] } } });
     await cause('KeysDestroyed', () =>

@@ -117,6 +117,7 @@ const config = {
   title: 'ThemisDB',
   description,
   globalStyles: join(here, 'site.css'),
+  search: { searchHooks: join(here, 'search-hooks.mjs') },
   icon: '/icon.svg',
   logo: '/icon.svg',
   logoText: 'ThemisDB',

@@ -25,7 +25,7 @@ Data goes to standard output, while progress, notes and errors go to standard er
 | 0 | Success. |
 | 1 | Failure. \`import\` also returns 1 if any record was rejected. |
 | 2 | Usage error: an unknown command or flag, an invalid value, or an invalid configuration. |
-| 3 | \`doctor\` found warnings, but no critical problem. |
+| 3 | \`doctor\` found warnings, but no critical problem. \`verify-shards\` or \`audit\` found no fault, but could not check everything. |
 | 70 | A bug in ThemisDB: an invariant was violated. The log has the details. Acknowledged writes are safe. |
 | 74 | The node cannot continue: its disk failed, or its replica lost data that it had acknowledged. The log has the details. On restart, the node repairs what it can. |
 | 130 | Interrupted by Ctrl-C. |

@@ -166,6 +166,7 @@ describe('bad input', needsChromium, () => {
       await page.getByRole('button', { name: /^Save/, disabled: true }).waitFor();
       await page.keyboard.press('Control+S');
       await see(page, 'This requires the permission entity:write');
+      await button(page, 'Discard').click();
       const needs = {
         Activity: 'query:manage',
         Certificates: 'server:manage',

@@ -1,13 +1,15 @@
+import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ThemisClient } from '@themisdb/client';
+import { commandPath } from '@themisdb/testing/server-process';
 import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
 import type { TopologyBody } from '../src/server/topology.ts';
 import { button, field, link, see } from './find.ts';
 import { needsChromium, useConsole } from './fixture.ts';
 import { hands, mouse, type Hand } from './hands.ts';
-import { inspect } from './inspect.ts';
+import { inspect, takePicture } from './inspect.ts';
 import { timeoutMs, securedCluster } from './servers.ts';
 
 /** Enough documents that moving half of a shard at 1 KiB/s does not finish during a test. */
@@ -114,6 +116,23 @@ describe('three processes with certificates', needsChromium, () => {
     await holder.close();
   });
 
+  test('the offered command renews a certificate, in the place where the cluster was secured', async () => {
+    const page = await open('/certificates');
+    const offered = await page.locator('.copyable code', { hasText: '--renew' }).innerText();
+    const run = (command: string, input = ''): string => {
+      const args = [commandPath, ...command.replace('npx themisdb ', '').split(' ')];
+      const result = spawnSync(process.execPath, args, { cwd: it.folder, input, encoding: 'utf8' });
+      expect(result.status, result.stderr).toBe(0);
+      return result.stdout;
+    };
+    const [, passphrase] = /shown once: +(\S+)/.exec(run('secure --cluster skyline'))!;
+    const certificate = (): string =>
+      readFileSync(join(it.folder, 'skyline/node1/node.crt'), 'utf8');
+    const before = certificate();
+    run(offered, `${passphrase}\n`);
+    expect(certificate()).not.toBe(before);
+  });
+
   test('an incomplete or unauthorized key is rejected, and no key is sent or stored', async () => {
     const page = await open('/moves?plan=merge&from=shard-003&to=shard-004');
     const leaving: unknown[] = [];
@@ -195,5 +214,16 @@ describe('three processes with certificates', needsChromium, () => {
       await page.getByRole('row', { name: /split done/ }).waitFor();
       await expectAllDocuments();
     });
+  });
+
+  test('a lost majority is reported as such, and not as a blocked move', async () => {
+    const page = await open('/moves');
+    await see(page, 'Nothing is moving');
+    await Promise.all(it.nodes.slice(1).map((node) => node.kill()));
+    await see(page, 'No data can be moved now');
+    expect(await page.getByText('The move is blocked').count()).toBe(0);
+    expect(await button(page, 'Pause').count()).toBe(0);
+    await see(page, 'no leader: writes are unavailable');
+    await takePicture(page, 'moves-without-majority');
   });
 });

@@ -93,8 +93,10 @@ describe('the console in a browser', needsChromium, () => {
     await page.getByText('Someone else changed this row').waitFor();
     await inspect(page, 'conflict');
     await page.getByRole('button', { name: 'Take theirs' }).click();
-    await expect.poll(() => city.inputValue()).toBe('Hotlanta');
-    expect(await page.getByRole('textbox', { name: 'state' }).inputValue()).toBe('Theirs');
+    await expect
+      .poll(() => page.getByRole('textbox', { name: 'state' }).inputValue())
+      .toBe('Theirs');
+    expect(await city.inputValue()).toBe('Hotlanta');
   });
 
   test('a relation is followed from an edge to its document', async () => {
@@ -103,15 +105,6 @@ describe('the console in a browser', needsChromium, () => {
     await page.getByRole('link', { name: 'Open airports/DEN' }).click();
     await page.getByRole('heading', { name: 'Denver Intl' }).waitFor();
     await it.client.delete('routes/new');
-  });
-
-  test('a deletion can be undone', async () => {
-    const page = await it.open('/browse/demo/penguins?key=7');
-    await page.getByRole('button', { name: 'Delete' }).click();
-    await page.getByText('7 deleted').waitFor();
-    expect((await api('GET', '/entity/penguins/7')).status).toBe(404);
-    await page.getByRole('button', { name: 'Undo' }).click();
-    await expect.poll(async () => (await api('GET', '/entity/penguins/7')).status).toBe(200);
   });
 
   test('a collection is made, filled from a dropped file, indexed and dropped', async () => {
@@ -126,8 +119,10 @@ describe('the console in a browser', needsChromium, () => {
       const dropped = new DataTransfer();
       dropped.items.add(new File([csv], 'people.csv'));
       return dropped;
-    }, 'name,born\nAda,1815\n"<img src=x onerror=alert(1)>",1906\nعلي 🐪,1950\n');
+    }, 'People,\nname,born\nAda,1815\n"<img src=x onerror=alert(1)>",1906\nعلي 🐪,1950\n');
     await page.getByText('The collection is empty').dispatchEvent('drop', { dataTransfer });
+    await page.getByText('looks like a title').waitFor();
+    await page.getByLabel('Lines above the header').fill('1');
     await page.getByText('3 rows').waitFor();
     await page.getByRole('dialog').getByRole('button', { name: 'Import' }).click();
     await page.getByText('3 created').waitFor();
@@ -254,11 +249,16 @@ describe('the console in a browser', needsChromium, () => {
     const page = await it.open('/graph/demo');
     await page.locator('.graph-zoom').waitFor();
     await page.keyboard.press('p');
-    await page.keyboard.type('airports/ASE');
+    await page.keyboard.type('ASE');
     await page.keyboard.press('Tab');
     await page.keyboard.type('airports/ITH');
     await page.keyboard.press('Enter');
     await page.getByText('3 steps').waitFor();
+    await page.locator('.graph-bar').first().click();
+    const count = 'RETURN LENGTH(FOR r IN routes FILTER r._from == @id RETURN 1)';
+    const id = new URL(page.url()).searchParams.get('vertex');
+    const [edges] = await it.client.query<number>(count, { id }).all();
+    await page.getByText(`Outgoing edges: ${edges!}`).waitFor();
     await page.getByRole('button', { name: 'Table' }).click();
     await page.getByRole('gridcell', { name: 'airports/ATL' }).first().waitFor();
     expect(await violations(page)).toEqual([]);

@@ -63,7 +63,7 @@ test(
 
     const [ann, annAgain, bob] = tabs as [Page, Page, Page];
     await field(ann, 'Task').fill('Ship it');
-    await button(ann, 'Add').click();
+    await button(ann, 'Add').dblclick();
     await see(annAgain, 'Ship it');
     await see(bob, 'Water the plants');
     expect(await annAgain.locator('li').allTextContents()).toEqual(['Ship it']);

@@ -67,8 +67,9 @@ describe(
     }
 
     async function enter(name: string, action: 'Log in' | 'Sign up'): Promise<Page> {
-      const page = await browser!.newPage();
-      page.setDefaultTimeout(timeoutMs);
+      const context = await browser!.newContext();
+      context.setDefaultTimeout(timeoutMs);
+      const page = await context.newPage();
       page.on('pageerror', ({ message }) => pageErrors.push(message));
       page.on('request', (request) => origins.add(new URL(request.url()).origin));
       await page.goto(origin);
@@ -183,6 +184,39 @@ describe(
       const ada = await workTogether('dora');
       await writeOptimistically(ada);
       expect([...origins]).toEqual([origin]);
+    });
+
+    test('that build reports outages, logs out all tabs, and stops with an open stream', async () => {
+      await startNext('start');
+      const ada = await enter('ada', 'Log in');
+      const context = ada.context();
+      const second = await context.newPage();
+      await second.goto(origin);
+      await field(ada, 'Assignee').selectOption({ label: 'bob' });
+      const assignee = await field(ada, 'Assignee').inputValue();
+      await field(ada, 'Task').pressSequentially('Shared\n');
+      await see(second, 'Shared');
+      expect(await field(ada, 'Assignee').inputValue()).toBe(assignee);
+      await second.locator('li', { hasText: 'Shared' }).getByRole('button').click();
+      await expect.poll(() => titles(ada)).not.toContain('Shared');
+
+      await context.setOffline(true);
+      await field(ada, 'Task').pressSequentially('Offline\n');
+      await see(ada, '"Offline" was not saved: the browser is offline');
+      expect(await field(ada, 'Task').inputValue()).toBe('Offline');
+      await button(ada, 'Log out').click();
+      await see(ada, 'You are still logged in.');
+      await context.setOffline(false);
+      await button(ada, 'Log out').click();
+      await button(second, 'Sign up').waitFor();
+
+      const watching = await enter('bob', 'Log in');
+      await field(watching, 'Task').pressSequentially('Seen\n');
+      await watching.locator('li', { hasText: 'Seen' }).getByRole('button').click();
+      await expect.poll(() => titles(watching)).not.toContain('Seen');
+      process.kill(-next!.pid!, 'SIGINT');
+      await Promise.all([once(next!, 'close'), see(watching, 'Reconnecting')]);
+      next = undefined;
     });
 
     test('that build runs on a cluster, with only its configuration changed', async () => {

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContext, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, vi } from 'vitest';
 import { needs } from '@themisdb/testing/needs';
 import { findChromium, launch } from './browser.ts';
@@ -18,6 +18,8 @@ export interface Console extends Servers {
   start(): Promise<void>;
   /** Opens a page without cookies or settings. It is closed after the test. */
   open(path: string, options?: BrowserContextOptions): Promise<Page>;
+  /** Opens another tab, which shares the login and the storage of a page. */
+  openBeside(page: Page, path: string): Promise<Page>;
 }
 
 /**
@@ -36,19 +38,24 @@ export function useConsole(makeServers = oneNode): Console {
       await vi.waitFor(() => it.client.collections(), waitOptions);
     },
     async open(path, options) {
-      const page = await browser.newPage({
+      const context = await browser.newContext({
         viewport: { width: 1280, height: 800 },
         locale: 'en-GB',
         reducedMotion: 'reduce',
         ignoreHTTPSErrors: true,
         ...options,
       });
-      page.setDefaultTimeout(timeoutMs);
-      watch(page, it.url, faults);
-      await page.goto(`${it.url}/ui${path}`);
-      return page;
+      return await openIn(context, path);
     },
+    openBeside: (page, path) => openIn(page.context(), path),
   } as Console;
+  async function openIn(context: BrowserContext, path: string): Promise<Page> {
+    const page = await context.newPage();
+    page.setDefaultTimeout(timeoutMs);
+    watch(page, it.url, faults);
+    await page.goto(`${it.url}/ui${path}`);
+    return page;
+  }
   beforeAll(async () => {
     const folder = mkdtempSync(join(tmpdir(), 'themis-e2e-'));
     browser = await launch(chromium!);
@@ -56,11 +63,10 @@ export function useConsole(makeServers = oneNode): Console {
     await it.start();
   });
   afterEach(async ({ task }) => {
-    for (const page of browser.contexts().flatMap((context) => context.pages())) {
-      if (task.result?.state === 'fail')
+    if (task.result?.state === 'fail')
+      for (const page of browser.contexts().flatMap((context) => context.pages()))
         await takePicture(page, `failed-${task.name.replaceAll(/\W+/g, '-').slice(0, 30)}`);
-      await page.context().close();
-    }
+    for (const context of browser.contexts()) await context.close();
     expect(faults.splice(0)).toEqual([]);
   });
   afterAll(async () => {

@@ -1,9 +1,9 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { button, field, link, queryPath, see } from './find.ts';
 import { needsChromium, useConsole } from './fixture.ts';
-import { inspect } from './inspect.ts';
+import { inspect, takePicture } from './inspect.ts';
 import { oneNode } from './servers.ts';
 
 // Each test builds on the state that the previous one left.
@@ -22,7 +22,7 @@ SELECT 'last; ' || max(ref) AS found FROM orders`;
     const page = await it.open(queryPath(`${script};\nSELECT nope FROM orders`));
     await button(page, /^Run/).click();
     await see(page, 'column "nope" does not exist');
-    await field(page, 'Statement').selectOption({ label: '3: SELECT 1' });
+    await field(page, 'Statement').selectOption({ label: '3: SELECT 1 (rolled back)' });
     await page.getByRole('gridcell', { name: 'last; 12000' }).waitFor();
     await inspect(page, 'sql-script');
     // This would fail if the table existed.
@@ -196,17 +196,31 @@ SELECT 'last; ' || max(ref) AS found FROM orders`;
 
   test('a table is backed up and restored', async () => {
     const page = await it.open('/backups');
-    await button(page, 'Back up now').click();
+    await button(page, 'Back up now').dblclick();
     await see(page, 'Last backup of the cluster');
+    expect(await it.client.request('GET', '/api/admin/backups/jobs')).toMatchObject({ jobs: [{}] });
     await it.client.sql('DROP TABLE orders');
+    const period = page.getByRole('row', { name: /\d:\d\d:\d\d/ }).first();
+    const from = new Date(`${await period.getByRole('cell').first().textContent()} UTC`);
     await button(page, 'Restore a table').click();
     const dialog = page.getByRole('dialog');
+    await field(dialog, /^Point in time/).fill(from.toISOString().slice(0, 19).replace(/:00$/, ''));
     await field(dialog, 'Namespace').fill('demo');
     await field(dialog, 'Table or collection').fill('orders');
     await button(dialog, 'Restore a table').click();
     await page.getByRole('row', { name: /^restore-.* done/ }).waitFor();
     await inspect(page, 'backups-target');
     expect((await it.client.sql('SELECT count(*) FROM orders')).rows).toEqual([{ count: 12_000 }]);
+  });
+
+  test('Overview reports a backup that has failed, as doctor does', async () => {
+    const target = join(it.folder, 'backups');
+    rmSync(target, { recursive: true });
+    writeFileSync(target, '');
+    await it.client.backup({ full: true });
+    const page = await it.open('/');
+    await see(page, 'The latest backup failed');
+    await takePicture(page, 'overview-backup');
   });
 
   test('a row of a partitioned table is edited, and a key of any type links to its row', async () => {

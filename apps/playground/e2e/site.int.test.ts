@@ -187,6 +187,27 @@ describe('the site', needsChromium, () => {
     },
   );
 
+  test('the search finds a guide by its words in any order, and a wrong address leads on', async () => {
+    const page = await open('install/');
+    expect(new URL(page.url()).pathname).toBe('/docs/install');
+    const input = page.locator('.rp-search-panel__input');
+    // A key before the page has come to life opens nothing.
+    await expect
+      .poll(async () => (await input.isVisible()) || page.keyboard.press('Control+k'))
+      .toBe(true);
+    for (const [words, guide] of Object.entries({
+      'restore backup': 'back-up',
+      'password change': 'users',
+      'hook react': 'live-queries',
+    })) {
+      await input.fill(words);
+      await page.locator(`.rp-suggest-item a[href*="how-to/${guide}"]`).first().waitFor();
+    }
+    await takePicture(page, 'search');
+    expect((await page.goto(`${origin}/docs/no/such/page`))!.status()).toBe(404);
+    await see(page, /page not found/i);
+  });
+
   describe('the playground', () => {
     const tasksOf = (pane: Locator): Promise<string[]> => pane.locator('li b').allTextContents();
     const cellsOf = (page: Page): Promise<string[]> => page.getByRole('gridcell').allTextContents();

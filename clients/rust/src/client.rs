@@ -259,9 +259,9 @@ impl ThemisClient {
         Ok(self.collection(body["name"].as_str().unwrap_or_default()))
     }
 
-    /// Keeps all data of the namespace on one shard. Call it before you create the first collection.
+    /// Keeps all data of the namespace on one shard. Existing collections move there.
     ///
-    /// Fails with `CollectionExists` if the namespace has collections and is not co-located yet.
+    /// Fails with `MoveRefused` if a collection has a shard key.
     pub async fn colocate(&self) -> Result<()> {
         let call = Call::write(Method::PUT, format!("/namespaces/{}", encode(&self.namespace)));
         self.call::<Value>(&call.json(&json!({ "colocated": true })).repeatable()).await.map(drop)

@@ -176,6 +176,9 @@ pub enum ErrorCode {
     /// The leader of the shard could not be reached in time. The request had no effect and can be
     /// retried.
     NoLeader,
+    /// The server cannot fetch the keys of the OIDC issuer, so it cannot tell whether the token
+    /// is valid.
+    IssuerUnavailable,
     /// The metadata store failed or timed out. Data is still served, but the topology cannot be
     /// changed.
     MetadataUnavailable,
@@ -254,8 +257,8 @@ pub enum ErrorCode {
     AqlInvalidArithmetic,
     /// A date must be an ISO 8601 string or a number of milliseconds, in the years 0000 to 9999.
     AqlInvalidDate,
-    /// A warning: a value may come from a decimal or timestamp column, but is treated as plain
-    /// JSON.
+    /// A value may come from a decimal or timestamp column, and the query does not say how to
+    /// treat it.
     AqlAmbiguousType,
     /// The condition of a WARN() call was false.
     AqlUserWarning,
@@ -437,6 +440,7 @@ pub(crate) const CATALOG: &[(ErrorCode, &str, ErrorKind, bool)] = &[
     (ErrorCode::ChangesTrimmed, "CHANGES_TRIMMED", ErrorKind::NotFound, false),
     (ErrorCode::NotLeader, "NOT_LEADER", ErrorKind::Unavailable, true),
     (ErrorCode::NoLeader, "NO_LEADER", ErrorKind::Unavailable, true),
+    (ErrorCode::IssuerUnavailable, "ISSUER_UNAVAILABLE", ErrorKind::Unavailable, true),
     (ErrorCode::MetadataUnavailable, "METADATA_UNAVAILABLE", ErrorKind::Unavailable, true),
     (ErrorCode::MemberChangeRefused, "MEMBER_CHANGE_REFUSED", ErrorKind::Conflict, false),
     (ErrorCode::MoveRefused, "MOVE_REFUSED", ErrorKind::Conflict, false),

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import type { AddressInfo, Socket } from 'node:net';
 import { isThemisError, silentLog } from '@themisdb/base';
 import { openChannel, SocketConnection, type CallHandler } from '@themisdb/channel';
-import { decodeRequest, encodeResponse, framesProtocol } from '@themisdb/protocol';
+import { decodeRequest, encodeResponse, framesProtocol, framesVersion } from '@themisdb/protocol';
 import { makeNodeEnv } from '@themisdb/server';
 import type { Script } from './script.ts';
 
@@ -103,6 +103,7 @@ export class ScriptedServer {
     try {
       await openChannel(connection, {
         env: makeNodeEnv({ dataRoot: '.', log: silentLog }),
+        version: framesVersion,
         identity: { nodeId: 0, clusterId: framesProtocol, role: 'server' },
         handlers: { call: { request } },
         limits: { deadAfterMs: 30_000 },

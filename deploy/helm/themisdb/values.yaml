@@ -3,6 +3,9 @@
 # The number of nodes, 3 or more. Change it with `helm upgrade`, never with `kubectl scale`.
 replicas: 3
 
+# The job that runs before an upgrade. Turn it off for Argo CD, which also runs it before the first installation.
+upgradeHook: true
+
 # The regions of nodes 1, 2, 3 and so on, for placement policies. The list repeats for further nodes.
 # An entry such as eu/a also names the datacenter. Each entry needs a storage class in storage.classNames.
 regions: []

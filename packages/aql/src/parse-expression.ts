@@ -323,12 +323,15 @@ function parseSatisfies(cursor: Cursor): Expression {
 function atTargetCollection(cursor: Cursor): boolean {
   if (!cursor.stopAtTarget) return false;
   const target = cursor.peek(1);
-  const isCollection =
-    target === T.Name ||
-    target === T.QuotedName ||
-    target === T.String ||
-    target === T.CollectionParam;
-  return isCollection && !continuation.has(cursor.peek(2)) && !atAtLeast(cursor, 2);
+  const isCollection = isNameAt(cursor, 1) || target === T.String || target === T.CollectionParam;
+  const hasSchema = isNameAt(cursor, 1) && cursor.peek(2) === T.Dot && isNameAt(cursor, 3);
+  const next = hasSchema ? 4 : 2;
+  return isCollection && !continuation.has(cursor.peek(next)) && !atAtLeast(cursor, next);
+}
+
+function isNameAt(cursor: Cursor, ahead: number): boolean {
+  const kind = cursor.peek(ahead);
+  return kind === T.Name || kind === T.QuotedName;
 }
 
 const continuation: ReadonlySet<number> = new Set([
@@ -336,6 +339,7 @@ const continuation: ReadonlySet<number> = new Set([
   T.Range,
   T.Scope,
   T.Question,
+  T.Colon,
   T.ParenOpen,
   T.BracketOpen,
   T.Equal,

@@ -90,6 +90,18 @@ export class ArrowReader {
     return this.#message.subarray(prefixBytes, this.#filled);
   }
 
+  /** A batch without rows, which shows the schema of a file that has no batch. */
+  emptyBatch(): RecordBatch {
+    const none = { length: 0, validity: undefined, values: emptyBytes, dictionary: undefined };
+    const columns = (this.fields ?? []).map((field) => ({
+      ...none,
+      field,
+      data: [],
+      children: [],
+    }));
+    return { length: 0, columns, message: emptyBytes };
+  }
+
   finish(): void {
     if (!this.#hasEnded || this.fields === undefined)
       throw damaged('it ends before its end-of-stream marker');
@@ -250,8 +262,8 @@ const readBytes = 1 << 20;
 /** Reads a file in the file format or the stream format. Each batch comes with the share of the file that is read. */
 export async function* readArrowFile(
   file: RandomAccess,
+  reader: ArrowReader = new ArrowReader(),
 ): AsyncIterable<[batch: RecordBatch, fraction: number]> {
-  const reader = new ArrowReader();
   const read = (start: number, length: number): Promise<Uint8Array> => {
     if (start >= 0 && length >= 0 && start + length <= file.size) return file.read(start, length);
     throw damaged('the file is incomplete');

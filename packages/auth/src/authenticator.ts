@@ -77,6 +77,17 @@ export class Authenticator {
     return this.#tryMethods(credential);
   }
 
+  /**
+   * Like `authenticate`, for a caller who is not a program on this machine. An open server that has signed a token relies
+   * on policies, so such a caller must not become the superuser by leaving the token out.
+   */
+  async authenticateOutsider(credential: Credential | undefined): Promise<Principal> {
+    const state = this.#state;
+    // Another node may have signed the first token just now.
+    if (state.snapshot.signingKey === undefined && !state.hasJustCaughtUp) await state.catchUp();
+    return await this.authenticate(credential, state.snapshot.signingKey !== undefined);
+  }
+
   /** On an open server, a credential that was meant for a role must not turn into unrestricted access when it is expired or garbled. */
   #namesRole(credential: Credential | undefined): boolean {
     const { snapshot } = this.#state;

@@ -70,6 +70,18 @@ test('a token must have the claims in oidc.require', async () => {
     );
 });
 
+test('an email address must be verified, in the words of OIDC or of Entra ID', async () => {
+  const { issuer, tokenWith, close } = await startTestIssuer();
+  onTestFinished(close);
+  const tokens = new OidcVerifier({ ...settings, issuer, nameClaim: 'email' }, env);
+  const verify = async (claims: object) =>
+    tokens.verify(await tokenWith({ email: 'a@b', ...claims }));
+  for (const claims of [{ email_verified: true }, { xms_edov: true }])
+    expect(await verify(claims)).toMatchObject({ name: 'a@b' });
+  for (const claims of [{}, { xms_edov: false }, { email_verified: false, xms_edov: true }])
+    await expect(verify(claims)).rejects.toThrow('not verified');
+});
+
 test.each([
   ['other', /names the issuer/],
   ['moved', /redirect/],
@@ -80,9 +92,9 @@ test.each([
   const logged: unknown[] = [];
   const log = { ...silentLog, write: (...entry: unknown[]) => void logged.push(entry) };
   const tokens = new OidcVerifier({ ...settings, issuer }, { ...env, log });
-  await expect(tokens.verify(await provider.tokenWith({ iss: issuer }))).rejects.toThrow(
-    /cannot get a key/,
-  );
+  await expect(tokens.verify(await provider.tokenWith({ iss: issuer }))).rejects.toMatchObject({
+    code: 'ISSUER_UNAVAILABLE',
+  });
   expect(JSON.stringify(logged)).toMatch(reason);
 });
 

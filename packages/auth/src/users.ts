@@ -306,7 +306,9 @@ export class Users {
     const record = { type: 'revocation', serial, who, createdMs: this.#clock.nowMs() } as const;
     await this.#change(async (change) => {
       mustStillBeAllowed(change, caller);
-      await change.put({ ...record, ...(reason === undefined ? {} : { reason }) });
+      // A repetition completes the revocation, and keeps its record.
+      if (!change.isRevoked(serial))
+        await change.put({ ...record, ...(reason === undefined ? {} : { reason }) });
       await removeTokens(change, ({ parent }) => parent === serial);
     });
     if (isOfThisNode !== true) await this.#state.fence.enforce();

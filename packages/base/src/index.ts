@@ -57,4 +57,7 @@ export { mergeSorted } from './merge-sorted.ts';
 export { MinHeap } from './min-heap.ts';
 export { waitUntil, type WaitFor } from './wait-until.ts';
 export { orAfter } from './or-after.ts';
+export { blockBytesOf } from './block-bytes.ts';
+export { plural } from './plural.ts';
 export * from './timers-over.ts';
+export * from './terminal-text.ts';

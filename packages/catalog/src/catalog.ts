@@ -34,6 +34,8 @@ export interface CollectionSpec {
    * always must.
    */
   readonly disjoint?: boolean | undefined;
+  /** Whether the collection gets a `home`, together with the other whole tables of its namespace. */
+  readonly isWhole?: boolean | undefined;
   /** Set if the collection is a table, view or sequence that SQL has defined or altered. */
   readonly sql?: SqlDefinition | undefined;
   readonly access?: ObjectAccess | undefined;
@@ -54,6 +56,8 @@ export interface Keyring {
   readonly id: string;
   /** All keys that the collection has had, encrypted with a root key. */
   readonly wrapped: string;
+  /** In a copy of another namespace: the original, whose root key it uses, and with whose keys it is destroyed. */
+  readonly owner?: string | undefined;
   readonly version: number;
   /**
    * The versions of the encryption keys whose search tokens may still be in indexes. A search token is a
@@ -199,6 +203,8 @@ export interface CollectionInfo {
    * value never changes.
    */
   readonly colocatedIn?: string | undefined;
+  /** Set if the collection lies on one shard although its keys have tokens from the whole ring; see `Home`. */
+  readonly home?: number | undefined;
   /** Set if the collection was created with columns. Its records are then packed rows. */
   readonly layout?: RowLayout | undefined;
   readonly indexes: readonly IndexInfo[];

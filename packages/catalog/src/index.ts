@@ -95,16 +95,26 @@ export {
   collectionNamesOf,
   databaseEntryName,
   databaseNameOf,
+  exactName,
+  exactNameOf,
   isListed,
   isReadByQuery,
   isTemporary,
   mustHoldEntities,
   mustHoldRows,
   namespaceOfDatabase,
+  findNamed,
+  resolvedName,
+  shownNameIn,
+  shownNameOf,
+  sqlNameIn,
   sqlNameOf,
   sqlSchemaOf,
+  storedIdOf,
+  storedNameOf,
   temporaryOwnerOf,
   temporarySchemaName,
+  type Named,
 } from './sql-names.ts';
 export {
   isCompositeOrDomain,
@@ -203,3 +213,4 @@ export {
   isSameCollation,
 } from './collations.ts';
 export type { CollationRef, SqlCollation } from './sql-definition.ts';
+export * from './whole-tables.ts';

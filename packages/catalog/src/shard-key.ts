@@ -9,6 +9,7 @@ import {
 } from '@themisdb/sharding';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import { type CollectionSpec, type IndexInfo, type CollectionInfo } from './catalog.ts';
+import { shownNameOf } from './sql-names.ts';
 
 export type ShardKeySpec = Pick<CollectionSpec, 'type' | 'shardKey' | 'disjoint'>;
 
@@ -50,13 +51,14 @@ export function ringRangesOfEntries(
 }
 
 /** Returns the prefix of a document's shard key value. @throws INVALID_SHARD_KEY */
-export function mustPrefix({ name, shardKey }: CollectionInfo, document: ValueObject): string {
+export function mustPrefix(collection: CollectionInfo, document: ValueObject): string {
+  const { shardKey } = collection;
   const value = attribute(document, shardKey!);
   const prefix = prefixOfValue(value);
   if (prefix !== undefined) return prefix;
   throw themisError('INVALID_SHARD_KEY', {
-    message: `"${shardKey}" is the shard key of collection "${name}", so it must be a string or an integer of 1 to ${prefixBytesMax} bytes, in which : and % count as three; ${value === null ? 'it is missing' : `given was ${shown(value)}`}`,
-    details: { collection: name, attribute: shardKey! },
+    message: `"${shardKey}" is the shard key of collection "${shownNameOf(collection)}", so it must be a string or an integer of 1 to ${prefixBytesMax} bytes, in which : and % count as three; ${value === null ? 'it is missing' : `given was ${shown(value)}`}`,
+    details: { collection: collection.name, attribute: shardKey! },
   });
 }
 
@@ -64,32 +66,30 @@ export function mustPrefix({ name, shardKey }: CollectionInfo, document: ValueOb
  * Returns `key` unchanged.
  * @throws INVALID_SHARD_KEY if the key does not start with the expected shard key prefix.
  */
-export function mustHavePrefix(
-  { name, shardKey }: CollectionInfo,
-  key: string,
-  prefix: string,
-): string {
+export function mustHavePrefix(collection: CollectionInfo, key: string, prefix: string): string {
+  const { shardKey } = collection;
   if (prefixOfKey(key) === prefix) return key;
   throw themisError('INVALID_SHARD_KEY', {
-    message: `in collection "${name}" a _key begins with the value of the shard key "${shardKey}": use ${shown(`${prefix}:${key}`)} instead of ${shown(key)}, or leave _key out`,
-    details: { collection: name, attribute: '_key', prefix },
+    message: `in collection "${shownNameOf(collection)}" a _key begins with the value of the shard key "${shardKey}": use ${shown(`${prefix}:${key}`)} instead of ${shown(key)}, or leave _key out`,
+    details: { collection: collection.name, attribute: '_key', prefix },
   });
 }
 
 /** @throws IMMUTABLE_ATTRIBUTE if a write changes or removes the value of the shard key. */
 export function mustKeepShardKey(
-  { name, shardKey }: CollectionInfo,
+  collection: CollectionInfo,
   before: ValueObject,
   after: ValueObject,
 ): void {
+  const { shardKey } = collection;
   if (shardKey === undefined) return;
   const [old, now] = [attribute(before, shardKey), attribute(after, shardKey)];
   if (equalValues(old, now)) return;
   const advice =
     now === null ? 'include it in the document' : 'remove the entity and insert a new one';
   throw themisError('IMMUTABLE_ATTRIBUTE', {
-    message: `"${shardKey}" is the shard key of collection "${name}" and cannot change from ${shown(old)} to ${shown(now)}; ${advice}`,
-    details: { collection: name, attribute: shardKey, sqlstate: '42P10' },
+    message: `"${shardKey}" is the shard key of collection "${shownNameOf(collection)}" and cannot change from ${shown(old)} to ${shown(now)}; ${advice}`,
+    details: { collection: collection.name, attribute: shardKey, sqlstate: '42P10' },
   });
 }
 
@@ -103,7 +103,7 @@ export function checkEnds(collection: CollectionInfo, edge: ValueObject, key: st
     const id = edge[end] as string;
     if (!determinesPrefix(collection, end) || prefixOfId(id) === prefix) continue;
     throw themisError('INVALID_EDGE', {
-      message: `in collection "${collection.name}" the key in ${end} must begin with the edge's value of the shard key "${collection.shardKey}", as in ${shown(`${prefix}:…`)}; given was ${shown(id)}`,
+      message: `in collection "${shownNameOf(collection)}" the key in ${end} must begin with the edge's value of the shard key "${collection.shardKey}", as in ${shown(`${prefix}:…`)}; given was ${shown(id)}`,
       details: { attribute: end, prefix },
     });
   }

@@ -1,19 +1,45 @@
 // The names of SQL objects, and those of the collections that store them.
 
-import { defaultNamespace, isName, themisError } from '@themisdb/protocol';
-import type { CollectionInfo } from './catalog.ts';
+import {
+  defaultNamespace,
+  formatTableName,
+  isName,
+  parseTableName,
+  splitEntityId,
+  themisError,
+  type TableName,
+} from '@themisdb/protocol';
+import type { Catalog, CollectionInfo } from './catalog.ts';
 import { isTableOrView, sqlKindOf, storesRows } from './object-kinds.ts';
 
-type Named = Pick<CollectionInfo, 'name' | 'sql'>;
+export type Named = Pick<CollectionInfo, 'name' | 'sql'>;
+
+const shownNameMax = 512;
 
 function escaped(name: string): string {
   return `_${name.replace(/[^A-Za-z0-9]/gu, (each) => `-${each.codePointAt(0)!.toString(36)}-`)}`;
+}
+
+function unescaped(text: string): string {
+  return text
+    .slice(1)
+    .replace(/-([a-z\d]{1,4})-/g, (_, code: string) =>
+      String.fromCodePoint(Math.min(parseInt(code, 36), 0x10ffff)),
+    );
 }
 
 /** Returns the name of the collection that holds an object of SQL: `table` in `public`, and `schema-table` elsewhere. */
 export function collectionNameOf(sqlName: string, schema: string = 'public'): string {
   if (schema === 'public') return isName(sqlName) ? sqlName : escaped(sqlName);
   return `${/^[A-Za-z_]\w*$/.test(schema) ? schema : escaped(schema)}-${/^\w*$/.test(sqlName) ? sqlName : escaped(sqlName)}`;
+}
+
+/** Reverses `collectionNameOf` for one schema. Returns undefined if the collection cannot be in that schema. */
+export function sqlNameIn(schema: string, collection: string): string | undefined {
+  const rest = collection.slice(schema === 'public' ? 0 : collectionNameOf('', schema).length);
+  return [unescaped(rest), rest].find(
+    (name) => name !== '' && collectionNameOf(name, schema) === collection,
+  );
 }
 
 /** The usual name, and the one for an object whose usual name is taken, as that of `a.b` is by `"a-b"`. */
@@ -33,11 +59,7 @@ export function namespaceOfDatabase(name: string): string {
 
 /** Reverses `namespaceOfDatabase`. */
 export function databaseNameOf(namespace: string): string {
-  const name = namespace
-    .slice(4)
-    .replace(/-([a-z\d]{1,4})-/g, (_, code: string) =>
-      String.fromCodePoint(Math.min(parseInt(code, 36), 0x10ffff)),
-    );
+  const name = unescaped(namespace.slice(3));
   return name !== '' && namespaceOfDatabase(name) === namespace ? name : namespace;
 }
 
@@ -56,6 +78,68 @@ export function sqlSchemaOf(collection: Named): string {
   return schema === 'public' || hasDeclaredName(collection) ? schema : 'public';
 }
 
+/** The name that users see, such as `shop.items`. */
+export function shownNameOf(collection: Named): string {
+  return formatTableName(
+    { schema: sqlSchemaOf(collection), name: sqlNameOf(collection) },
+    collection.name,
+  );
+}
+
+/**
+ * A name that stands for one table in every namespace and at any time. The name of a collection does not if it could be an
+ * escaped one: `shop-items` holds `shop.items` or `"shop-items"`, whichever was created first.
+ */
+export function exactName(table: TableName): string {
+  return formatTableName(table, /^_|-/.test(table.name) ? '' : table.name);
+}
+
+export function exactNameOf(collection: Named): string {
+  return exactName({ schema: sqlSchemaOf(collection), name: sqlNameOf(collection) });
+}
+
+/** Finds a collection by its own name, or by that which users see. */
+export function findNamed<Found extends Named>(
+  shown: string,
+  find: (name: string) => Found | undefined,
+): Found | undefined {
+  const found = find(shown);
+  if (found !== undefined || isName(shown) || shown.length > shownNameMax) return found;
+  const { schema, name } = parseTableName(shown);
+  return collectionNamesOf(name, schema)
+    .map((each) => find(each))
+    .find((each) => each !== undefined && sqlNameOf(each) === name && sqlSchemaOf(each) === schema);
+}
+
+/** Reverses `shownNameOf`, also for a table that does not exist. The name of a collection stands for itself. */
+export function storedNameOf(shown: string, find: (name: string) => Named | undefined): string {
+  if (isName(shown)) return shown;
+  const { schema, name } = parseTableName(shown);
+  const names = collectionNamesOf(name, schema);
+  // A table that does not exist must not stand for another one, which has taken its usual name.
+  return (
+    findNamed(shown, find)?.name ?? names.find((each) => find(each) === undefined) ?? names.at(-1)!
+  );
+}
+
+/** Returns the name of the collection that a name stands for. If there is none, the name stays as given, for the error. */
+export function resolvedName(shown: string, catalog: Catalog, namespace: string): string {
+  if (isName(shown)) return shown;
+  return findNamed(shown, (name) => catalog.find(namespace, name))?.name ?? shown;
+}
+
+/** Translates an id that is given with the name of SQL, such as `shop.items/1`. Edges hold the result. */
+export function storedIdOf(id: string, catalog: Catalog, namespace: string): string {
+  const parts = splitEntityId(id);
+  if (parts === undefined || isName(parts.collection)) return id;
+  return `${resolvedName(parts.collection, catalog, namespace)}/${parts.key}`;
+}
+
+/** Like `shownNameOf`, for a definition that names a collection. */
+export function shownNameIn(catalog: Catalog, namespace: string, name: string): string {
+  return shownNameOf(catalog.find(namespace, name) ?? { name });
+}
+
 /** Whether the listings outside SQL show an entry of the catalog. */
 export function isListed(collection: Named): boolean {
   return isTableOrView(collection) && !isTemporary(collection.name);
@@ -65,7 +149,7 @@ export function isListed(collection: Named): boolean {
 export function mustHoldEntities(collection: CollectionInfo): CollectionInfo {
   if (collection.sql?.partitioning !== undefined)
     throw themisError('COLLECTION_NOT_FOUND', {
-      message: `${collection.name} is a partitioned table; use a query, or name the partition, as the _id of each row does`,
+      message: `${shownNameOf(collection)} is a partitioned table; use a query, or name the partition, as the _id of each row does`,
       details: { collection: collection.name },
     });
   return mustHoldRows(collection);
@@ -76,7 +160,7 @@ export function mustHoldRows(collection: CollectionInfo): CollectionInfo {
   if (storesRows(collection)) return collection;
   const kind = sqlKindOf(collection);
   throw themisError('COLLECTION_NOT_FOUND', {
-    message: `${collection.name} is a ${kind}, not a collection; ${kind === 'view' ? 'read it with FOR or SELECT' : 'use it in SQL'}`,
+    message: `${shownNameOf(collection)} is a ${kind}, not a collection; ${kind === 'view' ? 'read it with FOR or SELECT' : 'use it in SQL'}`,
     details: { collection: collection.name },
   });
 }

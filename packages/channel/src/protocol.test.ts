@@ -1,4 +1,10 @@
-import { emptyBytes, Prng, utf8Encode, type NetworkConnection } from '@themisdb/base';
+import {
+  clusterVersions,
+  emptyBytes,
+  Prng,
+  utf8Encode,
+  type NetworkConnection,
+} from '@themisdb/base';
 import { makeSimEnv, SimNetwork, type SimEnv } from '@themisdb/testing';
 import { longTest } from '@themisdb/testing/effort';
 import { describe, expect, test } from 'vitest';
@@ -16,8 +22,8 @@ import { encodeHello, type Hello } from './wire/hello.ts';
 // The peer in these tests is a raw connection that can send arbitrary bytes.
 
 const hello: Hello = {
-  versionMin: 1,
-  versionMax: 1,
+  versionMin: clusterVersions.oldest,
+  versionMax: clusterVersions.newest,
   identity: { nodeId: 2 ** 40 + 7, clusterId: 'c', role: 'node' },
   frameBytesMax: 65_536,
   messageBytesMax: 1_000_000,

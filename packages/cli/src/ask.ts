@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { themisError } from '@themisdb/protocol';
 import type { Terminal } from './terminal.ts';
+import { rawStream } from './clean-output.ts';
 
 /** Prompts for one line on the terminal, or reads the next line of piped input. */
 export async function ask(
@@ -24,7 +25,7 @@ export async function askEach(
   if (isInTerminal) stderr.write(questions[0]!);
   const lines = createInterface({
     input: stdin,
-    output: isSecret ? silent : stderr,
+    output: isSecret ? silent : rawStream(stderr),
     terminal: isInTerminal,
   });
   try {

@@ -1,5 +1,6 @@
 import type { SqlListener } from '@themisdb/server/embedded';
 import type { ProgressSink } from './render/progress.ts';
+import { rawStream } from './clean-output.ts';
 
 /** The streams and environment that commands use. Tests substitute their own. */
 export interface Terminal {
@@ -35,18 +36,19 @@ export function processTerminal(): Terminal {
 export function progressSink(terminal: Terminal): ProgressSink {
   return {
     isTerminal: terminal.isErrTerminal,
-    write: (text) => void terminal.stderr.write(text),
+    write: (text) => void rawStream(terminal.stderr).write(text),
     nowMs: () => performance.now(),
   };
 }
 
 /** Exit codes, as documented in the reference. */
 export const exitCodes: Readonly<
-  Record<'ok' | 'failed' | 'usage' | 'bug' | 'interrupted', number>
+  Record<'ok' | 'failed' | 'usage' | 'incomplete' | 'bug' | 'interrupted', number>
 > = {
   ok: 0,
   failed: 1,
   usage: 2,
+  incomplete: 3,
   bug: 70,
   interrupted: 130,
 };

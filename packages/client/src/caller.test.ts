@@ -1,6 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import { ThemisClient } from './index.ts';
+import { ThemisClient, writeFailureOf } from './index.ts';
 import type { Transport, TransportResponse } from './transport/transport.ts';
 
 type Reply = () => TransportResponse;
@@ -130,6 +130,63 @@ test('a renewal that never ends does not outlast the deadline', async () => {
   const auth = { token: 'old', renew: () => new Promise<string>(() => undefined) };
   const client = new ThemisClient({ transport: new Script(refused), auth, timeoutMs: 10 });
   await expect(client.collections()).rejects.toMatchObject({ code: 'REQUEST_TIMEOUT' });
+});
+
+const jwt = (sub: string): string =>
+  `e30.${btoa(JSON.stringify({ sub })).replaceAll('=', '')}.c2ln`;
+
+test.each<[string, () => Promise<string>]>([
+  ['returns an error page', () => Promise.resolve('<html>\n502</html>')],
+  ['returns one word', () => Promise.resolve('Unavailable')],
+  ['throws', () => Promise.reject(new Error('502'))],
+  ['hangs', () => new Promise(() => undefined)],
+])('a renewal that %s is tried again', async (_, fail) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const renew = vi.fn(() => Promise.resolve(jwt('ann'))).mockImplementationOnce(fail);
+  const transport = new Script(refused, refused, body({ n: 1 }));
+  const client = new ThemisClient({ transport, auth: { token: jwt('ann'), renew } });
+  const response = client.request('POST', '/x');
+  await vi.advanceTimersByTimeAsync(11_000);
+  expect(await response).toEqual({ n: 1 });
+  expect(renew).toHaveBeenCalledTimes(2);
+});
+
+test.each([{}, { token: 'thl_1_old' }])(
+  'one word is not taken for a token, given %j',
+  async (first) => {
+    const renew = vi.fn(() => 'thl_1_new').mockReturnValueOnce('Unavailable');
+    const transport = new Script(...('token' in first ? [refused, refused] : []), body({ n: 1 }));
+    const client = new ThemisClient({ transport, auth: { ...first, renew } });
+    expect(await client.request('POST', '/x')).toEqual({ n: 1 });
+    expect(renew).toHaveBeenCalledTimes(2);
+  },
+);
+
+test.each([
+  [jwt('bob'), 'another user has logged in'],
+  [null, 'the user has logged out'],
+])('a client whose renewal returns %s sends nothing more', async (renewed, message) => {
+  const transport = new Script(refused, body({}));
+  const client = new ThemisClient({ transport, auth: { token: jwt('ann'), renew: () => renewed } });
+  const ended = { code: 'UNAUTHENTICATED', message };
+  await expect(client.request('POST', '/x')).rejects.toMatchObject(ended);
+  await expect(client.live('SELECT 1').next()).rejects.toMatchObject(ended);
+  expect(transport.sent).toBe(1);
+});
+
+test('a failed write says whether any of its attempts may have been saved', async () => {
+  const lost = (sent: boolean) => (): never => {
+    throw themisError('CONNECTION_FAILED', { message: 'lost', details: { sent } });
+  };
+  const mayBeSaved = (...replies: Reply[]): Promise<unknown> =>
+    clientOf(new Script(...replies))
+      .sql('INSERT INTO t VALUES (1)')
+      .catch((cause: unknown) => writeFailureOf(new Error('Failed query', { cause })));
+  expect(await mayBeSaved(lost(false))).toEqual({ reason: 'lost', mayBeSaved: false });
+  expect(await mayBeSaved(refused)).toEqual({ reason: 'expired', mayBeSaved: false });
+  for (const later of [lost(false), refused])
+    expect(await mayBeSaved(lost(true), later)).toEqual({ reason: 'lost', mayBeSaved: true });
 });
 
 test('a request rejected as a replay is signed again, a limited number of times', async () => {

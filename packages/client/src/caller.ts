@@ -67,6 +67,8 @@ export interface Call extends CallOptions {
   readonly hidesTimeout?: boolean | undefined;
   /** See `TransportRequest.isEndless`. */
   readonly isEndless?: boolean | undefined;
+  /** See `TransportRequest.shorten`. */
+  readonly shorten?: (() => string) | undefined;
   /** Whether the call creates an entity that any shard can hold. */
   readonly isAnywhere?: boolean | undefined;
 }
@@ -159,6 +161,7 @@ export class Caller {
 
   async #call(call: Call): Promise<CallResponse> {
     const deadline = new Deadline(call.timeoutMs ?? this.#options.timeoutMs, call.signal);
+    if (call.isEndless === true && this.authorization) deadline.follow(this.authorization.ended);
     try {
       if (call.after !== undefined) await unlessAborted(call.after, deadline.signal);
       const { response, body } = await this.#traced(call, deadline, readText);
@@ -203,6 +206,10 @@ export class Caller {
     return isTimed ? `timed-${this.#token.slice(0, 16)}-` : '';
   }
 
+  get authorization(): Authorization | undefined {
+    return this.#options.authorization;
+  }
+
   get largeIntegers(): LargeIntegers {
     return this.#options.largeIntegers;
   }
@@ -219,7 +226,7 @@ export class Caller {
       clearTimeout(timer);
     }
     this.#closed = true;
-
+    this.authorization?.close();
     return this.#options.transport.close();
   }
 
@@ -257,11 +264,18 @@ export class Caller {
         const received = await this.#once(call, deadline, { origin, read });
         retry.succeeded();
         return received;
-      } catch (error) {
+      } catch (thrown) {
+        let error = thrown;
         if (renewals !== undefined && hasCode(error, 'UNAUTHENTICATED')) {
-          await unlessAborted(authorization!.renew(renewals), deadline.signal);
-          renewals = undefined;
-          if (!isFinal(call, error)) continue;
+          try {
+            await unlessAborted(authorization!.renew(renewals), deadline.signal);
+            renewals = undefined;
+            if (!isFinal(call, error)) continue;
+          } catch (failure) {
+            // The caller of an endless request retries it, and reports that.
+            if (deadline.signal.aborted || call.isEndless === true) throw failure;
+            error = failure;
+          }
         }
         if (call.hasMovableKey === true && !wasNeverStarted(error)) {
           call = { ...call, hasMovableKey: false };
@@ -277,7 +291,9 @@ export class Caller {
           : retry.delayMs(attempt, error, call.isRepeatable);
         // A refused retry must not hide that an earlier attempt may have taken effect.
         if (delayMs === undefined || delayMs >= deadline.remainingMs)
-          throw doubt !== undefined && wasRefused(error) ? doubt : error;
+          throw doubt !== undefined && (wasRefused(error) || hasCode(error, 'UNAUTHENTICATED'))
+            ? doubt
+            : error;
         if (call.isWrite === true && !call.transaction && isInDoubt(error)) doubt = error;
         await deadline.sleep(delayMs);
       }
@@ -311,7 +327,11 @@ export class Caller {
     const { endpoints, transport, authorization, largeIntegers } = this.#options;
     const headers = this.#headers(call, deadline);
     if (call.sign !== undefined) Object.assign(headers, await call.sign());
-    if (authorization !== undefined) headers['authorization'] ??= await authorization.header();
+    if (authorization !== undefined) {
+      const header = headers['authorization'] ?? authorization.header();
+      headers['authorization'] =
+        typeof header === 'string' ? header : await unlessAborted(header, deadline.signal);
+    }
     const request = {
       method: call.method,
       origin,
@@ -321,6 +341,7 @@ export class Caller {
       hasPriority: call.hasPriority,
       isStream: read === readNothing,
       isEndless: call.isEndless,
+      shorten: call.shorten,
     };
     let response: TransportResponse;
     let text: string;

@@ -1,6 +1,7 @@
 import { isThemisError } from '@themisdb/base';
 import type { ChangeBody, ChangefeedResponse } from '@themisdb/protocol';
 import type { Session } from './session.ts';
+import { pollPauseMs } from './transport/browser.ts';
 
 export interface ChangesOptions {
   /**
@@ -76,14 +77,25 @@ export async function readChanges(
   if (options.previous === true) query.set('previous', 'true');
   if (options.limit !== undefined) query.set('limit', String(options.limit));
   const waitMs = options.waitMs ?? 0;
-  query.set('wait_ms', String(waitMs));
+  const pathFor = (ms: number): string => {
+    query.set('wait_ms', String(ms));
+    return `/changefeed?${query.toString()}`;
+  };
+  let isPolling = false;
   const response = await session.call({
     method: 'GET',
-    path: `/changefeed?${query.toString()}`,
+    path: pathFor(waitMs),
+    shorten() {
+      isPolling = true;
+      return pathFor(0);
+    },
     isRepeatable: true,
     timeoutMs: waitMs + 10_000,
     isEndless: waitMs > 0,
     signal: options.signal,
   });
-  return response.body as ChangefeedResponse;
+  const page = response.body as ChangefeedResponse;
+  if (isPolling && page.changes.length === 0)
+    await new Promise((resolve) => setTimeout(resolve, Math.min(waitMs, pollPauseMs())));
+  return page;
 }

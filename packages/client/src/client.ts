@@ -189,9 +189,9 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
   }
 
   /**
-   * Keeps all data of the namespace on one shard. Call it before you create the first collection.
+   * Keeps all data of the namespace on one shard. Existing collections move there.
    *
-   * @throws COLLECTION_EXISTS if the namespace has collections and is not co-located yet.
+   * @throws MOVE_REFUSED if a collection has a shard key.
    */
   async colocate(): Promise<void> {
     const path = `/namespaces/${encodeURIComponent(this.session.namespace)}`;
@@ -432,6 +432,19 @@ export class ThemisClient<Schema extends SchemaTypes = AnySchema> extends Scope<
       path: `/api/admin/backup${query}`,
       isRepeatable: true,
     });
+  }
+
+  /**
+   * Says that the user has logged out. Subscriptions end with UNAUTHENTICATED, and so do later calls. In a browser, that
+   * also happens to this user's clients in the other tabs of the site. The token itself stays valid until it expires.
+   *
+   * @throws BAD_REQUEST if the client has no credentials.
+   */
+  logOut(): void {
+    const { authorization } = this.session.caller;
+    if (authorization === undefined)
+      throw themisError('BAD_REQUEST', { message: 'logOut() needs a client with the option auth' });
+    authorization.logOut();
   }
 
   /** Closes the client's connections. Later calls fail with BAD_REQUEST. */

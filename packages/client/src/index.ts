@@ -47,3 +47,4 @@ export type {
 export { ValueCipher } from './encryption/value-cipher.ts';
 export type { LiveOptions, LiveQuery, LiveResults } from './live-query.ts';
 export { drizzleProxy, kyselyPool, type KyselyPool } from './orm-drivers.ts';
+export { writeFailureOf, type WriteFailure } from './write-failure.ts';

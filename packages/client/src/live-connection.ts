@@ -11,6 +11,7 @@ import { bodyText } from './body-text.ts';
 import type { Caller } from './caller.ts';
 import { parseJson } from './json.ts';
 import { Subscription, type LiveOptions, type LiveQuery } from './live-query.ts';
+import { pollPauseMs } from './transport/browser.ts';
 
 type Event =
   | { readonly stream: string }
@@ -24,6 +25,8 @@ interface Stream {
   readonly unsent: Set<string>;
   id?: string;
   isSending?: boolean;
+  /** Set if the browser has no connection to spare. The stream then ends once these subscriptions have their results. */
+  awaited?: Set<string>;
 }
 
 /** The server sends a line at least every 10 seconds. */
@@ -31,6 +34,7 @@ const silenceMsMax = 30_000;
 /** The renewal of a token counts as a lost connection only if it takes longer. */
 const renewalMsMax = 5000;
 const perRequestMax = 500;
+const polled = Symbol('the stream has delivered all results');
 
 /** All subscriptions of a client to one namespace. They share a stream, which is open while there are any. */
 export class LiveConnection {
@@ -41,17 +45,20 @@ export class LiveConnection {
   #lastId = 0;
   #failures = 0;
   #renewalTimer: ReturnType<typeof setTimeout> | undefined;
+  #endPause: (() => void) | undefined;
 
   constructor(caller: Caller, namespace: string) {
     this.#caller = caller;
     this.#namespace = namespace;
+    const ended = caller.authorization?.ended;
+    ended?.addEventListener('abort', () => this.#interrupt(ended.reason, false));
   }
 
   subscribe<Row>(
     query: string,
     params: unknown,
     options: LiveOptions,
-    notation?: LiveRequest['notation'],
+    notation: LiveRequest['notation'] = options.notation,
   ): LiveQuery<Row> {
     const { language, signal, refreshMs } = options;
     // An invalid request must not reach the stream, where it would fail the other subscriptions too.
@@ -66,8 +73,9 @@ export class LiveConnection {
     ) as LiveRequest;
     const subscription = new Subscription<Row>(request, options, () => {
       this.#subscriptions.delete(id);
-      if (this.#subscriptions.size === 0) this.#stream?.stop.abort(broken('was closed'));
-      else this.#announce(id);
+      if (this.#subscriptions.size > 0) return this.#announce(id);
+      this.#stream?.stop.abort(broken('was closed'));
+      this.#endPause?.();
     });
     this.#subscriptions.set(id, subscription);
     if (signal?.aborted === true) subscription.close();
@@ -91,6 +99,10 @@ export class LiveConnection {
       stream.stop.abort(error);
       const cause: unknown = stream.stop.signal.reason;
       clearTimeout(this.#renewalTimer);
+      if (cause === polled) {
+        await this.#pause(pollPauseMs());
+        continue;
+      }
       // The next attempt renews an expired credential, or fails before its stream opens.
       const hasExpired = stream.id !== undefined && hasCode(cause, 'UNAUTHENTICATED');
       if (hasExpired && this.#failures === 0) {
@@ -101,17 +113,21 @@ export class LiveConnection {
       const isTransient =
         hasExpired ||
         (isThemisError(cause) && cause.retryable) ||
-        // This is how `fetch` reports a network error in the application's function that gets a token.
-        cause instanceof TypeError ||
         (stream.id !== undefined && hasCode(cause, 'CURSOR_NOT_FOUND', 'CURSOR_LOST'));
       this.#interrupt(cause, isTransient);
-      const pauseMs = Math.random() * Math.min(2000, 50 * 2 ** this.#failures++);
-      if (this.#subscriptions.size > 0)
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      await this.#pause(Math.random() * Math.min(2000, 50 * 2 ** this.#failures++));
     }
     this.#stream = undefined;
     this.#failures = 0;
     clearTimeout(this.#renewalTimer);
+  }
+
+  /** A new subscription ends the pause. */
+  async #pause(ms: number): Promise<void> {
+    if (this.#subscriptions.size === 0) return;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    await new Promise<void>((resolve) => (timer = setTimeout((this.#endPause = resolve), ms)));
+    clearTimeout(timer);
   }
 
   #interrupt(cause: unknown, isTransient: boolean): void {
@@ -127,10 +143,15 @@ export class LiveConnection {
       json: {},
       isRepeatable: true,
       isEndless: true,
+      shorten: () => {
+        stream.awaited = new Set(this.#subscriptions.keys());
+        return '/live';
+      },
       signal: stream.stop.signal,
     });
     const decoder = new TextDecoder();
-    let timer: ReturnType<typeof setTimeout> | undefined;
+    const giveUp = (): void => stream.stop.abort(broken('is silent'));
+    let timer = setTimeout(giveUp, silenceMsMax);
     let rest = '';
     try {
       for await (const chunk of chunks) {
@@ -143,7 +164,8 @@ export class LiveConnection {
           this.#handle(stream, event);
         }
         clearTimeout(timer);
-        timer = setTimeout(() => stream.stop.abort(broken('is silent')), silenceMsMax);
+        timer = setTimeout(giveUp, silenceMsMax);
+        if (stream.awaited?.size === 0) stream.stop.abort(polled);
       }
     } finally {
       clearTimeout(timer);
@@ -158,7 +180,9 @@ export class LiveConnection {
     } else if ('parts' in event) {
       this.#failures = 0;
       clearTimeout(this.#renewalTimer);
-      this.#subscriptions.get(event.id)?.update(event.parts, event.token);
+      // Only the first result of a stream is whole, and so can repeat the previous one.
+      const isPolled = stream.awaited?.delete(event.id);
+      this.#subscriptions.get(event.id)?.update(event.parts, event.token, isPolled);
     } else {
       const error = errorFromProblem(event.problem, event.problem.status);
       if (event.id === undefined) throw error;
@@ -171,6 +195,10 @@ export class LiveConnection {
   #announce(id: string): void {
     const stream = this.#stream!;
     stream.unsent.add(id);
+    if (this.#subscriptions.has(id)) {
+      stream.awaited?.add(id);
+      this.#endPause?.();
+    } else stream.awaited?.delete(id);
     void this.#send(stream);
   }
 

@@ -1,15 +1,18 @@
 import { patchRows, type LivePart, type LiveRequest } from '@themisdb/protocol';
+import { stringifyJson } from './json.ts';
 
 export interface LiveOptions {
   /** By default, the first words of the query decide. */
   readonly language?: 'aql' | 'sql' | undefined;
+  /** Writes the decimals and times of an SQL query as SQL does. */
+  readonly notation?: 'sql' | undefined;
   /** Also runs the query again at this interval, and lets it read the clock, as with `now()`. */
   readonly refreshMs?: number | undefined;
   /** Ends the iteration without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to keep reconnecting while the server is unavailable. Defaults to 60 s. */
+  /** How long to keep reconnecting while the server is unavailable. By default, there is no limit. */
   readonly retryTimeoutMs?: number | undefined;
-  /** Called when the connection was lost, but not for the renewal of a token. The next result shows that it is back. */
+  /** Called when the connection was lost or cannot be made, but not for a quick renewal of the token. The next result shows that it is back. */
   readonly onReconnect?: (() => void) | undefined;
 }
 
@@ -94,9 +97,13 @@ export class Subscription<Row = unknown> implements LiveQuery<Row> {
     this.#wake();
   };
 
-  update(parts: readonly LivePart<Row>[], token: string): void {
-    this.#rows = patchRows(this.#rows ?? [], parts);
+  /** @param isPolled Whether the server sends the result even if it has not changed. */
+  update(parts: readonly LivePart<Row>[], token: string, isPolled = false): void {
+    const rows = patchRows(this.#rows ?? [], parts);
     this.request = { ...this.request, after: token };
+    const isCurrent = isPolled && this.#rows !== undefined && this.#lostSinceMs === undefined;
+    if (isCurrent && stringifyJson(rows) === stringifyJson(this.#rows)) return;
+    this.#rows = rows;
     this.#lostSinceMs = undefined;
     this.#isUnread = true;
     this.#wake();
@@ -105,7 +112,7 @@ export class Subscription<Row = unknown> implements LiveQuery<Row> {
   /** Ends the subscription with the error, unless that is transient and there is time left. Returns whether to retry. */
   interrupt(error: unknown, isTransient: boolean): boolean {
     const lostMs = performance.now() - (this.#lostSinceMs ??= performance.now());
-    if (isTransient && lostMs < (this.#options.retryTimeoutMs ?? 60_000)) {
+    if (isTransient && lostMs < (this.#options.retryTimeoutMs ?? Infinity)) {
       this.#options.onReconnect?.();
       return true;
     }

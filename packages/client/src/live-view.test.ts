@@ -64,5 +64,5 @@ test('the rows stay while the client reconnects, and go with an error', async ()
   await deliver(0, 'a');
   subscriptions[0]!.interrupt(new Error('denied'), false);
   await setImmediate();
-  expect(shown).toEqual(['live a', 'reconnecting a', 'live a', 'ended']);
+  expect(shown).toEqual(['reconnecting', 'live a', 'reconnecting a', 'live a', 'ended']);
 });

@@ -77,7 +77,8 @@ export class LiveView<Result> {
     const previous = this.#subscription;
     const { signal } = (this.#subscription = new AbortController());
     const onReconnect = (): void => {
-      if (this.#state.status === 'live') this.#change({ ...this.#state, status: 'reconnecting' });
+      if (!signal.aborted && this.#state.status !== 'reconnecting')
+        this.#change({ ...this.#state, status: 'reconnecting' });
     };
     const read = async (): Promise<void> => {
       for await (const rows of this.#subscribe({ signal, onReconnect })) {

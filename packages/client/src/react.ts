@@ -83,7 +83,7 @@ export function useLiveQuery(
   useEffect(() => {
     if (query === undefined) return undefined;
     const subscribe: Subscribe<unknown> = (given) => {
-      const options = { ...given, retryTimeoutMs: Infinity, refreshMs };
+      const options = { ...given, refreshMs };
       return isOrmQuery(query)
         ? client.live(query, options)
         : client.live(query, second as Params | undefined, options);

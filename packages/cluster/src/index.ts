@@ -72,3 +72,7 @@ export { patientLimits } from './processes/link-rpc.ts';
 export { OwnerLink } from './processes/owner-link.ts';
 export { SnapshotLoans } from './processes/snapshot-loans.ts';
 export { SessionLinks } from './processes/session-links.ts';
+export { reportOnWholeTables } from './placement/whole-tables.ts';
+export type { WholeTables } from './nodes/topology.ts';
+export type { Suggestion } from './placement/advice.ts';
+export type { JobOptions } from './manager/jobs.ts';

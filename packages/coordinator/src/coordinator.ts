@@ -1,7 +1,9 @@
-import { retry, type Env, type ValueObject } from '@themisdb/base';
+import { retry, type Env, type ValueObject, type Awaitable } from '@themisdb/base';
 
-import { catalogShardId, ShardMap } from '@themisdb/sharding';
+import { rangesOfHome, wholeHome, type Home, catalogShardId, ShardMap } from '@themisdb/sharding';
 import {
+  type TableMoveOptions,
+  type TableScope,
   type AdvisoryLocks,
   afterConflict,
   type ChangeFeed,
@@ -36,6 +38,9 @@ import {
   type ShardStore,
 } from '@themisdb/storage';
 import {
+  hasOnlyWholeTables,
+  holdsData,
+  rangeOfNamespace,
   type AlterableSpec,
   type AnalyzerInfo,
   type CollectionInfo,
@@ -49,7 +54,8 @@ import {
 } from '@themisdb/catalog';
 import { BuildPositions } from '@themisdb/storage/log';
 import { RecordPlaces } from '@themisdb/storage/format';
-import { LeasedSequences } from './transaction/sequences.ts';
+import { SequenceBlocks } from './sequences/blocks.ts';
+import { LeaderSequences } from './sequences/sequences.ts';
 import { makeRowEncoder } from './transaction/bulk/row-encoder.ts';
 import { splitRows } from './transaction/bulk/split-rows.ts';
 import { StoreTransaction } from './transaction/transaction.ts';
@@ -83,6 +89,8 @@ import { RetryWaits } from './transaction/locks/retry-waits.ts';
 import { OpenViews } from './read/open-views.ts';
 import { KeyMaker } from './transaction/write/key-maker.ts';
 import { themisError } from '@themisdb/protocol';
+import { TablePlacer } from './moves/table-placer.ts';
+import { isOnFirstShard } from './read/whole-tables.ts';
 
 export interface CoordinatorOptions {
   readonly env: Env;
@@ -94,12 +102,12 @@ export interface CoordinatorOptions {
   readonly stores: ReadonlyMap<number, ShardStore>;
   /** Keeps this node's replica of shard 1 current. Default: that replica is the only one. */
   readonly firstReplica?: FirstReplica | undefined;
-  /** Default: this process leases blocks of values itself. */
-  readonly sequences?: Sequences | undefined;
   /** The interval at which abandoned commits and schema changes are looked for. Default 500. */
   readonly recoveryEveryMs?: number | undefined;
   /** The memory for `RecordPlaces`. Default 64 KiB. */
   readonly placeCacheBytes?: number | undefined;
+  /** See `Store.wholeBytesMax`. Default: no limit. */
+  readonly wholeBytesMax?: number | undefined;
 }
 
 export interface FirstReplica {
@@ -122,6 +130,8 @@ export interface FirstReplica {
 export class Coordinator implements Store, ChangeFeed {
   readonly fragments: Fragments;
   readonly moves: RangeMoves;
+  readonly tables: TablePlacer;
+  readonly wholeBytesMax: number;
   readonly statistics: Statistics;
   readonly sequences: Sequences;
   readonly watches: DistributedWatches;
@@ -139,6 +149,8 @@ export class Coordinator implements Store, ChangeFeed {
   readonly #changes: ChangeWatch;
   readonly #schema: SchemaChanges;
   readonly #indexBuilder: IndexBuilder;
+  readonly #places: RecordPlaces;
+  readonly #sequenceBlocks: SequenceBlocks;
   readonly #transactionDeps: TransactionDeps;
   #lastSeen: Timestamp = 0n;
 
@@ -150,9 +162,10 @@ export class Coordinator implements Store, ChangeFeed {
     const placement = (): Placement | undefined => this.placement;
     const twoPhaseCommit = new TwoPhaseCommit({ env, shards, placement });
     this.#options = options;
-    this.sequences =
-      options.sequences ??
-      new LeasedSequences(this, env, () => options.firstReplica?.isAlone ?? true);
+    this.#places = new RecordPlaces(first.context.keys, options.placeCacheBytes ?? 64 * 1024);
+    const blocks = new SequenceBlocks({ store: this, env, places: this.#places });
+    this.#sequenceBlocks = blocks;
+    this.sequences = new LeaderSequences({ store: this, shards, blocks });
     this.statistics = new Statistics({ env, shards, replicas: this.#replicas, first, snapshots });
     this.#viewDeps = {
       env,
@@ -173,13 +186,26 @@ export class Coordinator implements Store, ChangeFeed {
       twoPhaseCommit,
       observe: (timestamp) => this.#observe(timestamp),
     });
+    const homes = {
+      snapshots,
+      catalog: () => this.catalog(),
+      setHome: (tables: readonly CollectionInfo[], home: Home) =>
+        this.replaySchema((schema) => schema.setHome(tables, home)),
+    };
     this.moves = new RangeMoves({
+      ...homes,
       env,
       shards,
       replicas: this.#replicas,
       context: first.context,
-      snapshots,
       twoPhaseCommit,
+    });
+    this.wholeBytesMax = options.wholeBytesMax ?? Infinity;
+    this.tables = new TablePlacer({
+      ...homes,
+      moves: this.moves,
+      wholeBytesMax: this.wholeBytesMax,
+      bytesOf: (collection) => this.statistics.bytesOf(collection),
     });
     this.#indexBuilder = new IndexBuilder({
       ...this.#viewDeps,
@@ -253,6 +279,7 @@ export class Coordinator implements Store, ChangeFeed {
   /** Registers a replica that this node has opened. */
   addReplica(replica: ShardStore): void {
     replica.participant.serveFragments(this.fragments);
+    replica.participant.serveSequences((request) => this.#sequenceBlocks.serve(replica, request));
     // `latest` waits for the commits that are held back, and its leadership check brings this replica the commit index.
     replica.participant.serveWaits(
       () =>
@@ -280,6 +307,35 @@ export class Coordinator implements Store, ChangeFeed {
   syncCatalog(): Promise<void> | undefined {
     const { firstReplica } = this.#options;
     return firstReplica === undefined || firstReplica.isAlone ? undefined : firstReplica.catchUp();
+  }
+
+  catchUp(scope?: TableScope): Awaitable<boolean> {
+    return this.#transactionDeps.views.catchUp(scope);
+  }
+
+  lacksShard(shard?: number): boolean {
+    if (shard !== undefined) return this.#shards.get(shard)!.isRemote === true;
+    for (const { isRemote } of this.#shards.values()) if (isRemote === true) return true;
+    return false;
+  }
+
+  isOnFirstShard(scope: TableScope | undefined): boolean {
+    return isOnFirstShard(this.#viewDeps, scope);
+  }
+
+  get hasRemoteLeader(): boolean {
+    for (const { remoteLeader } of this.#shards.values())
+      if (remoteLeader !== undefined) return true;
+    return false;
+  }
+
+  remoteLeader(data: number | string): number | undefined {
+    if (typeof data === 'number') return this.#shards.get(data)!.remoteLeader;
+    const { map } = this.#snapshots;
+    const catalog = this.catalog();
+    const isWhole = map.shards.length === 1 || hasOnlyWholeTables(catalog, data);
+    const range = isWhole ? rangesOfHome(wholeHome)[0] : rangeOfNamespace(catalog, data);
+    return range && this.#shards.get(map.shardOf(range.start))?.remoteLeader;
   }
 
   begin(options: TransactionOptions = {}): Transaction {
@@ -357,8 +413,25 @@ export class Coordinator implements Store, ChangeFeed {
     return this.#transact((schema) => schema.dropCollection(collection));
   }
 
-  setColocated(namespace: string, isColocated: boolean): Promise<void> {
-    return this.#change((schema) => schema.setColocated(namespace, isColocated));
+  setColocated(namespace: string, isColocated: boolean, how: TableMoveOptions = {}): Promise<void> {
+    return this.#change(async (schema) => {
+      if (isColocated) await this.tables.gather(namespace, how);
+      const hasData = this.catalog().collections(namespace).some(holdsData);
+      await schema.setColocated(namespace, isColocated, hasData ? this.#nowMs : 0);
+    });
+  }
+
+  isNewlyColocated(namespace: string): boolean {
+    const sinceMs = this.catalog().named.colocated.get(namespace) ?? 0;
+    return sinceMs > 0 && this.#nowMs <= sinceMs + this.#first.context.retention.idempotencyMs;
+  }
+
+  get #nowMs(): number {
+    return Math.ceil(this.#options.env.clock.nowMs());
+  }
+
+  setWhole(table: CollectionInfo, isWhole: boolean, how: TableMoveOptions = {}): Promise<void> {
+    return this.#change(() => this.tables.setWhole(table, isWhole, how));
   }
 
   dropNamespace(namespace: string): Promise<void> {
@@ -422,7 +495,8 @@ export class Coordinator implements Store, ChangeFeed {
 
   splitRows(collection: CollectionInfo, rows: Rows): readonly RowPart[] | undefined {
     const map = this.shardMap;
-    if (map.shards.length === 1 || collection.colocatedIn !== undefined) return undefined;
+    if (map.shards.length === 1 || (collection.colocatedIn ?? collection.home) !== undefined)
+      return undefined;
     return splitRows(this.#transactionDeps, collection, rows, (token) => map.shardOf(token));
   }
 
@@ -480,6 +554,10 @@ export class Coordinator implements Store, ChangeFeed {
     return last;
   }
 
+  commitAfter(timestamp: Timestamp): void {
+    this.#transactionDeps.committer.commitAfter(timestamp);
+  }
+
   get isDiskThreatened(): boolean {
     return this.#first.context.diskAdmission?.isThreatened === true;
   }
@@ -523,7 +601,7 @@ export class Coordinator implements Store, ChangeFeed {
   ): TransactionDeps {
     const catalogStore = this.#first;
     const { env, keys, limits, indexKinds, encoderOf, rulesOf } = catalogStore.context;
-    const { firstReplica, placeCacheBytes = 64 * 1024 } = this.#options;
+    const { firstReplica } = this.#options;
     const shards = this.#shards;
     const counts = this.lockCounts;
     const hasOneReplica = (): boolean => shards.size === 1 && (firstReplica?.isAlone ?? true);
@@ -540,7 +618,7 @@ export class Coordinator implements Store, ChangeFeed {
       catalog: () => this.catalog(),
       syncCatalog: () => syncAtHome(this, undefined),
       keys,
-      places: new RecordPlaces(keys, placeCacheBytes),
+      places: this.#places,
       views: new OpenViews(this.#viewDeps),
       indexReader: new DistributedReader({ indexKinds, keys }),
       fragments: this.fragments,

@@ -2,4 +2,5 @@ export { Coordinator, type CoordinatorOptions, type FirstReplica } from './coord
 export { stepBytesMax, type MoveStep, type RangeMove } from './moves/range-mover.ts';
 export type { SplitNodes } from './moves/in-place-split.ts';
 export { StoreTransaction } from './transaction/transaction.ts';
-export { LeasedSequences } from './transaction/sequences.ts';
+export { moveOfTable, type TableMove } from './moves/table-moves.ts';
+export type { TableMover } from './moves/table-placer.ts';

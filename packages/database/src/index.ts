@@ -145,6 +145,7 @@ export {
   ownerOf,
   privilege,
   privilegeKindOf,
+  grantablePrivileges,
   privilegesOfKind,
   privilegesOfOwner,
   objectNamingRole,
@@ -193,3 +194,16 @@ export {
 
 export { withResolved } from './access/principal.ts';
 export { KeyedLock } from './session/keyed-lock.ts';
+export {
+  hasRestrictedToken,
+  restrictedError,
+  restrictedStats,
+  restrictedWarning,
+  restrictedWarnings,
+} from './access/restricted-responses.ts';
+export {
+  hasRoundedNumber,
+  jsonColumnsOf,
+  mayHaveLongNumber,
+  mustKeepNumbersIn,
+} from './import/rounded-numbers.ts';

@@ -121,6 +121,16 @@ export function withoutLiterals(text: string): string {
   return result;
 }
 
+/** The texts of the numbers in a valid document. */
+export function numbersIn(text: string): string[] {
+  const lexer = new Lexer(new Source(text));
+  const numbers: string[] = [];
+  while (lexer.advance().kind !== TokenKind.EOF)
+    if (lexer.token.kind === TokenKind.INT || lexer.token.kind === TokenKind.FLOAT)
+      numbers.push(lexer.token.value);
+  return numbers;
+}
+
 /** The parser is recursive, so the nesting is checked before it runs. */
 function checkTokens(text: string): void {
   const lexer = new Lexer(new Source(text));

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, statSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { rm } from 'node:fs/promises';
+import { connect, createServer } from 'node:net';
 import { themisError } from '@themisdb/protocol';
 
 export interface FolderLock {
@@ -18,7 +19,7 @@ export interface PinnedFolder extends Pick<FolderLock, 'release'> {
 }
 
 /**
- * On Linux, two locks close the gaps of RocksDB's own. That one ends when its process closes any descriptor of the lock file, as
+ * Two locks close the gaps of RocksDB's own. That one ends when its process closes any descriptor of the lock file, as
  * a copy of the folder does. And it does not protect a new folder that takes the place of a removed one, although the
  * process still creates and deletes files under that path.
  *
@@ -26,14 +27,15 @@ export interface PinnedFolder extends Pick<FolderLock, 'release'> {
  * @throws DATA_LOCKED, with the detail `replaced` in the second case.
  */
 export async function lockFolder(path: string): Promise<FolderLock> {
-  if (process.platform !== 'linux') return { isHeld: false, release() {} };
+  // There, the lock of RocksDB lasts, and an open folder cannot be replaced.
+  if (process.platform === 'win32') return { isHeld: false, release() {} };
   const folderLock = await tryLock(`${identityOf(path)} ${path}`);
   if (folderLock === undefined)
     throw themisError('DATA_LOCKED', {
       message: `the folder ${path} is already open; close it first`,
     });
   // In another container, the same path names another folder.
-  const mountNamespace = tryIdentityOf('/proc/self/ns/mnt');
+  const mountNamespace = process.platform === 'linux' ? tryIdentityOf('/proc/self/ns/mnt') : '';
   if (mountNamespace === undefined) return folderLock;
   const pathLock = await tryLock(`${mountNamespace} ${identityOf('/')} ${path}`);
   if (pathLock !== undefined)
@@ -73,18 +75,37 @@ function identityOf(path: string): string {
   return `${dev} ${ino}`;
 }
 
-/** The lock is an abstract socket, which the kernel frees with the process. Returns undefined if it is held. */
+/** The lock is a listening socket, which the kernel closes with the process. Returns undefined if it is held. */
 async function tryLock(key: string): Promise<FolderLock | undefined> {
-  const digest = createHash('sha256').update(key).digest('hex');
+  const name = `themisdb-${createHash('sha256').update(key).digest('hex')}`;
+  // Only Linux has abstract sockets. Versions of Node.js pad a shorter name of one in different ways.
+  const isAbstract = process.platform === 'linux';
+  const path = isAbstract ? `\0${name}`.padEnd(108, '-') : `/tmp/${name}`;
+  if (!isAbstract) {
+    if (await isListening(path)) return undefined;
+    // A process that was killed has left its file. If that of another user stays, the lock of RocksDB has to do.
+    await rm(path, { force: true }).catch(() => undefined);
+  }
   const server = createServer((socket) => socket.destroy()).unref();
   try {
-    // Versions of Node.js pad a shorter name in different ways.
-    const name = `\0themisdb-${digest}`.padEnd(108, '-');
-    await once(server.listen({ path: name, exclusive: true }), 'listening');
+    await once(server.listen({ path, exclusive: true }), 'listening');
   } catch (error) {
     // A sandbox can forbid such sockets, which leaves the lock of RocksDB.
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return undefined;
+    const isTaken = (error as NodeJS.ErrnoException).code === 'EADDRINUSE';
+    if (isTaken && (isAbstract || (await isListening(path)))) return undefined;
   }
   server.on('error', () => undefined);
   return { isHeld: server.listening, release: () => void server.close() };
+}
+
+async function isListening(path: string): Promise<boolean> {
+  const socket = connect(path);
+  try {
+    await once(socket, 'connect');
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
 }

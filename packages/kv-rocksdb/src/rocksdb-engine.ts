@@ -1,5 +1,6 @@
 import { mkdir, realpath, statfs } from 'node:fs/promises';
 import {
+  blockBytesOf,
   emptyBytes,
   type Awaitable,
   type ThemisError,
@@ -350,11 +351,11 @@ class Engine implements KvEngine {
    * manual compaction begins with a flush, which can make one due.
    */
   async #mustHaveRoomToCompact(): Promise<void> {
-    const { bavail, bsize } = await native('compacting', () => statfs(this.#path));
+    const space = await native('compacting', () => statfs(this.#path));
     const inputBytes =
       Math.min(await this.#property('rocksdb.live-sst-files-size'), 2 ** 31) +
       (await this.#property('rocksdb.cur-size-all-mem-tables'));
-    if (bavail * bsize < inputBytes + 64 * 2 ** 20) {
+    if (space.bavail * blockBytesOf(space) < inputBytes + 64 * 2 ** 20) {
       await this.#mustBeAtRest();
       await this.flush();
       await this.#mustBeAtRest();

@@ -10,7 +10,7 @@ export { ttlIndex, ttlTimeMs } from './document/ttl-index.ts';
 export { indexKinds } from './index-kinds.ts';
 export type * from './contract/index-planner.ts';
 export { collectionRules } from './rules/collection-rules.ts';
-export { checkCollectionSpec, checkSchema } from './rules/check-spec.ts';
+export { checkCollectionSpec, checkEncryptedNames, checkSchema } from './rules/check-spec.ts';
 export { fromPlane } from './geo/planar.ts';
 export { envelopeOf } from './geo/envelope.ts';
 export {

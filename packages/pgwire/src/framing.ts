@@ -89,7 +89,7 @@ export function int32At(bytes: Uint8Array, at: number): number {
 }
 
 /** The limit on messages before login, as in PostgreSQL. */
-export const loginBytesMax = 10_000;
+export const loginBytesMax = 15_000;
 
 /** Splits the bytes from a client into messages. */
 export class FrameReader {

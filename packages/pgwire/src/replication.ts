@@ -60,7 +60,11 @@ export type LogicalMessage =
       readonly timeMs: number;
     }
   | { readonly type: 'type'; readonly oid: number; readonly schema: string; readonly name: string }
-  | { readonly type: 'truncate'; readonly oids: readonly number[] }
+  | {
+      readonly type: 'truncate';
+      readonly oids: readonly number[];
+      readonly restartsIdentity?: true;
+    }
   /** From `pg_logical_emit_message`. Unless it is transactional, it lies between transactions. */
   | {
       readonly type: 'message';
@@ -72,6 +76,8 @@ export type LogicalMessage =
   | { readonly type: 'keepalive'; readonly lsn: Lsn; readonly wantsReply: boolean }
   | RelationMessage
   | RowMessage;
+
+const restartIdentityFlag = 2;
 
 /** The report of a subscriber. */
 export interface StatusUpdate {
@@ -172,7 +178,7 @@ function writeData(
       return out.raw(message.content);
     case 'truncate':
       out.u32(message.oids.length);
-      out.u8(0);
+      out.u8(message.restartsIdentity ? restartIdentityFlag : 0);
       return message.oids.forEach((oid) => out.u32(oid));
     case 'type':
     case 'relation':
@@ -235,8 +241,9 @@ function readData(from: Reader, letter: string): LogicalMessage | undefined {
     }
     case 'T': {
       const count = from.u32();
-      from.u8();
-      return { type: 'truncate', oids: from.list(() => from.u32(), count) };
+      const flags =
+        (from.u8() & restartIdentityFlag) === 0 ? {} : ({ restartsIdentity: true } as const);
+      return { type: 'truncate', oids: from.list(() => from.u32(), count), ...flags };
     }
     case 'R':
       return {

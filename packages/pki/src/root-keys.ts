@@ -4,6 +4,12 @@ import { FieldCipher, type FieldLocation } from './field-cipher.ts';
 const sharedOwner = '';
 const howToMake = 'make one with: openssl rand -base64 32';
 
+/** A key by its place in the key file. A shared key has no namespace. */
+export interface RootKeyName {
+  readonly line: number;
+  readonly namespace?: string;
+}
+
 /**
  * The key encryption keys, which are stored outside the database. They encrypt only collection keys and
  * other short values (envelope encryption), so they can be rotated without rewriting data. A namespace
@@ -13,9 +19,13 @@ export class RootKeys {
   /** One cipher per key, by namespace, newest first. */
   readonly #ciphers = new Map<string, FieldCipher[]>();
 
-  private constructor(keys: readonly { owner: string; key: Uint8Array }[]) {
-    for (const { owner, key } of keys) {
-      this.#ciphers.set(owner, [new FieldCipher([key]), ...this.#of(owner)]);
+  readonly #names = new Map<FieldCipher, RootKeyName>();
+
+  private constructor(keys: readonly { owner: string; key: Uint8Array; line: number }[]) {
+    for (const { owner, key, line } of keys) {
+      const cipher = new FieldCipher([key]);
+      this.#ciphers.set(owner, [cipher, ...this.#of(owner)]);
+      this.#names.set(cipher, { line, ...(owner !== sharedOwner && { namespace: owner }) });
     }
   }
 
@@ -29,7 +39,11 @@ export class RootKeys {
       if (line.trim() === '') continue;
       const match = /^(?:([\w-]+)\s+)?([A-Za-z0-9+/]{43}=)$/.exec(line.trim());
       if (match === null) return `line ${n + 1} is not a key of 32 bytes in base64; ${howToMake}`;
-      keys.push({ owner: match[1] ?? sharedOwner, key: Buffer.from(match[2]!, 'base64') });
+      keys.push({
+        owner: match[1] ?? sharedOwner,
+        key: Buffer.from(match[2]!, 'base64'),
+        line: n + 1,
+      });
     }
     return keys.length === 0 ? `it holds no key; ${howToMake}` : new RootKeys(keys);
   }
@@ -64,6 +78,18 @@ export class RootKeys {
   unwrap(namespace: string, name: string, wrapped: string): FieldCipher | undefined {
     const joined = this.decrypt(namespace, name, wrapped);
     return joined && FieldCipher.fromBytes(joined);
+  }
+
+  hasOwn(namespace: string): boolean {
+    return this.#ciphers.has(namespace);
+  }
+
+  /** Names the key with which `decrypt` succeeds. */
+  nameOfKey(namespace: string, name: string, encrypted: string): RootKeyName | undefined {
+    const cipher = this.#usable(namespace).find((each) =>
+      each.decrypt(locationOf(name), encrypted),
+    );
+    return cipher && this.#names.get(cipher);
   }
 
   #usable(namespace: string): readonly FieldCipher[] {

@@ -182,7 +182,7 @@ export {
   isOutput,
   isPolymorphic,
   routinesIn,
-  namesakeWarning,
+  mustHaveNoNamesake,
   signatureType,
 } from './sql/routines/routine-overloads.ts';
 export {
@@ -193,6 +193,7 @@ export {
   typeEntryNamed,
 } from './sql/user-types.ts';
 export { identityFunction, sequenceStateFunction } from './sql/expressions/bind-call.ts';
+export { viewSettingFunction } from './sql/view-setting.ts';
 export { defaultText, nextvalText } from './sql/writes/write-target.ts';
 export * as sqlTree from './sql/tree.ts';
 export type { Expression } from './plan/expression.ts';

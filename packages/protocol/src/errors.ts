@@ -458,6 +458,13 @@ export const errorCatalog = {
     meaning:
       'The leader of the shard could not be reached in time. The request had no effect and can be retried.',
   },
+  ISSUER_UNAVAILABLE: {
+    kind: 'unavailable',
+    status: 503,
+    retryable: true,
+    meaning:
+      'The server cannot fetch the keys of the OIDC issuer, so it cannot tell whether the token is valid.',
+  },
   METADATA_UNAVAILABLE: {
     kind: 'unavailable',
     status: 503,
@@ -671,7 +678,7 @@ export const errorCatalog = {
     kind: 'invalid',
     status: 400,
     meaning:
-      'A warning: a value may come from a decimal or timestamp column, but is treated as plain JSON.',
+      'A value may come from a decimal or timestamp column, and the query does not say how to treat it.',
   },
   AQL_USER_WARNING: {
     kind: 'invalid',

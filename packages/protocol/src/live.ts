@@ -12,7 +12,7 @@ export interface LiveRequest {
   /** For SQL: the name of each parameter's type, or `unknown`. */
   readonly types?: readonly string[] | null | undefined;
   /** For SQL: the first row then holds the columns, and the others are arrays of texts. */
-  readonly notation?: 'text' | undefined;
+  readonly notation?: 'sql' | 'text' | undefined;
   /** Runs the query again at this interval, and lets it read the clock. */
   readonly refresh_ms?: number | undefined;
   /** The commit token of the last result that the client has received. */

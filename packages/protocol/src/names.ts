@@ -32,3 +32,39 @@ export function mustName(
     details: { what, name: name.slice(0, 300) },
   });
 }
+
+export interface TableName {
+  readonly schema: string;
+  readonly name: string;
+}
+
+/**
+ * The name that users see: `orders`, `shop.items` or `order items`. A part that has a dot or a quote is quoted. So is a
+ * name that would stand for another collection than the table's own, as `shop-items` does for that of `shop.items`.
+ */
+export function formatTableName({ schema, name }: TableName, collection: string): string {
+  if (schema === 'public' && name !== collection && isName(name)) return `"${name}"`;
+  return [...(schema === 'public' ? [] : [schema]), name]
+    .map((part) => (/[."]/.test(part) ? `"${part.replaceAll('"', '""')}"` : part))
+    .join('.');
+}
+
+/** The name that users see for a collection that the API has described. */
+export function shownName({
+  name,
+  sql,
+}: {
+  readonly name: string;
+  readonly sql?: TableName | undefined;
+}): string {
+  return sql === undefined ? name : formatTableName(sql, name);
+}
+
+/** Reverses `formatTableName`. Any other text stands for the table of that name in `public`. */
+export function parseTableName(shown: string): TableName {
+  const parts = /^(?:("(?:[^"]|"")+"|[^."]+)\.)?("(?:[^"]|"")+"|[^."]+)$/.exec(shown) ?? [];
+  const [, schema = 'public', name = shown] = parts.map((part: string | undefined) =>
+    part?.startsWith('"') ? part.slice(1, -1).replaceAll('""', '"') : part,
+  );
+  return { schema, name };
+}

@@ -6,6 +6,8 @@ import { themisError } from './errors.ts';
 
 /** The protocol name that a client sends in `Upgrade`. */
 export const framesProtocol = 'themis-frames';
+/** The version in a client's hello. It does not follow the cluster version, because clients are upgraded on their own. */
+export const framesVersion = 1;
 /** The path of the upgrade request. */
 export const framesPath = '/frames';
 

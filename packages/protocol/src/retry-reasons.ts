@@ -27,6 +27,8 @@ const reasons = {
   'schema changed': 'statement',
   /** The statement could reveal a version whose commit is only proposed. */
   'proposed version': 'statement',
+  /** A statement that has pinned only the whole tables needs another one. */
+  'divided table': 'statement',
   /** A pessimistic transaction holds the lock `details.lockedKey`. */
   'row locked': 'transaction',
   'table locked': 'transaction',

@@ -13,6 +13,8 @@ export interface SizesBody {
 export interface CollectionSize {
   readonly namespace: string;
   readonly name: string;
+  /** Such as `shop.items`, if it differs from `name`. */
+  readonly sql_name?: string;
   /** For a time series collection, the number of series. */
   readonly rows: number;
   /** The current documents and points. */
@@ -24,6 +26,8 @@ export interface CollectionSize {
 
 export interface IndexSize {
   readonly name: string;
+  /** Present if it differs from `name`. */
+  readonly sql_name?: string;
   readonly bytes: number;
   /** The memory for the latest writes to a full-text or vector index. */
   readonly memory_bytes: number;

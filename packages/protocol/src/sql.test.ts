@@ -6,6 +6,7 @@ test('SQL and AQL are told apart where they share a first word', () => {
     '-- a\n(SELECT 1)',
     '-- a\nEXECUTE p',
     'end',
+    'SELCT 1',
     'insert into t values (1)',
     'update "T" x set a = 1',
     'with a(b) as (select 1) table a',
@@ -16,6 +17,9 @@ test('SQL and AQL are told apart where they share a first word', () => {
     'UPDATE "k" WITH {set: 1} IN t',
     'WITH users FOR v IN 1 OUTBOUND "a/b" e RETURN v',
     '',
+    ...'FOR LET RETURN COLLECT FILTER SORT LIMIT WINDOW REMOVE REPLACE UPSERT'
+      .split(' ')
+      .map((word) => `${word} x`),
   ];
   expect([...sql, ...aql].filter(looksLikeSql)).toEqual(sql);
 });

@@ -22,7 +22,10 @@ export function adviceText(
   if (statement !== undefined) return `an index would avoid the full scan: ${statement};`;
   const quoted = fields.map((field) => (/[[(]/.test(field) ? `'${field}'` : field));
   const flag = namespace === 'default' ? '' : ` --namespace ${namespace}`;
-  return `an index would avoid the full scan: themisdb create-index ${collection} ${quoted.join(' ')}${flag}`;
+  const table = /^[\w.-]+$/.test(collection)
+    ? collection
+    : `'${collection.replaceAll("'", "'\\''")}'`;
+  return `an index would avoid the full scan: themisdb create-index ${table} ${quoted.join(' ')}${flag}`;
 }
 
 /** The executions of all queries that differ only in their literals. Times are in milliseconds. */

@@ -8,6 +8,7 @@ import {
   ThemisError,
   thresholds,
   throwIfAborted,
+  andThen,
   type Awaitable,
   type Holder,
   type Value,
@@ -15,9 +16,16 @@ import {
 import { positionAt, type Span } from '@themisdb/aql';
 import { indexKinds } from '@themisdb/models';
 import { themisError } from '@themisdb/protocol';
-import type { FragmentOutput, FragmentSources, Transaction } from '@themisdb/storage';
+import {
+  type TableScope,
+  type FragmentOutput,
+  type FragmentSources,
+  type Transaction,
+  type Consistency,
+} from '@themisdb/storage';
 import { loadSqlParser } from '@themisdb/sql';
 import { eachNode, explainPlan, type Explanation, type Sample } from '@themisdb/planner';
+import { areAllWhole } from '@themisdb/catalog';
 import type { Fragment } from './exec/fragment.ts';
 import { runFragment } from './exec/run-fragment.ts';
 import { pastDeadline, asQueryError } from './exec/run.ts';
@@ -205,7 +213,26 @@ class Engine implements QueryEngine {
     }
   }
 
-  #launch(
+  /** In a cluster, this node's replica first catches up, so that a query runs on it as on a lone node. */
+  #launch(prepared: Prepared, launch: Launch): Awaitable<QueryRun> {
+    if (!readsPresent(launch.request, prepared)) return this.#launchNow(prepared, launch);
+    const { store } = this.#options;
+    const scope = store.isOnFirstShard(undefined)
+      ? undefined
+      : scopeOfPlan(launch.request, prepared);
+    const catching = store.catchUp(scope);
+    if (catching === false && scope === undefined) return this.#launchNow(prepared, launch);
+    if (catching instanceof Promise) this.#scheduler.end();
+    return andThen(catching, (isCaughtUp) => {
+      const consistency = merge(launch.request.consistency, { isCaughtUp, scope });
+      const later = merge(launch, { request: merge(launch.request, { consistency }) });
+      return this.#plans.isCurrent(prepared, later.request)
+        ? this.#launchNow(prepared, later)
+        : this.#planAndLaunch(later);
+    });
+  }
+
+  #launchNow(
     prepared: Prepared,
     { request, settings, startMs, cachedRunOf }: Launch,
   ): Awaitable<QueryRun> {
@@ -213,9 +240,13 @@ class Engine implements QueryEngine {
     throwIfAborted(request.signal);
     const { plan, ast } = prepared;
     if (request.consistency?.isWatched === true) mustBeWatchable(plan, request.consistency);
-    const readFilters = request.transaction?.readFilters;
-    // Only a policy can get here with the clock.
-    if (readFilters !== undefined && readsClock(plan)) readFilters.discard();
+    const { readFilters, onHiddenClock } = request.transaction ?? {};
+    // The queries of policies, and of the functions that those call, have not declared an interval.
+    const isHidden = request.consistency?.mayReadClock !== true;
+    if (onHiddenClock !== undefined && isHidden && readsClock(plan)) {
+      readFilters?.discard();
+      onHiddenClock();
+    }
     if (plan.modifies && ast.mode !== 'explain') {
       assert(request.transaction !== undefined, 'the caller of a write supplies its transaction');
       if (plan.commitEvery !== undefined) throw batchesInTransaction();
@@ -497,6 +528,7 @@ class Engine implements QueryEngine {
   }
 }
 
+const noConsistency: Consistency = {};
 const noOptions: QueryOptions = {};
 
 function failQuery(error: unknown, { text }: QueryRequest): never {
@@ -551,4 +583,21 @@ interface Launch {
   /** The time of the request's arrival, on the monotonic clock. */
   readonly startMs: number;
   readonly cachedRunOf: ((prepared: Prepared) => CachedRun | undefined) | undefined;
+}
+
+/** Whether a query is going to read the newest data in a transaction of its own, and has not waited for its replica yet. */
+function readsPresent(request: QueryRequest, { plan, ast }: Prepared): boolean {
+  if (request.transaction !== undefined || plan.reads.length === 0 || ast.mode === 'explain')
+    return false;
+  const { maxLagMs = 0, isCaughtUp, beforeFirstRead } = request.consistency ?? noConsistency;
+  return maxLagMs === 0 && (isCaughtUp ?? beforeFirstRead ?? request.options?.asOf) === undefined;
+}
+
+const scopes = new WeakMap<Prepared['plan'], TableScope>();
+
+function scopeOfPlan({ namespace }: QueryRequest, { plan }: Prepared): TableScope {
+  let scope = scopes.get(plan);
+  if (scope === undefined)
+    scopes.set(plan, (scope = { namespace, isWhole: areAllWhole(plan.reads) }));
+  return scope;
 }

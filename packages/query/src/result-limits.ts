@@ -3,8 +3,8 @@ import type { Value } from '@themisdb/base';
 import { valueBytes } from '@themisdb/expression';
 import { type Pipeline, type Plan, readsOneValue } from '@themisdb/planner';
 import { themisError } from '@themisdb/protocol';
-import { ringRangeOfPrefix } from '@themisdb/sharding';
 import type { Transaction } from '@themisdb/storage';
+import { rangeOfNamespace } from '@themisdb/catalog';
 import type { QueryExecution } from './exec/run.ts';
 import { withhold } from './exec/spill/spool.ts';
 import type { Prepared } from './plan-cache.ts';
@@ -72,8 +72,8 @@ export function pinSnapshot(
   namespace: string,
   { ringRanges }: QueryExecution,
 ): Promise<void> | undefined {
-  if (transaction.catalog.isColocated(namespace))
-    return transaction.pin([ringRangeOfPrefix(namespace)]);
+  const range = rangeOfNamespace(transaction.catalog, namespace);
+  if (range !== undefined) return transaction.pin([range]);
   return transaction.pin(readsOneValue(root) ? ringRanges : undefined);
 }
 

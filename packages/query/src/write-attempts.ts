@@ -6,7 +6,6 @@ import { waitLimitOf, type ListedQuery, type QueryHost, type QuerySettings } fro
 
 /** The part of a `WritingQuery` that its `WriteAttempts` use. */
 export interface Attempt extends ListedQuery {
-  readonly isByKey: boolean;
   /** Ends the attempt without a report, because another one replaces it. */
   discard(): void;
   committed(timestamp: Timestamp, finalize: (rows: readonly Value[]) => readonly Value[]): void;
@@ -50,10 +49,6 @@ export class WriteAttempts implements QueryWrite, ListedQuery {
     } else if (isListed) this.#link = this.#running.add(this);
     this.#last = attempt;
     this.#settings = settings;
-  }
-
-  get isByKey(): boolean {
-    return this.#last?.isByKey === true;
   }
 
   mustNotBeKilled(): void {

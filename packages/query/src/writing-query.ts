@@ -88,10 +88,6 @@ export class WritingQuery extends ActiveQuery implements Attempt {
     return { session, check, snapshot, writes, reportsRows, guard: execution.transaction.guard };
   }
 
-  get isByKey(): boolean {
-    return this.source.prepared.executable.program?.lock !== undefined;
-  }
-
   protected get conflictRetries(): number {
     return this.#write?.conflictRetries ?? 0;
   }

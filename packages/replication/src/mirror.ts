@@ -101,6 +101,8 @@ export class MirrorReplica implements Replica {
   readonly isAlone = false;
   readonly isMirror = true;
   readonly leadingTerm: undefined = undefined;
+  readonly term = 0;
+  readonly hasAppliedCommitted = true;
   readonly receivedShare: undefined = undefined;
   readonly awaitReadable: () => Awaitable<void>;
   readonly #ownerId: number;
@@ -142,6 +144,10 @@ export class MirrorReplica implements Replica {
   logPositions(): LogPositions {
     const { applied } = this.machine;
     return { last: applied, committed: applied };
+  }
+
+  isQuorumWith(): boolean {
+    return false;
   }
 
   announceCommit(): void {}

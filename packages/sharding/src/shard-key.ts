@@ -2,6 +2,7 @@ import { utf8Encode, type Value } from '@themisdb/base';
 import { uuidOfPlainKey, uuidV5, type Uuid } from '@themisdb/protocol';
 import { tokensPerValue, valueBoundary, type ShardMap, type TokenRange } from './shard-map.ts';
 import { hashOfText, tokenOfText } from './token.ts';
+import { homeAt, overlapOf, rangesOfHome, type Home } from './home.ts';
 
 /**
  * The part of a collection's definition that determines where its entities lie on the token ring.
@@ -25,6 +26,8 @@ export interface EntityPlacement {
   readonly shardKey?: string | undefined;
   /** The name of the namespace, if it is co-located. A co-located collection cannot have a shard key. */
   readonly colocatedIn?: string | undefined;
+  /** Set only for a collection that has neither of the two. */
+  readonly home?: Home;
 }
 
 export const prefixBytesMax = 128;
@@ -86,7 +89,7 @@ export function uuidOfKey({ uuidNamespace, shardKey }: EntityPlacement, key: str
   return `${high}${named.slice(8, 14)}8${named.slice(15)}` as Uuid;
 }
 
-/** Returns the ring token of an entity. */
+/** Returns the token in the keys of an entity. Unless the collection has a `home`, that is its ring token. */
 export function tokenOf(
   { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,
   uuid: string,
@@ -102,14 +105,28 @@ export function tokenInTenant(near: bigint, hash: bigint): bigint {
   return valueBoundary(near) | (BigInt.asUintN(32, hash) >> 1n);
 }
 
+/** The home of the collections that have been gathered in the range of their namespace. */
+export function homeOfNamespace(namespace: string): number {
+  return homeAt(ringRangeOfPrefix(namespace));
+}
+
+/** Returns the ring ranges that hold all data of a collection, or undefined if it is divided over the ring. */
+export function rangesOfUndivided({
+  colocatedIn,
+  home,
+}: Omit<EntityPlacement, 'uuidNamespace'>): readonly TokenRange[] | undefined {
+  if (home !== undefined) return rangesOfHome(home);
+  return colocatedIn === undefined ? undefined : [ringRangeOfPrefix(colocatedIn)];
+}
+
 /** Whether a shard can hold records or index entries of a collection. */
 export function mayHold(
   map: ShardMap,
   shard: number,
-  { shardKey, colocatedIn }: Omit<EntityPlacement, 'uuidNamespace'>,
+  collection: Omit<EntityPlacement, 'uuidNamespace'>,
 ): boolean {
-  if (colocatedIn === undefined) return shardKey !== undefined || !map.hasOnlyTenants(shard);
-  // During a move, several shards own parts of the namespace's range.
-  const { start, end } = ringRangeOfPrefix(colocatedIn);
-  return map.rangesOf(shard).some((range) => range.start < end && range.end > start);
+  const own = rangesOfUndivided(collection);
+  if (own === undefined) return collection.shardKey !== undefined || !map.hasOnlyTenants(shard);
+  // During a move, several shards own parts of these ranges.
+  return map.rangesOf(shard).some((range) => own.some((part) => overlapOf(range, part)));
 }

@@ -103,8 +103,6 @@ async function expectRoundTrips(
 ): Promise<void> {
   const others: Record<string, number> = {};
   for (const [name, work] of Object.entries(requests)) {
-    // A lease of sequence values is checked once a second. That must fall to the call that is not counted.
-    if (expected > 0 && /serial|child/.test(name)) await cluster.sleep(1000);
     const count = await cluster.roundTrips(work);
     if (count !== expected) others[name] = count;
   }
@@ -410,10 +408,11 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
       json: { query: `BEGIN; TABLE visiting; COMMIT; SELECT 1 FROM orders WHERE _key = '4711:0'` },
     });
     expect((await cluster.client().sql('TABLE visits')).rows).toHaveLength(1);
-    await shared.query(
-      'CREATE MATERIALIZED VIEW whole WITH (shard_key = tenant) AS TABLE posts; CREATE MATERIALIZED VIEW ids AS SELECT id FROM posts',
-    );
-    expect(shared.notices).toEqual([expect.stringContaining('"ids" has no shard key')]);
+    await shared.query('CREATE MATERIALIZED VIEW whole WITH (shard_key = tenant) AS TABLE posts');
+    for (const kind of ['MATERIALIZED VIEW', 'TABLE'])
+      await expect(shared.query(`CREATE ${kind} ids AS TABLE posts`)).rejects.toThrow(
+        '"ids" has no shard key',
+      );
 
     expect(await cluster.policies()).toMatchObject([
       { shards: ['shard-002'] },
@@ -452,6 +451,34 @@ test('with --only, a tenant moves during writes and a failover, and its marker i
       ),
     ).rejects.toThrow('add "tenant" to its fields');
   }));
+
+test('with --only, whole tables and a namespace that had data leave no marker in another region', () => {
+  const cluster = new RegionCluster();
+  return cluster.run(async () => {
+    await cluster.start();
+    const markers = { [namespace]: 'zqvmarkerxjw', default: 'wjxrekramvqz' };
+    for (const [name, marker] of Object.entries(markers)) {
+      const client = cluster.client({ namespace: name });
+      await client.sql(
+        'CREATE TABLE t (id int PRIMARY KEY, s text UNIQUE) WITH (placement = whole)',
+      );
+      await client.sql(
+        `INSERT INTO t SELECT i, i || '${marker}' FROM generate_series(1, 30) i RETURNING s`,
+      );
+    }
+    const client = cluster.client({ namespace });
+    await client.colocate();
+    await cluster.setPolicy({ namespace, home: 'eu', only: ['eu'] });
+    await cluster.place({ default: true, home: 'ap', only: ['ap'] });
+    const refused = await client
+      .collection('t')
+      .import(`{"id": "${markers[namespace]}"}\n{"id": 0}`, { idempotencyKey: 'import' });
+    expect(JSON.stringify(refused)).toContain(markers[namespace]);
+    await cluster.client().sql('ALTER TABLE t SET (placement = divided)');
+    expect(await cluster.copiesOf(markers[namespace], cluster.outside('eu'))).toEqual([]);
+    expect(await cluster.copiesOf(markers.default, cluster.outside('ap'))).toEqual([]);
+  });
+});
 
 /** Each begins to read the table `other`, and returns the function that ends the read. */
 const longReads: Record<

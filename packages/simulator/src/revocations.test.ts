@@ -16,7 +16,7 @@ const headers = {
 };
 const ids = [1, 2, 3];
 const schema = `CREATE ROLE staff; CREATE USER ann PASSWORD '${password}' IN ROLE staff;
-  ALTER TABLE t ADD v text; GRANT SELECT ON t TO staff; CREATE TABLE other (); GRANT SELECT ON other TO ann`;
+  ALTER TABLE t ADD v text; GRANT SELECT, HISTORY ON t TO staff; CREATE TABLE other (); GRANT SELECT ON other TO ann`;
 const may = (result: boolean): string =>
   `CREATE OR REPLACE FUNCTION may() RETURNS bool STABLE LANGUAGE sql AS 'SELECT ${result}'`;
 const write = (value: string): string => `UPDATE t SET v = '${value}'`;

@@ -33,7 +33,7 @@ test('an update after a locking read takes no round trip', () =>
   withSqlCluster({ latencyMs }, async (given) => {
     const statements = ['BEGIN', 'SELECT n FROM t WHERE id = 1 FOR UPDATE', increment(1), 'COMMIT'];
     expect(await roundTrips(given, given.leader, statements)).toBe(2);
-    expect(await roundTrips(given, given.followers[0]!, statements)).toBe(4);
+    expect(await roundTrips(given, given.followers[0]!, statements)).toBe(3);
   }));
 
 test('with eight shards, three updates take at most ten round trips on every node', () =>

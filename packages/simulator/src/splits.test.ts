@@ -31,8 +31,8 @@ test('nodes that are added to a single shard are filled automatically', longTest
     while ((await rangesOf()).length < 6) await cluster.sleep(1000);
     await cluster.sleep(15_000);
     await operator.checkPlacement();
-    // The first shard keeps only the system range.
-    expect((await rangesOf())[1]!.first).toBe('0000000100000000');
+    // The first shard keeps only the system range and the home of whole tables.
+    expect((await rangesOf())[1]!.first).toBe('0000000200000000');
     expect(await client.query('RETURN SUM(FOR item IN items RETURN 1)').all()).toEqual([1000]);
 
     await client.request('POST', '/api/admin/rebalance/undo');

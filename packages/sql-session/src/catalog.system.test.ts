@@ -118,7 +118,8 @@ describe('the system tables', needs('PostgreSQL', postgres !== undefined), () =>
       const expected = await postgres!.outcomes(statements);
       expect(expected.slice(-queries.length).flatMap(({ message }) => message ?? [])).toEqual([]);
       const differences: object[] = [];
-      await withDatabase({ shards: seed % 2 === 0 ? 1 : 3 }, async ({ open }) => {
+      const options = { shards: seed % 2 === 0 ? 1 : 3, wholeBytesMax: Infinity };
+      await withDatabase(options, async ({ open }) => {
         const sql = new TestSql(open);
         for (const [i, statement] of statements.entries()) {
           const outcome = await sql.outcome(statement);

@@ -305,8 +305,8 @@ test('a table with encrypted columns is altered, and its constraints hold', long
     const secret = `WITH (encryption = '{"fields": {"mail": ["equality"], "pin": []}}')`;
     return check(
       database,
-      `CREATE TABLE x (mail text PRIMARY KEY) ${secret} → ERROR 0A000
-      CREATE TABLE x (mail text UNIQUE) ${secret}
+      `CREATE TABLE x (mail text PRIMARY KEY, pin int) ${secret} → ERROR 0A000
+      CREATE TABLE x (mail text UNIQUE, pin int) ${secret}
       INSERT INTO x VALUES ('a'), ('a') → ERROR 23505
       CREATE TABLE u (id int, mail text, pin int) ${secret}
       INSERT INTO u VALUES (1, 'a', 7), (2, 'a', 8), (3, NULL, 9), (4, NULL, 9)
@@ -327,8 +327,8 @@ test('a table with encrypted columns is altered, and its constraints hold', long
       ALTER TABLE r ADD m text REFERENCES u (email) → ERROR 0A000
       ALTER TABLE u DROP pin
       SELECT reloptions[1] FROM pg_class WHERE relname = 'u' ∋ {"email":["equality"]}
-      CREATE TABLE p (n int, mail text) PARTITION BY LIST (n) ${secret}
-      CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE TABLE p2 (LIKE p)
+      CREATE TABLE p (n int, mail text) PARTITION BY LIST (n) ${secret.replace(', "pin": []', '')}
+      CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE TABLE p2 (n int, mail text)
       INSERT INTO p VALUES (1, 'a')
       SELECT mail FROM p → a
       SELECT reloptions[1] FROM pg_class WHERE relname = 'p1' ∋ encryption

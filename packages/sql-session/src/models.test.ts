@@ -459,7 +459,7 @@ test('views and serial columns protect the collections that they depend on, also
       'CREATE TABLE s.t (id serial, m mood)',
     );
     for (const name of ['s-', 'mood'])
-      await expect(database.collection(name).drop()).rejects.toMatchObject(inUse('s-t'));
+      await expect(database.collection(name).drop()).rejects.toMatchObject(inUse('s.t'));
     for (const name of ['totals', 'orders', 'customers', 's-t', 's-', 'mood'])
       await database.collection(name).drop();
     expect(database.collections()).toEqual([]);

@@ -1,49 +1,22 @@
 // Writes store the values that PostgreSQL would, or warn.
 
 import { withDatabase } from '@themisdb/database/testing';
-import { LeasedSequences } from '@themisdb/coordinator';
-import type { SequenceWaiter } from '@themisdb/storage';
 import { expect, test } from 'vitest';
 import { TestConnection } from './testing/sql-connection.ts';
 import { TestSql } from './testing/sql.ts';
-
-test('setval outlasts the blocks of other nodes, and waits only if there can be any', () =>
-  withDatabase({}, async ({ open, env }) => {
-    await new TestConnection(open).must('CREATE SEQUENCE s CACHE 10');
-    const sequence = open.store.catalog().find('default', 's')!;
-    const waiter: SequenceWaiter = {
-      lockSession: () => 'test',
-      lockWait: () => ({}),
-      wait: (renewal) => renewal,
-    };
-    const node = (isAlone: boolean) => new LeasedSequences(open.store, env, () => isAlone);
-    const waits = async (isAlone: boolean, next: bigint): Promise<boolean> => {
-      const startMs = env.clock.monotonicMs();
-      await node(isAlone).set(sequence, { next, isCalled: true }, waiter);
-      return env.clock.monotonicMs() - startMs >= 1000;
-    };
-    const other = node(false);
-    expect(await waits(false, 5n)).toBe(false);
-    expect(await other.next(sequence, waiter)).toBe(5);
-    expect(await waits(false, 100n)).toBe(true);
-    expect(await other.next(sequence, waiter)).toBe(100);
-    expect(await waits(true, 200n)).toBe(false);
-  }));
 
 test.each([
   ['SELECT ARRAY[n] FROM unnest($1::int[]) n', 30],
   ['SELECT ARRAY[unnest($1::int[])]', 30],
   ['SELECT $1::int[]', 1],
   ['SELECT NULL WHERE 1 = ANY($1::int[])', 1],
-])('INSERT … %s leases %i values of its sequence', (source, count) =>
+])('INSERT … %s uses %i values of its sequence', (source, count) =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestSql(open);
     await sql.rows('CREATE TABLE t (id serial PRIMARY KEY, a int[])');
     const array = `{${Array.from({ length: 30 }, (_, n) => n).join()}}`;
     await sql.outcome(`INSERT INTO t (a) ${source}`, [array]);
-    const sequence = open.store.catalog().find('default', 't_id_seq')!;
-    const other = new LeasedSequences(open.store, open.env, () => false);
-    expect((await other.position(sequence)).next).toBe(BigInt(count + 1));
+    expect(await new TestConnection(open).must("SELECT nextval('t_id_seq')")).toBe(`${count + 1}`);
   }),
 );
 
@@ -53,11 +26,9 @@ test('a batch draws the values of its sequence in one commit', () =>
     for (const count of [30, 3000]) {
       const rows = Array.from({ length: count }, (_, n) => `(${n})`).join();
       await sql.must(`CREATE TABLE t${count} (id serial PRIMARY KEY, n int)`);
-      const sequence = open.store.catalog().find('default', `t${count}_id_seq`)!;
+      const before = open.store.stats().commits;
       await sql.must(`INSERT INTO t${count} (n) VALUES ${rows}`);
-      // Leases that double in size would end at a power of two.
-      const other = new LeasedSequences(open.store, open.env, () => false);
-      expect((await other.position(sequence)).next).toBe(BigInt(count + 1));
+      expect(open.store.stats().commits - before).toBe(2);
     }
   }));
 
@@ -71,15 +42,17 @@ test('a new sequence refuses RESTART WITH', () =>
       expect(await sql.query(`CREATE ${object}`)).toBe('ERROR 0A000');
   }));
 
-test('a ctid warns if its own transaction may have written the row again', () =>
+test('a ctid is refused if its own transaction may have written the row again', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
     await sql.must('CREATE TABLE t AS SELECT 0 AS n');
     const ctid = await sql.must('BEGIN; UPDATE t SET n = 1; SELECT ctid FROM t');
     await sql.must(`UPDATE t SET n = 2 WHERE ctid = '${ctid}'`);
-    expect(sql.notices).toEqual([]);
-    await sql.must(`UPDATE t SET n = 3 WHERE ctid = '${ctid}'; COMMIT`);
-    expect(sql.notices).toEqual([expect.stringContaining('keeps its ctid')]);
+    expect(await sql.query(`UPDATE t SET n = 3 WHERE ctid = '${ctid}'`)).toBe('ERROR 0A000');
+    await sql.must(`ROLLBACK; DO $$DECLARE r record; BEGIN
+      INSERT INTO t VALUES (1), (2);
+      FOR r IN SELECT ctid FROM t LOOP UPDATE t SET n = n + 10 WHERE ctid = r.ctid; END LOOP; END$$`);
+    expect(await sql.must('SELECT sum(n) FROM t')).toBe('33');
   }));
 
 test.each([
@@ -111,7 +84,7 @@ test('a ctid does not match a row that another transaction has updated since', (
     await sql.must('COMMIT');
   }));
 
-test('a compiled body warns of a function that several schemas have', () =>
+test('a compiled body refuses a function that several schemas have', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
     const table = 'CREATE TABLE t (a int, g int GENERATED ALWAYS AS (app.price(a)) STORED)';
@@ -120,17 +93,16 @@ test('a compiled body warns of a function that several schemas have', () =>
       CREATE FUNCTION app.rate() RETURNS int IMMUTABLE RETURN 2;
       CREATE FUNCTION app.price(n int) RETURNS int IMMUTABLE LANGUAGE sql SET search_path = app AS 'SELECT n * rate()';
       ${table}`);
-    expect(sql.notices).toEqual([]);
-    await sql.must(`DROP TABLE t; ALTER FUNCTION app.price RESET search_path; ${table}`);
-    expect(sql.notices).toEqual([expect.stringContaining('"price" calls the one in "public"')]);
+    await sql.must('DROP TABLE t; ALTER FUNCTION app.price RESET search_path');
+    expect(await sql.query(table)).toBe('ERROR 0A000');
   }));
 
 test.each([
   ['function', 'FUNCTION #x() RETURNS int IMMUTABLE RETURN 1', '#x()'],
   ['type', 'DOMAIN #x AS int', '1::#x'],
 ])(
-  'a %s in several schemas warns whenever it is created, unless its name is qualified',
-  async (kind, object, use) => {
+  'a %s in several schemas is refused whenever it is created, unless its name is qualified',
+  async (_, object, use) => {
     const namesake = `CREATE ${object.replace('#', 'app.')}`;
     const table = 'CREATE TABLE t (g int GENERATED ALWAYS AS (f()) STORED)';
     for (const qualifier of ['', 'public.'])
@@ -138,10 +110,8 @@ test.each([
         await withDatabase({}, async ({ open }) => {
           const sql = new TestConnection(open);
           await sql.must(`CREATE SCHEMA app; CREATE ${object.replace('#', '')};
-          CREATE FUNCTION f() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT ${use.replace('#', qualifier)}'; ${rest}`);
-          expect(sql.notices, rest).toEqual(
-            qualifier === '' ? [expect.stringContaining(`have a ${kind} "x"`)] : [],
-          );
+          CREATE FUNCTION f() RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT ${use.replace('#', qualifier)}'`);
+          expect(await sql.query(rest), rest).toMatch(qualifier === '' ? 'ERROR 0A000' : 'CREATE');
         });
   },
 );
@@ -185,8 +155,7 @@ test('a field of a record is not assigned silently if its modifier is unknown', 
     expect(await run('r := ROW(1); r.f1 := 2')).toBe('DO');
     expect(await run('SELECT * INTO r FROM t; c := r; c.n := 1.26; ASSERT c.n = 1.3')).toBe('DO');
     expect(sql.notices).toEqual([]);
-    expect(await run('r := (SELECT s FROM (TABLE t) s); r.n := 1.26')).toBe('DO');
-    expect(sql.notices).toEqual([expect.stringContaining('"r.n"')]);
+    expect(await run('r := (SELECT s FROM (TABLE t) s); r.n := 1.26')).toBe('ERROR 0A000');
   }));
 
 test('an anonymous row is not filled from JSON or an hstore, because its modifiers are lost', () =>

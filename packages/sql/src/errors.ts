@@ -99,8 +99,15 @@ function positionOf(text: string, location: number): number {
   return position;
 }
 
+/** As in PostgreSQL, the field `routine` tells the errors and notices of RAISE from those of the server. */
+export const raisedFacts = { routine: 'exec_stmt_raise' } as const;
+
+export function isRaised(facts: { readonly routine?: unknown } | undefined): boolean {
+  return facts?.routine === raisedFacts.routine;
+}
+
 /** The error of RAISE. Whatever its SQLSTATE, the server must not take it for one of its own, such as a conflict. */
 export function raisedError({ message, ...details }: SqlErrorFields): ThemisError {
   const code = details.sqlstate.startsWith('23') ? 'SQL_CONSTRAINT_VIOLATION' : 'SQL_INVALID_DATA';
-  return themisError(code, { message, details });
+  return themisError(code, { message, details: { ...details, ...raisedFacts } });
 }

@@ -12,7 +12,15 @@ export {
   withinBudget,
 } from './budget.ts';
 export type * from './contract.ts';
-export { raisedError, sqlError, sqlstateOf, toSqlError, unsupported } from './errors.ts';
+export {
+  isRaised,
+  raisedError,
+  raisedFacts,
+  sqlError,
+  sqlstateOf,
+  toSqlError,
+  unsupported,
+} from './errors.ts';
 export { packedRowsOf, slotOf, typeOfNumber, type PackedRows, type Slot } from './packed-rows.ts';
 export { loadSqlParser } from './parser.ts';
 export {

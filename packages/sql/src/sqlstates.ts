@@ -135,6 +135,7 @@ export const sqlstates: Readonly<Record<ErrorCode, string>> = {
   QUERY_KILLED: '57014',
   SHUTTING_DOWN: '57P01',
   NO_LEADER: '57P03',
+  ISSUER_UNAVAILABLE: '57P03',
   METADATA_UNAVAILABLE: '57P03',
   IDEMPOTENCY_SHARD_DOWN: '57P03',
   DISK_IO: '58030',

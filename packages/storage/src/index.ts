@@ -15,6 +15,7 @@ export type * from './contract/transaction.ts';
 export { openValue, sealValue } from './format/sealed-value.ts';
 export {
   indexOfSql,
+  sqlIndexNameOf,
   vectorSpecOf,
   belongsToCollection,
   columnIndexes,
@@ -122,7 +123,13 @@ export {
   type Stager,
   type StagingCalls,
 } from './contract/staging.ts';
-export { formatVersion } from './format/versions.ts';
+export { migrations } from './format/migrations.ts';
+export {
+  formatVersion,
+  oldestFormatVersion,
+  readableShards,
+  storedMembership,
+} from './format/versions.ts';
 export type * from './contract/columns.ts';
 export { documentVector } from './mvcc/columns/encoded-documents.ts';
 export { decodeVectors, encodeVectors } from './mvcc/columns/vector-codec.ts';
@@ -135,6 +142,9 @@ export {
   readSequence,
   writeSequence,
   type SequenceState,
+  isExhausted,
+  stateOfSequence,
+  uuidOfSequenceState,
 } from './contract/sequence-state.ts';
 export { mayHoldEdges } from './catalog/graphs.ts';
 export { mustMatch, uuidIn } from './commit/write-target.ts';
@@ -146,7 +156,7 @@ export {
   type WatchResult,
 } from './watch/shard-watches.ts';
 export * from './contract/stored-code.ts';
-export type { Placement } from './contract/placement.ts';
+export type { Placement, TableMoveOptions } from './contract/placement.ts';
 export { areDefinitionsCurrent, syncAtHome } from './contract/sync-at-home.ts';
 export type { Redaction } from './changes/redact-responses.ts';
 

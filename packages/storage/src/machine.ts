@@ -10,10 +10,12 @@ import type {
   StateMachine,
 } from './contract/command-log.ts';
 import { metaName, rangeOf, space } from './format/keys.ts';
+import { formatVersion } from './format/versions.ts';
 import type { Checkpointer } from './log/checkpoint.ts';
 import type { StoreContext } from './log/context.ts';
 import { holdState } from './log/held-state.ts';
 import { readPrepared, recover } from './log/recovery.ts';
+import { migrateShard } from './log/shard-migration.ts';
 import { sharedFlush } from './log/shared-flush.ts';
 import { ReadView } from './mvcc/read-views.ts';
 import type { Participant } from './participant/participant.ts';
@@ -28,6 +30,8 @@ export class ShardMachine implements StateMachine {
   readonly #checkpointer: Checkpointer;
 
   readonly #participant: Participant;
+  /** The format in which the shard was opened or installed. */
+  #format: number;
 
   constructor(
     context: StoreContext,
@@ -35,6 +39,7 @@ export class ShardMachine implements StateMachine {
       readonly participant: Participant;
       readonly changes: ChangeLog;
       readonly checkpointer: Checkpointer;
+      readonly format: number;
     },
   ) {
     this.#context = context;
@@ -43,6 +48,7 @@ export class ShardMachine implements StateMachine {
     this.#checkpointer = parts.checkpointer;
 
     this.#participant = parts.participant;
+    this.#format = parts.format;
   }
 
   get applied(): AppliedPosition {
@@ -65,6 +71,8 @@ export class ShardMachine implements StateMachine {
     this.#participant.handover.adopt(term);
     this.#context.pipeline.lead();
     this.#context.staging.sweepSoon();
+    if (this.#format < formatVersion)
+      migrateShard(this.#context).catch((error: unknown) => this.fail(error));
   }
 
   follow(state: { readonly leader: number | undefined; readonly committedIndex: number }): void {
@@ -149,6 +157,7 @@ export class ShardMachine implements StateMachine {
     } = this.#context;
     const recovered = await recover(engine, keys);
     const { applied, catalog } = recovered;
+    this.#format = recovered.format;
     clock.observe(applied.timestamp);
     clock.observe(recovered.readLimit);
     await readPrepared(engine, keys, prepared);

@@ -118,7 +118,7 @@ export async function openMachine(
     if (last !== undefined) changes.noteApplied(last);
     if (!context.isMirror) checkpointer.runWhenDue();
   });
-  const parts = { changes, checkpointer, participant };
+  const parts = { changes, checkpointer, participant, format: recovered.format };
   return { store: new ShardStore(context, parts), machine: new ShardMachine(context, parts) };
 }
 

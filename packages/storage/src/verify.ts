@@ -1,6 +1,6 @@
 import { crc32c, equalBytes } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
-import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { decodeCount } from './format/counters.ts';
 import { envelopeBytes } from './format/envelope.ts';
 import { metaName, ownerOf, rangeOf, space } from './format/keys.ts';
@@ -256,7 +256,7 @@ class Verifier {
     if (this.#faults.length > faultsMax) return;
     const isLast = this.#faults.length === faultsMax;
     this.#faults.push({
-      collection: collection.name,
+      collection: shownNameOf(collection),
       index: index?.name,
       what: isLast ? 'and so on' : what,
     });

@@ -9,16 +9,19 @@ import { until } from './until.ts';
 /** A private PostgreSQL server with its own folder and port, and trust authentication on loopback. */
 export class PostgresProcess {
   readonly url: string;
-  readonly #bin: string;
+  /** The folder of the installation's programs. */
+  readonly bin: string;
   readonly #folder: string;
+  readonly #settings: readonly string[];
   readonly #flags: readonly string[];
   readonly #user = asUser();
   #child: ChildProcess | undefined;
 
   private constructor(bin: string, folder: string, port: number, settings: readonly string[]) {
     this.url = `postgres://themis@127.0.0.1:${port}/postgres`;
-    this.#bin = bin;
+    this.bin = bin;
     this.#folder = folder;
+    this.#settings = settings;
     const address = ['-p', String(port), '-h', '127.0.0.1', '-k', folder];
     this.#flags = ['-D', 'data', ...address, ...settings.flatMap((setting) => ['-c', setting])];
   }
@@ -39,7 +42,10 @@ export class PostgresProcess {
   }
 
   /** Like `create`, with the PostGIS extension, which scripts/install-test-servers.sh installs. */
-  static async withPostgis(folder: string): Promise<PostgresProcess | undefined> {
+  static async withPostgis(
+    folder: string,
+    settings: readonly string[] = [],
+  ): Promise<PostgresProcess | undefined> {
     const bin = process.env['POSTGIS_BIN'] ?? '/opt/themisdb-postgis/bin';
     if (!existsSync(join(bin, 'initdb'))) {
       console.error(
@@ -47,7 +53,11 @@ export class PostgresProcess {
       );
       return undefined;
     }
-    const postgres = await PostgresProcess.#open(bin, folder, ['fsync=off', 'jit=off']);
+    const postgres = await PostgresProcess.#open(bin, folder, [
+      'fsync=off',
+      'jit=off',
+      ...settings,
+    ]);
     await postgres.execute('CREATE EXTENSION postgis');
     return postgres;
   }
@@ -56,12 +66,18 @@ export class PostgresProcess {
     bin: string,
     folder: string,
     settings: readonly string[],
+    primaryUrl?: string,
   ): Promise<PostgresProcess> {
     const [port] = await freePorts(1);
     const postgres = new PostgresProcess(bin, folder, port!, settings);
-    await postgres.#initialize();
+    await postgres.#initialize(primaryUrl);
     await postgres.start();
     return postgres;
+  }
+
+  /** Starts a streaming standby of this server, with the same settings. */
+  startStandby(folder: string): Promise<PostgresProcess> {
+    return PostgresProcess.#open(this.bin, folder, this.#settings, this.url);
   }
 
   get pid(): number {
@@ -75,7 +91,7 @@ export class PostgresProcess {
   /** Resolves when the server takes connections. */
   async start(): Promise<void> {
     const options = { ...this.#user, cwd: this.#folder, stdio: 'ignore' as const };
-    this.#child = spawn(join(this.#bin, 'postgres'), this.#flags, options);
+    this.#child = spawn(join(this.bin, 'postgres'), this.#flags, options);
     const probe = (): Promise<unknown> =>
       this.#run('pg_isready', ['-d', this.url]).then(
         () => 'ready',
@@ -101,7 +117,7 @@ export class PostgresProcess {
     return this.#run('psql', ['-X', '-d', this.url, '-c', sql]);
   }
 
-  async #initialize(): Promise<void> {
+  async #initialize(primaryUrl: string | undefined): Promise<void> {
     const { uid, gid } = this.#user;
     mkdirSync(this.#folder, { recursive: true });
     if (uid !== undefined) {
@@ -112,6 +128,8 @@ export class PostgresProcess {
       chmodSync(parent, statSync(parent).mode | 0o011);
     }
     chmodSync(this.#folder, 0o700);
+    if (primaryUrl !== undefined)
+      return await this.#run('pg_basebackup', ['-D', 'data', '-R', '-cfast', '-d', primaryUrl]);
     await this.#run('initdb', [
       '-D',
       'data',
@@ -126,7 +144,7 @@ export class PostgresProcess {
   }
 
   async #run(program: string, flags: readonly string[]): Promise<void> {
-    await promisify(execFile)(join(this.#bin, program), flags, {
+    await promisify(execFile)(join(this.bin, program), flags, {
       ...this.#user,
       cwd: this.#folder,
     });

@@ -13,7 +13,7 @@ import { eq } from 'drizzle-orm';
 import { integer, pgTable, timestamp } from 'drizzle-orm/pg-core';
 import { drizzle } from 'drizzle-orm/pg-proxy';
 import { Kysely, PostgresDialect } from 'kysely';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import {
   drizzleProxy,
@@ -317,3 +317,22 @@ test('a token outlasts a restart, but is not valid for a database from an image'
   expect(await statusOf(copy, ofOriginal)).toBe(401);
   expect(await statusOf(copy, await copy.tokenFor(ann))).toBe(200);
 });
+
+test.each(['node:http', 'the Fetch API'])(
+  'an open stream does not keep a stopping server alive, through %s',
+  async (way) => {
+    const db = closing(await openInMemory());
+    await db.sql(schema);
+    const mount = db.mount('/db');
+    const server = createServer(way === 'node:http' ? mount.handle : adapted(mount));
+    await once(server.on('upgrade', mount.upgrade).listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/db`;
+    const client = closing(new ThemisClient({ url, auth: { token: await db.tokenFor(ann) } }));
+    const onReconnect = vi.fn<() => void>();
+    await client.live('SELECT * FROM tasks', [], { onReconnect }).next();
+    await once(new WebSocket(`${url.replace('http', 'ws')}/socket`), 'open');
+    server.keepAliveTimeout = 1;
+    await once(server.close(), 'close');
+    await expect.poll(() => onReconnect).toHaveBeenCalled();
+  },
+);

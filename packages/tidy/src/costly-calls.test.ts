@@ -11,6 +11,10 @@ const using = (pattern: RegExp): string[] => sources.filter((path) => pattern.te
 
 test('regular expressions are compiled only from constants', () => {
   expect(using(/(?<!^(?:export )?const \w+(?:: RegExp)? =\s+new )\bRegExp\(/m)).toEqual([
+    // The delimiter is one escaped character.
+    'packages/files/src/csv-rows.ts',
+    // The marks are constants.
+    'packages/files/src/number-notation.ts',
     // The label is a constant.
     'packages/pki/src/pem.ts',
     // The pattern is the operator's `cluster.hostPattern`.

@@ -26,6 +26,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   sharding: { floor: 1 },
   aql: { floor: 1 },
   sql: { floor: 1 },
+  files: { floor: 1, only: ['base', 'protocol'] },
   catalog: { floor: 1, beside: ['sharding'] },
   pki: { floor: 1, node: true },
   'kv-rocksdb': { floor: 2, node: true },
@@ -53,7 +54,7 @@ export const floors: Readonly<Record<string, PackageRule>> = {
   cli: { floor: 5, beside: ['server', 'client'], node: true },
   themisdb: { floor: 6, node: true },
   // The apps run in the browser.
-  admin: { floor: 7, only: ['client', 'aql', 'protocol'] },
+  admin: { floor: 7, only: ['client', 'aql', 'protocol', 'files'] },
   playground: { floor: 8 },
   testing: { floor: 3, node: true, testOnly: true },
   // The simulator is marked test-only so that it may import `testing`, although `themisdb sim` offers

@@ -26,8 +26,8 @@ test.each([
   ['evaluates text', /\beval\(|new Function\(|runIn\w+Context|compileFunction/, []],
   // The guard takes `gc` from an empty context, and evaluates nothing.
   ['imports node:vm', /node:vm/, ['tune-gc.ts']],
-  // The key identifier of RFC 5280 is only a label, so its hash need not be secure.
-  ['has a broken hash', /'(md5|sha1)'/, ['issue.ts']],
+  // The key identifier of RFC 5280 is only a label, so its hash need not be secure. S3 asks for an MD5 beside the signed SHA-256.
+  ['has a broken hash', /'(md5|sha1)'/, ['s3-client.ts', 'issue.ts']],
   // Backup files exceed the size limit of GCM, and XAES derives its keys from single blocks.
   ['chooses a cipher mode', /createCipheriv|publicEncrypt/, ['backup-keys.ts', 'xaes.ts']],
   ['makes key pairs other than P-256', /generateKeyPair\w*\((?!'ec', \{ namedCurve: 'P-256')/, []],

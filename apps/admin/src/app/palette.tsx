@@ -11,6 +11,7 @@ import { openDialog } from '../shell/keys.ts';
 import { builderShown } from '../shell/preferences.ts';
 import { search, type PaletteEntry } from './search.ts';
 import { documentPagePath } from '../routing/document-path.ts';
+import { shownName } from '@themisdb/protocol';
 
 const words = {
   en: {
@@ -230,7 +231,7 @@ function usePaletteEntries(): readonly PaletteEntry[] {
     const found = collections.map((collection): PaletteEntry => ({
       group: 'go',
       icon: collectionIcon(collection),
-      title: collection.name,
+      title: shownName(collection),
       hint: collection.namespace,
       run: () => go(pathTo(['browse', collection.namespace, collection.name])),
     }));

@@ -18,6 +18,7 @@ import { Palette } from './palette.tsx';
 import { isFolded } from '../shell/preferences.ts';
 import { SignDialog } from './sign-dialog.tsx';
 import { SignIn } from './sign-in.tsx';
+import { DiscardDialog } from './discard-dialog.tsx';
 
 const components = new Map<PageEntry, ComponentType>(
   pages.map((page) => [page, lazy(async () => ({ default: await page.load() }))]),
@@ -56,6 +57,7 @@ function Console(): ReactElement {
       <Palette />
       <KeyHelp />
       {order !== undefined && <SignDialog request={order} />}
+      <DiscardDialog />
       <Toasts />
     </div>
   );

@@ -1,7 +1,7 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { Icon } from '../theme/icon.tsx';
-import { collectionIcon, shownName, useCollections } from '../server/collections.ts';
+import { collectionIcon, useCollections } from '../server/collections.ts';
 import { go, pathTo } from '../routing/address.ts';
 import { useWords } from '../i18n/language.ts';
 import { MenuButton } from './menu-button.tsx';

@@ -1,8 +1,9 @@
 import Dialog from '@mui/material/Dialog';
 import { useMutation } from '@tanstack/react-query';
-import { useId, type FormEvent, type ReactElement, type ReactNode } from 'react';
+import { useId, useState, type FormEvent, type ReactElement, type ReactNode } from 'react';
 import { useWords } from '../i18n/language.ts';
 import { FailureBar } from './states.tsx';
+import { askBeforeLoss, useUnsaved } from '../routing/unsaved.ts';
 
 interface FormDialogProps {
   readonly title: string;
@@ -28,14 +29,16 @@ export function FormDialog(props: FormDialogProps): ReactElement {
   } = props;
   const id = useId();
   const cancel = useWords({ en: 'Cancel', de: 'Abbrechen' });
-  const { mutate, error, isPending } = useMutation({ mutationFn: onSubmit });
+  const { mutate, error, isPending, isSuccess } = useMutation({ mutationFn: onSubmit });
+  const [isTyped, setTyped] = useState(false);
+  useUnsaved(isTyped && !isPending && !isSuccess);
   const submit = (event: FormEvent): void => {
     event.preventDefault();
     if (isReady && !isPending) mutate();
   };
   return (
-    <Dialog open onClose={onClose} aria-labelledby={id}>
-      <form className="ask form" onSubmit={submit}>
+    <Dialog open onClose={() => askBeforeLoss(isTyped, onClose)} aria-labelledby={id}>
+      <form className="ask form" onSubmit={submit} onInput={() => setTyped(true)}>
         <h2 id={id} className="wrapped">
           {title}
         </h2>

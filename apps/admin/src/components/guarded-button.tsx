@@ -21,11 +21,12 @@ interface GuardedButtonProps extends ButtonHTMLAttributes<HTMLButtonElement> {
 
 /**
  * A button that requires a permission. If the user lacks the permission, the button is disabled and says
- * which permission is missing.
+ * which permission is missing. The second click of a double click is ignored.
  */
 export function GuardedButton({ needs, ...button }: GuardedButtonProps): ReactElement {
   const why = useWords(missingPermission(needs));
-  if (useHasPermission(needs) !== false) return <button {...button} />;
+  if (useHasPermission(needs) !== false)
+    return <button {...button} onClick={(event) => event.detail < 2 && button.onClick?.(event)} />;
   return (
     <button {...button} type="button" aria-disabled title={why} onClick={() => showToast(why)} />
   );

@@ -9,7 +9,7 @@ import {
   XAxis,
   YAxis,
 } from 'recharts';
-import { useFormat } from '../i18n/format.ts';
+import { spanOf, useFormat } from '../i18n/format.ts';
 import { useWords } from '../i18n/language.ts';
 import './time-chart.css';
 
@@ -57,8 +57,9 @@ export function TimeChart<T extends Sample>({
   const format = useFormat();
   const rows = rowsOf(points, series, gapMs);
   const last = points.at(-1);
+  const span = spanOf(rows.flatMap((row) => series.map(({ name }) => row[name])));
   const shown = (value: number | undefined): string =>
-    value === undefined ? '–' : format.number(value, value < 10 ? 1 : 0);
+    value === undefined ? '–' : format.measure(value, span);
   const nothing = useWords({ en: 'no data in this period', de: 'keine in dieser Zeit' });
   const isEmpty = points.every((point) =>
     series.every(({ valueOf }) => valueOf(point) === undefined),
@@ -97,12 +98,10 @@ export function TimeChart<T extends Sample>({
               tick={tick}
               tickLine={false}
               axisLine={false}
-              width={44}
+              width="auto"
               tickCount={isFromZero ? 3 : 5}
               domain={[isFromZero ? 0 : 'auto', 'auto']}
-              tickFormatter={(value: number) =>
-                Math.abs(value) < 10 ? format.number(value, 2) : format.short(value)
-              }
+              tickFormatter={shown}
             />
             <Tooltip
               isAnimationActive={false}

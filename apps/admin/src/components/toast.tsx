@@ -1,54 +1,77 @@
 import Snackbar from '@mui/material/Snackbar';
-import { useEffect, useState, type ReactElement } from 'react';
+import { useMutation } from '@tanstack/react-query';
+import type { ReactElement } from 'react';
 import { factsOf } from '../i18n/errors.ts';
+import { useWords } from '../i18n/language.ts';
 import { makeStore, useStore } from '../lib/store.ts';
 
 interface Toast {
-  /** A new id restarts the dismissal timer. */
   readonly id: number;
   readonly text: string;
-  readonly action?: { readonly label: string; readonly run: () => void } | undefined;
+  /** If `run` rejects, the toast stays and shows the error. */
+  readonly action?: { readonly label: string; readonly run: () => Promise<unknown> } | undefined;
 }
 
-const current = makeStore<Toast | undefined>(undefined);
+const shown = makeStore<readonly Toast[]>([]);
 let lastId = 0;
 
-/** Shows a confirmation for a few seconds. `action` typically undoes the change. */
+/** Shows a confirmation for a few seconds. `action` typically undoes the change, so no later toast replaces it. */
 export function showToast(text: string, action?: Toast['action']): void {
-  current.set({ id: ++lastId, text, action });
+  shown.set((before) => [
+    ...before.filter((toast) => toast.action !== undefined),
+    { id: ++lastId, text, action },
+  ]);
 }
 
 export function showErrorToast(error: unknown): void {
   showToast(factsOf(error).message);
 }
 
-export function Toasts(): ReactElement | null {
-  const toast = useStore(current);
-  const [shown, setShown] = useState(toast);
-  useEffect(() => {
-    if (toast !== undefined) setShown(toast);
-  }, [toast]);
-  if (shown === undefined) return null;
-  const close = (): void => current.set(undefined);
+export function Toasts(): ReactElement {
+  return (
+    <div className="toasts">
+      {useStore(shown).map((toast) => (
+        <ShownToast key={toast.id} {...toast} />
+      ))}
+    </div>
+  );
+}
+
+function ShownToast({ id, text, action }: Toast): ReactElement {
+  const { dismiss, failed } = useWords({
+    en: { dismiss: 'Dismiss', failed: 'That has failed' },
+    de: { dismiss: 'Ausblenden', failed: 'Das ist gescheitert' },
+  });
+  const close = (): void => shown.set((before) => before.filter((toast) => toast.id !== id));
+  const { mutate, error, isIdle, isPending } = useMutation({
+    mutationFn: () => action!.run(),
+    onSuccess: close,
+  });
   return (
     <Snackbar
-      key={shown.id}
-      open={toast !== undefined}
-      autoHideDuration={shown.action === undefined ? 4_000 : 10_000}
-      onClose={(_, reason) => reason !== 'clickaway' && close()}
-      anchorOrigin={{ vertical: 'bottom', horizontal: 'center' }}
+      open
+      autoHideDuration={isIdle ? (action === undefined ? 4_000 : 10_000) : null}
+      onClose={(_, reason) => reason === 'timeout' && close()}
     >
       <div className="toast" role="status">
-        {shown.text}
-        {shown.action !== undefined && (
+        {text}
+        {error !== null && (
+          <span className="wrapped bad">
+            {failed}: {factsOf(error).message}
+          </span>
+        )}
+        {action !== undefined && (
           <button
             className="btn quiet sm acc"
-            onClick={() => {
-              shown.action!.run();
-              close();
-            }}
+            aria-busy={isPending}
+            onClick={() => isPending || mutate()}
           >
-            {shown.action.label}
+            {action.label}
+          </button>
+        )}
+        {error !== null && (
+          <button className="btn quiet sm acc" onClick={close}>
+            {dismiss}
           </button>
         )}
       </div>

@@ -4,6 +4,10 @@ import { useLanguage, type Language } from './language.ts';
 /** Formats numbers, sizes, durations and times in the user's language. */
 export interface Format {
   number(value: number | bigint, digits?: number): string;
+  /** Keeps all digits. A very small or large number gets an exponent. */
+  exact(value: number | bigint): string;
+  /** Has enough digits to tell apart the values of a chart, whose largest and smallest differ by `span`. */
+  measure(value: number, span: number): string;
   /** A compact form for narrow spaces: 231 k, 1.7 M. */
   short(value: number): string;
   /** Formats a fraction from 0 to 1 as a percentage. */
@@ -13,10 +17,10 @@ export interface Format {
   duration(ms: number): string;
   time(date: Date, hasSeconds?: boolean): string;
   date(date: Date): string;
-  dateTime(date: Date): string;
+  dateTime(date: Date, hasSeconds?: boolean): string;
   /**
-   * Formats a label for a time axis that spans `spanMs`. If `isWhole` is true, the label includes the day and
-   * the year. Days are shown in UTC, because time buckets are computed in UTC.
+   * Formats a label for a time axis that spans `spanMs`. If `isWhole` is true, the label includes the day, the
+   * year and any time of day. Days are shown in UTC, because time buckets are computed in UTC.
    */
   axisTime(date: Date, spanMs: number, isWhole?: boolean): string;
   /** Formats a relative time, such as `12 min ago` or `in 9 days`. */
@@ -40,6 +44,19 @@ function makeFormat(language: Language): Format {
   };
   return {
     number,
+    exact(value) {
+      const size = Math.abs(Number(value));
+      const isPlain = typeof value === 'bigint' || size === 0 || (size >= 1e-4 && size < 1e21);
+      return isPlain ? number(value, 20) : String(value).replace('.', number(0.5, 1)[1]!);
+    },
+    measure(value, span) {
+      const size = Math.abs(value);
+      const scale = Math.min(span || size, size);
+      if (scale >= 1e6) return `${number(value / 1e6, 2)} M`;
+      if (scale >= 1e5) return `${number(value / 1000)} k`;
+      if (size < 1e-4) return this.exact(Number(value.toPrecision(3)));
+      return number(value, Math.min(20, Math.max(0, 2 - Math.floor(Math.log10(scale)))));
+    },
     short(value) {
       if (value < 100_000) return number(value);
       return value < 1_000_000 ? `${number(value / 1000)} k` : `${number(value / 1_000_000, 1)} M`;
@@ -54,7 +71,8 @@ function makeFormat(language: Language): Format {
       if (ms < 1) return `< 1 ms`;
       if (ms < 1000) return `${number(ms)} ms`;
       if (ms < 100_000) return `${number(ms / 1000, ms < 10_000 ? 1 : 0)} s`;
-      return ms < 7_200_000 ? `${number(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`;
+      if (ms < 7_200_000) return `${number(ms / 60_000)} min`;
+      return ms < 2 * dayMs ? `${number(ms / 3_600_000)} h` : `${number(ms / dayMs, 1)} d`;
     },
     time: (date, hasSeconds = false) =>
       date.toLocaleTimeString(locale, {
@@ -63,7 +81,12 @@ function makeFormat(language: Language): Format {
         ...(hasSeconds && { second: '2-digit' }),
       }),
     axisTime(date, spanMs, isWhole = false) {
-      if (spanMs < 2 * dayMs) return this.time(date, spanMs < 600_000);
+      if (spanMs < 2 * dayMs)
+        return isWhole
+          ? this.dateTime(date, date.getSeconds() > 0)
+          : this.time(date, spanMs < 600_000);
+      if (isWhole && date.getTime() % dayMs !== 0)
+        return `${date.toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short', timeZone: 'UTC' })} UTC`;
       return date.toLocaleDateString(locale, {
         timeZone: 'UTC',
         month: 'short',
@@ -72,7 +95,11 @@ function makeFormat(language: Language): Format {
       });
     },
     date: (date) => date.toLocaleDateString(locale, { dateStyle: 'medium' }),
-    dateTime: (date) => date.toLocaleString(locale, { dateStyle: 'medium', timeStyle: 'short' }),
+    dateTime: (date, hasSeconds = false) =>
+      date.toLocaleString(locale, {
+        dateStyle: 'medium',
+        timeStyle: hasSeconds ? 'medium' : 'short',
+      }),
     ago(date, now = Date.now()) {
       const relative = new Intl.RelativeTimeFormat(locale, { numeric: 'auto', style: 'short' });
       const seconds = (date.getTime() - now) / 1000;
@@ -88,4 +115,12 @@ function makeFormat(language: Language): Format {
 export function useFormat(): Format {
   const language = useLanguage();
   return useMemo(() => makeFormat(language), [language]);
+}
+
+/** Returns the difference between the largest and the smallest number among some values. */
+export function spanOf(values: readonly unknown[]): number {
+  let [low, high] = [Infinity, -Infinity];
+  for (const value of values)
+    if (typeof value === 'number') [low, high] = [Math.min(low, value), Math.max(high, value)];
+  return Math.max(0, high - low);
 }

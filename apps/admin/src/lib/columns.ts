@@ -34,7 +34,7 @@ export function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 /**
- * Infers the columns from the first rows of a result, in order of appearance. System attributes such as
+ * Infers the columns of a result, in order of appearance. Only the first rows determine their widths. System attributes such as
  * `_rev` come last.
  */
 export function columnsOf(
@@ -68,6 +68,10 @@ export function columnsOf(
     if (isRecord(row)) for (const name of Object.keys(row)) see(name, row[name]);
     else see(undefined, row);
   }
+  for (const row of declared.length === 0 ? rows.slice(sampleMax) : [])
+    if (isRecord(row)) {
+      for (const name in row) if (!found.has(name)) see(name, row[name]);
+    } else if (!found.has(undefined)) see(undefined, row);
   for (const name of hidden) found.delete(name);
   // The `_key` of an edge also comes last. It is usually generated, so it is less informative than `_from`
   // and `_to`.

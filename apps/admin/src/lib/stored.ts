@@ -20,3 +20,10 @@ export function write(name: string, value: unknown): boolean {
     return false;
   }
 }
+
+/** Calls the listener with the name of each value that another window of this browser writes. */
+export function onWrittenElsewhere(listener: (name: string) => void): void {
+  addEventListener('storage', ({ key }) => {
+    if (key?.startsWith(prefix) === true) listener(key.slice(prefix.length));
+  });
+}

@@ -1,5 +1,6 @@
 import { useMemo, type AnchorHTMLAttributes } from 'react';
 import { navigate, usePathname, useSearch } from 'wouter/use-browser-location';
+import { askBeforeLoss, hasUnsaved } from './unsaved.ts';
 
 const base = '/ui';
 
@@ -44,6 +45,37 @@ export function useAddress(): Address {
   );
 }
 
-export function go(to: string, options?: { readonly replace?: boolean }): void {
-  navigate(to, options);
+interface GoOptions {
+  readonly replace?: boolean;
+  /** Whether the input on the page has just been saved, or stays where it is. */
+  readonly isSafe?: boolean;
+}
+
+export function go(to: string, { replace = false, isSafe = false }: GoOptions = {}): void {
+  if (to === here() && hasUnsaved()) return;
+  askBeforeLoss(!isSafe && hasUnsaved(), () => navigate(to, { replace }));
+}
+
+const here = (): string => location.pathname + location.search;
+
+/** Guards unsaved input against the browser's own buttons. Returns the function that ends this. */
+export function guardHistory(): () => void {
+  const stop = new AbortController();
+  const options = { signal: stop.signal, capture: true };
+  let shown = here();
+  for (const name of ['pushState', 'replaceState'])
+    addEventListener(name, () => (shown = here()), options);
+  addEventListener(
+    'popstate',
+    (event) => {
+      const [from, to] = [shown, (shown = here())];
+      if (from === to || !hasUnsaved()) return;
+      event.stopImmediatePropagation();
+      navigate(from);
+      go(to, { replace: true });
+    },
+    options,
+  );
+  addEventListener('beforeunload', (event) => hasUnsaved() && event.preventDefault(), options);
+  return () => stop.abort();
 }

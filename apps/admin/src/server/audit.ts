@@ -5,6 +5,8 @@ export interface AuditEntry {
   readonly n: number;
   readonly time: string;
   readonly event: string;
+  /** The error code, if the operation has failed. */
+  readonly failure?: string;
   readonly [fact: string]: unknown;
 }
 

@@ -5,6 +5,7 @@ import { useResponse } from './api.ts';
 export interface Certificate {
   readonly kind: 'root' | 'authority' | 'node' | 'operator' | 'user';
   readonly name: string;
+  readonly cluster?: string;
   readonly serial_number: string;
   readonly expires: string;
   readonly sha256: string;

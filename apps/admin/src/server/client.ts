@@ -24,6 +24,18 @@ export function clientOf(namespace: string): ThemisClient {
   return found;
 }
 
+/** Returns a client that has only the privileges and policies of an SQL role. The caller must close it. */
+export async function clientAs(namespace: string, role: string): Promise<ThemisClient> {
+  // A token needs a subject, which must not be that of a real user.
+  const claims = { sub: `console-${Math.random()}` };
+  const renew = (): Promise<string> => clientOf(namespace).tokenFor({ role, claims });
+  return new ThemisClient({
+    url: location.origin,
+    namespace,
+    auth: { token: await renew(), renew },
+  });
+}
+
 export const queryClient = new QueryClient({
   defaultOptions: {
     queries: {

@@ -1,4 +1,4 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { type CollectionBody } from '@themisdb/protocol';
 import { useQueries, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { IconName } from '../theme/icons.ts';
 import { clientOf, queryClient } from './client.ts';
@@ -64,13 +64,4 @@ export function useAllCollections(): AllCollections {
 /** Views cannot be written, even if they are materialized. */
 export function isWritable({ sql }: CollectionBody): boolean {
   return sql?.kind.endsWith('view') !== true;
-}
-
-/** The name that its author gave a collection. Outside SQL, a schema and special characters are escaped. */
-export function shownName({ name, sql }: CollectionBody): string {
-  return sql === undefined
-    ? name
-    : sql.schema === 'public'
-      ? sql.name
-      : `${sql.schema}.${sql.name}`;
 }

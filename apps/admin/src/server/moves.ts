@@ -11,10 +11,11 @@ export interface RangeMove extends TokenRange {
 /** A rebalancing job, which moves token ranges one at a time. */
 export interface Job {
   readonly id: number;
-  readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'undo';
+  readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'divide' | 'gather' | 'undo';
   readonly state: 'running' | 'paused' | 'stuck' | 'done' | 'cancelled';
   readonly is_automatic: boolean;
   readonly ranges: readonly RangeMove[];
+  readonly tables?: readonly string[];
   /** The rate limit. */
   readonly bytes_per_second: number;
   readonly created: string;
@@ -43,10 +44,11 @@ export interface Balance {
     readonly by?: number;
   }[];
   readonly suggestions: readonly {
-    readonly type: 'split' | 'merge';
+    readonly type: 'split' | 'merge' | 'move' | 'divide' | 'gather';
     readonly from: string;
     readonly to?: string;
     readonly reason: string;
+    readonly command?: string;
   }[];
   readonly problem?: string;
 }

@@ -5,8 +5,13 @@ import { clientOf, queryClient } from './client.ts';
 import { useNamespaces } from './namespaces.ts';
 import { quietHeader } from './requests.ts';
 
-/** Polls every two seconds for the running queries in all known namespaces, oldest first. */
-export function useRunningQueries(): UseQueryResult<readonly RunningQueryBody[]> {
+interface RunningQueries {
+  readonly queries: readonly RunningQueryBody[];
+  readonly unreachable: readonly number[];
+}
+
+/** Polls every two seconds for the running queries on all nodes and in all known namespaces, oldest first. */
+export function useRunningQueries(): UseQueryResult<RunningQueries> {
   const namespaces = useNamespaces() ?? [];
   return useQuery({
     queryKey: ['running', namespaces],
@@ -14,14 +19,17 @@ export function useRunningQueries(): UseQueryResult<readonly RunningQueryBody[]>
     queryFn: async () => {
       const responses = await Promise.all(
         namespaces.map((namespace) =>
-          clientOf(namespace).request<{ queries: RunningQueryBody[] }>('GET', '/queries', {
+          clientOf(namespace).request<RunningQueries>('GET', '/queries', {
             headers: { [quietHeader]: '1' },
           }),
         ),
       );
-      return responses
-        .flatMap(({ queries }) => queries)
-        .sort((a, b) => (a.started < b.started ? -1 : 1));
+      return {
+        queries: responses
+          .flatMap(({ queries }) => queries)
+          .sort((a, b) => (a.started < b.started ? -1 : 1)),
+        unreachable: [...new Set(responses.flatMap(({ unreachable }) => unreachable))],
+      };
     },
     refetchInterval: unlessDenied(2_000),
   });

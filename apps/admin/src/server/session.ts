@@ -2,6 +2,7 @@ import { focusManager } from '@tanstack/react-query';
 import { whenIdle } from '../lib/idle.ts';
 import { closePrivateStores, openUnencrypted, openWithKey } from '../lib/private-store.ts';
 import { makeStore } from '../lib/store.ts';
+import { abandonUnsaved } from '../routing/unsaved.ts';
 import { clientOf, queryClient } from './client.ts';
 import { needsSignIn, quietHeader } from './requests.ts';
 
@@ -61,6 +62,7 @@ export async function signOut(): Promise<void> {
 
 async function startOver(): Promise<void> {
   await closePrivateStores();
+  abandonUnsaved();
   location.reload();
 }
 

@@ -5,6 +5,7 @@ import { MenuButton } from '../components/menu-button.tsx';
 import { useStore } from '../lib/store.ts';
 import { showToast, showErrorToast } from '../components/toast.tsx';
 import { clientOf } from '../server/client.ts';
+import { askBeforeLoss, hasUnsaved } from '../routing/unsaved.ts';
 import { caller, signIn, signOut } from '../server/session.ts';
 import { useWords } from '../i18n/language.ts';
 
@@ -46,7 +47,10 @@ export function Account(): ReactElement | null {
   if (user === undefined) return null;
   const items = [
     ...(type === 'user' ? [{ label: text.change, run: () => setChanging(true) }] : []),
-    { label: text.signOut, run: () => void signOut().catch(showErrorToast) },
+    {
+      label: text.signOut,
+      run: () => askBeforeLoss(hasUnsaved(), () => void signOut().catch(showErrorToast)),
+    },
   ];
   return (
     <>

@@ -10,7 +10,10 @@ addEventListener('click', ({ target }) => {
   if (!(target instanceof HTMLButtonElement) || !target.matches('.run-example button')) return;
   const engine = running.get(target);
   if (engine === undefined) void runExample(target);
-  else engine.close();
+  else {
+    running.delete(target);
+    engine.close();
+  }
 });
 
 async function runExample(button: HTMLButtonElement): Promise<void> {
@@ -22,9 +25,9 @@ async function runExample(button: HTMLButtonElement): Promise<void> {
   output.textContent = 'Running …';
   const outcome = await runLast(engine, JSON.parse(button.dataset['scripts']!) as Script[]);
   engine.close();
-  running.delete(button);
+  const wasStopped = !running.delete(button);
   button.textContent = label;
-  output.textContent = outcomeAsText(outcome) || 'No rows.';
+  output.textContent = wasStopped ? 'Stopped.' : outcomeAsText(outcome) || 'No rows.';
 }
 
 /** An example builds on the earlier ones of its page, which may fail on purpose. */

@@ -43,7 +43,7 @@ export function PersonPane({ name, engine }: PersonPaneProps): ReactElement {
           .map(({ id, project, title, author }) => (
             <li key={id}>
               <span className="tag">{project}</span>
-              <span className="grow cut">
+              <span className="grow wrapped">
                 <b>{title}</b>{' '}
                 <span className="dim">
                   {text.by} {author}

@@ -3,6 +3,10 @@ import { EngineClient } from '../engine/engine-client.ts';
 import type { Dataset, Outcome } from '../engine/messages.ts';
 import { schema } from './tasks.ts';
 
+const demoNames = /\b(airports|routes|words|air)\b/gi;
+const creation =
+  /\bcreate\s+(?:\w+\s+){0,3}?(?:table|view)\s+(?:if\s+not\s+exists\s+)?(?:public\.)?"?(\w+)/gi;
+
 /** The database of the playground. It begins with the tasks, and gets the data of the demo when a text first names them. */
 export class Sandbox {
   readonly engine = new EngineClient();
@@ -11,7 +15,9 @@ export class Sandbox {
 
   /** Never rejects. */
   async run(text: string, signal: AbortSignal): Promise<Outcome> {
-    if (/\b(airports|routes|words|air)\b/i.test(text)) {
+    // A text that creates a table of such a name means its own.
+    const created = [...text.matchAll(creation)].map(([, name]) => name!.toLowerCase());
+    if (text.match(demoNames)?.some((name) => !created.includes(name.toLowerCase())) === true) {
       const loaded = await (this.#demo ??= this.#loadDemo());
       if (loaded.failure !== undefined) {
         this.#demo = undefined;

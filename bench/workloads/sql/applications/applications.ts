@@ -4,22 +4,16 @@ import { join } from 'node:path';
 import type pg from 'pg';
 import { cpuMs, untilQuiet } from '../../../harness/cpu-time.ts';
 import { median, sum } from '../../../harness/percentiles.ts';
-import { psql, sqlUrlOf } from '../../../harness/programs.ts';
+import { sqlUrlOf } from '../../../harness/programs.ts';
 import { figure } from '../../../harness/report.ts';
 import { startThemis } from '../../../harness/themis.ts';
 import { ours, type Context, type Result, type Workload } from '../../../harness/workload.ts';
 import { mustStartPostgres } from '../../../peers/postgres.ts';
 import { analyticSettings, geometricMean, relative, sqlSide } from '../compare-queries.ts';
-import {
-  drawsFor,
-  fillStatements,
-  modelsOf,
-  policyRoles,
-  policyStatements,
-  type Draw,
-} from './data.ts';
-import { applications, definitionsOf, install, type Application } from './schemas.ts';
-import { statementsFor, type Statement } from './statements.ts';
+import { policyRoles, type Draw } from './data.ts';
+import { recordApplication } from './recording.ts';
+import { applications, install, type Application } from './schemas.ts';
+import type { Statement } from './statements.ts';
 
 interface Case extends Statement {
   readonly policy?: string;
@@ -117,45 +111,20 @@ async function* measureApplication(
   application: Application,
   context: Context,
 ): AsyncGenerator<[shards: number, Measured]> {
-  const { name, tables, pages, adjustments = {} } = application;
-  const { scale, rounds, only } = context;
-  const folder = join(context.inputs, 'applications');
+  const { name, pages } = application;
+  const { only } = context;
   const postgres = await mustStartPostgres({ folder: context.folder }, analyticSettings);
   try {
-    const schema = [
-      await definitionsOf(application, folder, postgres.url),
-      ...policyRoles.map((role) => `CREATE ROLE by_${role}`),
-      ...(pages === undefined ? policyStatements(tables) : []),
-    ];
-    await psql(postgres.url, ...schema);
+    const recorded = await recordApplication(application, postgres, context);
     const peer = await sqlSide(postgres.url, []);
-    const models = await modelsOf(postgres.pool, tables);
-    const filled = new Set([
-      ...Object.values(models).map(({ table }) => table),
-      ...Object.keys(adjustments),
-    ]);
-    const copy = (direction: string): string[] =>
-      Array.from(
-        filled,
-        (table) => `\\copy "${table}" ${direction} '${join(context.folder, table)}'`,
-      );
-    await psql(
-      postgres.url,
-      ...fillStatements(models, scale),
-      ...Object.entries(adjustments).flatMap(([table, text]) => [text, `VACUUM FULL ${table}`]),
-      'VACUUM ANALYZE',
-      ...copy('TO'),
-    );
-    const draws = drawsFor(models, scale, rounds + 1);
-    const statements = await statementsFor({ folder, url: postgres.url, models, draws }, pages);
-    const cases = casesOf(statements, application).filter((each) =>
+    const cases = casesOf(recorded.statements, application).filter((each) =>
       only.every((word) => each.name.includes(word)),
     );
     for (const shards of context.shards.filter((count) => count === 1 || pages === undefined)) {
       console.error(`  ${name} on ${shards} shard(s)`);
       const themis = await startThemis(context, { 'cluster.shards': shards });
       try {
-        await psql(sqlUrlOf(themis), ...schema, ...copy('FROM'), 'ANALYZE');
+        await recorded.loadInto(sqlUrlOf(themis));
         await untilQuiet(themis.pid);
         const own = await sqlSide(sqlUrlOf(themis), [], themis.pid);
         const sample = cases.filter((_, n) => shards === 1 || n % shardedSample === 0);

@@ -494,6 +494,14 @@ class NoLeader(UnavailableError):
     retryable = True
 
 
+class IssuerUnavailable(UnavailableError):
+    """The server cannot fetch the keys of the OIDC issuer, so it cannot tell whether the token
+    is valid."""
+
+    code = "ISSUER_UNAVAILABLE"
+    retryable = True
+
+
 class MetadataUnavailable(UnavailableError):
     """The metadata store failed or timed out. Data is still served, but the topology cannot be
     changed."""
@@ -715,8 +723,8 @@ class AqlInvalidDate(InvalidError):
 
 
 class AqlAmbiguousType(InvalidError):
-    """A warning: a value may come from a decimal or timestamp column, but is treated as plain
-    JSON."""
+    """A value may come from a decimal or timestamp column, and the query does not say how to
+    treat it."""
 
     code = "AQL_AMBIGUOUS_TYPE"
 
@@ -1064,6 +1072,7 @@ _classes: tuple[type[ThemisError], ...] = (
     ChangesTrimmed,
     NotLeader,
     NoLeader,
+    IssuerUnavailable,
     MetadataUnavailable,
     MemberChangeRefused,
     MoveRefused,
@@ -1236,6 +1245,7 @@ __all__ = [
     "InvalidShardKey",
     "InvalidUrn",
     "InvalidVector",
+    "IssuerUnavailable",
     "JobNotFound",
     "KeyExists",
     "LastAdmin",

@@ -21,10 +21,18 @@
 {{- $volumes = append $volumes (dict "name" "backups" "persistentVolumeClaim" (dict "claimName" .)) }}
 {{- $mounts = append $mounts (dict "name" "backups" "mountPath" "/backups") }}
 {{- end }}
+{{- /* The oldest cluster version beside which this release runs. A chart without the annotation had version 1. */}}
+{{- $oldest := 2 }}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $version := dig "metadata" "annotations" "themisdb/cluster-version" "1" $running | int }}
+{{- if and (lt $version $oldest) (gt (dig "status" "replicas" 0 $running | int) 0) }}
+{{- fail (printf "this upgrade cannot roll, because the releases cannot run side by side: take a backup, run kubectl scale statefulset/%s --replicas=0, wait until the pods are gone, and repeat this command with --no-hooks" .Release.Name) }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
+  annotations: { themisdb/cluster-version: "2" }
   labels: {{- include "themisdb.labels" . | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-peers

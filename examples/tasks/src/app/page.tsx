@@ -3,8 +3,8 @@ import { redirect } from 'next/navigation';
 import { auth } from '../auth';
 import { databaseUrl } from '../db';
 import { people, taskList } from '../db/queries';
+import { tokenFor } from '../db/token';
 import { asUser } from '../db/users';
-import { databaseToken } from './actions';
 import { Tasks } from './tasks';
 
 export default async function Page() {
@@ -17,7 +17,7 @@ export default async function Page() {
   return (
     <main>
       <h1>Tasks of {session.user.name}</h1>
-      <Tasks url={databaseUrl} token={await databaseToken()} initial={initial} />
+      <Tasks url={databaseUrl} token={await tokenFor(session.user.id)} initial={initial} />
     </main>
   );
 }

@@ -1,9 +1,10 @@
 'use client';
 
 import { eq } from 'drizzle-orm';
-import { useMemo, useState, type FormEvent } from 'react';
+import { useEffect, useMemo, useState, type FormEvent } from 'react';
+import { hasCode, writeFailureOf } from 'themisdb';
 import { useLiveQuery } from 'themisdb/react';
-import { authClient } from '../auth-client';
+import { authClient, failureOf } from '../auth-client';
 import { people, taskList } from '../db/queries';
 import { tasks } from '../db/schema';
 import { connect } from './connect';
@@ -22,42 +23,59 @@ export function Tasks({ url, token, initial }: Props) {
   const { client, db } = useMemo(() => connect(url, token), [url, token]);
   const list = useLiveQuery(client, taskList(db), { initialRows: initial.tasks });
   const assignees = useLiveQuery(client, people(db), { initialRows: initial.people });
-  const [refusal, setRefusal] = useState<Error>();
-  const write = (statement: Promise<unknown>) =>
-    statement.then(() => setRefusal(undefined), setRefusal);
+  const [problem, setProblem] = useState<string>();
+  // The user may also have logged out in another tab.
+  const isLoggedOut = hasCode(list.error, 'UNAUTHENTICATED');
+  useEffect(() => void (isLoggedOut && location.assign('/login')), [isLoggedOut]);
+
+  async function write(what: string, statement: PromiseLike<unknown>, onFailure?: () => void) {
+    setProblem(undefined);
+    try {
+      await statement;
+    } catch (error) {
+      const { reason, mayBeSaved } = writeFailureOf(error);
+      setProblem(`${what} ${mayBeSaved ? 'may or may not have been' : 'was not'} saved: ${reason}`);
+      onFailure?.();
+    }
+  }
 
   function add(event: FormEvent<HTMLFormElement>) {
     event.preventDefault();
-    const form = new FormData(event.currentTarget);
-    event.currentTarget.reset();
-    const title = form.get('title') as string;
-    const assigneeId = form.get('assignee') as string;
+    const input: HTMLInputElement = event.currentTarget.task;
+    const title = input.value;
+    const assigneeId: string = event.currentTarget.assignee.value;
+    input.value = '';
     const assignee = assignees.rows?.find(({ id }) => id === assigneeId)?.name ?? '';
     // A negative id marks a task that is not saved yet.
     const preview = { id: -Math.random(), title, author: 'you', assignee, createdAt: new Date() };
     const insert = () => db.insert(tasks).values({ title, assigneeId });
-    void write(list.optimistic(insert, (rows) => [...rows, preview]));
+    const saving = list.optimistic(insert, (rows) => [...rows, preview]);
+    void write(`"${title}"`, saving, () => (input.value ||= title));
   }
 
   async function logOut() {
-    await authClient.signOut();
+    const failure = await failureOf(authClient.signOut());
+    if (failure !== undefined) return setProblem(`You are still logged in. ${failure}`);
+    client.logOut();
     location.assign('/login');
   }
 
   return (
     <>
       <form onSubmit={add}>
-        <input name="title" aria-label="Task" required />
+        <input name="task" aria-label="Task" required />
         <select name="assignee" aria-label="Assignee">
-          {assignees.rows?.map(({ id, name }) => (
+          {assignees.rows?.map(({ id, name }, _, all) => (
             <option key={id} value={id}>
-              {name}
+              {all.some((other) => other.name === name && other.id !== id)
+                ? `${name} (${id.slice(0, 4)})`
+                : name}
             </option>
           ))}
         </select>
         <button>Add</button>
       </form>
-      <p role="alert">{(list.error ?? refusal)?.message}</p>
+      <p role="alert">{list.error?.message ?? problem}</p>
       {list.status === 'reconnecting' && <p role="status">Reconnecting …</p>}
       {list.rows?.length === 0 && <p>Nothing to do.</p>}
       <ul>
@@ -67,16 +85,14 @@ export function Tasks({ url, token, initial }: Props) {
             {createdAt.toISOString().slice(0, 10)}{' '}
             <button
               disabled={id < 0}
-              onClick={() => void write(db.delete(tasks).where(eq(tasks.id, id)))}
+              onClick={() => void write('The change', db.delete(tasks).where(eq(tasks.id, id)))}
             >
               Done
             </button>
           </li>
         ))}
       </ul>
-      <form action={logOut}>
-        <button>Log out</button>
-      </form>
+      <button onClick={() => void logOut()}>Log out</button>
     </>
   );
 }

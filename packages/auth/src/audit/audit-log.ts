@@ -131,10 +131,12 @@ export class AuditLog {
     return this.#head;
   }
 
-  /** Appends an entry and resolves when it is durable. */
-  record(event: AuditEvent, details: AuditDetails): Promise<void> {
+  /** Appends an entry and resolves with its number when it is durable. */
+  record(event: AuditEvent, details: AuditDetails): Promise<number> {
     this.onEvent(event);
-    return this.#append(event, details);
+    const written = this.#append(event, details);
+    const { n } = this.#last;
+    return written.then(() => n);
   }
 
   /** Counts an event. Identical events are written later as a single entry. */

@@ -1,4 +1,4 @@
-import type { Env } from '@themisdb/base';
+import { isThemisError, type Env } from '@themisdb/base';
 import type { Person } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import type { JWTVerifyGetKey, JWTVerifyResult } from 'jose';
@@ -54,7 +54,7 @@ export class OidcVerifier {
   /**
    * Returns the user name and expiry time of a token; synchronously if the token was verified recently.
    *
-   * @throws UNAUTHENTICATED if the token is invalid.
+   * @throws UNAUTHENTICATED if the token is invalid, or ISSUER_UNAVAILABLE.
    */
   verify(token: string): VerifiedToken | Promise<VerifiedToken> {
     const known = this.#known.get(token);
@@ -68,8 +68,14 @@ export class OidcVerifier {
     const name = payload[nameClaim];
     if (typeof type !== 'string' || !/^(application\/)?(at\+)?jwt$/i.test(type))
       throw refused('it is not an access token');
+    // The access tokens of Amazon Cognito name only their client.
+    const audiences =
+      payload.aud ?? (payload['token_use'] === 'access' ? payload['client_id'] : []);
+    if (![audiences].flat().includes(this.#config.audience))
+      throw refused('its "aud" claim is not oidc.audience');
     if (typeof name !== 'string') throw refused(`it has no claim ${nameClaim}`);
-    if (nameClaim === 'email' && payload['email_verified'] !== true) {
+    // Entra ID says instead that the owner of the address's domain is verified.
+    if (nameClaim === 'email' && (payload['email_verified'] ?? payload['xms_edov']) !== true) {
       throw refused('the issuer has not verified its email address');
     }
     // `payload` has lost the digits of large numbers.
@@ -87,21 +93,33 @@ export class OidcVerifier {
 
   async #verify(token: string): Promise<JWTVerifyResult> {
     const { jwtVerify, errors } = await import('jose');
-    const { issuer, audience } = this.#config;
-    const keyOf: JWTVerifyGetKey = async (...parts) =>
-      (await (this.#keys ??= this.#discover()))(...parts);
+    const { issuer } = this.#config;
+    const keyOf: JWTVerifyGetKey = async (...parts) => {
+      try {
+        return await (
+          await (this.#keys ??= this.#discover())
+        )(...parts);
+      } catch (cause) {
+        const { JWKSNoMatchingKey, JWKSMultipleMatchingKeys } = errors;
+        if (cause instanceof JWKSNoMatchingKey || cause instanceof JWKSMultipleMatchingKeys)
+          throw cause;
+        throw themisError('ISSUER_UNAVAILABLE', {
+          message: 'the server cannot get a key of the issuer; try again later',
+          cause,
+        });
+      }
+    };
     try {
       return await jwtVerify(token, keyOf, {
         issuer,
-        audience,
         algorithms,
         requiredClaims: ['exp'],
         clockTolerance: clockToleranceSeconds,
         currentDate: new Date(this.#env.clock.nowMs()),
       });
     } catch (error) {
-      const isAboutToken = error instanceof errors.JOSEError;
-      throw refused(isAboutToken ? error.message : 'the server cannot get a key of the issuer');
+      if (isThemisError(error)) throw error;
+      throw refused(error instanceof errors.JOSEError ? error.message : 'its key cannot be used');
     }
   }
 

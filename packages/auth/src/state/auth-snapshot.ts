@@ -1,4 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
+import type { Catalog } from '@themisdb/catalog';
 import {
   nextRoleOid,
   type AccessRequest,
@@ -102,6 +103,7 @@ export class AuthSnapshot {
   /** Undefined until the first token is signed. */
   readonly signingKey: SigningKey | undefined;
   readonly #secret: string | undefined;
+  readonly #catalog: (() => Catalog) | undefined;
 
   constructor(
     isSecured: boolean,
@@ -113,6 +115,7 @@ export class AuthSnapshot {
       secret,
       oidMin,
       signingKey,
+      catalog,
     }: {
       readonly users: readonly UserRecord[];
       readonly tokens: readonly TokenRecord[];
@@ -121,11 +124,14 @@ export class AuthSnapshot {
       readonly secret?: string | undefined;
       readonly oidMin?: number | undefined;
       readonly signingKey?: SigningKey | undefined;
+      /** Returns the current catalog, in which grants find their tables. */
+      readonly catalog?: () => Catalog;
     } = { users: [], tokens: [], revocations: [] },
   ) {
     this.isOpen = !isSecured && users.every(({ leavesOpen }) => leavesOpen);
     this.nextUserOid = nextRoleOid(users, oidMin);
     this.#secret = secret;
+    this.#catalog = catalog;
     this.signingKey = signingKey;
     this.roles = new Map<string, Role>([
       ...Object.entries(builtIn),
@@ -190,7 +196,7 @@ export class AuthSnapshot {
     if (
       principal.type === 'user' &&
       (principal.login !== undefined ||
-        this.#users.get(principal.name)?.rights.allow(accessRequest) !== true)
+        this.#users.get(principal.name)?.rights.allow(accessRequest, this.#catalog) !== true)
     )
       return false;
     return this.isWithinLimits(principal, accessRequest);
@@ -224,7 +230,10 @@ export class AuthSnapshot {
     if (principal.passwordId !== undefined) return principal.passwordId === user.passwordId;
     if (principal.token === undefined) return true;
     const token = this.#tokens.get(principal.token);
-    return token !== undefined && (token.rights === undefined || token.rights.allow(accessRequest));
+    return (
+      token !== undefined &&
+      (token.rights === undefined || token.rights.allow(accessRequest, this.#catalog))
+    );
   }
 
   /** Returns a test for whether the rights of a principal may have changed. A login changes nobody's. */

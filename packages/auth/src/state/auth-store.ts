@@ -161,6 +161,7 @@ export class AuthStore {
   #snapshotOf(records: readonly AuthRecord[], signingKey?: SigningKey): AuthSnapshot {
     return new AuthSnapshot(this.#isSecured, {
       signingKey,
+      catalog: () => this.#open.store.catalog(),
       users: records.filter(isUser),
       tokens: records.filter(isToken),
       roles: records.filter(isRole),

@@ -24,7 +24,7 @@ import {
 } from '@themisdb/protocol';
 import { partialBackupText } from '../format/format.ts';
 import type { Manifest } from '../repository/manifest.ts';
-import type { BackupRepository } from '../repository/repository.ts';
+import { type RestorePlan, type BackupRepository } from '../repository/repository.ts';
 import type { SourceChoice } from '../repository/sources.ts';
 import { BackupAge } from './backup-age.ts';
 import {
@@ -45,6 +45,8 @@ export interface BackupServiceDeps extends Pick<BackupDeps, 'database'> {
   /** Opens the target, with the secrets that its files hold now. Undefined if this node has no target. */
   readonly openRepository: ((signal?: AbortSignal) => BackupRepository) | undefined;
   readonly cluster: Cluster;
+  /** Tells the folder of a single server from its copies. Undefined for a member of a larger cluster. */
+  readonly folderIdentity?: (() => string | undefined) | undefined;
   /** Called after each backup job, but not after a scheduled incremental backup. */
   readonly onBackup: (job: Pick<BackupJob, 'id' | 'created_ms' | 'result'>) => void;
   readonly jobs: JobRegistry;
@@ -88,6 +90,15 @@ export class BackupService {
       name: 'restore',
       describe: ({ namespace = 'all namespaces', collection, as }) =>
         `restore ${namespace}${collection ? `/${collection}` : ''}${as ? ` as ${as}` : ''}`,
+      subjectsOf: ({ namespace, collection, as }) =>
+        namespace === undefined
+          ? []
+          : collection === undefined
+            ? [{ namespace }, { namespace: as ?? namespace }]
+            : [
+                { namespace, collection },
+                { namespace, collection: as ?? collection },
+              ],
       resume: (attempt) => this.#restore(attempt),
     },
   ];
@@ -122,9 +133,18 @@ export class BackupService {
     });
   }
 
-  /** Returns the identity that this cluster's backups carry. */
+  /** Returns the identity that this cluster's backups carry. A copy of a folder takes a new one, and so leaves the backups of its original alone. */
   async source(): Promise<string> {
-    return (await this.#store.change((state) => state)).source;
+    const folder = this.#deps.folderIdentity?.();
+    const { source } = await this.#store.change((state) => {
+      if (state.folder === folder) return state;
+      if (state.folder === undefined || folder === undefined) return { ...state, folder };
+      const message = 'the data folder is a copy, so further backups get a new source';
+      this.#deps.env.log.write('warn', message, { previous: state.source });
+      const { schedule, scheduledMs } = state;
+      return { source: this.#newSource(), folder, schedule, scheduledMs };
+    });
+    return source;
   }
 
   #newSource(): string {
@@ -339,7 +359,12 @@ export class BackupService {
     if (schedule === undefined) return manifest;
     const nowMs = retentionNowMs(this.#deps.env.clock);
     await repository
-      .prune(manifest.source, { keepFromMs: nowMs - schedule.keep_ms, nowMs })
+      .prune({
+        source: manifest.source,
+        keepFromMs: nowMs - schedule.keep_ms,
+        nowMs,
+        log: deps.log,
+      })
       .catch(async (error: unknown) => {
         const fullFailure = this.#deps.jobs.report('expired backups could not be removed', error);
         await this.#store.change((state) => ({ ...state, fullFailure }));
@@ -365,6 +390,7 @@ export class BackupService {
           }
         : { named: checkpoint.source, toMs: checkpoint.timeMs, signal },
     );
+    if (checkpoint === undefined && request.source === undefined) await this.#mustNotBeAhead(plan);
     const chosen = { timeMs: plan.timeMs, source: plan.source };
     if (checkpoint === undefined) await save(chosen);
     const online: OnlineRestore = {
@@ -384,7 +410,17 @@ export class BackupService {
       signal,
       onProgress: (done) => report({ phase: 'copying', done, total: plan.count }),
     });
-    return { result: { count, time_ms: plan.timeMs }, warnings: [...plan.warnings, ...warnings] };
+    return { result: { count, time_ms: plan.timeMs }, warnings };
+  }
+
+  /** A backup of this source that the cluster has not taken comes from a copy of its disks, and shows another history. */
+  async #mustNotBeAhead({ source, timeMs, isDownloaded }: RestorePlan): Promise<void> {
+    // A running backup may have written its manifest, but not yet its state.
+    const state = await this.#incrementals.run(() => this.#store.change((same) => same));
+    if (source !== state.source || isDownloaded || timeMs <= (state.lastMs ?? 0)) return;
+    throw themisError('INVALID_FIELD', {
+      message: `the backups reach ${new Date(timeMs).toISOString()}, which is later than this cluster's last one, so a copy of its disks may have written them; to restore them anyway, give --source ${source.slice(0, 8)}`,
+    });
   }
 
   async #sourceChoiceFor({ source: named, namespace }: RestoreRequest): Promise<SourceChoice> {

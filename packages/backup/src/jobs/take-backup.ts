@@ -49,7 +49,7 @@ export async function takeIncremental({
   let snapshot: BackupSnapshot | undefined;
   try {
     snapshot = await BackupSnapshot.open(database, { after: previous.to });
-    const writer = await repository.begin(snapshot.head, previous);
+    const writer = await repository.begin(snapshot.head, previous, source);
     const written = await writer.write('changes', snapshot.whole(), { signal });
     return await writer.commit(snapshot.head, [written], { source });
   } catch (error) {
@@ -93,10 +93,15 @@ export async function takeFull(
   };
   try {
     await tellLeaders('open');
-    const writer = await repository.begin(snapshot.head, undefined);
+    const writer = await repository.begin(snapshot.head, undefined, deps.source);
     const files = await new FullBackup(deps, { snapshot, writer, cancellation, leaders })
       .write()
       .catch(async (error: unknown) => {
+        deps.log.write('info', 'a chain of backups is removed', {
+          target: repository.target.description,
+          chain: writer.chain,
+          reason: 'its full backup has failed',
+        });
         await repository.target.removeFolder(writer.chain).catch(() => undefined);
         throw error;
       });
@@ -219,7 +224,11 @@ class FullBackup {
       [this.#isLinkable, count] = [false, 0];
       return writer.write(
         shardName(shard),
-        documentsAsOf(this.#deps.database, { version: head.version, collectionIds, ringRanges }),
+        documentsAsOf(
+          this.#deps.database,
+          { version: head.version, collectionIds, ringRanges },
+          snapshot.homes,
+        ),
         { signal, onLines: onRecords },
       );
     }

@@ -46,11 +46,14 @@ export type Origin = Pick<Manifest, 'source' | 'isDownloaded'>;
 
 /** A manifest as read from a target. */
 export interface StoredManifest extends Manifest {
+  readonly format: number;
   /** Whether the manifest was written with these keys. */
   isSignedBy(keys: BackupKeys): boolean;
 }
 
-const format = 3;
+/** The layout of a chain. Format 4 has added its file `source`. */
+export const chainFormat = 4;
+const oldestFormat = 3;
 const envelope = z.object({
   format: z.int(),
   backup: z.unknown(),
@@ -82,7 +85,7 @@ const manifestSchema = z.object({
 
 export function encodeManifest(backup: Manifest, keys: BackupKeys | undefined): Uint8Array {
   const text = JSON.stringify(backup);
-  const stored = { format, backup, sha256: hashOf(text), hmac: keys?.sign(text) };
+  const stored = { format: chainFormat, backup, sha256: hashOf(text), hmac: keys?.sign(text) };
   return Buffer.from(`${JSON.stringify(stored, undefined, 2)}\n`);
 }
 
@@ -92,12 +95,13 @@ export function decodeManifest(bytes: Buffer): StoredManifest | undefined {
   if (stored === undefined) return undefined;
   const text = JSON.stringify(stored.backup ?? null);
   if (hashOf(text) !== stored.sha256) return undefined;
-  if (stored.format !== format)
+  const { format } = stored;
+  if (format < oldestFormat || format > chainFormat)
     throw themisError('FORMAT_UNKNOWN', {
-      message: `the backup has format ${stored.format}, and this version reads format ${format}; restore it with the version that wrote it`,
+      message: `the backup has format ${format}, and this version reads formats ${oldestFormat} to ${chainFormat}; restore it with the version that wrote it`,
     });
   const { data } = manifestSchema.safeParse(stored.backup);
-  return data && { ...data, isSignedBy: (keys) => keys.sign(text) === stored.hmac };
+  return data && { ...data, format, isSignedBy: (keys) => keys.sign(text) === stored.hmac };
 }
 
 function tryJson(bytes: Buffer): unknown {

@@ -1,8 +1,9 @@
 import { createHash, Hash } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { silentLog, type Log } from '@themisdb/base';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage';
 import { longTest } from '@themisdb/testing/effort';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -41,7 +42,7 @@ async function writeBackup(
 ): Promise<Manifest> {
   const version = formatTimestamp(timestampOfMs(timeMs));
   const head = { from: previous?.to, to: version, version, timeMs, omitted } as BackupHead;
-  const writer = await repository.begin(head, previous);
+  const writer = await repository.begin(head, previous, source);
   return writer.commit(head, [await writer.write('test', [`${timeMs}\n{"$end":{"count":1}}\n`])], {
     source,
   });
@@ -64,6 +65,7 @@ test('a backup keeps to its rate limit', async () => {
   const writer = await repository.begin(
     { to: version, version, timeMs: 1 } as BackupHead,
     undefined,
+    'own',
   );
   const startMs = performance.now();
   await writer.write('test', [...Array<string>(30).fill('\n'.repeat(10_000)), '{"$end":{}}\n']);
@@ -90,8 +92,8 @@ test('a restore reads the chains of one source, and asks if that is not clear', 
   );
   await writeChain(repository, [100, 300]);
   await writeChain(repository, [200, 400], 'drill');
-  for (const toMs of [250, 350, undefined])
-    expect(await partsFor(repository, toMs)).toEqual([100, 300]);
+  for (const toMs of [250, undefined]) expect(await partsFor(repository, toMs)).toEqual([100, 300]);
+  await expect(partsFor(repository, 350)).rejects.toThrow('does not have the changes');
   expect(await partsFor(repository, 250, { own: 'own', named: 'dr' })).toEqual([200, 400]);
   await expect(partsFor(repository, 70)).rejects.toThrow(/earlier time.*--source: lost [^,]*$/);
   await expect(repository.plan()).rejects.toMatchObject({
@@ -109,18 +111,70 @@ test("damage to another cluster's chain does not concern this one", async () => 
   expect(await partsFor(repository)).toEqual([100]);
   expect(await repository.verify({ own: 'own', isLatestOnly: true })).toBe(1);
   expect(await repository.lastOf({ source: 'own' })).toMatchObject({ timeMs: 100 });
-  await repository.prune('own', { keepFromMs: 500, nowMs: 500 });
+  await repository.prune({ source: 'own', log: silentLog, keepFromMs: 500, nowMs: 500 });
 });
 
 test('retention keeps the chain that covers its start, and the chains of other clusters', async () => {
   const repository = open();
   await writeChain(repository, [50], 'other');
   for (const times of [[100, 150], [200, 250], [300]]) await writeChain(repository, times);
-  await repository.prune('own', { keepFromMs: 220, nowMs: 400 });
+  await repository.prune({ source: 'own', log: silentLog, keepFromMs: 220, nowMs: 400 });
   expect((await repository.list()).map(({ from_ms }) => from_ms)).toEqual([50, 200, 300]);
-  await repository.prune('own', { keepFromMs: 1e12, nowMs: 1e12 });
+  await repository.prune({ source: 'own', log: silentLog, keepFromMs: 1e12, nowMs: 1e12 });
   expect(readdirSync(folder)).toHaveLength(2);
   expect(await partsFor(repository)).toEqual([300]);
+});
+
+test('retention removes only what is known to be its own, and logs it', async () => {
+  const repository = open();
+  const beginAt = async (timeMs: number, source: string): Promise<string> => {
+    const version = formatTimestamp(timestampOfMs(timeMs));
+    const head = { to: version, version, timeMs } as BackupHead;
+    const writer = await repository.begin(head, undefined, source);
+    await writer.write('test', ['{"$end":{"count":0}}\n']);
+    return writer.chain;
+  };
+  const chainAt = async (timeMs: number): Promise<Manifest> => writeBackup(repository, timeMs);
+  const unfinished = await beginAt(10, 'own');
+  const foreign = await beginAt(20, 'other');
+  const unmarked = await beginAt(30, 'own');
+  rmSync(join(folder, unmarked, 'source'));
+  const [renamed, annotated, damaged, expired, cover, gutted] = [
+    await chainAt(40),
+    await chainAt(50),
+    await chainAt(60),
+    await chainAt(70),
+    await chainAt(80),
+    await chainAt(90),
+  ];
+  renameSync(join(folder, manifestName(renamed)), join(folder, renamed.chain, '000001.index'));
+  writeFileSync(join(folder, annotated.chain, 'notes.txt'), '');
+  writeFileSync(join(folder, manifestName(damaged)), '');
+  writeFileSync(join(folder, expired.chain, '.DS_Store'), '');
+  rmSync(join(folder, gutted.files[0]!.name));
+
+  const logged: Record<string, unknown[]> = { info: [], warn: [] };
+  const log: Log = {
+    ...silentLog,
+    write: (level, _, fields) => logged[level]!.push(fields!['chain']),
+  };
+  await repository.prune({ source: 'own', log, keepFromMs: 1e12, nowMs: 1e12 });
+  const doubtful = [gutted.chain, damaged.chain, annotated.chain, renamed.chain, unmarked];
+  expect(logged).toEqual({ info: [expired.chain, unfinished], warn: doubtful });
+  expect(readdirSync(folder)).toEqual([...doubtful, foreign, cover.chain].sort());
+});
+
+test('a backup that cannot be read is neither missing nor passed over', async () => {
+  const repository = open();
+  await expect(repository.plan()).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
+  const lost = await writeBackup(repository, 50);
+  rmSync(join(folder, manifestName(lost)));
+  await expect(repository.plan()).rejects.toThrow(`${lost.chain} has no manifest`);
+  await writeBackup(repository, 100);
+  const later = await writeBackup(repository, 200);
+  renameSync(join(folder, manifestName(later)), join(folder, later.chain, '000001.index'));
+  await expect(repository.plan()).rejects.toMatchObject({ code: 'FORMAT_UNKNOWN' });
+  expect(await partsFor(repository, 100)).toEqual([100]);
 });
 
 test('retention keeps the last complete chain through an outage', async () => {
@@ -128,7 +182,7 @@ test('retention keeps the last complete chain through an outage', async () => {
   const omitted = { shards: [2], collections: [] };
   for (const timeMs of [100, 200]) await writeChain(repository, [timeMs]);
   for (const timeMs of [300, 400]) await writeBackup(repository, timeMs, undefined, 'own', omitted);
-  await repository.prune('own', { keepFromMs: 500, nowMs: 500 });
+  await repository.prune({ source: 'own', log: silentLog, keepFromMs: 500, nowMs: 500 });
   expect(await repository.list()).toMatchObject([
     { from_ms: 200, is_partial: false },
     { from_ms: 400, is_partial: true },
@@ -139,7 +193,7 @@ test('a restore hashes each byte once, and gets none of a damaged block', async 
   const repository = open();
   const version = formatTimestamp(timestampOfMs(1));
   const head = { to: version, version, timeMs: 1 } as BackupHead;
-  const writer = await repository.begin(head, undefined);
+  const writer = await repository.begin(head, undefined, 'own');
   const lines = ['\n'.repeat(17 * 2 ** 20), '{"$end":{"count":0}}\n'];
   const written = await writer.write('test', lines, { hasRuns: true });
   await writer.commit(head, [written], { source: 'own' });

@@ -1,7 +1,8 @@
 // The layout of backups in a target. A chain is a folder with one full backup and the incremental backups
 // that continue it:
 //
-//   20261226T074000.123Z-1f3a9c/000001.manifest                the manifest of the full backup
+//   20261226T074000.123Z-1f3a9c/source                         the cluster that has begun the chain
+//                               000001.manifest                the manifest of the full backup
 //                               000001-shard-002-….runs        one of its files
 //                               000002.manifest                the manifest of the first incremental backup
 //
@@ -13,47 +14,39 @@
 // 2. The manifests of a chain are numbered without gaps, and each begins at the token where its predecessor
 //    ends. A chain is therefore removed from its last manifest to its first.
 // 3. All manifests of a chain have the same source, and only `list` reads the chains of several (see sources.ts).
+// 4. Only a chain that is known to be the caller's is ever removed (see prune.ts).
 
 import { randomBytes } from 'node:crypto';
-import { buffer } from 'node:stream/consumers';
-import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { formatTimestamp, timestampOfMs } from '@themisdb/storage/timestamp';
 import { damagedFile, type BackupTarget } from '../targets/target.ts';
 import { BackupKeys, unencrypted, type FileProtection } from './backup-keys.ts';
 import { BackupWriter, manifestName, timeOfHead, type WriterSettings } from './backup-writer.ts';
+import { Chain, chainNames, markSource, timeOfChain } from './chain.ts';
 import { checkedBytes, readFile } from './files.ts';
 import {
-  decodeManifest,
+  chainFormat,
   type BackupFile,
   type Manifest,
   type Origin,
   type StoredManifest,
 } from './manifest.ts';
+import { pruneChains, type PruneOptions } from './prune.ts';
 import { mustIdentifyVersion, withRewind } from './rewinds.ts';
 import { askForSource, chooseSource, type SourceChoice, type SourceSummary } from './sources.ts';
 import type { BackupHead } from '../format/format.ts';
 import type { Part } from '../restore/part-reader.ts';
 
-/** A full backup with the incremental backups that continue it. */
-interface Chain {
-  readonly name: string;
-  /** The number of its last manifest. */
-  readonly length: number;
-  /** The size of each stored file, by its path within the target. */
-  readonly sizes: ReadonlyMap<string, number>;
-  manifest(number: number): Promise<StoredManifest>;
-}
-
 /** The backups that lead to one point in time. Their bytes are verified as they are read. */
 export interface RestorePlan {
+  /** Whether a client has written the chain, of which the cluster keeps no record. */
+  readonly isDownloaded: boolean;
   readonly source: string;
   readonly parts: readonly Part[];
   /** The last version to restore. */
   readonly upTo: string | undefined;
-  /** The time that is reached. It is earlier than requested if the backups do not reach that far. */
+  /** The time that is reached. */
   readonly timeMs: number;
-  readonly warnings: readonly string[];
   /** The number of documents, changes and points in the parts. */
   readonly count: number;
 }
@@ -71,10 +64,7 @@ export interface ChainSummary {
   readonly is_partial: boolean;
 }
 
-const chainPattern = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d\.\d{3})Z-[\da-f]{6}$/;
 const readsAtOnce = 8;
-/** A chain without a manifest is removed only after this time, because its full backup may still be running. */
-const unfinishedMsMax: number = 2 * 24 * 3_600_000;
 
 /**
  * The backups in one target. Methods reject with BACKUP_TARGET_FAILED, BACKUP_CORRUPT for a missing or altered
@@ -116,22 +106,27 @@ export class BackupRepository {
    */
   async lastOf({ source, isDownloaded }: Origin): Promise<Manifest | undefined> {
     for await (const chain of this.#newestOf(source)) {
+      if (chain.length === 0) continue;
       const last = await chain.manifest(chain.length);
       if (last.isDownloaded !== isDownloaded) continue;
       await this.#authenticate(last);
-      const numbers = Array.from({ length: chain.length }, (_, n) => n + 1);
-      const missing = numbers
-        .map((number) => manifestName({ chain: chain.name, number }))
-        .find((name) => !chain.sizes.has(name));
-      if (missing !== undefined) throw damagedFile(this.target, missing, 'is missing');
-      this.#mustHaveFiles(chain, [await chain.manifest(1), last]);
+      // The release that has written a chain must remain able to restore it.
+      if (last.format !== chainFormat) return undefined;
+      for (let number = 1; number < chain.length; number++)
+        if (!chain.hasManifest(number))
+          throw damagedFile(this.target, manifestName({ chain: chain.name, number }), 'is missing');
+      chain.mustHaveFiles([await chain.manifest(1), last]);
       return last;
     }
     return undefined;
   }
 
   /** Begins a new chain for a full backup, or continues the chain of `previous`. */
-  async begin(head: BackupHead, previous: Manifest | undefined): Promise<BackupWriter> {
+  async begin(
+    head: BackupHead,
+    previous: Manifest | undefined,
+    source: string,
+  ): Promise<BackupWriter> {
     const { target } = this;
     if (previous !== undefined)
       return new BackupWriter({
@@ -143,11 +138,12 @@ export class BackupRepository {
       });
     const time = new Date(timeOfHead(head)).toISOString().replaceAll(/[-:]/g, '');
     // While versions are in the future, several chains can begin at the same time. Their names must still be in order.
-    const twin = (await this.#chainNames()).find((name) => name.startsWith(time));
+    const twin = (await chainNames(target)).find((name) => name.startsWith(time));
     const random = randomBytes(3).readUIntBE(0, 3);
     const suffix =
       twin === undefined ? random >> 1 : Number.parseInt(twin.slice(-6), 16) + 1 + (random % 64);
     const chain = `${time}-${suffix.toString(16).padStart(6, '0')}`;
+    await markSource(target, chain, source);
     const keys =
       this.#passphrase === undefined
         ? undefined
@@ -202,7 +198,7 @@ export class BackupRepository {
       });
     }
     const manifests = await this.#manifestsOf(chain, toMs);
-    this.#mustHaveFiles(chain, manifests);
+    chain.mustHaveFiles(manifests);
     if (toMs !== undefined)
       mustIdentifyVersion(
         toMs,
@@ -211,13 +207,18 @@ export class BackupRepository {
       );
     const upTo = toMs === undefined ? undefined : formatTimestamp(timestampOfMs(toMs + 1) - 1n);
     const timeMs = Math.min(toMs ?? Infinity, manifests.at(-1)!.timeMs);
-    const [from, to] = [timeMs, toMs ?? timeMs].map((ms) => new Date(ms).toISOString());
+    if (toMs !== undefined && timeMs < toMs) {
+      const [from, to] = [timeMs, toMs].map((ms) => new Date(ms).toISOString());
+      throw themisError('BACKUP_NOT_FOUND', {
+        message: `the backup does not have the changes from ${from} to ${to}; give the time ${from}, or take a newer backup first`,
+      });
+    }
     return {
       source,
       parts: manifests.map((manifest) => () => this.#read(manifest, signal)),
       upTo,
       timeMs,
-      warnings: from === to ? [] : [`the backup does not have the changes from ${from} to ${to}`],
+      isDownloaded: manifests[0]!.isDownloaded === true,
       count: manifests.reduce((sum, { count }) => sum + count, 0),
     };
   }
@@ -238,50 +239,20 @@ export class BackupRepository {
     return count;
   }
 
-  /** Removes the chains of `source` that are not needed to restore any time from `keepFromMs` on. A partial chain replaces only partial ones. */
-  async prune(
-    source: string,
-    times: { readonly keepFromMs: number; readonly nowMs: number },
-  ): Promise<void> {
-    let cover: 'complete' | 'partial' | undefined;
-    for (const name of await this.#chainNames()) {
-      const isAbandoned = timeOfChain(name) < times.nowMs - unfinishedMsMax;
-      if (!isAbandoned && timeOfChain(name) > times.keepFromMs) continue;
-      const chain = await this.#open(name);
-      if (chain.length === 0) {
-        if (isAbandoned) await this.target.removeFolder(name);
-        continue;
-      }
-      if (!(await mayBeOf(chain, source))) continue;
-      const last = await chain.manifest(chain.length);
-      if (last.isDownloaded === true) continue;
-      const kind = last.omittedShards === undefined ? 'complete' : 'partial';
-      if (cover === 'complete' || cover === kind) {
-        for (let number = chain.length; number > 0; number--)
-          await this.target.remove(manifestName({ chain: name, number }));
-        await this.target.removeFolder(name);
-      } else if (timeOfChain(name) <= times.keepFromMs) cover = kind;
-    }
-  }
-
-  /** Returns the names of the folders that hold chains, newest first. */
-  async #chainNames(): Promise<string[]> {
-    const { folders } = await this.target.list('');
-    return folders
-      .filter((name) => chainPattern.test(name))
-      .sort()
-      .reverse();
+  /** See `pruneChains`. */
+  prune(options: PruneOptions): Promise<void> {
+    return pruneChains(this.target, options);
   }
 
   async *#newestFirst(): AsyncGenerator<Chain> {
-    for (const name of await this.#chainNames()) {
-      const chain = await this.#open(name);
-      if (chain.length > 0) yield chain;
+    for (const name of await chainNames(this.target)) {
+      const chain = await Chain.open(this.target, name);
+      if (!chain.isUnfinished) yield chain;
     }
   }
 
   async *#newestOf(source: string): AsyncGenerator<Chain> {
-    for await (const chain of this.#newestFirst()) if (await mayBeOf(chain, source)) yield chain;
+    for await (const chain of this.#newestFirst()) if (await chain.mayBeOf(source)) yield chain;
   }
 
   /** Returns the chains of the chosen source, newest first, and a summary of the other sources. */
@@ -294,7 +265,7 @@ export class BackupRepository {
     const found: { readonly chain: Chain; readonly manifest: Manifest | undefined }[] = [];
     const summaries = new Map<string, SourceSummary>();
     for await (const chain of this.#newestFirst()) {
-      const manifest = await intactManifestOf(chain);
+      const manifest = await chain.intactManifest();
       found.push({ chain, manifest });
       if (manifest === undefined) continue;
       const { source, timeMs } = manifest;
@@ -305,37 +276,24 @@ export class BackupRepository {
     if (summaries.size === 0) {
       // If there is a chain, this reports why it cannot be read.
       await found[0]?.chain.manifest(1);
+      const [unfinished] = await chainNames(this.target);
+      if (unfinished !== undefined)
+        throw themisError('BACKUP_CORRUPT', {
+          message: `${description}/${unfinished} has no manifest: that backup has not finished, or has lost files`,
+        });
       throw themisError('BACKUP_NOT_FOUND', {
         message: `there is no backup in ${description}; give the target that themisdb backup wrote to`,
       });
     }
     const all = [...summaries.values()];
     const source = chooseSource(description, all, choice);
-    // See `mayBeOf`.
+    // See `Chain.mayBeOf`.
     const chosen = found.filter(({ manifest }) => (manifest?.source ?? source) === source);
     return {
       source,
       chains: chosen.map(({ chain }) => chain),
       lastManifests: chosen.flatMap(({ manifest }) => manifest ?? []),
       others: all.filter((each) => each.source !== source),
-    };
-  }
-
-  async #open(chain: string): Promise<Chain> {
-    const { files } = await this.target.list(chain);
-    const numbers = [...files.keys()].map((name) =>
-      Number(/^(\d{6,7})\.manifest$/.exec(name)?.[1] ?? 0),
-    );
-    return {
-      name: chain,
-      length: numbers.reduce((a, b) => Math.max(a, b), 0),
-      sizes: new Map([...files].map(([name, bytes]) => [`${chain}/${name}`, bytes])),
-      manifest: async (number) => {
-        const name = manifestName({ chain, number });
-        const manifest = decodeManifest(await buffer(this.target.read(name)));
-        if (manifest !== undefined && manifestName(manifest) === name) return manifest;
-        throw damagedFile(this.target, name, 'is damaged');
-      },
     };
   }
 
@@ -371,12 +329,6 @@ export class BackupRepository {
       manifests.push(manifest);
     }
     return manifests;
-  }
-
-  #mustHaveFiles({ sizes }: Chain, manifests: readonly Manifest[]): void {
-    for (const { name, bytes } of manifests.flatMap(({ files }) => files))
-      if (sizes.get(name) !== bytes)
-        throw damagedFile(this.target, name, 'is missing or truncated');
   }
 
   async #authenticate(manifest: StoredManifest): Promise<void> {
@@ -466,24 +418,4 @@ interface VerifyOptions {
   readonly signal?: AbortSignal | undefined;
   /** Called with the size of each chunk that was read. */
   readonly onBytes?: ((bytes: number) => void) | undefined;
-}
-
-/** Returns the last manifest of a chain, or else its first, unless neither can be decoded. */
-async function intactManifestOf(chain: Chain): Promise<Manifest | undefined> {
-  for (const number of new Set([chain.length, 1]))
-    try {
-      return await chain.manifest(number);
-    } catch (error) {
-      if (!hasCode(error, 'BACKUP_CORRUPT', 'FORMAT_UNKNOWN')) throw error;
-    }
-  return undefined;
-}
-
-/** A chain that is too damaged to name its source counts for every source. Skipping it could restore older data unnoticed. */
-async function mayBeOf(chain: Chain, source: string): Promise<boolean> {
-  return ((await intactManifestOf(chain))?.source ?? source) === source;
-}
-
-function timeOfChain(name: string): number {
-  return Date.parse(name.replace(chainPattern, '$1-$2-$3T$4:$5:$6Z'));
 }

@@ -30,7 +30,7 @@ export function unvalidatedKeys(
 
 /**
  * Validates and adds a foreign key from a restored table to one that was not restored. Returns a warning if the key is
- * left out. A copy under another name gets no key, which would let it block deletions from the live table.
+ * not valid or left out. A copy under another name gets no key, which would let it block deletions from the live table.
  */
 export async function restoreForeignKey(
   database: OpenDatabase,
@@ -55,17 +55,24 @@ export async function restoreForeignKey(
     `left out the foreign key of the column ${key.column} (${why}); to add it, run: ${commandFor(table, key, target ?? { name: targetName })}`;
   if (isCopy) return warning('the table is a copy');
   if (target === undefined) return warning(`${targetName} does not exist`);
-  try {
-    const session = new Session(database, embeddedCaller(namespace, unrestricted));
-    await new Collections(session).alter(name, {
-      addForeignKeys: [key],
-      sql: sql && { definition: sql },
-    });
-    return undefined;
-  } catch (error) {
-    if (!isThemisError(error) || error.retryable || error.code === 'UNKNOWN_OUTCOME') throw error;
-    return warning(error.message);
-  }
+  const collections = new Collections(
+    new Session(database, embeddedCaller(namespace, unrestricted)),
+  );
+  /** Returns the reason for a refusal. */
+  const tryAdd = async (added: ForeignKeySpec): Promise<string | undefined> => {
+    try {
+      await collections.alter(name, { addForeignKeys: [added], sql: sql && { definition: sql } });
+      return undefined;
+    } catch (error) {
+      if (!isThemisError(error) || error.retryable || error.code === 'UNKNOWN_OUTCOME') throw error;
+      return error.message;
+    }
+  };
+  const why = await tryAdd(key);
+  if (why === undefined) return undefined;
+  // The key still guards all later writes.
+  if ((await tryAdd({ ...key, isNotValid: true })) !== undefined) return warning(why);
+  return `added the foreign key of the column ${key.column} as NOT VALID (${why}); correct the rows, and validate it`;
 }
 
 function commandFor(table: Named, key: ForeignKeySpec, target: Named): string {

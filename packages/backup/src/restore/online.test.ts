@@ -1,3 +1,4 @@
+import { KeyManager } from '@themisdb/database';
 import { testRootKeys, withDatabase, type TestDatabase } from '@themisdb/database/testing';
 import { tokensEnd } from '@themisdb/sharding';
 import { expect, test } from 'vitest';
@@ -33,7 +34,9 @@ test('pieces that are read later, from the history, form the backup of the snaps
       { start: 0n, end: low },
       { start: high, end: tokensEnd },
     ];
-    part.push(...(await all(documentsAsOf(source.open, { ...request, ringRanges: outer }))));
+    part.push(
+      ...(await all(documentsAsOf(source.open, { ...request, ringRanges: outer }, snapshot.homes))),
+    );
     part.push(...(await all(snapshot.runs([{ start: low, end: high }], () => undefined))));
     snapshot.close();
     const copy = await restoreBackup(source.env, [part]);
@@ -317,3 +320,23 @@ test('a restore of a namespace keeps all oids, and one of a table takes new ones
     );
     await copy.open.close();
   }));
+
+test("a tenant's restored copy ends with its keys", async () => {
+  let keys = testRootKeys(1, ['default', 2]);
+  await withDatabase({ rootKeys: () => keys }, async (live) => {
+    await new TestSql(live.open).rows(
+      `CREATE TABLE t (ssn text) WITH (encryption = '{"fields": {"ssn": []}}')`,
+      `INSERT INTO t VALUES ('x')`,
+    );
+    await restoreIntoRunning(live, await takeBackup(live), { namespace: 'default', as: 'copy' });
+    const copy = new TestSql(live.open, undefined, 'copy');
+    expect(await copy.rows('CREATE TABLE u AS TABLE t', 'TABLE u')).toEqual(['x']);
+    const manager = new KeyManager(live.open);
+    const rootKeys = (): unknown[] => live.open.cipher.keyrings.rootKeysOf(manager.collections());
+    expect(rootKeys()).toEqual(Array(3).fill({ line: 2, namespace: 'default' }));
+    keys = testRootKeys(1);
+    expect(rootKeys()).toEqual([undefined, undefined, undefined]);
+    await manager.destroy('default');
+    await expect(copy.rows('TABLE u')).rejects.toThrow('were destroyed');
+  });
+});

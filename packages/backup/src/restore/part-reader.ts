@@ -1,4 +1,4 @@
-import { formatVersion } from '@themisdb/storage';
+import { formatVersion, oldestFormatVersion } from '@themisdb/storage';
 import { concatBytes, utf8Decode } from '@themisdb/base';
 import {
   NdjsonReader,
@@ -55,9 +55,9 @@ export async function readHead(part: Part): Promise<BackupHead> {
 function mustBeReadable(head: BackupHead | undefined): BackupHead {
   const format: unknown = head?.format;
   const { dataFormat = formatVersion } = head?.runs ?? {};
-  if (dataFormat !== formatVersion)
+  if (dataFormat < oldestFormatVersion || dataFormat > formatVersion)
     throw themisError('FORMAT_UNKNOWN', {
-      message: `the backup has data of format ${dataFormat}, and this version reads format ${formatVersion}; restore it with the version that wrote it, and take a JSON backup from there with themisdb backup <folder>`,
+      message: `the backup has data of format ${dataFormat}, and this version reads formats ${oldestFormatVersion} to ${formatVersion}; restore it with the version that wrote it, and take a JSON backup from there with themisdb backup <folder>`,
     });
   if (format === backupFormat) return head!;
   if (typeof format !== 'number') throw damaged('it is not a backup');

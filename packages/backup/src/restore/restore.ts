@@ -31,7 +31,12 @@ import {
   type StagedCollection,
   type TransactionSchema,
 } from '@themisdb/storage';
-import { hasServerKeys, type EncryptionSpec } from '@themisdb/catalog';
+import {
+  isWholeByDefault,
+  shownNameOf,
+  hasServerKeys,
+  type EncryptionSpec,
+} from '@themisdb/catalog';
 import type { BackedUpIndex } from '../format/format.ts';
 import { PartReader, readHead, type Part, type RowSink } from './part-reader.ts';
 import {
@@ -249,13 +254,21 @@ class Restore {
     const encryption = this.#getsNewKeys(selected)
       ? {
           ...spec.encryption!,
-          keyring: this.#database.cipher.keyrings.make({ namespace, name: spec.name }),
+          keyring: this.#database.cipher.keyrings.make(
+            { namespace, name: spec.name },
+            { namespace: selected.history.last.namespace, encryption: spec.encryption },
+          ),
         }
       : undefined;
+    const { store } = this.#database;
+    // A backup of format 3 does not say, and its tables may be too large for one of several shards.
+    const isWhole =
+      store.wholeBytesMax > 0 &&
+      (spec.isWhole ?? (store.isOnFirstShard(undefined) && isWholeByDefault(spec)));
     return {
       namespace,
       layout,
-      spec: { ...spec, encryption, foreignKeys: spec.foreignKeys && [] },
+      spec: { ...spec, isWhole, encryption, foreignKeys: spec.foreignKeys && [] },
       indexes: indexesOf(selected, 'maintained'),
     };
   }
@@ -341,14 +354,14 @@ class Restore {
     for (const index of indexesOf(selected, 'online')) {
       const target = store.catalog().byId(id);
       if (target === undefined) return;
-      this.#options.onIndex?.(`${target.name}.${index.name}`);
+      this.#options.onIndex?.(`${shownNameOf(target)}.${index.name}`);
       try {
         await store.createIndex(target, index);
       } catch (error) {
         if (!hasCode(error, 'INVALID_VECTOR', 'INDEX_MEMORY_EXCEEDED', 'LIMIT_EXCEEDED'))
           throw error;
         this.#warnings.push(
-          `${target.namespace}/${target.name}: left out the index ${index.name}: ${error.message}`,
+          `${target.namespace}/${shownNameOf(target)}: left out the index ${index.name}: ${error.message}`,
         );
       }
     }

@@ -1,5 +1,6 @@
 import {
   collectionNameOf,
+  sqlNameIn,
   sqlNameOf,
   sqlSchemaOf,
   type CollectionInfo,
@@ -40,10 +41,9 @@ export class RestoredNames {
     // A renamed copy stays in the schema of the original only if its name has that prefix.
     const from = sqlNameOf(table);
     const schema = sqlSchemaOf(table);
-    const rest = name === table.name ? from : name.slice(collectionNameOf('', schema).length);
-    const stays = collectionNameOf(rest, schema) === name;
-    const to = (this.#sqlName = stays ? rest : name);
-    this.#schema = stays ? schema : 'public';
+    const inSchema = name === table.name ? from : sqlNameIn(schema, name);
+    const to = (this.#sqlName = inSchema ?? sqlNameIn('public', name) ?? name);
+    this.#schema = inSchema === undefined ? 'public' : schema;
     const neighbours = others.filter((each) => sqlSchemaOf(each) === this.#schema);
     const taken = new Set([
       to,

@@ -1,12 +1,22 @@
 // The collections that a restore creates, and their new names.
 
 import {
+  isName,
+  mustName,
   systemNamespace,
   themisError,
   tryFormatIso,
   type RestoreRequest,
 } from '@themisdb/protocol';
-import { type Catalog, collectionNameOf, sqlSchemaOf, sequenceNamesOf } from '@themisdb/catalog';
+import {
+  collectionNameOf,
+  sequenceNamesOf,
+  shownNameOf,
+  sqlNameIn,
+  sqlSchemaOf,
+  storedNameOf,
+  type Catalog,
+} from '@themisdb/catalog';
 import { partialBackupText, type BackedUpCollection } from '../format/format.ts';
 import { type Neighbour, RestoredNames } from './restored-names.ts';
 import type { CollectionHistory, Timeline } from './timeline.ts';
@@ -38,14 +48,17 @@ export function checkRestore(
   catalog: Catalog,
   { namespace, collection, as }: RestoreRequest,
 ): void {
-  if (namespace !== undefined && collection !== undefined)
-    return mustBeVacant(catalog, namespace, as ?? collection);
+  if (namespace !== undefined && collection !== undefined) {
+    const name = storedNameOf(as ?? collection, (each) => catalog.find(namespace, each));
+    mustName(collection === '' || as === '' ? '' : name, 'collection');
+    return mustBeVacant(catalog, namespace, name);
+  }
   const used = usedNamespace(catalog, namespace === undefined ? undefined : [as ?? namespace]);
   if (used === undefined) return;
   const way =
     namespace === undefined
       ? 'a whole backup can be restored only into an empty cluster'
-      : 'restore it under another name with --as, or restore single collections';
+      : 'restore it under another name, or restore single collections';
   throw themisError('COLLECTION_EXISTS', {
     message: `namespace "${used}" already has collections, and a restore never overwrites one; ${way}`,
     details: { namespace: used },
@@ -54,9 +67,10 @@ export function checkRestore(
 
 /** @throws COLLECTION_EXISTS */
 export function mustBeVacant(catalog: Catalog, namespace: string, name: string): void {
-  if (catalog.find(namespace, name) === undefined) return;
+  const found = catalog.find(namespace, name);
+  if (found === undefined) return;
   throw themisError('COLLECTION_EXISTS', {
-    message: `namespace "${namespace}" already has a collection "${name}", and a restore never overwrites one; restore under another name with --as, or drop the collection first`,
+    message: `namespace "${namespace}" already has a collection "${shownNameOf(found)}", and a restore never overwrites one; restore under another name, or drop the collection first`,
     details: { namespace, collection: name },
   });
 }
@@ -72,9 +86,10 @@ export function restoredNamespace(
 /** @throws COLLECTION_NOT_FOUND, NAMESPACE_NOT_FOUND or INVALID_FIELD */
 export function select(timeline: Timeline, request: RestoreRequest, catalog: Catalog): Selected[] {
   const all = timeline.collections.map((history) => ({ ...history.last, history }));
-  const { namespace, collection, as } = request;
+  const { namespace } = request;
   if (namespace === undefined) return withoutKnownDatabases(all, catalog);
   const inside = all.filter((each) => each.namespace === namespace);
+  const { collection, as } = withStoredNames(request, inside, catalog);
   const selected =
     collection === undefined
       ? inside.map((each) => ({ ...each, namespace: as ?? namespace }))
@@ -83,11 +98,11 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
           { from: collection, to: as ?? collection },
           catalog.collections(namespace),
         );
-  if (selected.length === 0) throw notInBackup(timeline, request);
+  if (selected.length === 0) throw notInBackup(timeline, request, collection);
   const bound = selected.find(({ spec }) => spec.encryption?.keys === 'client');
   if (bound !== undefined && as !== undefined && as !== (collection ?? namespace))
     throw themisError('INVALID_FIELD', {
-      message: `clients have encrypted attributes of ${bound.history.last.spec.name} under its present name, so it can be restored only under that name`,
+      message: `clients have encrypted attributes of ${shownNameOf(bound.history.last.spec)} under its present name, so it can be restored only under that name`,
     });
   if (collection === undefined) return withoutKnownDatabases(selected, catalog);
   // A missing schema comes last, so that a resumed restore has the same order.
@@ -102,6 +117,27 @@ export function select(timeline: Timeline, request: RestoreRequest, catalog: Cat
   return withoutKnownDatabases([...selected, ...missing], catalog);
 }
 
+/** Translates the names of SQL in a request. @throws INVALID_NAME if the copy would be in a third schema. */
+function withStoredNames(
+  request: RestoreRequest,
+  inside: readonly Selected[],
+  catalog: Catalog,
+): RestoreRequest {
+  if (request.collection === undefined) return request;
+  const inBackup = (name: string): Selected['spec'] | undefined =>
+    inside.find(({ spec }) => spec.name === name)?.spec;
+  const collection = storedNameOf(request.collection, inBackup);
+  const table = inBackup(collection);
+  if (request.as === undefined || table === undefined) return { ...request, collection };
+  const as = storedNameOf(request.as, (name) => catalog.find(request.namespace!, name));
+  const schema = sqlSchemaOf(table);
+  if (isName(request.as) || sqlNameIn(schema, as) !== undefined || as.startsWith('_'))
+    return { ...request, collection, as };
+  throw themisError('INVALID_NAME', {
+    message: `${request.collection} can be restored into its own schema or into public, but not as ${request.as}`,
+  });
+}
+
 /**
  * Returns a warning if the backup may lack rows of the selected collections.
  * @throws BACKUP_NOT_FOUND instead, unless the request accepts that.
@@ -113,13 +149,13 @@ export function checkCompleteness(
 ): string[] {
   const names = selected
     .filter(({ last }) => incomplete.has(last.id))
-    .map(({ last }) => `${last.namespace}/${last.spec.name}`);
+    .map(({ last }) => `${last.namespace}/${shownNameOf(last.spec)}`);
   if (names.length === 0) return [];
   const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
   const problem = `${partialBackupText(omittedShards)}, so rows of ${names.slice(0, namesMax).join(', ')}${more} may be missing`;
   if (partial === true) return [problem];
   throw themisError('BACKUP_NOT_FOUND', {
-    message: `${problem}; accept that with --partial, or give --to a time of a complete backup, which themisdb backup list shows`,
+    message: `${problem}; choose the time of a complete backup, or accept that with themisdb restore --partial`,
   });
 }
 
@@ -182,16 +218,20 @@ function tableWithParts(
   ];
 }
 
-function notInBackup({ drops }: Timeline, { namespace, collection, to_ms }: RestoreRequest): Error {
+function notInBackup(
+  { drops }: Timeline,
+  { namespace, collection, to_ms }: RestoreRequest,
+  storedName: string | undefined,
+): Error {
   const drop = drops.findLast(
-    (each) => each.namespace === namespace && each.name === (collection ?? each.name),
+    (each) => each.namespace === namespace && each.name === (storedName ?? each.name),
   );
   const subject =
     collection === undefined ? `namespace ${namespace}` : `collection ${namespace}/${collection}`;
   const way =
     drop === undefined
-      ? 'check the name, or choose a time at which it existed with --to'
-      : `it was dropped at ${tryFormatIso(drop.timeMs)}, so restore it with --to ${tryFormatIso(drop.timeMs - 1)}`;
+      ? 'check the name, or choose a time at which it existed'
+      : `it was dropped at ${tryFormatIso(drop.timeMs)}, so restore it as of ${tryFormatIso(drop.timeMs - 1)}`;
   return themisError(collection === undefined ? 'NAMESPACE_NOT_FOUND' : 'COLLECTION_NOT_FOUND', {
     message: `the backup has no ${subject}${to_ms === undefined ? '' : ` as of ${tryFormatIso(to_ms)}`}; ${way}`,
   });

@@ -39,9 +39,15 @@ import {
   type ValueObject,
   hasCode,
 } from '@themisdb/base';
-import { isTemporary, type CollectionInfo, partialMarker, readOnlyRoles } from '@themisdb/catalog';
+import {
+  shownNameOf,
+  isTemporary,
+  type CollectionInfo,
+  partialMarker,
+  readOnlyRoles,
+} from '@themisdb/catalog';
 import { stringifyLosslessly, systemNamespace, themisError } from '@themisdb/protocol';
-import type { TokenRange } from '@themisdb/sharding';
+import { type Home, type TokenRange } from '@themisdb/sharding';
 import {
   type Change,
   type ChangeFeed,
@@ -158,6 +164,7 @@ export class BackupSnapshot {
     const { store, env } = database;
     const start = after && positionOf(after);
     if (start !== undefined) await mustNotBeAheadOfLog(store, start);
+    if (start === undefined) await store.sequences.release();
     const timeMs = env.clock.nowMs();
     // B2: read the store directly. A backup includes everything, even users, regardless of the caller's
     // collection grants.
@@ -227,7 +234,7 @@ export class BackupSnapshot {
     // A rewrite replaces a collection, and the standby must not give up a complete copy for a partial one.
     if (partial !== undefined && (head.kind === 'full' || kept.size < known.size))
       throw themisError('NO_LEADER', {
-        message: `the standby needs a new copy of ${partial.namespace}/${partial.name}, and keeps its present data until all shards are available`,
+        message: `the standby needs a new copy of ${partial.namespace}/${shownNameOf(partial)}, and keeps its present data until all shards are available`,
       });
     yield line({ $backup: head });
     yield line({
@@ -260,6 +267,11 @@ export class BackupSnapshot {
       { collectionIds: this.collectionIds, ringRanges },
       onRecords,
     );
+  }
+
+  /** The home of each of `collectionIds`. */
+  get homes(): readonly Home[] {
+    return this.collectionIds.map((id) => catalogOf(this.#transaction).byId(id)!.home);
   }
 
   /** Yields a piece with all time series points. */
@@ -299,11 +311,14 @@ export class BackupSnapshot {
 export async function* documentsAsOf(
   database: OpenDatabase,
   { version, collectionIds, ringRanges }: DocumentsRequest,
+  homes: readonly Home[],
 ): Lines {
   database.mustBeOpen();
   const transaction = await database.store.beginSnapshot({ asOf: tryTimestamp(version)! });
   try {
     const collections = collectionIds.map((id) => unchangedSince(transaction, id));
+    // The other pieces have divided the rows by the earlier homes.
+    if (collections.some(({ home }, n) => home !== homes[n])) throw overtaken();
     yield* asPiece(database, documentsOf(database, transaction, collections, ringRanges));
   } finally {
     transaction.rollback();

@@ -155,6 +155,8 @@ test.each([1, 4, 2, 3, 7].slice(0, byEffort(2, 5, 5)))(
       }
       await standby.service.promote('switchover', never);
       await standby.run("INSERT INTO t (u) VALUES ('new')");
+      // This also waits until the commit has reached all its shards, which are verified next.
+      expect(await standby.connection.query('SELECT count(*) FROM t')).toBe('31');
     }),
 );
 

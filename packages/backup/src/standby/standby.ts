@@ -8,7 +8,13 @@ import {
   type StateStore,
 } from '@themisdb/database';
 import { systemNamespace, themisError } from '@themisdb/protocol';
-import { clusterRoleOf, partialMarker, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import {
+  shownNameOf,
+  clusterRoleOf,
+  partialMarker,
+  type Catalog,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import {
   runSchemaChange,
   runTransaction,
@@ -277,7 +283,7 @@ export class StandbyService implements JobType<number> {
     const [first] = dataOf(database.store.catalog());
     if (first !== undefined && !discardsData)
       throw themisError('COLLECTION_EXISTS', {
-        message: `this cluster has data, such as ${first.namespace}/${first.name}, which a standby would replace; export what the primary lacks, and add --discard-data`,
+        message: `this cluster has data, such as ${first.namespace}/${shownNameOf(first)}, which a standby would replace; export what the primary lacks, and add --discard-data`,
       });
     await this.#become('standby', save);
   }

@@ -5,7 +5,7 @@ import { S3Target } from './s3-target.ts';
 import type { BackupTarget } from './target.ts';
 
 export interface TargetOptions extends Pick<S3ClientOptions, 'signal' | 'timeoutMs' | 'retryMs'> {
-  /** The source of AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN and AWS_REGION. */
+  /** The source of the credentials, the region and the endpoint, under the names that the SDKs of AWS use. */
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Whether the files may be sent to an endpoint. Without TLS, they must be encrypted or stay on this machine. */
   readonly allowsEndpoint: (url: string) => boolean;
@@ -25,8 +25,8 @@ export function openTarget(address: string, options: TargetOptions): BackupTarge
     throw invalid('must be a folder or s3://bucket/prefix, without credentials');
   const { variables, allowsEndpoint, ...limits } = options;
   const {
-    region = variables['AWS_REGION'] ?? 'us-east-1',
-    endpoint,
+    region = variables['AWS_REGION'] || variables['AWS_DEFAULT_REGION'] || 'us-east-1',
+    endpoint = variables['AWS_ENDPOINT_URL_S3'] || variables['AWS_ENDPOINT_URL'] || undefined,
     ...others
   } = Object.fromEntries(new URLSearchParams(query));
   if (Object.keys(others).length > 0)
@@ -56,7 +56,7 @@ export function openTarget(address: string, options: TargetOptions): BackupTarge
 function bucketUrlOf(bucket: string, region: string, endpoint: string | undefined): string {
   if (endpoint !== undefined) return `${endpoint.replace(/\/+$/, '')}/${bucket}`;
   // The certificate of AWS does not cover a bucket with a dot in its name as a subdomain.
-  const host = `s3.${region}.amazonaws.com`;
+  const host = `s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
   return bucket.includes('.') ? `https://${host}/${bucket}` : `https://${bucket}.${host}`;
 }
 

@@ -64,6 +64,9 @@ export class S3Client {
         if (code === undefined || request.expects?.includes(code) === true) return response;
         const [message] = xmlValues(body.toString(), 'Message');
         problem = `${status} ${code}${message === undefined ? '' : `: ${message.slice(0, 200)}`}`;
+        const region = response.headers.get('x-amz-bucket-region') ?? this.#options.region;
+        if (region !== this.#options.region && (status === 301 || status === 400))
+          problem += `, because the bucket is in another region: add ?region=${region.slice(0, 50)}`;
         const reason = reasonOf(status, code);
         if (reason !== 'unavailable')
           throw targetFailed(reason, `${subject} failed with ${problem}`);
@@ -87,6 +90,8 @@ export class S3Client {
     const { sessionToken, ...keys } = credentials;
     // Signing the hash makes S3 reject a body that was altered on its way.
     const hash = createHash('sha256').update(body ?? '');
+    // A bucket with Object Lock also needs a checksum in this header.
+    const checksum = body && { 'content-md5': createHash('md5').update(body).digest('base64') };
     const signed = await new AwsV4Signer({
       ...keys,
       ...(sessionToken === undefined ? {} : { sessionToken }),
@@ -94,7 +99,7 @@ export class S3Client {
       region,
       method,
       url: `${bucketUrl}/${path}${search.length === 0 ? '' : '?'}${search.join('&')}`,
-      headers: { ...headers, 'x-amz-content-sha256': hash.digest('hex') },
+      headers: { ...headers, ...checksum, 'x-amz-content-sha256': hash.digest('hex') },
     }).sign();
     const ending = new AbortController();
     const abort = (): void => ending.abort();
@@ -113,7 +118,9 @@ export class S3Client {
       const bytes = Buffer.from(await response.arrayBuffer());
       // Completing a multipart upload can fail with the status 200.
       const isFailure = !ok || (method === 'POST' && bytes.includes('<Error>'));
-      const code = isFailure ? (xmlValues(bytes.toString(), 'Code')[0] ?? 'Error') : undefined;
+      const named =
+        status === 501 ? 'NotImplemented' : xmlValues(isFailure ? bytes.toString() : '', 'Code')[0];
+      const code = isFailure ? (named ?? 'Error') : undefined;
       return { status, headers: response.headers, body: bytes, code };
     } finally {
       clearTimeout(timer);
@@ -125,6 +132,7 @@ export class S3Client {
 function reasonOf(status: number, code: string): FailureReason {
   if (status === 507 || /Quota|StorageFull/.test(code)) return 'full';
   if (status === 401 || status === 403 || /Token/.test(code)) return 'denied';
+  if (status === 501) return 'invalid';
   const isTransient = /^(RequestTimeout|IncompleteBody|ConditionalRequestConflict)$/.test(code);
   return isTransient || status === 200 || status === 429 || status >= 500
     ? 'unavailable'

@@ -9,8 +9,15 @@ export interface S3TargetOptions extends S3ClientOptions {
 }
 
 const partBytes: number = 8 * 1024 * 1024;
-/** An upload may have 10,000 parts, so the part size grows by `partBytes` after this many. */
-const partsPerSize = 500;
+
+/**
+ * The size of each part of an upload, which may have 10,000. Cloudflare R2 needs one size for all but the last part.
+ * Other services get larger parts only when that is the way to go on, because two parts are in memory.
+ */
+function partSizes(bucketUrl: string): (index: number) => number {
+  if (new URL(bucketUrl).hostname.endsWith('.r2.cloudflarestorage.com')) return () => 8 * partBytes;
+  return (index) => (index < 5000 ? partBytes : 20 * partBytes);
+}
 
 /**
  * Stores backups in a bucket of S3 or a compatible service. Large files are written and read in parts, so memory
@@ -20,10 +27,14 @@ export class S3Target implements BackupTarget {
   readonly description: string;
   readonly #client: S3Client;
   readonly #prefix: string;
+  readonly #partBytesOf: (index: number) => number;
+  /** False once the service has refused a conditional write. */
+  #takesConditions = true;
 
   constructor(options: S3TargetOptions) {
     this.#client = new S3Client(options);
     this.#prefix = options.prefix;
+    this.#partBytesOf = partSizes(options.bucketUrl);
     this.description = `s3://${options.bucket}/${options.prefix}`.slice(0, -1);
   }
 
@@ -31,8 +42,10 @@ export class S3Target implements BackupTarget {
     const key = this.#prefix + name;
     let uploadId: string | undefined;
     const parts: string[] = [];
+    let bytes = 0;
     try {
-      for await (const { body, isLast } of inParts(chunks)) {
+      for await (const { body, isLast } of inParts(chunks, this.#partBytesOf)) {
+        bytes += body.length;
         if (isLast && uploadId === undefined)
           return void (await this.#client.send({ method: 'PUT', key, body }));
         uploadId ??= await this.#beginUpload(key);
@@ -45,23 +58,53 @@ export class S3Target implements BackupTarget {
       const body = Buffer.from(
         `<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`,
       );
-      await this.#client.send({ method: 'POST', key, query: { uploadId: uploadId! }, body });
+      const query = { uploadId: uploadId! };
+      const expects = ['NoSuchUpload'];
+      const { code } = await this.#client.send({ method: 'POST', key, query, body, expects });
+      // An earlier attempt, whose response was lost, may have completed the upload.
+      if (code !== undefined && (await this.#sizeOf(key)) !== bytes)
+        throw targetFailed('unavailable', `the upload of ${this.description}/${name} was aborted`);
     } catch (error) {
       if (uploadId !== undefined) await this.#abortUpload(key, uploadId).catch(() => undefined);
       throw error;
     }
   }
 
+  /** Some services ignore the condition of a write, and some refuse it, so the name is looked up first. */
   async create(name: string, bytes: Uint8Array): Promise<boolean> {
-    const { code } = await this.#client.send({
-      method: 'PUT',
-      key: this.#prefix + name,
-      headers: { 'if-none-match': '*' },
-      body: bytes,
-      expects: ['PreconditionFailed'],
-    });
+    const key = this.#prefix + name;
+    if ((await this.#sizeOf(key)) === undefined && (await this.#putIfAbsent(key, bytes)))
+      return true;
     // The file may come from an earlier attempt whose response was lost.
-    return code === undefined || (await buffer(this.read(name))).equals(bytes);
+    return (await buffer(this.read(name))).equals(bytes);
+  }
+
+  async #putIfAbsent(key: string, body: Uint8Array): Promise<boolean> {
+    if (this.#takesConditions) {
+      const { code } = await this.#client.send({
+        method: 'PUT',
+        key,
+        headers: { 'if-none-match': '*' },
+        body,
+        expects: ['PreconditionFailed', 'NotImplemented'],
+      });
+      if (code !== 'NotImplemented') return code === undefined;
+      this.#takesConditions = false;
+    }
+    await this.#client.send({ method: 'PUT', key, body });
+    return true;
+  }
+
+  /** Returns undefined if there is no such object. */
+  async #sizeOf(key: string): Promise<number | undefined> {
+    const { code, headers, body } = await this.#client.send({
+      method: 'GET',
+      key,
+      headers: { range: 'bytes=0-0' },
+      expects: ['NoSuchKey', 'InvalidRange'],
+    });
+    if (code !== undefined) return code === 'NoSuchKey' ? undefined : 0;
+    return Number(headers.get('content-range')?.split('/')[1] ?? body.length);
   }
 
   async *read(name: string): AsyncGenerator<Uint8Array> {
@@ -145,16 +188,20 @@ export class S3Target implements BackupTarget {
 
 async function* inParts(
   chunks: AsyncIterable<Uint8Array>,
+  partBytesOf: (index: number) => number,
 ): AsyncGenerator<{ readonly body: Buffer; readonly isLast: boolean }> {
   let gathered: Uint8Array[] = [];
   let [bytes, count] = [0, 0];
-  for await (const chunk of chunks) {
-    if (bytes >= partBytes * (1 + Math.floor(count / partsPerSize))) {
-      yield { body: Buffer.concat(gathered), isLast: false };
-      [gathered, bytes, count] = [[], 0, count + 1];
+  for await (const chunk of chunks)
+    for (let at = 0; at < chunk.length;) {
+      if (bytes === partBytesOf(count)) {
+        yield { body: Buffer.concat(gathered), isLast: false };
+        [gathered, bytes, count] = [[], 0, count + 1];
+      }
+      const piece = chunk.subarray(at, at + partBytesOf(count) - bytes);
+      gathered.push(piece);
+      bytes += piece.length;
+      at += piece.length;
     }
-    gathered.push(chunk);
-    bytes += chunk.length;
-  }
   yield { body: Buffer.concat(gathered), isLast: true };
 }

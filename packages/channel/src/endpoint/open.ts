@@ -10,6 +10,8 @@ import type { Hello } from '../wire/hello.ts';
 export interface ChannelOptions {
   /** A peer is refused unless it supports the active cluster version or a later one that this build knows. */
   readonly env: ChannelEnv & Pick<Env, 'clusterVersion'>;
+  /** The only version that this side speaks, in place of the cluster versions. */
+  readonly version?: number;
   /** The identity of this side. A peer from another cluster is refused. */
   readonly identity: PeerIdentity;
   /** The operations that this side serves. */
@@ -71,11 +73,15 @@ function settingsOf(
   };
 }
 
-function helloOf({ identity, env }: ChannelOptions, { limits, served }: ChannelEndOptions): Hello {
+function helloOf(
+  { identity, env, version }: ChannelOptions,
+  { limits, served }: ChannelEndOptions,
+): Hello {
   const { frameBytesMax, messageBytesMax, windowBytes, callsMax } = limits;
   return {
-    versionMin: env.clusterVersion?.active ?? clusterVersions.oldest,
-    versionMax: clusterVersions.newest,
+    // A folder that waits for its migration is still below `oldest`.
+    versionMin: version ?? Math.max(env.clusterVersion?.active ?? 0, clusterVersions.oldest),
+    versionMax: version ?? clusterVersions.newest,
     identity,
     frameBytesMax,
     messageBytesMax,

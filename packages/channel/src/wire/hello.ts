@@ -79,7 +79,7 @@ export function decodeHello(body: Uint8Array, own: Hello): Hello {
 function mustShareVersion(theirMin: number, theirMax: number, own: Hello): void {
   const { versionMin: min, versionMax: max } = own;
   if (theirMin <= max && theirMax >= min) return;
-  const message = `cluster versions ${theirMin} to ${theirMax} there, ${min} to ${max} here: upgrade the older node, one release at a time`;
+  const message = `cluster versions ${theirMin} to ${theirMax} there, ${min} to ${max} here: these releases cannot run side by side; stop all nodes of the older one, and start them with the newer one`;
   throw new FrameFault('version', message);
 }
 

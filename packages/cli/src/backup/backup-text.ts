@@ -1,6 +1,5 @@
-import { shortSource, type BackupJob, type BackupStatus } from '@themisdb/protocol';
+import { durationText, shortSource, type BackupJob, type BackupStatus } from '@themisdb/protocol';
 import type { ChainSummary } from '@themisdb/server/backups';
-import { durationText } from '../duration.ts';
 import { alignColumns } from '../render/columns.ts';
 import { byteSize, plural } from '../render/words.ts';
 import { timeText } from './target-flags.ts';

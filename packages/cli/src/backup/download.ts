@@ -56,7 +56,7 @@ async function download(
       previous === undefined ? Math.min(1, count / (expected || 1)) : undefined,
     );
   };
-  const writer = await repository.begin(head, previous);
+  const writer = await repository.begin(head, previous, origin.source);
   const written = await writer.write(head.kind, lines, { onLines });
   progress.end();
   if (head.omitted) terminal.stderr.write(`warning: ${partialBackupText(head.omitted.shards)}\n`);

@@ -19,7 +19,12 @@ export interface Balance {
     readonly is_throttled?: boolean;
   };
   /** The running or most recent job. */
-  readonly job?: { readonly id: number; readonly type: string; readonly state: string };
+  readonly job?: {
+    readonly id: number;
+    readonly type: string;
+    readonly state: string;
+    readonly tables?: readonly string[];
+  };
   readonly replicas: readonly {
     readonly shard_id: string;
     readonly type: string;
@@ -41,6 +46,7 @@ export interface Balance {
     readonly from: string;
     readonly to?: string;
     readonly reason: string;
+    readonly command?: string;
   }[];
 }
 
@@ -83,13 +89,13 @@ export function balanceText(
   const [first] = ranges;
   if (first !== undefined && progress !== undefined)
     parts.push(`Shard ${numberOf(first.from)} → ${numberOf(first.to)}: ${describe(progress)}\n`);
+  if (first === undefined && progress !== undefined && balance.job?.tables !== undefined)
+    parts.push(`${balance.job.tables.join(', ')}: ${describe(progress)}\n`);
   if (ranges.length > 0) parts.push(`Ranges still to move:\n${table(ranges)}`);
   if (copied !== undefined) parts.push(`Copying replicas: ${describeCopy(copied)}\n`);
   if (replicas.length > 0) parts.push(`Replicas still to place:\n${replicaTable(replicas)}`);
-  for (const { type, from, to, reason } of suggestions)
-    parts.push(
-      `${reason}. Suggested: themisdb rebalance ${type} --from ${from}${to === undefined ? '' : ` --to ${to}`}\n`,
-    );
+  for (const { reason, command } of suggestions)
+    parts.push(`${reason}.${command === undefined ? '' : ` Suggested: ${command}`}\n`);
   return parts.join('');
 }
 

@@ -5,17 +5,19 @@ import { commandGroups } from '../commands/index.ts';
 import { DataFlag } from '../data-folder.ts';
 import { reportError } from '../report-error.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
+import { withCleanOutput } from '../clean-output.ts';
 
 /**
  * Runs one command. Errors are written to the terminal's standard error instead of being thrown.
  *
  * @param args The command line, without the program name.
- * @param terminal The streams and environment variables that the command uses.
+ * @param given The streams and environment variables that the command uses.
  * @returns The exit code.
  * @example
  * process.exitCode = await main(['export', 'films'], terminal);
  */
-export async function main(args: readonly string[], terminal: Terminal): Promise<number> {
+export async function main(args: readonly string[], given: Terminal): Promise<number> {
+  const terminal = withCleanOutput(given);
   let exitCode: number = exitCodes.ok;
   const fail = (code: number): void => {
     exitCode = code;

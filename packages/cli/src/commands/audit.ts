@@ -9,6 +9,7 @@ import { connect } from '../connection.ts';
 import { exitCodes, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 import { withUrl } from './login.ts';
+import { dataStream } from '../clean-output.ts';
 
 interface Flags {
   readonly url?: string;
@@ -42,7 +43,8 @@ export const setupAudit: Setup = (command, terminal, fail) => {
       'after',
       `
 "show" prints the audit logs of all nodes, oldest entry first. "verify" checks the hash chain of each log,
-or of a local copy, and reports the first entry that was modified, removed or reordered.
+or of a local copy, and reports the first entry that was modified, removed or reordered. If the log of a node is
+missing, as after its removal, both say so, and the exit code is 3.
 
 Examples:
   $ npx themisdb audit verify
@@ -60,21 +62,31 @@ Examples:
       }
       const clients: ThemisClient[] = [];
       try {
-        const logs = await logsOfNodes(flags, terminal, clients);
-        if (action === 'verify') return fail(await verify(logs, terminal));
-        for await (const line of oldestFirst(logs, terminal)) terminal.stdout.write(`${line}\n`);
+        const { logs, missing } = await logsOfNodes(flags, terminal, clients);
+        const onGap = (text: string): void => {
+          terminal.stderr.write(`${text}\n`);
+          fail(exitCodes.incomplete);
+        };
+        for (const node of missing)
+          onGap(
+            `the log of node ${node} is missing, because that node has left the cluster; check a copy with: themisdb audit verify FOLDER`,
+          );
+        if (action === 'show')
+          for await (const line of oldestFirst(logs, onGap))
+            dataStream(terminal).write(`${line}\n`);
+        else if ((await verify(logs, terminal)) !== exitCodes.ok) fail(exitCodes.failed);
       } finally {
         for (const client of clients) await client.close();
       }
     });
 };
 
-/** Opens the logs of all members. Connections are added to `clients`, which the caller must close. */
+/** Opens the logs of all members. `missing` has the former nodes that are known to have had one. The caller must close `clients`. */
 async function logsOfNodes(
   flags: Flags,
   terminal: Terminal,
   clients: ThemisClient[],
-): Promise<readonly Log[]> {
+): Promise<{ readonly logs: readonly Log[]; readonly missing: ReadonlySet<number> }> {
   const open = (url: string | undefined): ThemisClient => {
     const client = connect(url === undefined ? {} : { url }, terminal);
     clients.push(client);
@@ -88,11 +100,13 @@ async function logsOfNodes(
     ({ id }) => id === topology.node || members?.some((member) => member.id === id),
   );
   const { heads } = await any.request<{ heads: Heads }>('GET', '/api/admin/audit/heads');
-  return nodes.map(({ id, url }) => ({
+  const logs = nodes.map(({ id, url }) => ({
     name: `node ${id}`,
     lines: linesOfNode(nodes.length === 1 ? any : open(url)),
     known: heads.filter(({ node }) => node === id),
   }));
+  const former = heads.filter(({ node }) => !nodes.some(({ id }) => id === node));
+  return { logs, missing: new Set(former.map(({ node }) => node)) };
 }
 
 async function verify(logs: readonly Log[], { stdout }: Terminal): Promise<number> {
@@ -125,7 +139,10 @@ async function faultOf(
 }
 
 /** Merges the logs by entry time. Unreadable logs are reported and skipped. */
-async function* oldestFirst(logs: readonly Log[], { stderr }: Terminal): AsyncGenerator<string> {
+async function* oldestFirst(
+  logs: readonly Log[],
+  onGap: (text: string) => void,
+): AsyncGenerator<string> {
   const next = async (lines: AsyncIterator<string>): Promise<Next | undefined> => {
     const { done, value: line } = await lines.next();
     if (done === true) return undefined;
@@ -137,7 +154,7 @@ async function* oldestFirst(logs: readonly Log[], { stderr }: Terminal): AsyncGe
         return await next(lines[Symbol.asyncIterator]());
       } catch (error) {
         if (!isThemisError(error)) throw error;
-        stderr.write(`the log of ${name} cannot be read: ${error.message}\n`);
+        onGap(`the log of ${name} cannot be read: ${error.message}`);
         return undefined;
       }
     }),

@@ -71,7 +71,7 @@ test('production restores its own backups, although a drill writes to the same t
   );
 });
 
-test('a cluster takes a new identity when a copy of its disk has continued its chain', async () => {
+test('a copy of a disk takes a new identity, and leaves the chain of its original alone', async () => {
   const onDisk = (name: string): Promise<Cluster> =>
     start('copied', { engine: 'rocksdb', data: join(folder, name) });
   const original = await onDisk('original');
@@ -81,8 +81,8 @@ test('a cluster takes a new identity when a copy of its disk has continued its c
   cpSync(join(folder, 'original'), join(folder, 'copy'), { recursive: true });
   const [production, copy] = [await onDisk('original'), await onDisk('copy')];
   await copy.sql(`UPDATE orders SET v = 'test'`);
-  await copy.run('backup run');
-  expect((await production.run('backup run')).out).toContain('full');
+  expect((await copy.run('backup run')).out).toContain('full');
+  expect((await production.run('backup run')).out).toContain('incremental');
   await copy.run('backup run --full');
   await production.run('restore -c orders --as restored');
   expect(await production.sql('TABLE restored')).toContain('real');

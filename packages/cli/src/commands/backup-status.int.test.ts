@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startTestCli } from '../testing/cli.ts';
 
 test(
-  'schema changes continue the chain, and a restore to a time that no chain covers warns',
+  'schema changes continue the chain, and a restore to a time that no chain covers is refused',
   longTest,
   async () => {
     const target = mkdtempSync(join(tmpdir(), 'themis-gaps-'));
@@ -34,11 +34,15 @@ test(
     );
     expect(chains.map(({ backups }) => backups)).toEqual([3, 1]);
     const to = new Date(chains[1]!.from_ms - 1).toISOString();
-    expect((await cli.run(['restore', '-c', 't', '--as', 'u', '--to', to])).err).toContain(
-      'does not have the changes',
-    );
+    const refused = await cli.run(['restore', '-c', 't', '--as', 'u', '--to', to]);
+    expect(refused).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('does not have the changes'),
+    });
+    const [, covered] = /give the time (\S+Z)/.exec(refused.err)!;
+    await cli.run(['restore', '-c', 't', '--as', 'u', '--to', covered!]);
     expect((await cli.run(['jobs'])).out).toMatch(
-      /restore-\d+ .* done +100 % +restore default\/t as u\n *backup-\d+ .* take a full backup/,
+      /restore-\d+ .* done +100 % +restore default\/t as u\n[^]*backup-\d+ .* take a full backup/,
     );
     expect((await cli.run(['jobs', '--cancel', 'backup-1'])).out).toContain('done');
     expect((await cli.run(['jobs', '--cancel', 'index-1'])).err).toContain(

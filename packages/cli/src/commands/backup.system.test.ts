@@ -227,7 +227,7 @@ test('point-in-time recovery restores a dropped collection with its indexes', as
   await database.close();
 });
 
-test('reports a target time that the backup does not reach', async () => {
+test('refuses a target time that the backup does not reach', async () => {
   const { out, err } = await run(
     'restore',
     target,
@@ -236,7 +236,7 @@ test('reports a target time that the backup does not reach', async () => {
     '--to',
     '2999-01-01',
   );
-  expect(out).not.toContain('2999-');
+  expect(out).toBe('');
   expect(err).toContain('does not have the changes from 20');
 });
 
@@ -250,7 +250,7 @@ test('a backup is private to its owner, and can be encrypted', async () => {
   writeFileSync(bad, 'another horse battery\n', { mode: 0o600 });
   expect((await run('backup', secret, '--passphrase-file', good)).code).toBe(0);
   const modes = ['', ...filesIn(secret)].map((name) => statSync(join(secret, name)).mode & 0o777);
-  if (process.platform !== 'win32') expect(modes).toEqual([0o700, 0o700, 0o600, 0o600]);
+  if (process.platform !== 'win32') expect(modes).toEqual([0o700, 0o700, 0o600, 0o600, 0o600]);
   expect((await run('backup', secret)).err).toContain('is encrypted');
   const restore = ['restore', secret, '--data', join(folder, 'decrypted'), '--passphrase-file'];
   expect((await run(...restore, bad)).err).toContain('the passphrase is wrong');
@@ -271,7 +271,7 @@ test('a partial backup is refused before its folder is created, unless that is a
   const whole = await text(client.streamBackup({}));
   writeFileSync(file, whole.replace('"kind"', `"omitted":${JSON.stringify(omitted)},"kind"`));
   const restore = ['restore', file, '--data', join(folder, 'partial')];
-  expect((await run(...restore)).err).toContain('accept that with --partial');
+  expect((await run(...restore)).err).toContain('accept that with themisdb restore --partial');
   expect(await run(...restore, '--partial')).toMatchObject({
     code: 0,
     err: expect.stringContaining('may be missing'),

@@ -9,6 +9,7 @@ import { whole } from '../whole-number.ts';
 import type { Setup } from './index.ts';
 import { regionList } from '../region-list.ts';
 import { roundTripMs } from '../dev-cluster/distant-links.ts';
+import { rawStream } from '../clean-output.ts';
 
 interface Flags {
   readonly nodes: number;
@@ -75,7 +76,7 @@ async function run(flags: Flags, terminal: Terminal): Promise<number> {
   );
   const interrupts = new Interrupts(terminal);
   // Ignore output errors, so that the nodes are still stopped if the terminal has been closed.
-  for (const stream of [terminal.stdout, terminal.stderr]) stream.on('error', () => {});
+  for (const stream of [terminal.stdout, terminal.stderr]) rawStream(stream).on('error', () => {});
   try {
     await Promise.race([cluster.start(), interrupts.next()]);
   } catch (error) {

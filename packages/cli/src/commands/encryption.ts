@@ -11,6 +11,8 @@ interface Keyring {
   readonly collection: string;
   readonly key_version: number;
   readonly state: string;
+  readonly copy_of?: string;
+  readonly root_key?: { readonly line: number; readonly namespace?: string };
 }
 
 const path = '/api/admin/encryption';
@@ -36,14 +38,19 @@ Examples:
         command.error(`error: no such action: ${action}; allowed: ${actions.join(', ')}`);
       }
       if (action !== 'status' && namespace === undefined) command.error('error: which namespace?');
-      if (action === 'destroy') {
-        const question = `All encrypted data in ${namespace} will be lost. Type its name to confirm: `;
-        const typed = await ask(terminal, question, { isSecret: false });
-        if (typed.trim() !== namespace)
-          command.error('error: the names differ; nothing was destroyed');
-      }
       const client = connect(flags, terminal);
       try {
+        if (action === 'destroy') {
+          const copies = (await keyringsOf(client, namespace)).filter(
+            (one) => one.namespace !== namespace,
+          );
+          const names = [...new Set(copies.map((one) => one.namespace))].join(', ');
+          const also = names && `, and in its copies ${names},`;
+          const question = `All encrypted data in ${namespace}${also} will be lost. Type its name to confirm: `;
+          const typed = await ask(terminal, question, { isSecret: false });
+          if (typed.trim() !== namespace)
+            command.error('error: the names differ; nothing was destroyed');
+        }
         if (action !== 'status')
           await client.request('POST', `${path}/${action}`, { json: { namespace } });
         terminal.stdout.write(await statusOf(client, namespace, action === 'rotate'));
@@ -59,21 +66,34 @@ Examples:
     });
 };
 
+/** Those of a namespace include those of its copies. */
+async function keyringsOf(client: ThemisClient, only: string | undefined): Promise<Keyring[]> {
+  const { keyrings } = await client.request<{ keyrings: Keyring[] }>('GET', path);
+  return keyrings.filter(
+    (one) => only === undefined || [one.namespace, one.copy_of].includes(only),
+  );
+}
+
+function rootKeyText({ root_key: key, state }: Keyring): string {
+  if (key === undefined) return state === 'destroyed' ? 'none' : 'missing';
+  return `line ${key.line} (${key.namespace ?? 'shared'})`;
+}
+
 async function statusOf(
   client: ThemisClient,
   only: string | undefined,
   waits: boolean,
 ): Promise<string> {
   for (; ; await sleep(pollMs)) {
-    const { keyrings } = await client.request<{ keyrings: Keyring[] }>('GET', path);
-    const shown = keyrings.filter(({ namespace }) => only === undefined || namespace === only);
+    const shown = await keyringsOf(client, only);
     if (waits && shown.some(({ state }) => state === 'rewriting')) continue;
     const rows = shown.map((one) => [
       one.namespace,
       one.collection,
       String(one.key_version),
       one.state,
+      rootKeyText(one),
     ]);
-    return alignColumns([['namespace', 'collection', 'key', 'state'], ...rows]);
+    return alignColumns([['namespace', 'collection', 'key', 'state', 'root key'], ...rows]);
   }
 }

@@ -32,6 +32,13 @@ const texts = [
   "'",
   '[1]',
   '007',
+  '=1+2',
+  "'@x",
+  "''-1",
+  "'-1",
+  '1,5',
+  '1 234',
+  '1.234.567',
 ];
 const names = ['a', 'b', 'rare', 'with space', 'semi;colon', 'q"uote', '10', 'ä'];
 
@@ -86,7 +93,8 @@ test.each(sampleByEffort(['jsonl', 'json', 'csv', 'csv.gz'], 2))(
     expect(await cli.run(['import', source, '--create'])).toMatchObject({ code: 0 });
     const path = join(cli.folder, `copy.${ending}`);
     expect(await cli.run(['export', name, '-o', path])).toMatchObject({ code: 0 });
-    const back = await cli.run(['import', path, '-c', `${name}_back`, '--create', '--documents']);
+    const flags = ['--create', '--documents', '--formula-guard', 'undo'];
+    const back = await cli.run(['import', path, '-c', `${name}_back`, ...flags]);
     expect(back).toMatchObject({ code: 0, out: '300 records: 300 created\n' });
     const [before, after] = [await documents(name), await documents(`${name}_back`)];
     expect(after.map(isCsv ? withoutNulls : (row) => row)).toEqual(
@@ -94,6 +102,24 @@ test.each(sampleByEffort(['jsonl', 'json', 'csv', 'csv.gz'], 2))(
     );
   },
 );
+
+test('CSV guards formulas, and an import asks whether to undo that', async () => {
+  const query = ['-q', `RETURN { "=a": "@SUM(1)", b: "'=1", c: -1, d: "-1.50", e: "it's" }`];
+  const { out, err } = await cli.run(['export', '-f', 'csv', ...query]);
+  expect(out).toBe("'=a,b,c,d,e\r\n'@SUM(1),''=1,-1,-1.50,it's\r\n");
+  expect(err).toMatch(/^3 cells .* --no-formula-guard/);
+  expect(await cli.run(['export', '-f', 'csv', '--no-formula-guard', ...query])).toMatchObject({
+    out: "=a,b,c,d,e\r\n@SUM(1),'=1,-1,-1.50,it's\r\n",
+    err: '',
+  });
+  const load = ['import', cli.file('guarded.csv', out), '--create', '--documents'];
+  expect(await cli.run(load)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('--formula-guard undo') as string,
+  });
+  await cli.run([...load, '--formula-guard', 'undo']);
+  expect(await documents('guarded')).toMatchObject([{ '=a': '@SUM(1)', b: "'=1" }]);
+});
 
 test('exports columns that first appear late, and rows of any shape', async () => {
   const query = 'FOR i IN 1..5000 RETURN i == 4711 ? { i, rare: "only here" } : { i }';
@@ -208,6 +234,20 @@ test.each(['jsonl', 'json', 'csv'])(
     expect(await sql(`SELECT f::text, j::text FROM ${table}`)).toEqual([['-0', document]]);
   },
 );
+
+test('JSONL never turns a number in json into a string', async () => {
+  const table = 'long_numbers';
+  await sql(`CREATE TABLE ${table} (j json)`);
+  const exported = async (text: string): Promise<string> => {
+    await sql(`DELETE FROM ${table}`, `INSERT INTO ${table} VALUES ('${text}')`);
+    const { out, err } = await cli.run(['export', table, '--fields', 'j']);
+    return out + err;
+  };
+  for (const text of ['0.12345678901234567891', '123456789012345678901234567890'])
+    expect(await exported(`{"a": [${text}]}`)).toContain('export it as CSV');
+  for (const text of ['0.30000000000000004', '9007199254740993', '"0.12345678901234567891"'])
+    expect(await exported(`{"a": [${text}]}`)).toBe(`{"j":{"a":[${text}]}}\n`);
+});
 
 test('JSONL tells a JSON null from NULL', async () => {
   await sql(

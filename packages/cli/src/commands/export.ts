@@ -1,12 +1,13 @@
 import { extname } from 'node:path';
 import { Option } from 'commander';
-import { themisError, type CollectionBody } from '@themisdb/protocol';
+import { hasCode, isArray, isObject, type Value } from '@themisdb/base';
+import { keptDigitsOf, parseJson, themisError, type CollectionBody } from '@themisdb/protocol';
 import { aql, collectionName, type QueryCursor, type ThemisClient } from '@themisdb/client';
+import { declaredTypes, extensionOf, type CellType } from '@themisdb/files';
 import { jsonNullsAttribute } from '@themisdb/models';
 import { collectionNamed } from '../collection-name.ts';
 import { connect, withConnection, type ConnectionFlags } from '../connection.ts';
-import { declaredTypes, type CellType } from '../input/csv-cells.ts';
-import { type FileFormat, fileFormats, formatOfName, isColumnar, isTsv } from '../input/records.ts';
+import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { CsvWriter, jsonlWriter, jsonWriter, type RowWriter } from '../output/row-writers.ts';
 import { fileTarget, streamTarget, type Target } from '../output/target.ts';
@@ -14,6 +15,7 @@ import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
 import { exitCodes, progressSink, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
+import { dataStream } from '../clean-output.ts';
 
 interface ExportFlags extends ConnectionFlags {
   readonly query?: string;
@@ -22,7 +24,11 @@ interface ExportFlags extends ConnectionFlags {
   readonly output?: string;
   readonly fields?: readonly string[];
   readonly system: boolean;
+  readonly formulaGuard: boolean;
 }
+
+/** In a row of the cursor: the names and texts of its JSON columns that may have a long number. */
+const longJsonAttribute = '$longJson';
 
 /** For one page of a cursor. */
 const timeoutMs = 3_600_000;
@@ -43,10 +49,14 @@ export const setupExport: Setup = (command, terminal, fail) => {
       new Option(
         '-f, --format <format>',
         'output format (default: from the file extension, or jsonl)',
-      ).choices(fileFormats),
+      ).choices(fileFormats.filter((format) => format !== 'xlsx')),
     )
     .option('--fields <names>', 'comma-separated attributes to export (default: all)', namesOf)
     .option('--system', 'include _id, _rev and _urn', false)
+    .option(
+      '--no-formula-guard',
+      'CSV: put no apostrophe before text that a spreadsheet would evaluate',
+    )
     .addHelpText(
       'after',
       `
@@ -100,7 +110,8 @@ function formatOf({ format, output }: ExportFlags): FileFormat {
       message:
         "an export has Arrow's stream format, and .arrow stands for its file format; name the file .arrows",
     });
-  if (found !== undefined && !isTsv(output)) return found;
+  if (found !== undefined && found !== 'xlsx' && (found !== 'csv' || extensionOf(output) === 'csv'))
+    return found;
   const ending = extname(output.replace(/\.gz$/i, ''));
   const what =
     ending === ''
@@ -131,7 +142,8 @@ function cursorOf(
   const exact =
     format === 'csv' || names.length === 0
       ? names.map((name) => `${name}: ${textOf(name)}`).join()
-      : `"${jsonNullsAttribute}": [${names.map((name) => `d[${name}] == null && ${textOf(name)} != null ? ${name} : null`).join()}][* FILTER CURRENT != null]`;
+      : `"${jsonNullsAttribute}": [${names.map((name) => `d[${name}] == null && ${textOf(name)} != null ? ${name} : null`).join()}][* FILTER CURRENT != null],
+        "${longJsonAttribute}": [${names.map((name) => `[${name}, ${textOf(name)}]`).join()}][* FILTER CURRENT[1] != null && CURRENT[1] =~ "[0-9.]{16}|[0-9][eE][+-]?[0-9]{3}"]`;
   return client.query(
     `FOR d IN @@source RETURN MERGE(d, UNSET(@nulls, ATTRIBUTES(d)), {${exact}})`,
     { '@source': collection.name, nulls },
@@ -173,7 +185,7 @@ async function exporterOf(
     const cursor = cursorOf(client, info, flags, jsonColumns, signal);
     const writer =
       columnar?.columnarWriter(target, format, fields, info?.columns) ??
-      writerOf(format, target, fields, types);
+      writerOf(target, flags, types);
     try {
       for await (const page of cursor.pages()) {
         await writer.write(page.map((row) => select(row, fields, system, jsonColumns.length > 0)));
@@ -193,7 +205,8 @@ async function runExport(
   terminal: Terminal,
 ): Promise<void> {
   const progress = new Progress(progressSink(terminal), 'rows');
-  const target = output === undefined ? streamTarget(terminal.stdout) : await fileTarget(output);
+  const target =
+    output === undefined ? streamTarget(dataStream(terminal)) : await fileTarget(output);
   let count = 0;
   try {
     const notes = await exporter(target, (rows) => progress.update((count += rows)));
@@ -208,12 +221,11 @@ async function runExport(
 }
 
 function writerOf(
-  format: FileFormat,
   target: Target,
-  fields: readonly string[] | undefined,
+  { format, fields, formulaGuard }: ExportFlags,
   types: ReadonlyMap<string, CellType>,
 ): RowWriter {
-  if (format === 'csv') return new CsvWriter(target, fields, types);
+  if (format === 'csv') return new CsvWriter(target, fields, types, formulaGuard);
   return format === 'json' ? jsonWriter(target) : jsonlWriter(target);
 }
 
@@ -227,7 +239,10 @@ function select(
 ): unknown {
   if (typeof row !== 'object' || row === null || Array.isArray(row)) return row;
   const { [jsonNullsAttribute]: jsonNulls } = row as Record<string, unknown[] | undefined>;
-  const entries = Object.entries(row).filter(([name]) => !hasJson || name !== jsonNullsAttribute);
+  if (hasJson) mustKeepNumbers(row as Record<string, Value>);
+  const entries = Object.entries(row).filter(
+    ([name]) => !hasJson || (name !== jsonNullsAttribute && name !== longJsonAttribute),
+  );
   // Remove system attributes only from stored entities. An object that the query constructed is exported
   // unchanged.
   const isEntity = Object.hasOwn(row, '_key') && Object.hasOwn(row, '_urn');
@@ -239,4 +254,32 @@ function select(
           .map((name): [string, unknown] => [name, (row as Record<string, unknown>)[name]]);
   if (hasJson && jsonNulls?.length) kept.push([jsonNullsAttribute, jsonNulls]);
   return Object.fromEntries(kept);
+}
+
+/** AQL shows a number as a string if a double cannot hold it. */
+function mustKeepNumbers(row: Readonly<Record<string, Value>>): void {
+  for (const [name, text] of (row[longJsonAttribute] ?? []) as [string, string][])
+    if (losesNumber(text, row[name] ?? null))
+      throw themisError('INVALID_FIELD', {
+        message: `the column ${name} has a number with more digits than this format keeps; export it as CSV or Parquet`,
+      });
+}
+
+function losesNumber(text: string, shown: Value): boolean {
+  try {
+    return hasBecomeText(parseJson(text, { keepsDigits: true }), shown);
+  } catch (error) {
+    if (hasCode(error, 'NUMBER_OUT_OF_RANGE')) return true;
+    throw error;
+  }
+}
+
+function hasBecomeText(exact: Value, shown: Value): boolean {
+  if (keptDigitsOf(exact) !== undefined || typeof exact === 'bigint')
+    return typeof shown === 'string';
+  if (!(isArray(exact) || isObject(exact)) || typeof shown !== 'object' || shown === null)
+    return false;
+  return Object.entries(exact).some(([key, part]) =>
+    hasBecomeText(part, (shown as Record<string, Value>)[key] ?? null),
+  );
 }

@@ -86,6 +86,16 @@ test('names are kept, and quoted where SQL needs that', async () => {
   ]);
 });
 
+test('--create takes the name of a table as SQL shows it', async () => {
+  await client.sql('CREATE SCHEMA shop');
+  const args = ['import', cli.file('one.csv', 'n\n1\n'), '--create', '-c', 'shop.new items'];
+  expect((await cli.run(args)).out).toContain('CREATE TABLE shop."new items"');
+  expect((await cli.run(args)).out).toBe('1 record: 1 created\n');
+  expect(await values('TABLE shop."new items"')).toEqual([1, 1]);
+  await client.sql('CREATE INDEX "by n" ON shop."new items" (n)');
+  expect((await cli.run(['sizes'])).out).toMatch(/default\/shop\.new items +by n /);
+});
+
 test('a quote in a TSV file is part of its cell, unless --quotes says otherwise', async () => {
   const file = cli.file('songs.tsv', 'id\ttitle\n1\t"Heroes\n2\tLow\n3\tRemix 12"\n4\t"40"\n');
   expect((await cli.run(['import', file, '--create'])).err).toContain('--quotes');
@@ -151,6 +161,12 @@ test('a CSV export keeps the zeros of numbers in jsonb', async () => {
   expect((await cli.run(['export', 'prices', '-f', 'csv'])).out).toContain('19.90');
 });
 
+test('an integer is taken as the key of a document', async () => {
+  const file = cli.file('numbered.jsonl', '{"_key": 1}\n{"_key": 2}\n');
+  expect((await cli.run(['import', file, '--create'])).code).toBe(0);
+  expect(await values('SELECT _key FROM numbered ORDER BY 1')).toEqual(['1', '2']);
+});
+
 test("MongoDB's compound _id becomes a key", async () => {
   const file = cli.file('sales.jsonl', '{"_id": {"shop": {"$numberInt": "1"}, "day": "a/b"}}');
   expect((await cli.run(['import', file, '--create'])).out).toBe('1 record: 1 created\n');
@@ -210,7 +226,8 @@ test('numbers keep their digits in an array, and under a name with escapes', asy
   await client.sql('CREATE TABLE amounts (a numeric[], é numeric, j jsonb)');
   const line = String.raw`{"a": [99999999999999.99], "\u00e9": 0.99999999999999999, "j": [0.10000000000000001, 89999999999999.99]}`;
   const { err } = await cli.run(['import', cli.file('amounts.jsonl', line)]);
-  expect(err).toContain('numbers such as 89999999999999.99 were rounded');
+  expect(err).toContain('a number in column "j" has more digits than can be stored');
+  await cli.run(['import', cli.file('amounts.jsonl', line.replace(', 89999999999999.99', ''))]);
   expect(await values('SELECT a::text, é::text FROM amounts')).toEqual([
     '{99999999999999.99}',
     '0.99999999999999999',
@@ -269,6 +286,38 @@ test('a failed import drops the target that it has created, unless that has rows
   await cli.run(['import', cli.file('earlier.csv', 'a,b\n1\n'), '--create']);
   await cli.run(['import', cli.file('partly.csv', 'a,b\n1\n2,3\n'), '--create']);
   expect([await exists('earlier'), await exists('partly')]).toEqual([true, true]);
+});
+
+test("a German spreadsheet's file loads into a table and makes one, or leaves nothing", async () => {
+  await client.sql('CREATE TABLE orders (id int, day date, amount numeric(12,2))');
+  const file = cli.file(
+    'orders.txt',
+    'ID;Day;Amount;\r\n1;03.04.2024;1.234;\r\n2;05.06.2024;87;\r\n',
+  );
+  for (const flags of [[], ['--create', '-c', 'made']]) {
+    expect(await cli.run(['import', file, ...flags])).toMatchObject({
+      code: 1,
+      out: '',
+      err: expect.stringMatching(/"1.234" in line 2 .* --decimal comma/) as string,
+    });
+    expect((await cli.run(['import', file, ...flags, '--decimal', 'comma'])).code).toBe(0);
+  }
+  for (const table of ['orders', 'made'])
+    expect(
+      await values(`SELECT concat_ws(' ', d + 1, a::int) FROM ${table} t (i, d, a) ORDER BY i`),
+    ).toEqual(['2024-04-04 1234', '2024-06-06 87']);
+});
+
+test('the dates in the strings of JSON get one order for each column', async () => {
+  await client.sql('CREATE TABLE visits (day date, more date[])');
+  const load = (text: string) => cli.run(['import', cli.file('visits.jsonl', text)]);
+  expect((await load('{"day": "04/03/2024"}')).err).toContain('--date-order dmy');
+  expect((await load('{"more": "{04/03/2024}"}')).out).toContain('1 failed');
+  await load('{"day": "04/03/2024"}\n{"day": "23/11/2024"}');
+  expect(await values('SELECT day::text FROM visits ORDER BY 1')).toEqual([
+    '2024-03-04',
+    '2024-11-23',
+  ]);
 });
 
 test('without a server, the hint names --data', async () => {

@@ -27,11 +27,11 @@ function startImport(file: string, ...flags: readonly string[]): ChildProcess {
   });
 }
 
-/** Returns the byte offset in the file up to which the import is known to be committed. */
-function doneBytes(file: string): number {
+/** Returns the number of records that are known to be committed. */
+function doneRecords(file: string): number {
   try {
     const text = readFileSync(`${file}.themis-import`, 'utf8');
-    return (JSON.parse(text) as ImportState<unknown>).next.bytes;
+    return (JSON.parse(text) as ImportState<unknown>).done;
   } catch {
     return 0;
   }
@@ -39,10 +39,10 @@ function doneBytes(file: string): number {
 
 async function interrupt(child: ChildProcess, file: string, signal: NodeJS.Signals): Promise<void> {
   const ended = once(child, 'exit');
-  const before = doneBytes(file);
+  const before = doneRecords(file);
   await until(
-    () => doneBytes(file),
-    (bytes) => bytes > before,
+    () => doneRecords(file),
+    (records) => records > before,
     { pauseMs: 2 },
   );
   child.kill(signal);

@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { hasCode } from '@themisdb/base';
+import { dateOrders, type Answers } from '@themisdb/files';
 import { themisError } from '@themisdb/protocol';
 import type { ThemisClient } from '@themisdb/client';
 import { collectionNamed } from '../collection-name.ts';
@@ -11,10 +12,22 @@ import {
   type SavedImportOptions,
   type ImportResult,
 } from '../input/import-file.ts';
-import { isSameFile, readState, removeState, type ImportState } from '../input/import-state.ts';
-import { type FileFormat, fileFormats, formatOfName, isColumnar } from '../input/records.ts';
+import {
+  isSameFile,
+  readState,
+  removeState,
+  stateVersion,
+  type ImportState,
+} from '../input/import-state.ts';
+import {
+  type FileFormat,
+  fileFormats,
+  formatOfName,
+  isColumnar,
+  type OpenSheet,
+} from '../input/records.ts';
 import { advanceSequences } from '../input/sequences.ts';
-import { mustBeFile } from '../input/text-source.ts';
+import { mustBeFile } from '../input/local-file.ts';
 import { onInterrupt } from '../interrupt.ts';
 import { Progress } from '../render/progress.ts';
 import { plural } from '../render/words.ts';
@@ -23,20 +36,16 @@ import { exitCodes, progressSink, type Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
 import { isFolder, partsOf } from '../input/parquet-folder.ts';
 
-interface ImportFlags extends ConnectionFlags {
+interface ImportFlags extends ConnectionFlags, Answers {
   readonly collection?: string;
   readonly format?: FileFormat;
   readonly onDuplicate: SavedImportOptions['onDuplicate'];
   readonly create: boolean;
   readonly documents: boolean;
-  readonly quotes?: boolean;
   readonly key?: string;
   readonly shardKey?: string;
-  readonly delimiter?: string;
-  readonly encoding?: string;
   readonly null: readonly string[];
   readonly strings: boolean;
-  readonly padRows: boolean;
   readonly keepExtendedJson: boolean;
   readonly number: readonly string[];
   readonly text: readonly string[];
@@ -52,7 +61,7 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .option('-c, --collection <name>', 'target table or collection (default: the file name)')
     .option(
       '--create',
-      'unless it exists, create a table for CSV, Parquet and Arrow, or a document collection for JSON',
+      'unless it exists, create a table for CSV, workbooks, Parquet and Arrow, or a document collection for JSON',
       false,
     )
     .option('--documents', 'with --create: create a document collection for any format', false)
@@ -77,7 +86,7 @@ export const setupImport: Setup = (command, terminal, fail) => {
     )
     .option(
       '--encoding <name>',
-      'character encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)',
+      'character encoding, such as windows-1252 (default: that of a byte order mark, or UTF-8)',
     )
     .option(
       '--keep-extended-json',
@@ -101,11 +110,38 @@ export const setupImport: Setup = (command, terminal, fail) => {
     .option('--pad-rows', 'CSV: fill rows that have too few cells with nulls', false)
     .option(
       '--delimiter <character>',
-      'CSV: field delimiter (default: detected from the first line)',
+      'CSV: field delimiter (default: detected from the first rows)',
       delimiter,
     )
     .option('--quotes', 'CSV: cells may be enclosed in quotes (default, except for .tsv files)')
     .option('--no-quotes', 'CSV: quotes are part of the text')
+    .option('--skip <lines>', 'CSV: number of lines above the header, such as a title', count)
+    .option(
+      '--header',
+      'CSV: the first row has the names of the columns, even if it looks like data',
+    )
+    .option('--no-header', 'CSV: the first row is data')
+    .option('--totals', 'CSV: skip the last row, which has sums')
+    .option('--no-totals', 'CSV: the last row is data, even if it looks like sums')
+    .option('--keep-empty-rows', 'CSV: load a row of empty cells as nulls, instead of skipping it')
+    .addOption(
+      new Option(
+        '--date-order <order>',
+        'order of day, month and year, for a column that leaves it open',
+      ).choices(dateOrders),
+    )
+    .addOption(
+      new Option('--decimal <mark>', 'decimal mark, for a column that leaves it open').choices([
+        'point',
+        'comma',
+      ]),
+    )
+    .addOption(
+      new Option(
+        '--formula-guard <action>',
+        'CSV: what to do with the apostrophes that an export puts before formulas',
+      ).choices(['undo', 'keep']),
+    )
     .option('--resume', 'resume an interrupted import of this file', false)
     .option('--restart', 'start an interrupted import of this file from the beginning', false)
     .option('--errors-max <count>', 'maximum number of failed records to show', wholeNumber, 20)
@@ -124,18 +160,19 @@ export const setupImport: Setup = (command, terminal, fail) => {
       const client = connect({ ...flags, url: flags.url ?? url, namespace }, terminal);
       try {
         const choices = { ...given, collection: await collectionNamed(client, given.collection) };
-        const isNew =
-          flags.create && (await createIfAbsent(client, file, { choices, flags }, terminal));
+        const created = flags.create
+          ? await createIfAbsent(client, file, { choices, flags }, terminal)
+          : undefined;
         let code: number = exitCodes.failed;
         try {
           code = report(
-            await runImport(client, file, { choices, before }, terminal),
+            await runImport(client, file, { choices, before, opened: created?.opened }, terminal),
             flags,
             terminal,
           );
         } finally {
           // An import that can be resumed still needs its target.
-          if (isNew && code !== exitCodes.ok && readState(file) === undefined)
+          if (created && code !== exitCodes.ok && readState(file) === undefined)
             await dropIfEmpty(client, choices.collection, terminal);
         }
         fail(code);
@@ -146,6 +183,7 @@ export const setupImport: Setup = (command, terminal, fail) => {
 };
 
 const helpText = `
+The options for CSV also apply to workbooks. An ambiguous file is refused with the option that settles it.
 Invalid records are reported by line number, and the remaining records are loaded. Use --resume to
 continue an interrupted import; every record is stored exactly once.
 
@@ -161,6 +199,10 @@ function wholeNumber(text: string): number {
   return Number(text);
 }
 
+function count(text: string): number {
+  return text === '0' ? 0 : wholeNumber(text);
+}
+
 function collect(text: string, before: readonly string[]): string[] {
   return [...before, text];
 }
@@ -174,6 +216,7 @@ function delimiter(text: string): string {
 interface Plan {
   readonly choices: SavedImportOptions;
   readonly before: ImportState<SavedImportOptions> | undefined;
+  readonly opened: OpenSheet | undefined;
 }
 
 async function runImport(
@@ -227,11 +270,15 @@ function stateOf(file: string, flags: ImportFlags): ImportState<SavedImportOptio
     );
   }
   if (state === undefined) throw refuse(`no import of ${file} was interrupted; omit --resume`);
+  if (state.version !== stateVersion)
+    throw refuse(
+      `another version of ThemisDB began the import of ${file}; resume it with that version, or empty the collection and start over with --restart`,
+    );
   if (!isSameFile(file, state))
     throw refuse(`${file} has changed since its import was interrupted; start over with --restart`);
   if (state.isUncertain && Date.now() - state.savedMs > idempotencyRetentionMs)
     throw refuse(
-      `the import of ${file} was interrupted more than a day ago, so the server no longer knows which records it stored from line ${state.next.line} on; empty the collection and start over with --restart`,
+      `the import of ${file} was interrupted more than a day ago, so the server no longer knows which records it stored after the first ${state.done}; empty the collection and start over with --restart`,
     );
   return state;
 }
@@ -244,7 +291,7 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
   const format = isFolder(file) ? 'parquet' : (flags.format ?? formatOfName(file));
   if (format === undefined)
     throw refuse(
-      `cannot infer the format from the name ${file}; specify --format csv, json, jsonl, parquet or arrow`,
+      `cannot infer the format from the name ${file}; specify --format csv, json, jsonl, xlsx, parquet or arrow`,
     );
   if (isColumnar(format) && /\.gz$/i.test(file))
     throw refuse(`decompress ${file} before importing it`);
@@ -268,8 +315,15 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
     quotes: flags.quotes,
     nulls: flags.null,
     strings: flags.strings,
-    padsRows: flags.padRows,
-    keepsExtendedJson: flags.keepExtendedJson,
+    skip: flags.skip,
+    header: flags.header,
+    totals: flags.totals,
+    dateOrder: flags.dateOrder,
+    decimal: flags.decimal,
+    formulaGuard: flags.formulaGuard,
+    keepEmptyRows: flags.keepEmptyRows,
+    padRows: flags.padRows,
+    keepExtendedJson: flags.keepExtendedJson,
     columnTypes: { number: flags.number, text: flags.text },
     key: flags.key,
     chunkBytes: flags.chunk,
@@ -278,32 +332,32 @@ function choicesOf(file: string, flags: ImportFlags, terminal: Terminal): SavedI
   };
 }
 
-/** Returns whether it has created the target. */
+/** Returns undefined if the target exists already. */
 async function createIfAbsent(
   client: ThemisClient,
   file: string,
   { choices, flags }: { readonly choices: SavedImportOptions; readonly flags: ImportFlags },
   terminal: Terminal,
-): Promise<boolean> {
+): Promise<{ readonly opened?: OpenSheet | undefined } | undefined> {
   const { collection: name, format } = choices;
   const { shardKey } = flags;
   const existing = (await client.collections()).find((each) => each.name === name);
   if (existing !== undefined) {
-    if (shardKey === undefined || existing.shardKey === shardKey) return false;
+    if (shardKey === undefined || existing.shardKey === shardKey) return undefined;
     throw refuse(`${name} exists already, and its shard key is not ${shardKey}`);
   }
   if (flags.documents || format === 'json' || format === 'jsonl') {
     const spec = { name, ...(shardKey !== undefined && { shardKey }) };
     await client.createCollection(spec, { ifNotExists: true });
-    return true;
+    return {};
   }
   // Only a new table needs the keywords of SQL, which take time to load.
   const { tableFor } = await import('../input/new-table.ts');
-  const { definition, notes } = await tableFor(file, choices, shardKey);
+  const { definition, notes, opened } = await tableFor(file, choices, shardKey);
   await client.sql(definition);
   (flags.json ? terminal.stderr : terminal.stdout).write(`${definition}\n`);
   for (const note of notes) terminal.stderr.write(`${note}\n`);
-  return true;
+  return { opened };
 }
 
 /** An empty table would keep the next attempt from creating one with other columns. */

@@ -276,7 +276,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
     rebalance: {
       signs: true,
       usage: 'rebalance [action]',
-      description: 'Move token ranges between shards without downtime.',
+      description: 'Move token ranges, tenants or tables between shards without downtime.',
       load: async () => (await import('./rebalance.ts')).setupRebalance,
     },
     'rebalance-status': {
@@ -291,7 +291,7 @@ export const commandGroups: Readonly<Record<string, Readonly<Record<string, Comm
     },
     colocate: {
       usage: 'colocate <namespace>',
-      description: 'Keep all data of a new namespace on one shard.',
+      description: 'Keep all data of a namespace on one shard.',
       load: async () => (await import('./alter.ts')).setupColocate,
     },
     upgrade: {

@@ -9,6 +9,7 @@ import type { SqlLogin } from '../shell/sql-connection.ts';
 import { sqlLoginOf } from '../shell/sql-login.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Setup } from './index.ts';
+import { dataStream } from '../clean-output.ts';
 
 interface McpFlags extends ConnectionFlags {
   readonly data?: string;
@@ -44,9 +45,9 @@ Examples:
       // A wrong role or namespace fails here, where its user sees the message.
       await database.read('SELECT', [], new AbortController().signal);
 
-      const { stdin, stdout, stderr } = terminal;
+      const { stdin, stderr } = terminal;
       const server = serveStdio(() => makeMcpServer(database, flags.allowWrites), {
-        transport: new StdioServerTransport(stdin as Readable, stdout as Writable),
+        transport: new StdioServerTransport(stdin as Readable, dataStream(terminal) as Writable),
         onerror: (error) => void stderr.write(`${error.message}\n`),
       });
       let release = (): void => undefined;

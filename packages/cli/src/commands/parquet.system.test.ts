@@ -79,6 +79,11 @@ duckdb.sql("""copy (select i id, (i / 8)::decimal(18, 3) price, date '2020-01-01
   timestamp '2020-01-01' + to_microseconds(i) created, [i, null] items, 'n' || i note from range(5000) t(i)) to 'duck.parquet' (row_group_size 2048)""")
 duckdb.sql("""copy (select map {'a': 1} m, '{"a": [1]}'::json j, 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'::uuid u, 'infinity'::date d) to 'logical.parquet'""")
 duckdb.sql("copy (select interval 1 month span) to 'interval.parquet'")
+duckdb.sql("copy (select {'a': 1}::variant payload) to 'variant.parquet'")
+none = t.select(["id", "price", "nested"]).slice(0, 0)
+pq.write_table(none, "rowless.parquet")
+pa.ipc.new_file("rowless.arrow", none.schema).close()
+pq.write_table(pa.table({"day": ["04/03/2024", "23/11/2024"]}), "days.parquet")
 `;
 
 describe(
@@ -153,6 +158,21 @@ pq.write_table(table.replace_schema_metadata({"geo": json.dumps({"columns": colu
         'id bigint, price numeric(18, 3), shipped date, token uuid, created timestamp, items bigint[], note text, PRIMARY KEY (id)',
       );
       expect(await typesOf('folder', '-c', 'parts')).toBe('year bigint, city text, id bigint');
+    });
+
+    test.each(['parquet', 'arrow'])('a %s file without rows makes its table', async (ending) => {
+      const flags = ['-c', `rowless_${ending}`, '--create'];
+      const { out, err } = await cli.run(['import', pathOf(`rowless.${ending}`), ...flags]);
+      expect(out, err).toMatch(/id bigint,\s+price numeric\(10, 2\),\s+nested jsonb[^]*0 records/);
+    });
+
+    test('the order of dates in a column of text is decided once', async () => {
+      await client.sql('CREATE TABLE days (day date)');
+      await cli.run(['import', pathOf('days.parquet')]);
+      expect((await client.sql('SELECT day::text FROM days ORDER BY 1')).rows).toEqual([
+        { day: '2024-03-04' },
+        { day: '2024-11-23' },
+      ]);
     });
 
     test('--create finds types that hold the values of all files of a folder', async () => {
@@ -283,6 +303,7 @@ print(pq.read_table("empty.parquet").schema.types[0])`);
     test.each([
       ['nanos.parquet', 'line 1: INVALID_FIELD: column "instant": the value has nanoseconds'],
       ['interval.parquet', 'column span'],
+      ['variant.parquet', 'column payload has the Parquet type VARIANT'],
       ['impala.parquet', 'INT96'],
       ['compressed.arrow', 'without compression'],
     ])('%s is refused rather than changed', async (file, message) => {

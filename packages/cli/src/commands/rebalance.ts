@@ -1,5 +1,6 @@
 import { InvalidArgumentError, Option } from 'commander';
 import type { ThemisClient } from '@themisdb/client';
+import { defaultNamespace } from '@themisdb/protocol';
 import { balanceText, type Balance } from '../balance/balance-text.ts';
 import { balancePath as path, reportBalanced, untilBalanced } from '../balance/until-balanced.ts';
 import { connect } from '../connection.ts';
@@ -11,13 +12,17 @@ interface Flags {
   readonly from?: string;
   readonly to?: string;
   readonly tokenRange?: readonly [first: string, last: string];
+  readonly namespace?: string;
+  readonly table?: string;
+  readonly shardKey?: string;
   readonly maxTransferRate?: number;
   readonly dryRun: boolean;
   readonly wait: boolean;
 }
 
 const verbs = ['pause', 'resume', 'cancel', 'undo'];
-const actions = ['start', 'split', 'merge', 'throttle', ...verbs];
+const tableVerbs = ['divide', 'gather'];
+const actions = ['start', 'split', 'merge', ...tableVerbs, 'throttle', ...verbs];
 
 export const setupRebalance: Setup = (command, terminal) => {
   withUrl(command)
@@ -28,6 +33,12 @@ export const setupRebalance: Setup = (command, terminal) => {
       'move only this range of ring tokens (key hashes), such as 0x0000:0x1FFF',
       tokenRange,
     )
+    .option('--shard-key <value>', 'move the rows with this shard key value to the --to shard')
+    .option(
+      '--namespace <name>',
+      'the namespace of --table, or a co-located namespace to move to the --to shard',
+    )
+    .option('--table <name>', 'the table to divide or gather')
     .option('--max-transfer-rate <rate>', 'transfer rate limit (default: 100MB/s)', bytesPerSecond)
     .addOption(
       new Option(
@@ -47,9 +58,11 @@ Without an action, token ranges are moved until all shards own about the same sh
 Actions:
   split          Move half of the --from shard to the --to shard. Without --to, an empty or new shard is used.
   merge          Move all of the --from shard to the --to shard.
+  divide         Spread the rows of a whole --table over all shards.
+  gather         Make a --table whole. Without --table, move all collections of the --namespace to one shard.
   pause, resume  Suspend or continue the running job.
   throttle       Change the rate limit of the running job to --max-transfer-rate.
-  cancel         Stop the running job. Ranges that have already moved stay where they are.
+  cancel         Stop the running job. Ranges that have already moved stay where they are, but a table returns.
   undo           Reverse the last job.
 
 If you press Ctrl-C while the command is waiting, the job continues in the background.
@@ -58,7 +71,9 @@ Examples:
   $ npx themisdb rebalance --dry-run
   $ npx themisdb rebalance --max-transfer-rate=50MB/s --wait
   $ npx themisdb rebalance --from=shard-001 --to=shard-002 --token-range=0x0000:0x1FFF
-  $ npx themisdb rebalance split --from=shard-001 --to=shard-003`,
+  $ npx themisdb rebalance split --from=shard-001 --to=shard-003
+  $ npx themisdb rebalance --namespace=acme --to=shard-002
+  $ npx themisdb rebalance divide --table=events --wait`,
     )
     .action(async (action: string | undefined, flags: Flags) => {
       const verb = action ?? 'start';
@@ -76,6 +91,21 @@ Examples:
         command.error('error: throttle needs --max-transfer-rate');
       if (verb !== 'start' && flags.tokenRange !== undefined)
         command.error(`error: ${verb} takes no --token-range; omit ${verb} to move this range`);
+      const movesTables = tableVerbs.includes(verb);
+      if (movesTables && (flags.from ?? flags.to ?? flags.shardKey) !== undefined)
+        command.error(
+          `error: ${verb} chooses the shards itself; name only --namespace and --table`,
+        );
+      if (verb === 'divide' && flags.table === undefined)
+        command.error('error: divide needs --table');
+      if (verb === 'gather' && (flags.table ?? flags.namespace) === undefined)
+        command.error('error: gather needs --table or --namespace');
+      if (!movesTables && flags.table !== undefined)
+        command.error('error: only divide and gather take --table');
+      if (!movesTables && verb !== 'start' && (flags.namespace ?? flags.shardKey) !== undefined)
+        command.error(
+          `error: ${verb} takes neither --namespace nor --shard-key; omit ${verb} to move a tenant`,
+        );
       const client = connect(flags.url === undefined ? {} : { url: flags.url }, terminal);
       try {
         const balance = await act(client, verb, flags);
@@ -118,9 +148,16 @@ function act(client: ThemisClient, verb: string, flags: Flags): Promise<Balance>
     return client.request('POST', `${path}/throttle`, {
       json: { bytes_per_second: maxTransferRate },
     });
+  const { namespace, table, shardKey } = flags;
+  if (tableVerbs.includes(verb))
+    return client.request('POST', `/api/v1/reshard/${verb}`, {
+      json: { namespace: namespace ?? defaultNamespace, table, bytes_per_second: maxTransferRate },
+    });
   const shared = { from, to, bytes_per_second: maxTransferRate, dry_run: dryRun };
   if (verb !== 'start') return client.request('POST', `/api/v1/reshard/${verb}`, { json: shared });
-  return client.request('POST', path, { json: { ...shared, first: range?.[0], last: range?.[1] } });
+  return client.request('POST', path, {
+    json: { ...shared, first: range?.[0], last: range?.[1], namespace, shard_key: shardKey },
+  });
 }
 
 function tokenRange(text: string): readonly [string, string] {

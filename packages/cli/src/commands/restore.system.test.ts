@@ -64,7 +64,7 @@ test('a dropped collection is restored with the writes that preceded the drop', 
   expect((await run('restore --collection orders')).err).toContain('COLLECTION_EXISTS');
   await client.collection('orders').drop();
 
-  const [, before] = /restore it with --to (\S+Z)/.exec(
+  const [, before] = /restore it as of (\S+Z)/.exec(
     (await run('restore --collection orders')).err,
   )!;
   const { out, err } = await run(`restore --collection orders --to ${before}`);
@@ -97,19 +97,20 @@ test('a dropped collection is restored with the writes that preceded the drop', 
   expect((await run('restore --all')).err).toContain('only into an empty cluster');
 });
 
-test('if restored rows violate a foreign key, the warning has the statement that adds it', async () => {
+test('a foreign key that restored rows violate stays, as NOT VALID', async () => {
   const sql = async (script: string): Promise<void> => {
     for (const text of script.split(';')) await client.sql(text);
   };
   await sql(`CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE c (a int REFERENCES p, b int REFERENCES p);
     INSERT INTO p VALUES (1), (2); INSERT INTO c VALUES (1, 2)`);
+  const before = new Date(Date.now() + 1).toISOString();
   const { id } = await client.backup();
   await expect.poll(async () => (await client.backupJob(id)).state, patiently).toBe('done');
   await sql('DROP TABLE c; DELETE FROM p WHERE id = 2');
-  const [, before] = /--to (\S+Z)/.exec((await run('restore --collection c')).err)!;
   const { err } = await run(`restore --collection c --to ${before}`);
   await expect(sql('INSERT INTO c VALUES (3, 1)')).rejects.toThrow('c_a_fkey');
-  await sql(`INSERT INTO p VALUES (2); ${/to add it, run: (.*)/.exec(err)![1]}`);
+  expect(err).toContain('column b as NOT VALID');
+  await expect(sql('ALTER TABLE c VALIDATE CONSTRAINT c_b_fkey')).rejects.toThrow('c_b_fkey');
   await expect(sql('INSERT INTO c VALUES (1, 3)')).rejects.toThrow('c_b_fkey');
 });
 

@@ -134,7 +134,7 @@ async function restoreIntoFolder(
     },
   );
   progress.end();
-  for (const warning of [...(plan?.warnings ?? []), ...warnings]) note(`warning: ${warning}`);
+  for (const warning of warnings) note(`warning: ${warning}`);
   report(terminal, { name: flags.data, count, timeMs: plan?.timeMs });
 }
 

@@ -85,6 +85,9 @@ test('scale adds nodes as they start, and removes them', needsLinux, async () =>
     out: expect.stringContaining('members are 1, 2, 3.'),
   });
   expect((await scale('4', '--shrink-only')).out).toBe('The members are 1, 2, 3.\n');
+  await servers.pop()!.stop({ graceMs: 1000 });
+  expect(await scale('3', '--shrink-only', '--timeout', '1')).toMatchObject({ code: 1 });
+  await start(3);
   expect((await scale('2')).out).toBe(
     'Node 3 was removed, and can be stopped.\nThe members are 1, 2.\n',
   );

@@ -3,7 +3,7 @@ import { hasCode, isThemisError } from '@themisdb/base';
 import type { ThemisClient } from '@themisdb/client';
 import { themisError } from '@themisdb/protocol';
 import { discoveredAddress, loadConfig, type ServerConfig } from '@themisdb/server';
-import { changeMembers, membersOf } from '../balance/add-node.ts';
+import { changeMembers, membersOf, topologyOf } from '../balance/add-node.ts';
 import { withClient } from '../connection.ts';
 import type { Terminal } from '../terminal.ts';
 import { whole } from '../whole-number.ts';
@@ -21,7 +21,11 @@ const nodesMax = 1000;
 export const setupScale: Setup = (command, terminal) => {
   command
     .requiredOption('--config <file>', 'configuration file of the nodes, with cluster.hostPattern')
-    .option('--shrink-only', 'remove surplus nodes, but do not add missing ones', false)
+    .option(
+      '--shrink-only',
+      'remove surplus nodes, but do not add missing ones; fails while another member is down',
+      false,
+    )
     .option(
       '--timeout <seconds>',
       'how long to wait for the cluster, or for a new node, to start',
@@ -67,6 +71,14 @@ async function scale(
     await client.request('GET', '/api/v1/shards');
     return membersOf(client);
   });
+  // Kubernetes would restart the next pod although another is down, and so take the majority away.
+  if (shrinkOnly)
+    await retrying(timeout, terminal, () =>
+      mustBeUp(
+        client,
+        members.filter((id) => id <= count),
+      ),
+    );
   for (let id = 1; id <= count && !shrinkOnly; id++) {
     if (members.includes(id)) continue;
     await retrying(timeout, terminal, async () => {
@@ -83,6 +95,15 @@ async function scale(
   }
   const final = await retrying(timeout, terminal, () => membersOf(client));
   terminal.stdout.write(`The members are ${final.toSorted((a, b) => a - b).join(', ')}.\n`);
+}
+
+async function mustBeUp(client: ThemisClient, ids: readonly number[]): Promise<void> {
+  const { nodes } = await topologyOf(client);
+  const down = ids.find((id) => !nodes.some((node) => node.id === id && node.is_reachable));
+  if (down === undefined) return;
+  throw themisError('MEMBER_CHANGE_REFUSED', {
+    message: `node ${down} is down, so stopping another could take the majority away; start it first`,
+  });
 }
 
 /** The errors that are expected while nodes start or restart. */

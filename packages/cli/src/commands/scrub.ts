@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { IncidentsBody } from '@themisdb/protocol';
+import { damageFindings, type IncidentsBody } from '@themisdb/protocol';
 import { withClient } from '../connection.ts';
-import { damageFindings, findingText } from '../doctor/incidents.ts';
+import { findingText } from '../doctor/examine.ts';
 import { plural } from '../render/words.ts';
 import { exitCodes } from '../terminal.ts';
 import type { Setup } from './index.ts';

@@ -89,8 +89,14 @@ describe('themisdb secure', () => {
     const revoked = await themis('revoke', 'shop/node1', '--reason', 'stolen');
     expect(revoked).toBe('shop/node1 is revoked and can no longer be used to connect\n');
     await until(async () => /1 +not reachable[^]*leader/.test(await themis('topology')));
-    await until(async () => (await themis('audit', 'show')).includes('CERTIFICATE_REVOKED'));
-    expect(await themis('audit', 'show')).toMatch(
+    // The revoked node does not hand out its log, so the result is incomplete.
+    const audit = (): Promise<string> =>
+      themis('audit', 'show').then(
+        () => 'complete',
+        ({ code, stdout }: { code: number; stdout: string }) => (code === 3 ? stdout : 'failed'),
+      );
+    await until(async () => (await audit()).includes('CERTIFICATE_REVOKED'));
+    expect(await audit()).toMatch(
       /"CERTIFICATE_REVOKED","who":"operator admin".*"reason":"stolen"/,
     );
     expect(await themis('crl', 'shop')).toContain('revoked certificates: 1');

@@ -38,9 +38,9 @@ Exits with 1 if a node does not respond or a shard could not be measured.`,
 /** Formats the tables of collections, indexes, shards and nodes, and leaves out the empty ones. */
 export function sizesText({ collections, shards, nodes }: SizesBody): string {
   const indexes = collections.flatMap((collection) =>
-    collection.indexes.map(({ name, bytes, memory_bytes }) => [
-      `${collection.namespace}/${collection.name}`,
-      name,
+    collection.indexes.map(({ name, sql_name, bytes, memory_bytes }) => [
+      `${collection.namespace}/${collection.sql_name ?? collection.name}`,
+      sql_name ?? name,
       byteSize(bytes),
       byteSize(memory_bytes),
     ]),
@@ -68,7 +68,7 @@ export function sizesText({ collections, shards, nodes }: SizesBody): string {
 }
 
 function collectionRow(size: CollectionSize): string[] {
-  const { namespace, name, rows, data_bytes, history_bytes } = size;
+  const { namespace, sql_name: name = size.name, rows, data_bytes, history_bytes } = size;
   const total = totalBytes(size);
   const bytes = [data_bytes, history_bytes, total - data_bytes - history_bytes, total];
   return [`${namespace}/${name}`, rows.toLocaleString('en'), ...bytes.map(byteSize)];

@@ -100,7 +100,7 @@ function processesNote({ sessionProcesses: count }: RunningServer): string {
 
 /** Whether the server was started by this repository's `npm start`, where `npm run demo` is available. */
 function isRepository({ variables }: Terminal): boolean {
-  return variables['npm_package_name'] === 'themisdb-workspace';
+  return variables['npm_package_name'] === 'themisdb';
 }
 
 /** Starts the server. If the data folder is locked, the error names the process that holds the lock. */

@@ -101,10 +101,7 @@ export function show(
   body: Pick<StatementsBody, 'unreachable'>,
   text: string,
 ): void {
-  // Names in a statement come from other users, and must not reach the terminal as control sequences.
-  terminal.stdout.write(
-    json ? `${JSON.stringify(body)}\n` : text.replaceAll(/[^\P{Cc}\n]/gu, '\uFFFD'),
-  );
+  terminal.stdout.write(json ? `${JSON.stringify(body)}\n` : text);
   for (const id of body.unreachable) terminal.stderr.write(`node ${id} did not respond\n`);
   if (body.unreachable.length > 0) fail(exitCodes.failed);
 }

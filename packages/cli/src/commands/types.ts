@@ -2,6 +2,7 @@ import { connect, withConnection, type ConnectionFlags } from '../connection.ts'
 import { fileTarget, streamTarget } from '../output/target.ts';
 import { typeDeclarations } from '../types/type-declarations.ts';
 import type { Setup } from './index.ts';
+import { dataStream } from '../clean-output.ts';
 
 interface TypesFlags extends ConnectionFlags {
   readonly output?: string;
@@ -25,7 +26,7 @@ Examples:
         const text = typeDeclarations(await client.collections());
         const { output } = flags;
         const target =
-          output === undefined ? streamTarget(terminal.stdout) : await fileTarget(output);
+          output === undefined ? streamTarget(dataStream(terminal)) : await fileTarget(output);
         await target.write(text);
         await target.finish();
       } finally {

@@ -18,7 +18,7 @@ type Edits = readonly (readonly [
 
 const versions = (oldest: number, newest: number): Edits[number] => [
   'base/dist/cluster-version.js',
-  'oldest: 1, newest: 1',
+  'oldest: 2, newest: 2',
   `oldest: ${oldest}, newest: ${newest}`,
 ];
 
@@ -27,15 +27,14 @@ const previousEdits: Edits = [
   ['storage/dist/format/command.js', 'deletePrefix: 5,', ''],
   gateDeletePrefix(),
 ];
-/** The release after it, which introduces that command with cluster version 2. */
-const currentEdits: Edits = [versions(1, 2), gateDeletePrefix()];
-const futureEdits: Edits = [versions(3, 4)];
+/** The release after it, which introduces that command with cluster version 3. */
+const currentEdits: Edits = [versions(2, 3), gateDeletePrefix()];
 
 function gateDeletePrefix(): Edits[number] {
   return [
     'storage/dist/participant/schema-writer.js',
     'command.deletePrefix(prefix);',
-    `if (mayUse(this.#context.env, { introducedIn: 2 })) command.deletePrefix(prefix);
+    `if (mayUse(this.#context.env, { introducedIn: 3 })) command.deletePrefix(prefix);
      else command.deleteRange(prefix, endOfPrefix(prefix));`,
     "import { mayUse, prefixEnd as endOfPrefix } from '@themisdb/base';",
   ];
@@ -91,7 +90,7 @@ describe('a rolling upgrade under load', () => {
     },
     transfer: () =>
       client.query('FOR a IN accounts UPDATE a WITH { n: a.n + 1 } IN accounts').all(),
-    // Cluster version 2 drops the index of a collection with a log command that version 1 lacks.
+    // Cluster version 3 drops the index of a collection with a log command that version 2 lacks.
     async drop(n) {
       const scratch = await client.createCollection({
         name: `scratch${n}`,
@@ -152,7 +151,7 @@ describe('a rolling upgrade under load', () => {
     for (const node of nodes.slice(0, 2)) await restart(node, current);
     await expect
       .poll(() => outputOf('upgrade'), patiently)
-      .toContain('version is 1. 2 of 3 nodes run the new release.');
+      .toContain('version is 2. 2 of 3 nodes run the new release.');
     await expect
       .poll(() => outputOf('upgrade', 'finalize'), patiently)
       .toMatch(/UPGRADE_REFUSED: node 3 runs .* upgrade it first/);
@@ -171,15 +170,12 @@ describe('a rolling upgrade under load', () => {
     await expect
       .poll(() => outputOf('upgrade', 'finalize'), patiently)
       .toContain('node 3 does not respond');
-    node.start(edited(futureEdits));
-    await node.untilEnd();
-    await until(() => /cluster version 1, but .* supports cluster versions 3 to 4/.test(node.log));
     node.start(current);
     await node.untilReady();
     await expect
       .poll(() => outputOf('upgrade', 'finalize'), patiently)
-      .toContain('The cluster version is 2.\n');
-    await until(() => nodes.every((each) => activeVersion(each) === 2));
+      .toContain('The cluster version is 3.\n');
+    await until(() => nodes.every((each) => activeVersion(each) === 3));
     await expectProgress();
   });
 
@@ -197,9 +193,9 @@ describe('a rolling upgrade under load', () => {
     await node.stop();
     node.start(previous);
     await node.untilEnd();
-    await until(() => /cluster version 2, but .* supports cluster versions 1 to 1/.test(node.log));
+    await until(() => /cluster version 3, but .* supports cluster versions 2 to 2/.test(node.log));
     rmSync(node.dataFolder, { recursive: true });
     node.start(previous);
-    await until(() => node.log.includes('cluster versions 2 to 2 there, 1 to 1 here'));
+    await until(() => node.log.includes('cluster versions 3 to 3 there, 2 to 2 here'));
   });
 });

@@ -32,8 +32,8 @@ export const setupVerifyShards: Setup = (command, terminal, fail) => {
       'after',
       `
 Each node reads all of its data while it continues to serve requests. The checksums of two replicas can be
-compared only if both were read at the same log position, so concurrent writes may prevent that comparison.
-The exit code is 1 if a check fails.
+compared only if no write came between their readings, so a busy shard may be listed as "not compared".
+The exit code is 1 if a check fails, and otherwise 3 if a shard was not compared.
 Unique indexes and foreign keys are also checked, across all shards.`,
     )
     .action(async (flags: { readonly url?: string }) => {
@@ -42,6 +42,7 @@ Unique indexes and foreign keys are also checked, across all shards.`,
         const { nodes } = await first.request<Topology>('GET', '/api/admin/cluster');
         const own = urlOf(flags, terminal).split(',')[0]!;
         const token = tokenFor([own], terminal);
+        const unchecked: number[] = [];
         const results = await Promise.all(
           nodesWithReplicas(nodes).map(async ({ id, url = own }) => {
             const client = new ThemisClient({
@@ -54,7 +55,7 @@ Unique indexes and foreign keys are also checked, across all shards.`,
               return await client.request<CheckedNode>('POST', '/api/admin/verify');
             } catch (error) {
               terminal.stderr.write(`node ${id} was not checked: ${(error as Error).message}\n`);
-              fail(exitCodes.failed);
+              unchecked.push(id);
               return { node: id, shards: [] };
             } finally {
               await client.close();
@@ -64,7 +65,13 @@ Unique indexes and foreign keys are also checked, across all shards.`,
         terminal.stdout.write(table(results));
         const problems = [...problemsIn(results), ...(await brokenConstraints(first))];
         for (const problem of problems) terminal.stderr.write(`${problem}\n`);
-        if (problems.length > 0) fail(exitCodes.failed);
+        const uncompared = uncomparedShards(results);
+        for (const shard of uncompared)
+          terminal.stderr.write(
+            `${shard} was written during the check, so its replicas were not compared\n`,
+          );
+        if (problems.length > 0 || unchecked.length > 0) fail(exitCodes.failed);
+        else if (uncompared.size > 0) fail(exitCodes.incomplete);
       } finally {
         await first.close();
       }
@@ -88,10 +95,26 @@ function nodesWithReplicas(nodes: Topology['nodes']): Topology['nodes'] {
   return nodes.filter(({ id }) => holding.has(id));
 }
 
+/** Equal checksums prove that replicas agree. Different ones prove nothing, unless their log positions are equal. */
+function uncomparedShards(results: readonly CheckedNode[]): ReadonlySet<string> {
+  const all = results.flatMap(({ shards }) => shards);
+  const uncompared = all.filter((one) =>
+    all.some(
+      (other) =>
+        other.shard_id === one.shard_id &&
+        other.checksum !== one.checksum &&
+        other.applied_index !== one.applied_index,
+    ),
+  );
+  return new Set(uncompared.map(({ shard_id }) => shard_id));
+}
+
 function table(results: readonly CheckedNode[]): string {
+  const uncompared = uncomparedShards(results);
   const rows = results.flatMap(({ node, shards }) =>
     shards.map(({ shard_id, applied_index, records, entries, checksum, faults }) => {
-      const state = faults.length === 0 ? 'sound' : `${faults.length} faults`;
+      const verdict = uncompared.has(shard_id) ? 'not compared' : 'sound';
+      const state = faults.length === 0 ? verdict : `${faults.length} faults`;
       const numbers = [applied_index, records, entries].map((value) => value.toLocaleString('en'));
       return [shard_id, String(node), ...numbers, checksum, state];
     }),

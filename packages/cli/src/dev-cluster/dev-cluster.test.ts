@@ -42,8 +42,10 @@ test('log lines are readable and contain no control characters', () => {
     level: 'warn',
     message: 'peer is down',
   });
-  expect(readableLine(line)).toBe('03:04:05.678 WARN peer is down  shard=1  reason=a·[31mb');
-  expect(readableLine('plain\u0007')).toBe('plain·');
+  expect(withPrefix('n1 |', readableLine(line))).toBe(
+    'n1 | 03:04:05.678 WARN peer is down  shard=1  reason=a\\u001b[31mb\n',
+  );
+  expect(readableLine('plain')).toBe('plain');
   expect(withPrefix('n2 |', 'a\nb')).toBe('n2 | a\nn2 | b\n');
   expect(prefixOf(2, { hasColor: false })).toBe('n2 |');
   expect(prefixOf(2, { hasColor: true })).toBe('\u001b[33mn2 |\u001b[0m');

@@ -7,6 +7,7 @@ import { adminFolder, writeConfigFiles, type DevClusterOptions } from './config-
 import { prefixOf, readableLine, withPrefix } from './log-lines.ts';
 import { NodeProcess } from './node-process.ts';
 import { openDistantLink } from './distant-links.ts';
+import { rawStream } from '../clean-output.ts';
 
 const readyWithinMs = 60_000;
 const pollMs = 100;
@@ -36,7 +37,8 @@ export class DevCluster {
     this.#transport = makeTransport({ connectionsMax: 1, tls });
     this.nodes = nodes.map((node) => {
       const prefix = prefixOf(node.id, { hasColor: terminal.hasColor });
-      const print = (text: string): void => this.#print(withPrefix(prefix, text));
+      const print = (text: string): void =>
+        void rawStream(terminal.stdout).write(withPrefix(prefix, text));
       return new NodeProcess({
         node,
         command,

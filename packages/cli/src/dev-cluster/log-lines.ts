@@ -1,3 +1,5 @@
+import { escapeControls } from '@themisdb/base';
+
 /** Cyan, yellow, magenta, green, blue and red, which are distinguishable on dark and light backgrounds. */
 const colors = [36, 33, 35, 32, 34, 31];
 
@@ -13,7 +15,7 @@ export function prefixOf(id: number, { hasColor }: LineStyle): string {
 
 /** A plan or a stack trace has several lines. */
 export function withPrefix(prefix: string, text: string): string {
-  return `${text.replaceAll(/^/gm, `${prefix} `)}\n`;
+  return `${escapeControls(text).replaceAll(/^/gm, `${prefix} `)}\n`;
 }
 
 const hidden: ReadonlySet<string> = new Set(['time', 'level', 'message']);
@@ -21,14 +23,14 @@ const hidden: ReadonlySet<string> = new Set(['time', 'level', 'message']);
 /** Formats a JSON log line for reading: time, level if notable, message and fields. */
 export function readableLine(line: string): string {
   const entry = tryObject(line);
-  if (entry === undefined) return clean(line);
+  if (entry === undefined) return line;
   const { time, level, message } = entry;
   const clock = String(time).slice(11, 23);
   const mark = level === 'info' || level === 'debug' ? '' : `${String(level).toUpperCase()} `;
   const fields = Object.entries(entry)
     .filter(([name]) => !hidden.has(name))
     .map(([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`);
-  return clean([`${clock} ${mark}${String(message)}`, ...fields].join('  '));
+  return [`${clock} ${mark}${String(message)}`, ...fields].join('  ');
 }
 
 function tryObject(line: string): Record<string, unknown> | undefined {
@@ -38,10 +40,4 @@ function tryObject(line: string): Record<string, unknown> | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Replaces control characters, so that logged data cannot inject terminal escape sequences. */
-function clean(text: string): string {
-  // eslint-disable-next-line no-control-regex
-  return text.replaceAll(/[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g, '·');
 }

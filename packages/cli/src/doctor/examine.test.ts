@@ -1,7 +1,8 @@
 import type { ThemisClient } from '@themisdb/client';
+import type { ExaminedTopology as Topology } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import type { Balance } from '../balance/balance-text.ts';
-import { examinationText, examine, type Topology } from './examine.ts';
+import { examinationText, examine } from './examine.ts';
 
 const members = [1, 2, 3].map((id) => ({ id, is_voter: true }));
 const shards = [['all'], []].map((ranges, n) => ({

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { damageFindings, followerFindings, incidentFindings } from './incidents.ts';
+import { damageFindings, followerFindings, incidentFindings } from '@themisdb/protocol';
 
 /** `checkHealth` and `examine` have tests of their own. They report the last three as NodeDown, DiskFilling and CertificateExpiringSoon. */
 const others =

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { isThemisError, prefetch, ThemisError } from '@themisdb/base';
 import { shortenedNames, themisError, type ImportResponse } from '@themisdb/protocol';
 import type { Collection, ImportOptions } from '@themisdb/client';
-import type { Chunk, Place } from './chunk.ts';
-import { removeState, writeState, type ImportState } from './import-state.ts';
-import { openRecords, type ReadOptions } from './records.ts';
+import { chunksOf, type Chunk } from './chunks.ts';
+import { removeState, stateVersion, writeState, type ImportState } from './import-state.ts';
+import { openRecords, type OpenSheet, type ReadOptions } from './records.ts';
 import { parentsFirst } from './parents-first.ts';
 import { stampOf } from './parquet-folder.ts';
 
@@ -15,6 +15,7 @@ export interface SavedImportOptions extends ReadOptions {
   readonly collection: string;
   readonly onDuplicate: NonNullable<ImportOptions['onDuplicate']>;
   readonly errorsMax: number;
+  readonly chunkBytes: number;
 }
 
 export interface ImportWatcher {
@@ -45,6 +46,7 @@ export async function importFile(
   run: {
     readonly choices: SavedImportOptions;
     readonly before: ImportState<SavedImportOptions> | undefined;
+    readonly opened?: OpenSheet | undefined;
     readonly watcher: ImportWatcher;
   },
 ): Promise<ImportResult> {
@@ -56,46 +58,47 @@ export async function importFile(
   const column = shortenedNames([given]).get(given) ?? given;
   const key = info.sql?.primaryKey?.includes(column) === true ? undefined : choices.key;
   const records = parentsFirst(
-    await openRecords(file, { ...choices, key }, info),
+    await openRecords(file, { ...choices, key }, info, run.opened),
     info,
-    choices.chunkBytes,
   );
   const { size, mtimeMs } = stampOf(file);
   const id = before?.id ?? randomUUID();
   const totals = mutable(before?.totals ?? nothing);
-  let next: Place = before?.next ?? records.first;
+  let done = before?.done ?? 0;
   const save = (isUncertain: boolean): void =>
     writeState(file, {
+      version: stateVersion,
       id,
       choices,
       collectionId: info.id,
       fileBytes: size,
       fileMtimeMs: mtimeMs,
-      next,
+      done,
       totals,
       isUncertain,
       savedMs: Date.now(),
     });
-  const { source } = records;
   watcher.started(records.notes, {
     records: totals.lines,
-    fraction: source.fractionAt(next.bytes),
+    fraction: records.fractionAt(done),
   });
   save(true);
   let isSent = false;
   try {
-    for await (const chunk of prefetch(records.read(next))) {
+    const { chunkRecordsMax } = records;
+    const chunks = chunksOf(records.read(), { ...choices, start: done, chunkRecordsMax });
+    for await (const chunk of prefetch(chunks)) {
       isSent = true;
       const response = await send(collection, chunk, {
         ...choices,
         key: records.keyFrom,
-        idempotencyKey: `import ${id} from ${next.bytes}`,
+        idempotencyKey: `import ${id} from ${done}`,
       });
       add(totals, response, chunk, choices.errorsMax);
-      next = chunk.end;
+      done += chunk.lines.length + chunk.refused.length;
       const isStopping = watcher.isStopping();
       save(!isStopping);
-      watcher.progressed(totals.lines, source.fractionAt(next.bytes));
+      watcher.progressed(totals.lines, records.fractionAt(done));
       if (isStopping) return { totals, warnings: records.warnings(), isComplete: false };
     }
   } catch (error) {
@@ -147,7 +150,7 @@ function add(total: Totals, response: ImportResponse, chunk: Chunk, errorsMax: n
   total.ignored += response.ignored;
   total.failed += response.failed + refused;
   if (total.errors.length >= errorsMax) return;
-  const moved = response.errors.map(({ line, error }) => ({ line: chunk.lineOf(line), error }));
+  const moved = response.errors.map(({ line, error }) => ({ line: chunk.lines[line - 1]!, error }));
   const errors = [...moved, ...chunk.refused].sort((a, b) => a.line - b.line);
   total.errors = [...total.errors, ...errors].slice(0, errorsMax);
 }

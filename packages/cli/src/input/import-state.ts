@@ -1,13 +1,16 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { ImportResponse } from '@themisdb/protocol';
-import type { Place } from './chunk.ts';
 import { stampOf } from './parquet-folder.ts';
+
+/** The first checkpoints had no version, and counted bytes instead of records. */
+export const stateVersion = 2;
 
 /**
  * The checkpoint of an import. It is stored next to the input file and removed when the import
  * completes.
  */
 export interface ImportState<Choices> {
+  readonly version?: number;
   /**
    * A unique ID of this import. It is part of each request's idempotency key, so the server can recognize a
    * request that it has already committed.
@@ -19,8 +22,8 @@ export interface ImportState<Choices> {
   /** The file's size and modification time, which detect a changed file. */
   readonly fileBytes: number;
   readonly fileMtimeMs: number;
-  /** Every record before this position is stored or counted as failed. */
-  readonly next: Place;
+  /** So many records are stored or counted as failed. */
+  readonly done: number;
   readonly totals: ImportResponse;
   /** Whether a request may have been sent whose outcome is unknown. */
   readonly isUncertain: boolean;

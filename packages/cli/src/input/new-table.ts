@@ -1,26 +1,32 @@
-import { mustName, shortenedNames, themisError } from '@themisdb/protocol';
+import { type FileColumn } from '@themisdb/files';
+import { parseTableName, shortenedNames, themisError } from '@themisdb/protocol';
 import { quoteIdentifier, toName } from '@themisdb/sql';
-import { csvColumns, isColumnar, type FileColumn, type ReadOptions } from './records.ts';
+import { openForNewTable, type OpenSheet, type ReadOptions } from './records.ts';
 
 export interface NewTable {
   /** A CREATE TABLE statement. */
   readonly definition: string;
   readonly notes: readonly string[];
+  /** Saves the import from surveying the file again. */
+  readonly opened: OpenSheet | undefined;
 }
 
-/** Derives a table from a CSV file, all of which is read for that, or from the schema of a Parquet or Arrow file. */
+/** Derives a table from a CSV file or a workbook, all of which is read for that, or from the schema of a Parquet or Arrow file. */
 export async function tableFor(
   file: string,
   choices: ReadOptions & { readonly collection: string },
   givenShardKey: string | undefined,
 ): Promise<NewTable> {
-  if (toName(choices.collection) !== choices.collection)
+  const table = parseTableName(choices.collection);
+  if (toName(table.name) !== table.name)
     throw refuse(
       `${choices.collection} is longer than the 63 bytes of a table's name; choose another with --collection`,
     );
-  const found = isColumnar(choices.format)
-    ? await (await import('./columnar-chunks.ts')).columnarColumns(file, choices.format)
-    : await csvColumns(file, choices);
+  const opened = await openForNewTable(file, choices);
+  const found =
+    opened === undefined
+      ? await (await import('./columnar-records.ts')).columnarColumns(file, choices.format)
+      : opened.sheet.types();
   const shortened = shortenedNames(found.map(({ name }) => name));
   const nameOf = (heading: string): string => shortened.get(heading) ?? heading;
   const columns = withoutSystemAttributes(found).map((column) => ({
@@ -47,11 +53,14 @@ export async function tableFor(
     const parts = new Set([shardKey ?? key, key]);
     lines.push(`PRIMARY KEY (${[...parts].map(quoteIdentifier).join(', ')})`);
   }
-  const name = quoteIdentifier(mustName(choices.collection, 'collection'));
+  const name = [...(table.schema === 'public' ? [] : [table.schema]), table.name]
+    .map(quoteIdentifier)
+    .join('.');
   const options = shardKey === undefined ? '' : ` WITH (shard_key = ${quoteIdentifier(shardKey)})`;
   return {
     definition: `CREATE TABLE ${name} (\n  ${lines.join(',\n  ')}\n)${options};`,
     notes: columns.flatMap(notesOn),
+    opened,
   };
 }
 

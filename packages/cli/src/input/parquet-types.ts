@@ -3,10 +3,10 @@
 import type { Struct } from './thrift.ts';
 
 const schemaField = 2;
-const element = { type: 1, children: 5, convertedType: 6, logicalType: 10 };
+const element = { type: 1, name: 4, children: 5, convertedType: 6, logicalType: 10 };
 const physical = { int96: 3 };
 const converted = { json: 19, interval: 21 };
-const logical = { json: 12, uuid: 14 };
+const logical = { json: 12, uuid: 14, variant: 16 };
 
 /** Returns the name of an extension type for each leaf of the schema that needs one. */
 export function leafExtensions(footer: Struct): (string | undefined)[] {
@@ -21,6 +21,14 @@ export function leafExtensions(footer: Struct): (string | undefined)[] {
       if (convertedType === converted.interval) return 'parquet.interval';
       return leaf.get(element.type) === physical.int96 ? 'parquet.int96' : undefined;
     });
+}
+
+/** The name of a column of the type VARIANT, which the decoder returns as its binary encoding. */
+export function variantColumn(footer: Struct): string | undefined {
+  const variant = (footer.get(schemaField) as Struct[]).find((each) =>
+    (each.get(element.logicalType) as Struct | undefined)?.has(logical.variant),
+  );
+  return (variant?.get(element.name) as Buffer | undefined)?.toString();
 }
 
 interface GeoColumn {

@@ -3,7 +3,7 @@
 import { open } from 'node:fs/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { ParquetFile, type RecordBatch } from 'parquet-wasm/node';
-import { leafExtensions, shapeExtensions } from './parquet-types.ts';
+import { leafExtensions, shapeExtensions, variantColumn } from './parquet-types.ts';
 import { verifyParquet } from './parquet-checks.ts';
 import { readThrift } from './thrift.ts';
 
@@ -14,6 +14,7 @@ export interface ParquetMessage {
   readonly extensions: readonly (string | undefined)[];
   /** The result of `shapeExtensions`. */
   readonly shapes: ReadonlyMap<string, string>;
+  readonly variant: string | undefined;
 }
 
 const handle = await open(workerData as string);
@@ -43,12 +44,16 @@ const batches = (
   (await file.stream({ batchSize: 4_096, concurrency: 1 })) as ReadableStream<RecordBatch>
 ).getReader();
 
+// A file without rows has no batch, and responds with its schema first.
+const schemas = rowsTotal === 0 ? [file.schema().intoIPCStream()] : [];
+
 parentPort!.on('message', () => {
   void batches.read().then(({ value }) =>
     parentPort!.postMessage({
-      stream: value?.intoIPCStream(),
+      stream: value?.intoIPCStream() ?? schemas.pop(),
       extensions,
       shapes,
+      variant: variantColumn(footer),
       rowsTotal,
     } satisfies ParquetMessage),
   );

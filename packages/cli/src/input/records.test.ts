@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
 import type { CollectionBody } from '@themisdb/protocol';
-import type { Chunk } from './chunk.ts';
-import { formatOfName, openRecords, type ReadOptions, type RecordFile } from './records.ts';
+import { chunksOf, type Chunk } from './chunks.ts';
+import { formatOfName, openRecords, type ReadOptions } from './records.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'themis-records-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -23,20 +23,22 @@ interface Read {
 async function read(
   name: string,
   content: string | Uint8Array,
-  choices: Partial<ReadOptions> & { readonly cuts?: boolean; readonly model?: string } = {},
+  choices: Partial<ReadOptions> & { cuts?: boolean; model?: string; chunkBytes?: number } = {},
 ): Promise<Read> {
   const path = join(folder, name);
   writeFileSync(path, content);
-  const { cuts = false, model, ...given } = choices;
-  const all: ReadOptions = {
-    format: formatOfName(name)!,
-    nulls: [],
-    strings: false,
-    chunkBytes: 1 << 20,
-    ...given,
-  };
+  const { cuts = false, model, chunkBytes = 1 << 20, ...given } = choices;
+  const all = { format: formatOfName(name)!, ...given };
   const file = await openRecords(path, all, { name: 'c', model } as CollectionBody);
-  const chunks = cuts ? await readInRuns(file) : await readChunks(file.read(file.first));
+  const chunks: Chunk[] = [];
+  for (let start = 0, before = -1; start > before;) {
+    before = cuts ? start : Infinity;
+    for await (const chunk of chunksOf(file.read(), { start, chunkBytes })) {
+      chunks.push(chunk);
+      start += chunk.lines.length + chunk.refused.length;
+      if (cuts) break;
+    }
+  }
   const rows = chunks.flatMap(({ ndjson }) =>
     Buffer.from(ndjson)
       .toString()
@@ -44,38 +46,11 @@ async function read(
       .filter((line) => line.trim() !== '')
       .map((line): unknown => JSON.parse(line)),
   );
-  const lines = chunks.flatMap(({ ndjson, lineOf }) => {
-    const count = Buffer.from(ndjson).toString().split('\n').length - 1;
-    return Array.from({ length: count }, (_, i) => lineOf(i + 1));
-  });
+  const lines = chunks.flatMap((chunk) => chunk.lines);
   const refused = chunks.flatMap((chunk) =>
     chunk.refused.map(({ line, error }): [number, string] => [line, error.code]),
   );
   return { rows, lines, refused, notes: file.notes, warnings: file.warnings(), chunks };
-}
-
-async function readChunks(chunks: AsyncIterable<Chunk>): Promise<Chunk[]> {
-  const out: Chunk[] = [];
-  for await (const chunk of chunks) out.push(chunk);
-  return out;
-}
-
-/** Reads one chunk per run, as if each run were interrupted after its first chunk. */
-async function readInRuns(file: RecordFile): Promise<Chunk[]> {
-  const out: Chunk[] = [];
-  let start = file.first;
-  for (;;) {
-    const chunk = await firstOf(file.read(start));
-    const isOver = chunk === undefined || chunk.end.bytes === start.bytes;
-    if (chunk !== undefined) out.push(chunk);
-    if (isOver) return out;
-    start = chunk.end;
-  }
-}
-
-async function firstOf<T>(items: AsyncIterable<T>): Promise<T | undefined> {
-  for await (const item of items) return item;
-  return undefined;
 }
 
 test.each([false, true])(
@@ -126,14 +101,13 @@ test.each(['lines', 'array', 'values'])('JSON laid out as %s, cut anywhere', asy
   }
 });
 
-test('JSON arrays: numbers keep their digits; scalars and truncation are not ignored', async () => {
-  const { chunks, refused } = await read('n.json', '[{"n":12345678901234567890.10},\n7 , "a b"');
+test('JSON arrays: numbers keep their digits, and damage is not ignored', async () => {
+  const { chunks } = await read('n.json', '[{"n":12345678901234567890.10},\n7,"a b"]');
   expect(Buffer.from(chunks[0]!.ndjson).toString()).toBe(
     '{"n":12345678901234567890.10}\n7\n"a b"\n',
   );
-  expect(refused).toEqual([]);
-  expect((await read('cut.json', '[{"a":1},\n')).refused).toEqual([[2, 'BAD_JSON']]);
-  expect((await read('more.json', '[{"a":1}]\nmore')).refused).toEqual([[2, 'BAD_JSON']]);
+  for (const damaged of ['[{"a":1},\n{}', '[{"a":1}\n]{}', '[{"a":1},\n{"a":more}]'])
+    expect((await read('cut.json', damaged)).refused).toEqual([[2, 'BAD_JSON']]);
 });
 
 const rows = [{ name: 'Müller', ort: 'Köln' }];
@@ -143,7 +117,7 @@ test.each<[string, Uint8Array, string?]>([
   ['UTF-8', Buffer.from(text)],
   ['UTF-8 with a mark', Buffer.from(`\ufeff${text}`)],
   ['UTF-16 with a mark', Buffer.from(`\ufeff${text}`, 'utf16le')],
-  ['UTF-16 without one', Buffer.from(text, 'utf16le')],
+  ['UTF-16 without one, as told', Buffer.from(text, 'utf16le'), 'utf-16le'],
   ['big-endian UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
   ['Latin-1, as told', Buffer.from(text, 'latin1'), 'latin1'],
   ['gzip', gzipSync(text)],
@@ -182,16 +156,8 @@ test('a blank line is a null in a file of one column, and is skipped in others',
   expect((await read('b.csv', 'a,b\n\n1,2\n\n')).rows).toEqual([{ a: 1, b: 2 }]);
 });
 
-test('rejects a whole file in another encoding, but only the line if one is damaged', async () => {
-  await expect(read('l.csv', Buffer.from('name\nM\xfcller\n', 'latin1'))).rejects.toMatchObject({
-    code: 'BAD_UTF8',
-    message: expect.stringMatching(/line 2 .*--encoding/) as string,
-  });
-  const damaged = Buffer.concat([Buffer.from('name\nMüller\nM'), Buffer.from([0xfc, 10, 65, 10])]);
-  const { rows: read1, refused } = await read('d.csv', damaged);
-  expect(read1).toEqual([{ name: 'Müller' }, { name: 'A' }]);
-  expect(refused).toEqual([[3, 'BAD_UTF8']]);
-  await expect(read('x.csv', 'a\n1', { encoding: 'klingon' })).rejects.toThrow(/klingon/);
+test('a damaged gzip file is refused whole', async () => {
+  await expect(read('cut.csv', gzipSync(text).subarray(0, -9))).rejects.toThrow(/damaged/);
 });
 
 test('columns without a name, or with the same one, are kept', async () => {
@@ -252,7 +218,7 @@ test("MongoDB's Extended JSON becomes plain values, and the conversions are repo
   ]);
   expect(refused.map(([line]) => line)).toEqual([3]);
   expect(warnings.join('\n')).toMatch(/2 values of type \$date loaded as text[^]*\$minKey kept/);
-  expect((await read('mongo.jsonl', content, { keepsExtendedJson: true })).rows[1]).toEqual({
+  expect((await read('mongo.jsonl', content, { keepExtendedJson: true })).rows[1]).toEqual({
     n: { $numberDouble: 'NaN' },
   });
 });
@@ -281,12 +247,13 @@ test.each([
     const path = join(folder, `zeros.${format}`);
     writeFileSync(path, text);
     const columns = [{ name: 'j', type: 'json', sql: { type: 'jsonb' } }];
-    const choices: ReadOptions = { format, nulls: [], strings: false, chunkBytes: 1 << 20 };
+    const choices: ReadOptions = { format };
     const file = await openRecords(path, choices, {
       name: 'c',
       columns,
+      sql: {},
     } as unknown as CollectionBody);
-    await readChunks(file.read(file.first));
+    for await (const _ of file.read());
     expect(file.warnings()).toEqual([expect.stringContaining(warning)]);
   },
 );

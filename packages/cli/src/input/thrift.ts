@@ -1,6 +1,6 @@
 // docs/dependencies.md says why no library does this.
 
-/** A struct by the numbers of its fields. Only integers, lists and structs are kept. */
+/** A struct by the numbers of its fields. Only integers, bytes, lists and structs are kept. */
 export type Struct = Map<number, unknown>;
 
 const thrift = { stop: 0, false: 2, byte: 3, i64: 6, double: 7, binary: 8, list: 9, struct: 12 };
@@ -22,7 +22,10 @@ export function readThrift(bytes: Buffer): { readonly fields: Struct; readonly l
     if (type <= thrift.i64) return type === thrift.byte ? bytes.readInt8(at++) : signed();
     if (type === thrift.struct) return struct();
     if (type === thrift.double) return void (at += 8);
-    if (type === thrift.binary) return void (at = unsigned() + at);
+    if (type === thrift.binary) {
+      const length = unsigned();
+      return bytes.subarray(at, (at += length));
+    }
     const head = bytes.readUInt8(at++);
     const length = head >> 4 === 15 ? unsigned() : head >> 4;
     if (type !== thrift.list || length > bytes.length) throw new Error('its metadata is invalid');

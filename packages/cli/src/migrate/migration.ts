@@ -120,7 +120,11 @@ export class Migration {
         `COMMENT ON PUBLICATION "${name}" IS ${literal(fingerprintsOf(dumped).join('\n'))}`,
       );
       say('Creating the replication slot, which waits for the open transactions of PostgreSQL.');
-      await source.query(`SELECT pg_create_logical_replication_slot('${name}', 'pgoutput')`);
+      const [version] = await valuesOf(source, 'SHOW server_version_num');
+      const failover = Number(version) >= 170_000 ? ', failover => true' : '';
+      await source.query(
+        `SELECT pg_create_logical_replication_slot('${name}', 'pgoutput'${failover})`,
+      );
       const further = (await createSchema(target, entries)).filter(
         (problem) => !problems.includes(problem),
       );

@@ -1,7 +1,5 @@
+import { cellJson, hasLocalNotation } from '@themisdb/files';
 import { stringifyLosslessly } from '@themisdb/protocol';
-import { cellJson } from '../input/csv-cells.ts';
-
-const asImported = { type: 'any', nulls: new Set(['']), quotedIsText: true } as const;
 
 /**
  * Formats a value as an RFC 4180 cell that `themisdb import` reads back unchanged. Null is an empty
@@ -11,8 +9,9 @@ const asImported = { type: 'any', nulls: new Set(['']), quotedIsText: true } as 
 export function csvCell(value: unknown): string {
   if (value === null || value === undefined) return '';
   if (typeof value !== 'string') return quoted(stringifyLosslessly(value));
-  const isPlain = cellJson(value, false, asImported).startsWith('"');
-  return isPlain ? quoted(value) : `"${value}"`;
+  const isPlain =
+    value !== '' && cellJson(value, 'any').startsWith('"') && !hasLocalNotation(value);
+  return isPlain ? quoted(value) : `"${value.replaceAll('"', '""')}"`;
 }
 
 /** Formats one CSV record, including its line ending. */
@@ -22,5 +21,5 @@ export function csvLine(cells: readonly string[]): string {
 }
 
 function quoted(text: string): string {
-  return /[",;|\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  return /[",;|\t\r\n]|^\s|\s$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -1,6 +1,6 @@
+import { escapeExtendedJson, guardFormula, type CellType } from '@themisdb/files';
 import { stringifyLosslessly } from '@themisdb/protocol';
-import type { CellType } from '../input/csv-cells.ts';
-import { escapeExtendedJson } from '../input/extended-json.ts';
+import { plural } from '../render/words.ts';
 import { csvCell, csvLine } from './csv.ts';
 import { Spool } from './spool.ts';
 import type { Target } from './target.ts';
@@ -49,6 +49,9 @@ export class CsvWriter implements RowWriter {
   readonly #types: ReadonlyMap<string, CellType>;
   readonly #nested = new Set<string>();
   readonly #spool: Spool | undefined;
+  readonly #guardsFormulas: boolean;
+  #guarded = 0;
+  #emptyRows = 0;
   #isBegun = false;
 
   /** @param types The declared types. A column of JSON is written as JSON, even where it holds a string. */
@@ -56,7 +59,9 @@ export class CsvWriter implements RowWriter {
     target: Target,
     columns: readonly string[] | undefined,
     types: ReadonlyMap<string, CellType>,
+    guardsFormulas: boolean,
   ) {
+    this.#guardsFormulas = guardsFormulas;
     this.#types = types;
     this.#target = target;
     this.#columns = new Map(columns?.map((name, i) => [name, i]));
@@ -85,10 +90,19 @@ export class CsvWriter implements RowWriter {
     }
     await this.#target.write(text);
     this.discard();
-    return [...this.#nested].map(
+    const notes = [...this.#nested].map(
       (name) =>
         `${name} holds arrays or objects, which CSV can only show as text; .json and .jsonl keep them`,
     );
+    if (this.#guarded > 0)
+      notes.push(
+        `${plural(this.#guarded, 'cell')} that a spreadsheet would evaluate got a leading apostrophe; import --formula-guard undo removes it, and export --no-formula-guard omits it`,
+      );
+    if (this.#emptyRows > 0 && this.#columns.size > 1)
+      notes.push(
+        `to import the ${plural(this.#emptyRows, 'row')} with only nulls too, add --keep-empty-rows`,
+      );
+    return notes;
   }
 
   discard(): void {
@@ -99,7 +113,7 @@ export class CsvWriter implements RowWriter {
     if (this.#isBegun) return;
     this.#isBegun = true;
     if (this.#columns.size > 0)
-      await this.#target.write(csvLine([...this.#columns.keys()].map(csvCell)));
+      await this.#target.write(csvLine([...this.#columns.keys()].map((name) => this.#cell(name))));
   }
 
   /**
@@ -120,8 +134,15 @@ export class CsvWriter implements RowWriter {
       const value = attributes[name];
       const isJson = this.#types.get(name) === 'json';
       if (!isJson && typeof value === 'object' && value !== null) this.#nested.add(name);
-      cells[at] = csvCell(isJson && typeof value === 'string' ? JSON.stringify(value) : value);
+      cells[at] = this.#cell(isJson && typeof value === 'string' ? JSON.stringify(value) : value);
     }
+    if (cells.every((cell) => cell === '')) this.#emptyRows++;
     return cells;
+  }
+
+  #cell(value: unknown): string {
+    const safe = this.#guardsFormulas && typeof value === 'string' ? guardFormula(value) : value;
+    if (typeof value === 'string' && safe !== value) this.#guarded++;
+    return csvCell(safe);
   }
 }

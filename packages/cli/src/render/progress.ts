@@ -1,3 +1,5 @@
+import { escapeControls } from '@themisdb/base';
+
 /**
  * A progress line on standard error. It is redrawn on a terminal and printed every few seconds
  * otherwise.
@@ -71,7 +73,8 @@ export class Progress {
     return parts.join(' · ');
   }
 
-  #draw(line: string): void {
+  #draw(text: string): void {
+    const line = escapeControls(text);
     this.#sink.write(this.#sink.isTerminal ? `\r\u001b[2K${line}` : `${line}\n`);
   }
 }

@@ -1,6 +1,7 @@
 import { stringifyJson } from '@themisdb/protocol';
 import { eastAsianWidth } from 'get-east-asian-width';
 import { plural } from './words.ts';
+import { escapeControls } from '@themisdb/base';
 
 export interface TableOptions {
   /** The terminal's width in columns. */
@@ -105,11 +106,9 @@ function renderCell(value: unknown): string {
   return clean(stringifyJson(value));
 }
 
-/** Replaces control characters, so that data cannot send escape sequences to the terminal. */
+/** A cell has one line, and its width includes the escapes. */
 function clean(text: string): string {
-  return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (c) =>
-    c === '\n' ? '↵' : c === '\t' ? ' ' : '�',
-  );
+  return escapeControls(text.replaceAll('\n', '↵').replaceAll('\t', ' '));
 }
 
 /** Returns a text's width in terminal columns: two for CJK and emoji, zero for combining marks. */

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import {
@@ -32,6 +32,8 @@ interface SavedClusterDescription {
 }
 
 const notesFile = 'cluster-notes';
+/** The name that the first builds gave it. */
+const earlierNotesFile = 'cluster.json';
 
 /**
  * The output folder of `themisdb secure`: one subfolder per node and per user, and `ca` with the
@@ -62,7 +64,8 @@ export class ClusterFolder {
       readonly rootKey?: ExternalKey | undefined;
     },
   ): ClusterFolder {
-    if (existsSync(join(path, 'ca'))) {
+    // The folder `ca` may have been moved to a safe place.
+    if (['ca', 'node1', notesFile, earlierNotesFile].some((name) => existsSync(join(path, name)))) {
       throw themisError('CONFIG_INVALID', {
         message: `${path} has certificates already: add to it with --in ${path}, or remove it to start over`,
       });
@@ -77,22 +80,25 @@ export class ClusterFolder {
     return folder;
   }
 
-  /** @throws CONFIG_INVALID if the folder does not exist or the passphrase is wrong. */
+  /** @throws CONFIG_INVALID if the folder cannot be read or the passphrase is wrong. */
   static open(path: string, passphrase: string): ClusterFolder {
-    const ca = join(path, 'ca');
-    if (!existsSync(join(path, notesFile)) || !existsSync(ca)) {
+    const names = orRefuse(path, () => readdirSync(path));
+    const notesName = [notesFile, earlierNotesFile].find((name) => names.includes(name));
+    if (notesName === undefined || !names.includes('ca')) {
       throw themisError('CONFIG_INVALID', {
-        message: `${path} was not created by themisdb secure, or its ca folder has been moved`,
+        message: `${path} has no ${notesName === undefined ? `file ${notesFile}` : 'folder ca'}: put it back, or give the folder that themisdb secure has created`,
       });
     }
-    const names = readdirSync(ca).map((name) => [name, readFileSync(join(ca, name), 'utf8')]);
-    const authorities = openAuthorities(Object.fromEntries(names) as Files, passphrase);
+    const [ca, notesPath] = [join(path, 'ca'), join(path, notesName)];
+    const files = orRefuse(ca, () =>
+      readdirSync(ca).map((name) => [name, readFileSync(join(ca, name), 'utf8')]),
+    );
+    const authorities = openAuthorities(Object.fromEntries(files) as Files, passphrase);
     if (authorities === undefined) {
       throw themisError('CONFIG_INVALID', { message: `the passphrase does not open ${ca}` });
     }
-    const notes = JSON.parse(
-      readFileSync(join(path, notesFile), 'utf8'),
-    ) as SavedClusterDescription;
+    const notes = orRefuse(notesPath, () => parseNotes(readFileSync(notesPath, 'utf8')));
+    if (notesName !== notesFile) renameSync(notesPath, join(path, notesFile));
     return new ClusterFolder(path, authorities, notes);
   }
 
@@ -204,6 +210,21 @@ ${this.nodes.length > 1 ? cluster : ''}`;
     this.#notes = { ...this.#notes, ...change };
     writeFiles(this.path, { [notesFile]: `${JSON.stringify(this.#notes, undefined, 2)}\n` });
   }
+}
+
+function orRefuse<Result>(path: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (cause) {
+    const message = `${path} cannot be read: ${(cause as Error).message}`;
+    throw themisError('CONFIG_INVALID', { message, cause });
+  }
+}
+
+function parseNotes(text: string): SavedClusterDescription {
+  const notes = JSON.parse(text) as SavedClusterDescription;
+  if ([notes.nodes, notes.operators, notes.users].every(Array.isArray)) return notes;
+  throw new Error('it does not list the nodes, operators and users');
 }
 
 function isMember({ profile }: SavedNodeDescription): boolean {

@@ -3,6 +3,7 @@ import type { Terminal } from '../terminal.ts';
 import { HistorySearch, type Key } from './history-search.ts';
 import type { History } from './history.ts';
 import { isComplete } from './is-complete.ts';
+import { rawStream } from '../clean-output.ts';
 
 export interface PromptOptions {
   readonly history: History;
@@ -22,7 +23,7 @@ export async function* readStatements(
   const isTyped = terminal.isInTerminal && terminal.isOutTerminal;
   const lines = createInterface({
     input: terminal.stdin,
-    output: terminal.stdout,
+    output: rawStream(terminal.stdout),
     terminal: isTyped,
     history: isTyped ? [...history.statements] : [],
     historySize: 1000,

@@ -1,5 +1,5 @@
 import { hasCode, isThemisError } from '@themisdb/base';
-import { looksLikeSql, stringifyJson, themisError } from '@themisdb/protocol';
+import { shownName, looksLikeSql, stringifyJson, themisError } from '@themisdb/protocol';
 import type { ThemisClient } from '@themisdb/client';
 import { renderTable } from '../render/table.ts';
 import { plural } from '../render/words.ts';
@@ -8,6 +8,7 @@ import type { Terminal } from '../terminal.ts';
 import { isExit, isHelp, runCommand } from './commands.ts';
 import { hintFor } from './other-languages.ts';
 import { SqlConnection, type SqlLogin, type SqlResult } from './sql-connection.ts';
+import { dataStream } from '../clean-output.ts';
 
 const rowsShownMax = 200;
 
@@ -111,7 +112,7 @@ export class ShellSession {
     if (name !== '') {
       this.#mustNotBeInTransaction('another namespace');
       const client = this.#root.namespace(name);
-      this.collections = (await client.collections()).map((collection) => collection.name);
+      this.collections = (await client.collections()).map(shownName);
       await this.close();
       this.#client = client;
       this.#namespace = name;
@@ -121,9 +122,9 @@ export class ShellSession {
 
   async describeCollections(): Promise<readonly object[]> {
     const collections = await this.#client.collections();
-    this.collections = collections.map((collection) => collection.name);
-    return collections.map(({ name, model, type, count, indexes }) => ({
-      name,
+    this.collections = collections.map(shownName);
+    return collections.map(({ model, type, count, indexes }, at) => ({
+      name: this.collections[at],
       model,
       type,
       count,
@@ -153,7 +154,7 @@ export class ShellSession {
       this.#namespace,
       {
         notice: (notice) => this.note(notice),
-        copy: (data) => void this.#terminal.stdout.write(data),
+        copy: (data) => void dataStream(this.#terminal).write(data),
       },
     ));
     const started = performance.now();

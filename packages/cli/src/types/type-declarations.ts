@@ -1,4 +1,4 @@
-import { isWideDecimal, type CollectionBody, type ColumnBody } from '@themisdb/protocol';
+import { shownName, isWideDecimal, type CollectionBody, type ColumnBody } from '@themisdb/protocol';
 import { memberName, objectType, typeOfSchema, type Member } from './type-of-schema.ts';
 
 /**
@@ -17,16 +17,15 @@ export function typeDeclarations(collections: readonly CollectionBody[]): string
   const types = collections.map(
     (each) => `export type ${names.get(each.name)} = ${typeOf(each)};\n`,
   );
-  const members = [...names].map(([name, type]) => `  ${memberName(name)}: ${type};\n`);
-  const inserts = collections.flatMap(({ name, columns = [] }) => {
+  const members = collections.flatMap((each) => membersFor(each, names.get(each.name)!));
+  const inserts = collections.flatMap((each) => {
+    const { name, columns = [] } = each;
     const filled = columns
       .filter(isFilledIn)
       .map((column) => JSON.stringify(column.name))
       .join(' | ');
     const type = names.get(name)!;
-    return filled === ''
-      ? []
-      : `  ${memberName(name)}: Omit<${type}, ${filled}> & Partial<${type}>;\n`;
+    return filled === '' ? [] : membersFor(each, `Omit<${type}, ${filled}> & Partial<${type}>`);
   });
   return `// Made by \`themisdb types\`. Whole numbers beyond 2^53 - 1 are read as bigint.
 
@@ -110,4 +109,10 @@ function typeNameOf(collection: string): string {
   const words = collection.split(/[^A-Za-z0-9]+/).filter((word) => word !== '');
   const name = words.map((word) => word[0]!.toUpperCase() + word.slice(1)).join('');
   return /^[A-Za-z]/.test(name) ? name : `_${name}`;
+}
+
+/** A client takes the name of a table in SQL, and that of its collection. */
+function membersFor(collection: CollectionBody, type: string): string[] {
+  const names = new Set([shownName(collection), collection.name]);
+  return [...names].map((name) => `  ${memberName(name)}: ${type};\n`);
 }

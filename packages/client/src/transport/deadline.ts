@@ -53,7 +53,10 @@ export class Deadline extends Cancellation {
 }
 
 /** Waits for `work`; rejects if the signal aborts first. */
-export function unlessAborted(work: Promise<void>, signal: AbortSignal | undefined): Promise<void> {
+export function unlessAborted<Result>(
+  work: Promise<Result>,
+  signal: AbortSignal | undefined,
+): Promise<Result> {
   return new Promise((resolve, reject) => {
     work.then(resolve, reject);
     signal?.throwIfAborted();

@@ -3,6 +3,7 @@ import { truncatedResponse } from './truncated-response.ts';
 import { schemeAdvice } from './scheme-advice.ts';
 import type { MakeTransport, Transport, TransportRequest, TransportResponse } from './transport.ts';
 import { fetchOverSocket } from './socket-request.ts';
+import { isInBrowser, reserveConnection } from './browser.ts';
 
 /**
  * A transport that uses the built-in `fetch`, for browsers and other runtimes. The platform manages the
@@ -16,35 +17,72 @@ export const makeTransport: MakeTransport = ({ certs, tls }) => {
   });
 };
 
+/** How long a server that has refused a WebSocket is not asked for another. */
+const socketPauseMs = 60_000;
+
 class FetchTransport implements Transport {
+  readonly #socketRefusedMs = new Map<string, number>();
+  /** A browser that calls itself offline may still reach some servers, such as one on the same machine. */
+  #respondsOffline = false;
+
   async send(request: TransportRequest): Promise<TransportResponse> {
+    const wasOffline = isOffline();
     try {
-      const isInBrowser = 'location' in globalThis && 'WebSocket' in globalThis;
-      const lasting =
-        request.isEndless === true && isInBrowser ? await fetchOverSocket(request) : undefined;
-      const response =
-        lasting ??
-        (await fetch(request.origin + request.path, {
-          method: request.method,
-          headers: request.headers as Record<string, string>,
-          ...(request.body !== undefined && { body: await wholeBody(request.body) }),
-          ...(request.signal && { signal: request.signal }),
-        }));
-      return new FetchResponse(response, request);
+      const response = await (request.isEndless === true && isInBrowser()
+        ? this.#sendEndless(request)
+        : overHttp(request));
+      this.#respondsOffline ||= wasOffline;
+      return response;
     } catch (error) {
       if (request.signal?.aborted) throw request.signal.reason;
+      const isUnsent = wasOffline && isOffline() && !this.#respondsOffline;
       throw themisError('CONNECTION_FAILED', {
-        message: `no response from ${request.origin}; is the server running there?${schemeAdvice(request.origin)}`,
-        // fetch does not report whether the request was sent, so assume that it was.
-        details: { origin: request.origin, sent: true },
+        message: isUnsent
+          ? 'the browser is offline'
+          : `no response from ${request.origin}; is the server running there?${schemeAdvice(request.origin)}`,
+        // Otherwise, fetch does not report whether the request was sent, so assume that it was.
+        details: { origin: request.origin, sent: !isUnsent },
         cause: error,
       });
+    }
+  }
+
+  async #sendEndless(request: TransportRequest): Promise<TransportResponse> {
+    const { origin, path, shorten } = request;
+    const triesSocket =
+      performance.now() - (this.#socketRefusedMs.get(origin) ?? -Infinity) > socketPauseMs;
+    const lasting = triesSocket ? await fetchOverSocket(request) : undefined;
+    if (lasting !== undefined) return new FetchResponse(lasting, request);
+    const free = await reserveConnection(origin);
+    try {
+      const sent = free === undefined ? { ...request, path: shorten?.() ?? path } : request;
+      const response = await overHttp(sent, free);
+      if (triesSocket && response.status === 200)
+        this.#socketRefusedMs.set(origin, performance.now());
+      return response;
+    } catch (error) {
+      free?.();
+      throw error;
     }
   }
 
   close(): Promise<void> {
     return Promise.resolve();
   }
+}
+
+function isOffline(): boolean {
+  return isInBrowser() && 'onLine' in navigator && !navigator.onLine;
+}
+
+async function overHttp(request: TransportRequest, onEnd?: () => void): Promise<FetchResponse> {
+  const response = await fetch(request.origin + request.path, {
+    method: request.method,
+    headers: request.headers as Record<string, string>,
+    ...(request.body !== undefined && { body: await wholeBody(request.body) }),
+    ...(request.signal && { signal: request.signal }),
+  });
+  return new FetchResponse(response, request, onEnd);
 }
 
 /** Buffers a stream completely, because browsers cannot stream request bodies over HTTP/1.1. */
@@ -59,8 +97,10 @@ async function wholeBody(body: NonNullable<TransportRequest['body']>): Promise<B
 class FetchResponse implements TransportResponse {
   readonly #response: Response;
   readonly #request: TransportRequest;
+  readonly #onEnd: (() => void) | undefined;
 
-  constructor(response: Response, request: TransportRequest) {
+  constructor(response: Response, request: TransportRequest, onEnd?: () => void) {
+    this.#onEnd = onEnd;
     this.#response = response;
     this.#request = request;
   }
@@ -78,12 +118,14 @@ class FetchResponse implements TransportResponse {
       return await this.#response.text();
     } catch (error) {
       throw truncatedResponse(this.#request, error);
+    } finally {
+      this.#onEnd?.();
     }
   }
 
   async *chunks(): AsyncIterable<Uint8Array> {
     const reader = this.#response.body?.getReader();
-    if (reader === undefined) return;
+    if (reader === undefined) return this.#onEnd?.();
     try {
       for (;;) {
         const { done, value } = await reader.read();
@@ -93,11 +135,13 @@ class FetchResponse implements TransportResponse {
     } catch (error) {
       throw truncatedResponse(this.#request, error);
     } finally {
+      this.#onEnd?.();
       await reader.cancel().catch(() => {});
     }
   }
 
   discard(): void {
+    this.#onEnd?.();
     void this.#response.body?.cancel().catch(() => {});
   }
 }

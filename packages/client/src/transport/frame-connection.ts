@@ -2,7 +2,7 @@ import { request as requestHttp, type ClientRequest } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { Socket } from 'node:net';
 import { openChannel, SocketConnection, type ShardChannel } from '@themisdb/channel';
-import { framesPath, framesProtocol } from '@themisdb/protocol';
+import { framesPath, framesProtocol, framesVersion } from '@themisdb/protocol';
 import type { ClientTls } from './transport.ts';
 
 export interface FrameConnectionOptions {
@@ -84,6 +84,7 @@ export class FrameConnection {
     try {
       const channel = await openChannel(new SocketConnection(socket), {
         env,
+        version: framesVersion,
         identity: { nodeId: 0, clusterId: framesProtocol, role: 'client' },
         limits: { deadAfterMs },
       });

@@ -35,6 +35,11 @@ export interface TransportRequest {
   readonly isStream?: boolean | undefined;
   /** Whether the response can stay open for long, so that it must not occupy a regular connection. */
   readonly isEndless?: boolean | undefined;
+  /**
+   * Called for an endless request if the browser has no connection to spare. Returns the path to use instead. The caller
+   * must then end the request soon, and poll.
+   */
+  readonly shorten?: (() => string) | undefined;
 }
 
 export interface TransportResponse {

@@ -114,14 +114,7 @@ class UndiciResponse implements TransportResponse {
 }
 
 // Codes of errors that occur before anything is sent, so the request had no effect.
-const neverSent = new Set([
-  'ECONNREFUSED',
-  'ENOTFOUND',
-  'EAI_AGAIN',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'UND_ERR_CONNECT_TIMEOUT',
-]);
+const neverSent = new Set(['ECONNREFUSED', 'ENOTFOUND', 'EAI_AGAIN', 'UND_ERR_CONNECT_TIMEOUT']);
 
 /** The errors that occurred while connecting, such as a reset during the TLS handshake. */
 const connectErrors = new WeakSet<object>();
@@ -135,9 +128,12 @@ function connectionFailed(request: TransportRequest, cause: unknown): Error {
     const message = `the request cannot be sent: ${(cause as Error).message}`;
     return themisError('INVALID_FIELD', { message, cause });
   }
-  const isInterrupted = code === 'ECONNRESET' && connectErrors.has(cause as object);
+  // Linux reports an unreachable host on an established connection too.
+  const isUnreachable = code === 'EHOSTUNREACH' || code === 'ENETUNREACH';
+  const isInterrupted =
+    (code === 'ECONNRESET' || isUnreachable) && connectErrors.has(cause as object);
   const sent = !neverSent.has(code) && !isInterrupted;
-  const advice = neverSent.has(code) ? '' : schemeAdvice(request.origin);
+  const advice = neverSent.has(code) || isUnreachable ? '' : schemeAdvice(request.origin);
   const why = untrustedCertificateCodes.test(code)
     ? `the certificate of ${request.origin} is not trusted (${code}): specify its certificate authority (option certs or tls.ca, or the folder THEMIS_CERTS)`
     : `no response from ${request.origin} (${code}); is the server running there?${advice}`;

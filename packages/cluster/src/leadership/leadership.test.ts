@@ -22,6 +22,7 @@ beforeEach(() => {
   const replica = {
     nodeId: 1,
     isAlone: false,
+    isQuorumWith: (node: number) => node === 2,
     status: () => status,
     get leadingTerm() {
       return status.role === 'leader' ? status.term : undefined;
@@ -83,4 +84,13 @@ test('callers without a signal wait for a leader', async () => {
   const waits = [leadership.awaitLeader(1000), leadership.awaitChange(1000)];
   change({ leader: 2 });
   expect(await Promise.all(waits)).toEqual([2, undefined]);
+});
+
+test('a follower proves the leadership only in its own term', () => {
+  const proves = (node: number, term: number): boolean =>
+    leadership.isProvenBy({ node, term, isCheckedBySender: false });
+  change({ term: 3 });
+  expect([proves(2, 3), proves(2, 4), proves(4, 3)]).toEqual([true, false, false]);
+  change({ role: 'follower', leader: 2 });
+  expect(proves(2, 3)).toBe(false);
 });

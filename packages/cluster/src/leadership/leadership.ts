@@ -1,9 +1,20 @@
-import { andThen, Cancellation, hasCode, type Awaitable, type Env } from '@themisdb/base';
+import {
+  andThen,
+  Cancellation,
+  hasCode,
+  isThemisError,
+  settle,
+  type Awaitable,
+  type Env,
+} from '@themisdb/base';
 import { assert, failShared } from '@themisdb/base/shared-state';
 import { themisError } from '@themisdb/protocol';
 import type { ReadOptions, Replica, ReplicaStatus } from '@themisdb/replication';
+import type { LeadershipProof } from '@themisdb/storage';
 
 const catchUpTryMs = 5000;
+/** A replica that needs longer than this to catch up *lags*, and its node reads at the leader until it is quick again. */
+const lagMsMax = 500;
 
 /**
  * Tracks the leader of a shard as seen by the local replica, and performs the leadership check (Raft's
@@ -34,6 +45,7 @@ export class Leadership {
   #readyTerm: number | undefined;
   #isFailed = false;
   #hasCaughtUp = false;
+  #isLagging = false;
   #changes = 0;
 
   constructor(at: Pick<ReplicaStatus, 'shard' | 'nodeId'>, env: Pick<Env, 'clock' | 'timers'>) {
@@ -108,6 +120,52 @@ export class Leadership {
    */
   get hasCaughtUp(): boolean {
     return this.#hasCaughtUp || !this.#isMember;
+  }
+
+  /** Whether this node's replica is close enough to its leader to serve statements. */
+  get isUpToDate(): boolean {
+    return this.#hasCaughtUp && !this.#isLagging && this.knownLeader !== undefined;
+  }
+
+  /** The term in which this node leads, if `begin` would not have to wait. */
+  get servingTerm(): number | undefined {
+    const isServing =
+      this.isLeading && this.#term === this.#readyTerm && this.replica.hasAppliedCommitted;
+    return isServing ? this.#term : undefined;
+  }
+
+  /** See `Shard.catchUp`. */
+  catchUp(): Awaitable<boolean> {
+    if (!this.isUpToDate) return false;
+    return settle(
+      () => this.replica.awaitReadable({ type: 'strong' }, { timeoutMs: lagMsMax }),
+      () => this.#isMember,
+      (error) => {
+        if (!isThemisError(error)) throw error;
+        this.noteLag();
+        return false;
+      },
+    );
+  }
+
+  /** Call this when a read has waited for this node's replica in vain. */
+  noteLag(): void {
+    if (!this.#isLagging) this.#outlastLag().catch(failShared);
+  }
+
+  /** Returns the proof for a call to the leader, if this node has a follower that can give one. */
+  proof(): LeadershipProof | undefined {
+    const { nodeId: node, knownLeader: leader } = this;
+    if (!this.#isMember || leader === undefined || leader === node) return undefined;
+    const isCheckedBySender = !this.replica.isQuorumWith(leader);
+    if (isCheckedBySender && !this.isUpToDate) return undefined;
+    return { node, term: this.replica.term, isCheckedBySender };
+  }
+
+  /** Whether a call with this proof needs no check of the leadership. */
+  isProvenBy(proof: LeadershipProof | undefined): boolean {
+    if (proof === undefined || proof.term !== this.replica.leadingTerm) return false;
+    return proof.isCheckedBySender || this.replica.isQuorumWith(proof.node);
   }
 
   /** Records the leader that other nodes report, or clears a stale hint. Members ignore the hint. */
@@ -203,18 +261,30 @@ export class Leadership {
     this.#wakeAll();
   }
 
-  async #catchUp(): Promise<void> {
+  async #catchUpAfterStart(): Promise<void> {
     this.#isCatchingUp = true;
-    while (this.#isMember && !this.#hasCaughtUp && !this.#closing.signal.aborted) {
+    this.#hasCaughtUp = await this.#untilCurrentWithin(catchUpTryMs);
+    this.#isCatchingUp = false;
+  }
+
+  async #outlastLag(): Promise<void> {
+    this.#isLagging = true;
+    await this.#untilCurrentWithin(lagMsMax);
+    this.#isLagging = false;
+  }
+
+  /** Repeats a strong read until one succeeds in time. Returns false if the replica stops, or leaves its group. */
+  async #untilCurrentWithin(timeoutMs: number): Promise<boolean> {
+    while (this.#isMember && !this.#closing.signal.aborted) {
       try {
-        await this.replica.awaitReadable({ type: 'strong' }, { timeoutMs: catchUpTryMs });
-        this.#hasCaughtUp = this.#isMember;
+        await this.replica.awaitReadable({ type: 'strong' }, { timeoutMs });
+        return this.#isMember;
       } catch (error) {
-        if (hasCode(error, 'SHUTTING_DOWN', 'STORE_FAILED')) return;
+        if (hasCode(error, 'SHUTTING_DOWN', 'STORE_FAILED')) return false;
         if (!hasCode(error, 'NO_LEADER')) throw error;
       }
     }
-    this.#isCatchingUp = false;
+    return false;
   }
 
   #changed({ leader, term, role, isMember }: ReplicaStatus): void {
@@ -226,7 +296,8 @@ export class Leadership {
     this.#leader = leader;
     this.#term = term;
     this.#isFailed = role === 'failed';
-    if (!this.#isCatchingUp) this.#catchUp().catch(failShared);
+    if (isMember && !this.#hasCaughtUp && !this.#isCatchingUp)
+      this.#catchUpAfterStart().catch(failShared);
     this.#notify();
   }
 

@@ -17,7 +17,7 @@ export interface ManagerContext {
   readonly shards: ReadonlyMap<number, Leadership>;
   readonly ranges: Pick<
     Coordinator,
-    'catalog' | 'shardMap' | 'shardCount' | 'refreshMap' | 'moves'
+    'catalog' | 'shardMap' | 'shardCount' | 'refreshMap' | 'moves' | 'tables' | 'statistics'
   >;
   readonly copy: StateCopy;
   /** Verifies the signed requests behind jobs. Absent in a cluster without certificates. */

@@ -1,7 +1,14 @@
-import { catalogShardId, sizeOf } from '@themisdb/sharding';
+import { mayHold, catalogShardId, sizeOf } from '@themisdb/sharding';
 import type { MoveStep, RangeMove } from '@themisdb/coordinator';
 import { movesOfRange } from '../placement/range-moves.ts';
-import { moveOf, runningJob, storedMap, withJob, type Job } from '../state/cluster-state.ts';
+import {
+  type StoredTableMove,
+  moveOf,
+  runningJob,
+  storedMap,
+  withJob,
+  type Job,
+} from '../state/cluster-state.ts';
 import { pollIntervalMs, type ManagerContext } from './context.ts';
 import { Throttle } from './throttle.ts';
 import { splitNodesOf } from './split-nodes.ts';
@@ -35,6 +42,8 @@ export class JobRun {
   readonly #context: ManagerContext;
   readonly #throttle: Throttle;
   readonly #moves: readonly RangeMove[];
+  /** The estimated number of rows in the job's tables. */
+  readonly #rows: number;
   readonly #startMs: number;
   readonly #moved = { entities: 0, bytes: 0, tokens: 0n };
   #reportedMs: number;
@@ -48,13 +57,20 @@ export class JobRun {
     const goalMs = Math.max(settings.moveLatencyMs || Infinity, 2 * usualMs);
     this.#throttle = new Throttle(job.bytesPerSecond, goalMs);
     this.#moves = job.moves.flatMap((move) => movesOfRange(ranges.shardMap, moveOf(move)));
+    const ids = new Set(job.tables?.map(({ table }) => table));
+    this.#rows = (ids.size === 0 ? [] : ranges.catalog().all())
+      .filter(({ id, originId = id }) => ids.has(originId))
+      .reduce((sum, { id }) => sum + ranges.statistics.countOf(id), 0);
     this.#startMs = this.#reportedMs = this.#gaveWayMs = env.clock.monotonicMs();
   }
 
   get progress(): JobProgress {
     const { job } = this;
     const { entities, bytes, tokens } = this.#moved;
-    const share = Number(tokens) / Number(sizeOf(this.#moves.map(({ range }) => range)) || 1n);
+    const share =
+      job.tables === undefined
+        ? Number(tokens) / Number(sizeOf(this.#moves.map(({ range }) => range)) || 1n)
+        : Math.min(0.99, entities / Math.max(1, this.#rows - job.entities));
     const spentMs = Math.max(1, this.#context.env.clock.monotonicMs() - this.#startMs);
     return {
       entities: job.entities + entities,
@@ -71,10 +87,15 @@ export class JobRun {
     let end: Partial<Job> = {};
     try {
       for (const move of this.#moves) await this.#move(move, signal, onStep);
+      if (this.job.tables !== undefined) await this.#moveTables(this.job.tables, signal, onStep);
       await this.#context.ranges.refreshMap();
-      end = { state: 'done', done: 1, endedMs: this.#context.env.clock.nowMs() };
+      end = {
+        state: this.job.isReturning === true ? 'cancelled' : 'done',
+        done: 1,
+        endedMs: this.#context.env.clock.nowMs(),
+      };
     } finally {
-      if (end.state === 'done' || this.#moved.tokens > 0n) await this.#store(end);
+      if (end.state !== undefined || this.#moved.tokens > 0n) await this.#store(end);
     }
   }
 
@@ -86,7 +107,6 @@ export class JobRun {
     nodes.mustHaveRoom(to);
     signal.throwIfAborted();
     env.log.write('info', 'moving a range of tokens', { job: this.job.id, from, to });
-    let beganMs = env.clock.monotonicMs();
     const stepBytes = (): number => this.#throttle.stepBytes;
     const steps =
       this.job.type === 'split'
@@ -96,11 +116,45 @@ export class JobRun {
             nodes: splitNodesOf(this.#context, move, signal),
           })
         : ranges.moves.moveRange(move, { stepBytes });
+    await this.#pace(steps, () => [to], signal, onStep);
+  }
+
+  async #moveTables(
+    tables: readonly StoredTableMove[],
+    signal: AbortSignal,
+    onStep: () => void,
+  ): Promise<void> {
+    const { env, ranges, survey } = this.#context;
+    await this.#checkAuthorized();
+    // The leaders must know of the job.
+    await survey();
+    env.log.write('info', 'moving tables', { job: this.job.id, tables: tables.length });
+    const wanted = tables.map(({ table, from, to }) => ({
+      table,
+      home: this.job.isReturning === true ? from : to,
+    }));
+    const targets = (): number[] =>
+      ranges.shardMap.shards.filter((shard) =>
+        wanted.some(({ home }) => mayHold(ranges.shardMap, shard, { home })),
+      );
+    const steps = ranges.moves.moveTables(wanted, { stepBytes: () => this.#throttle.stepBytes });
+    await this.#pace(steps, targets, signal, onStep);
+  }
+
+  /** Takes the steps at the job's rate, as long as their targets have room. */
+  async #pace(
+    steps: AsyncIterable<MoveStep>,
+    targets: () => readonly number[],
+    signal: AbortSignal,
+    onStep: () => void,
+  ): Promise<void> {
+    const { env } = this.#context;
+    let beganMs = env.clock.monotonicMs();
     for await (const part of steps) {
       this.#count(part);
       onStep();
       const pauseMs = this.#throttle.pauseMs(part.bytes, env.clock.monotonicMs() - beganMs);
-      await Promise.all([env.timers.sleep(pauseMs, signal), this.#report(to)]);
+      await Promise.all([env.timers.sleep(pauseMs, signal), this.#report(targets)]);
       await this.#pauseForRetries(signal);
       signal.throwIfAborted();
       beganMs = env.clock.monotonicMs();
@@ -142,14 +196,14 @@ export class JobRun {
     this.#moved.tokens += sizeOf([range]);
   }
 
-  async #report(target: number): Promise<void> {
+  async #report(targets: () => readonly number[]): Promise<void> {
     const { env, survey, shards, ranges } = this.#context;
     const first = shards.get(catalogShardId)!;
     if (!first.isLeading) throw first.notLeader();
     if (env.clock.monotonicMs() - this.#reportedMs < reportMs) return;
     const [nodes] = await Promise.all([survey(), this.#store({}), ranges.refreshMap()]);
     await this.#checkAuthorized();
-    nodes.mustHaveRoom(target);
+    for (const target of targets()) nodes.mustHaveRoom(target);
     this.#throttle.observe(nodes.p99Ms);
     this.#reportedMs = env.clock.monotonicMs();
   }
@@ -157,10 +211,12 @@ export class JobRun {
   async #store(end: Partial<Job>): Promise<void> {
     const { id } = this.job;
     const { entities, bytes, done } = this.progress;
+    const isSameRun = (job: Job | undefined): boolean =>
+      job?.id === id && job.isReturning === this.job.isReturning;
     // Nodes adopt the stored shard map, so it must not be older than a job that is reported as done.
-    const map = end.state === 'done' && { map: storedMap(this.#context.ranges.shardMap.ranges) };
+    const map = end.state !== undefined && { map: storedMap(this.#context.ranges.shardMap.ranges) };
     await this.#context.keeper.change((state) => ({
-      ...withJob(state, id, { entities, bytes, done, ...(runningJob(state)?.id === id && end) }),
+      ...withJob(state, id, { entities, bytes, done, ...(isSameRun(runningJob(state)) && end) }),
       ...map,
     }));
   }

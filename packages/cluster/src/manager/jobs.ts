@@ -1,9 +1,13 @@
 import { hasCode } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
-import type { RangeMove } from '@themisdb/coordinator';
+import type { CollectionInfo } from '@themisdb/catalog';
+import { moveOfTable, type RangeMove } from '@themisdb/coordinator';
+import { themisError } from '@themisdb/protocol';
+import { rangesOfHome, transitHome, type Home } from '@themisdb/sharding';
 import { mustAllHold } from '../state/node-limits.ts';
 import { moveRefused } from '../state/errors.ts';
 import {
+  type StoredTableMove,
   moveOf,
   runningJob,
   storedMove,
@@ -11,7 +15,7 @@ import {
   type ClusterState,
   type Job,
 } from '../state/cluster-state.ts';
-import type { ManagerContext } from './context.ts';
+import { pollIntervalMs, type ManagerContext } from './context.ts';
 import { PeriodicTask } from './periodic-task.ts';
 import { JobRun, type JobProgress } from './job-run.ts';
 import { mustRespectPolicies } from '../placement/policy-moves.ts';
@@ -23,13 +27,13 @@ export interface JobOptions {
   readonly order?: Job['order'];
 }
 
-type NewJob = Pick<Job, 'type' | 'moves' | 'bytesPerSecond' | 'isAutomatic' | 'order'>;
+type NewJob = Pick<Job, 'type' | 'moves' | 'tables' | 'bytesPerSecond' | 'isAutomatic' | 'order'>;
 
 const bytesPerSecondDefault = 100_000_000;
 const jobsKeptMax = 20;
 
 /**
- * Runs the jobs behind rebalance, split, merge and undo.
+ * Runs the jobs behind rebalance, split, merge, divide, gather and undo.
  *
  * 1. `begin` stores the job, with its list of range moves, in the cluster state. That write is the
  * commit point: the job now survives a crash of the manager.
@@ -85,6 +89,58 @@ export class Jobs {
     this.#usualMs = nodes.p99Ms;
   }
 
+  /** Starts a job that gives tables another home, unless it is running already. Returns its id. @throws MOVE_REFUSED */
+  async beginTables(
+    collections: readonly CollectionInfo[],
+    to: Home,
+    { bytesPerSecond = bytesPerSecondDefault, isAutomatic = false, order }: JobOptions,
+  ): Promise<number> {
+    const { keeper, survey, ranges, copy } = this.#context;
+    const tables = collections.map((each) => {
+      const { namespace, name, home } = each;
+      // A table that an earlier job has left in the transit has no home to return to.
+      const from = home === transitHome ? to : home;
+      return { table: moveOfTable(each, to).table, name: `${namespace}/${name}`, from, to };
+    });
+    const running = runningJob(await keeper.read());
+    const isIncluded = ({ table }: StoredTableMove): boolean =>
+      running?.tables?.some((each) => each.table === table && each.to === to) === true;
+    if (running?.isReturning !== true && tables.every(isIncluded)) return running!.id;
+    const nodes = await survey();
+    const owners =
+      to === undefined
+        ? ranges.shardMap.shards
+        : [ranges.shardMap.shardOf(rangesOfHome(to)[0]!.start)];
+    for (const shard of owners) {
+      nodes.mustReachAllVoters(shard);
+      nodes.mustHaveRoom(shard);
+    }
+    const type = to === undefined ? 'divide' : 'gather';
+    const job = { type, moves: [], tables, bytesPerSecond, isAutomatic, order } as const;
+    await this.#start((state) => this.#withNew(mustBeIdle(state), job));
+    this.#usualMs = nodes.p99Ms;
+    return copy.state!.jobs.at(-1)!.id;
+  }
+
+  /** Waits for the end of a job, and cancels it if the signal aborts. @throws MOVE_REFUSED if an operator has cancelled it. */
+  async untilDone(id: number, signal: AbortSignal | undefined): Promise<void> {
+    const { env, copy } = this.#context;
+    for (;;) {
+      const { state = 'done' } = copy.state!.jobs.find((job) => job.id === id) ?? {};
+      if (state === 'done') return;
+      if (state === 'cancelled') throw moveRefused(`job ${id} was cancelled`);
+      if (signal?.aborted === true) {
+        await this.#change((now) => (runningJob(now)?.id === id ? this.#cancelled(now) : now));
+        throw signal.reason;
+      }
+      if (this.task.isClosed)
+        throw themisError('UNKNOWN_OUTCOME', {
+          message: `this node is stopping; job ${id} goes on without it`,
+        });
+      await env.timers.sleep(pollIntervalMs);
+    }
+  }
+
   /** Pauses or resumes all movement of ranges and replicas. */
   pause(isPaused: boolean): Promise<void> {
     return this.#change((state) => ({ ...state, isPaused }));
@@ -99,7 +155,7 @@ export class Jobs {
     });
   }
 
-  /** Cancels the running job. Ranges that have already moved are not moved back. */
+  /** Cancels the running job. Ranges that have already moved are not moved back, but tables return to their homes. */
   cancel(): Promise<void> {
     return this.#change((state) => ({ ...this.#cancelled(state), isPaused: false }));
   }
@@ -108,13 +164,31 @@ export class Jobs {
    * Reverses the last job, canceling it first if it is running.
    * @throws MOVE_REFUSED if there has never been a job.
    */
-  undo(order?: Job['order']): Promise<void> {
-    return this.#start((state) => {
+  async undo(order?: Job['order']): Promise<void> {
+    if (runningJob(await this.#context.keeper.read())?.tables !== undefined)
+      return await this.cancel();
+    await this.#start((state) => {
       const last = state.jobs.at(-1);
       if (last === undefined) throw moveRefused('no range has moved yet, so there is none to undo');
       const moves = last.moves.map((move) => ({ ...move, from: move.to, to: move.from })).reverse();
+      const tables =
+        last.state === 'done'
+          ? last.tables?.map((each) => ({ ...each, from: each.to, to: each.from }))
+          : undefined;
+      const catalog = this.#context.ranges.catalog();
+      if (tables?.some(({ name }) => catalog.isColocated(name.split('/', 1)[0]!)) === true)
+        throw moveRefused(
+          `the tables of job ${last.id} are co-located by now, so they must stay together`,
+        );
       const { bytesPerSecond } = last;
-      const job = { type: 'undo', moves, bytesPerSecond, isAutomatic: false, order } as const;
+      const job = {
+        type: 'undo',
+        moves,
+        tables,
+        bytesPerSecond,
+        isAutomatic: false,
+        order,
+      } as const;
       return this.#withNew(this.#cancelled(state), job);
     });
   }
@@ -149,7 +223,12 @@ export class Jobs {
   #cancelled(state: ClusterState): ClusterState {
     const job = runningJob(state);
     const endedMs = this.#context.env.clock.nowMs();
-    return job === undefined ? state : withJob(state, job.id, { state: 'cancelled', endedMs });
+    if (job === undefined) return state;
+    return withJob(
+      state,
+      job.id,
+      job.tables ? { isReturning: true } : { state: 'cancelled', endedMs },
+    );
   }
 
   async #work(signal: AbortSignal): Promise<void> {

@@ -1,14 +1,16 @@
 import { canLead } from '../nodes/topology.ts';
 import { isThemisError } from '@themisdb/base';
-import { catalogShardId, sizeOf } from '@themisdb/sharding';
+import { homeOfNamespace, type Home, catalogShardId, sizeOf } from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import { themisError } from '@themisdb/protocol';
+import { type CollectionInfo } from '@themisdb/catalog';
+import { type TableMoveOptions } from '@themisdb/storage';
 import type { NodeAddress } from '../state/node-address.ts';
 import type { LogFollower } from '../directory/log-follower.ts';
 import { splitForSize, suggestionsFor, type Suggestion } from '../placement/advice.ts';
 import { mayHold } from '../state/node-limits.ts';
 import { movesFor, type Resharding } from '../placement/range-moves.ts';
-import { runningJob, storedMap, type ClusterState } from '../state/cluster-state.ts';
+import { defaultRuleOf, runningJob, storedMap, type ClusterState } from '../state/cluster-state.ts';
 import type { ManagerContext, WaitOptions } from './context.ts';
 import { DirectoryWriter } from './directory-writer.ts';
 import { PeriodicTask } from './periodic-task.ts';
@@ -20,6 +22,8 @@ import { StateKeeper, type Metadata } from './state-keeper.ts';
 import { hasRole, Survey } from '../placement/survey.ts';
 import { Policies } from './policies.ts';
 import { isSameRule } from '../state/placement-rule.ts';
+import { moveRefused } from '../state/errors.ts';
+import { suggestionForWholeTables } from '../placement/whole-tables.ts';
 
 export interface ManagerOptions extends Omit<ManagerContext, 'keeper' | 'survey'> {
   readonly metadata: Metadata;
@@ -49,7 +53,7 @@ export class Manager {
   readonly #follower: ManagerOptions['follower'];
   readonly #directory: DirectoryWriter;
   #lastSurvey: Survey | undefined;
-  /** The split that the sizes of the shards suggest. */
+  /** The change that the sizes of the shards and of their whole tables suggest. */
   #forSize: Suggestion | undefined;
   /**
    * The inputs from which the cluster state was last cleaned up. The cleanup is skipped until one of them
@@ -76,6 +80,7 @@ export class Manager {
     this.#follower = follower;
     this.#directory = new DirectoryWriter(metadata.embedded);
     this.jobs = new Jobs(this.#context, everyMs);
+    parts.ranges.tables.mover = (...given) => this.#moveTables(...given);
     this.placer = new Placer(this.#context, everyMs);
     this.policies = new Policies(this.#context, this.jobs, everyMs);
     this.#task = new PeriodicTask(parts, everyMs, (signal) => this.#oversee(signal));
@@ -149,18 +154,45 @@ export class Manager {
    * @throws MOVE_REFUSED
    */
   async plan(wanted: Resharding): Promise<readonly RangeMove[]> {
-    const { ranges, nodes } = this.#context;
+    const { ranges } = this.#context;
     const [seen] = await Promise.all([this.#survey(), ranges.refreshMap()]);
-    const sparesFirst = !seen.responses.every(
-      (status) =>
-        hasRole(status, 'shard') && mayHold(nodes.limitsOf(status.id), 1, ranges.shardMap.ranges),
-    );
     return movesFor(wanted, {
       map: ranges.shardMap,
       shards: ranges.shardCount,
-      sparesFirst,
+      sparesFirst: this.#sparesFirst(seen),
       shardRules: this.state?.shardRules,
     });
+  }
+
+  /** Whether some node may not store data of users. */
+  #sparesFirst({ responses }: Survey): boolean {
+    const { ranges, nodes } = this.#context;
+    return !responses.every(
+      (status) =>
+        hasRole(status, 'shard') && mayHold(nodes.limitsOf(status.id), 1, ranges.shardMap.ranges),
+    );
+  }
+
+  /** Implements `TableMover` with a job. Unless an operator or the manager has asked for that job, it waits for its end. */
+  async #moveTables(
+    tables: readonly CollectionInfo[],
+    home: Home,
+    { signal, job }: TableMoveOptions,
+  ): Promise<void> {
+    if (job !== undefined) return void (await this.jobs.beginTables(tables, home, job));
+    const { jobAuthorizer, settings } = this.#context;
+    const isSecured = jobAuthorizer !== undefined;
+    if (isSecured && settings.autoReshard !== 'all') {
+      const { namespace, name } = tables[0]!;
+      const table = home === homeOfNamespace(namespace) ? '' : ` --table ${name}`;
+      throw moveRefused(
+        `in a cluster with certificates, an operator must sign every move of data: run themisdb rebalance ${home === undefined ? 'divide' : 'gather'} --namespace ${namespace}${table}`,
+      );
+    }
+    await this.jobs.untilDone(
+      await this.jobs.beginTables(tables, home, { isAutomatic: isSecured }),
+      signal,
+    );
   }
 
   /** Starts a job, unless there is nothing to move. @throws MOVE_REFUSED */
@@ -222,7 +254,13 @@ export class Manager {
     this.#measure(state, seen);
     const [first] = this.suggestions;
     if (first === undefined || state.isPaused || !this.#isAutomatic(first, seen)) return;
-    await this.reshard(first, { isAutomatic: true, timeoutMs: addShardMsMax, signal });
+    if (!('namespace' in first))
+      return await this.reshard(first, { isAutomatic: true, timeoutMs: addShardMsMax, signal });
+    const how = { job: { isAutomatic: true } };
+    const table =
+      first.table === undefined ? undefined : ranges.catalog().find(first.namespace, first.table);
+    if (first.type === 'gather') await ranges.tables.moveOut(first.namespace, how);
+    else if (table !== undefined) await ranges.tables.setWhole(table, false, how);
   }
 
   /**
@@ -270,7 +308,8 @@ export class Manager {
     };
   }
 
-  #measure(state: ClusterState, { responses, shardBytes: bytes }: Survey): void {
+  #measure(state: ClusterState, seen: Survey): void {
+    const { responses, shardBytes: bytes, wholeTables } = seen;
     const { env, ranges, settings } = this.#context;
     const { shardRules = {} } = state;
     const since = `${state.manager.term} ${state.jobs.at(-1)?.id}`;
@@ -283,9 +322,17 @@ export class Manager {
       nodes: responses.filter((status) => hasRole(status, 'shard')).length,
       hotRate: settings.hotRequestsPerSecond,
     };
+    const divisible = new Map(
+      [...bytes].map(([id, size]) => [id, size - (wholeTables.get(id)?.bytes ?? 0)]),
+    );
+    const isFirstAllowed =
+      defaultRuleOf(state) === undefined &&
+      !this.#sparesFirst(seen) &&
+      responses.length === seen.statuses.size;
     this.#forSize = runningJob(state)
       ? undefined
-      : splitForSize({ ...load, ...settings, bytes, shardRules });
+      : (suggestionForWholeTables(ranges.shardMap, wholeTables, isFirstAllowed) ??
+        splitForSize({ ...load, ...settings, bytes: divisible, shardRules }));
     const forLoad = this.load.isSettled ? suggestionsFor(load) : [];
     // A merge could undo a split that was made for size.
     const isLarge = (id = 0): boolean => (bytes.get(id) ?? 0) > settings.shardBytesMax / 4;
@@ -313,7 +360,7 @@ export class Manager {
     if (
       settings.autoReshard === 'off' ||
       jobAuthorizer !== undefined ||
-      suggestion.type !== 'split'
+      suggestion.type === 'merge'
     )
       return false;
     // While every node holds every shard, splitting a hot one adds no capacity.

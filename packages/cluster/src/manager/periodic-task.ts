@@ -28,6 +28,10 @@ export class PeriodicTask {
     this.#schedule(everyMs);
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   /** Aborts the current run, if any, and starts the next one immediately. */
   restart(): void {
     this.problem = undefined;

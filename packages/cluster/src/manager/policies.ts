@@ -1,6 +1,6 @@
 import { isThemisError } from '@themisdb/base';
 import { shardName } from '@themisdb/sharding';
-import { CatalogIndex } from '@themisdb/catalog';
+import { liesWithNamespace, type CollectionInfo, CatalogIndex } from '@themisdb/catalog';
 import { scatteredIndexOf, whyUnconfined } from '../placement/confinement.ts';
 import type { PlacedNode } from '../placement/next-move.ts';
 import {
@@ -162,8 +162,16 @@ export class Policies {
       if (rule === undefined) return undefined;
       if (subject.type === 'namespace' && !catalog.isColocated(subject.name))
         return catalog.namespaces().includes(subject.name)
-          ? `the namespace is not co-located; run themisdb colocate ${subject.name} before creating its first collection`
+          ? `the namespace is not co-located; run themisdb colocate ${subject.name} first`
           : `the namespace does not exist; create it with themisdb colocate ${subject.name}`;
+      const isLeftBehind = ({ info }: { readonly info: CollectionInfo }): boolean =>
+        info.namespace === subject.name && !liesWithNamespace(info);
+      if (
+        subject.type === 'namespace' &&
+        rule.only.length > 0 &&
+        catalog.dropped.some(isLeftBehind)
+      )
+        return 'a collection that was dropped before the namespace was co-located still has rows elsewhere; try again when its history has expired';
       const key = JSON.stringify(rule);
       if (!byRule.has(key))
         byRule.set(key, whyImpossible(rule, { nodes, replicas: settings.replicas }));

@@ -1,9 +1,18 @@
 import { isThemisError } from '@themisdb/base';
 import type { MemberChange, Replica } from '@themisdb/replication';
-import { catalogShardId, shardName, type TokenRange } from '@themisdb/sharding';
+import {
+  rangesOfHome,
+  tokensPerBlock,
+  tokensPerValue,
+  transitHome,
+  valueBoundary,
+  catalogShardId,
+  shardName,
+  type TokenRange,
+} from '@themisdb/sharding';
 import type { Coordinator, RangeMove } from '@themisdb/coordinator';
 import { withoutRange, type OwnershipChange } from '@themisdb/storage';
-import { moveOf, runningJob, type Job } from '../state/cluster-state.ts';
+import { type StoredTableMove, moveOf, runningJob, type Job } from '../state/cluster-state.ts';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
 import type { ManagerSettings } from '../state/settings.ts';
@@ -20,6 +29,7 @@ import type { Resharding } from '../placement/range-moves.ts';
 export type SignedOperation = { readonly id: string } & (
   | Resharding
   | { readonly type: 'undo' }
+  | { readonly type: 'divide' | 'gather'; readonly namespace: string }
   | { readonly type: 'place'; readonly range: TokenRange; readonly to?: undefined }
   | { readonly type: 'add-shard'; readonly to: number | undefined; readonly rebalances: boolean }
   | ({ readonly type: 'members' } & NodeChange)
@@ -112,7 +122,9 @@ export class ShardGuard {
     const [given, taken] = [minus(before, after), minus(after, before)];
     if (given.length + taken.length === 0) return;
     this.#orRefuse(shard, moveRefused, () => {
-      const moves = this.#authorizedJob(shard).moves.map(moveOf);
+      const job = this.#authorizedJob(shard);
+      if (job.tables !== undefined && [...given, ...taken].every(isOfTableMove)) return;
+      const moves = job.moves.map(moveOf);
       const rangesOf = (end: 'from' | 'to'): TokenRange[] =>
         moves.filter((move) => move[end] === shard).map(({ range }) => range);
       if (minus(given, rangesOf('from')).length + minus(taken, rangesOf('to')).length > 0)
@@ -130,10 +142,12 @@ export class ShardGuard {
     if (job.proof === undefined) throw moveRefused(`no operator has signed job ${job.id}`);
     const operation = read(job.proof);
     const earlier = copy.state!.jobs.slice(0, -1);
-    if (!job.moves.every((move) => covers(operation, moveOf(move), earlier.at(-1))))
-      throw moveRefused(`job ${job.id} is not what its operator has signed`);
+    const isCovered =
+      job.moves.every((move) => covers(operation, moveOf(move), earlier.at(-1))) &&
+      (job.tables ?? []).every((table) => coversTable(operation, table, earlier.at(-1)));
+    if (!isCovered) throw moveRefused(`job ${job.id} is not what its operator has signed`);
     const key = `${shard} ${operation.id}`;
-    const plan = JSON.stringify([job.id, job.moves]);
+    const plan = JSON.stringify([job.id, job.moves, job.tables]);
     const isUsed = earlier.some((other) => other.order?.operation_id === operation.id);
     if (isUsed || (this.#plans.get(key) ?? plan) !== plan)
       throw moveRefused(`the signed request ${operation.id} was used for another job`);
@@ -183,7 +197,7 @@ function covers(operation: SignedOperation, move: RangeMove, previous: Job | und
     case 'merge':
       return move.from === operation.from && move.to === (operation.to ?? move.to);
     case 'move':
-      return includes(operation, move);
+      return includes({ ...operation, from: operation.from ?? move.from }, move);
     case 'place':
       return minus([move.range], [operation.range]).length === 0;
     case 'undo':
@@ -193,8 +207,29 @@ function covers(operation: SignedOperation, move: RangeMove, previous: Job | und
     case 'add-shard':
       return operation.rebalances;
     case 'members':
+    case 'divide':
+    case 'gather':
       return false;
   }
+}
+
+function coversTable(
+  operation: SignedOperation,
+  { table, name, to }: StoredTableMove,
+  previous: Job | undefined,
+): boolean {
+  if (operation.type === 'undo')
+    return previous?.tables?.some((done) => done.table === table && done.from === to) === true;
+  if (operation.type !== (to === undefined ? 'divide' : 'gather')) return false;
+  return name.startsWith(`${operation.namespace}/`);
+}
+
+/** Tables move within the transit. Their job may also join the two parts of a block. */
+function isOfTableMove(range: TokenRange): boolean {
+  const isInBlock =
+    range.start % tokensPerBlock > tokensPerValue &&
+    range.end <= valueBoundary(range.start) + tokensPerBlock;
+  return isInBlock || minus([range], rangesOfHome(transitHome)).length === 0;
 }
 
 function includes(whole: RangeMove, { from, to, range }: RangeMove): boolean {

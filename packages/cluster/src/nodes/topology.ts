@@ -43,6 +43,16 @@ export interface NodeReport {
   readonly shard_requests: readonly number[];
   /** The approximate size in bytes of each shard that the node leads, by shard number. Small shards are left out. */
   readonly shard_bytes: Readonly<Record<number, number>>;
+  /** The whole tables on those shards. */
+  readonly whole_tables?: Readonly<Record<number, WholeTables>> | undefined;
+}
+
+/** What the leader of a shard reports about its tables that have a home. */
+export interface WholeTables {
+  readonly bytes: number;
+  /** Present if the tables of one home exceed the bound. Without a table, the namespace should get a home of its own. */
+  readonly excess?:
+    { readonly bytes: number; readonly namespace: string; readonly table?: string } | undefined;
 }
 
 /** The Raft status of a replica. */

@@ -1,4 +1,5 @@
 import {
+  type TokenRange,
   catalogShardId,
   shardName,
   sizeOf,
@@ -8,15 +9,26 @@ import {
 } from '@themisdb/sharding';
 import type { ClusterState } from '../state/cluster-state.ts';
 
-export interface Suggestion {
-  readonly type: 'split' | 'merge';
+export type Suggestion = {
   readonly from: number;
-  /** The target shard. Undefined for a split, whose target is an empty or new shard. */
-  readonly to: number | undefined;
   readonly reason: string;
-  /** For a split of shard 1: whether it gives away everything except the system range, instead of half. */
-  readonly isWhole?: boolean;
-}
+} & (
+  | {
+      readonly type: 'split' | 'merge';
+      /** The target shard. Undefined for a split, whose target is an empty or new shard. */
+      readonly to: number | undefined;
+      /** For a split of shard 1: whether it keeps only the system range and the whole tables, instead of half. */
+      readonly isWhole?: boolean;
+    }
+  | { readonly type: 'move'; readonly to: number; readonly range: TokenRange }
+  | {
+      /** Divides a table, or gathers a namespace in its own range. */
+      readonly type: 'divide' | 'gather';
+      readonly to: undefined;
+      readonly namespace: string;
+      readonly table: string | undefined;
+    }
+);
 
 export interface Load {
   readonly map: ShardMap;
@@ -69,7 +81,7 @@ export function suggestionsFor({ map, rates, nodes, hotRate }: Load): readonly S
 
 export interface Sizes {
   readonly map: ShardMap;
-  /** The size in bytes, by shard. */
+  /** The size in bytes, by shard, without the whole tables, which no split would divide. */
   readonly bytes: ReadonlyMap<number, number>;
   /** The number of nodes that hold shards. */
   readonly nodes: number;

@@ -1,4 +1,7 @@
 import {
+  rangesOfHome,
+  tokensPerBlock,
+  wholeHome,
   shardName,
   sizeOf,
   tokensEnd,
@@ -15,6 +18,8 @@ import { isSameRule } from '../state/placement-rule.ts';
 const negligible = 10_000n;
 /** The system collections occupy the ring tokens below this one. */
 export const systemRangeEnd: bigint = 2n ** 32n;
+/** Shard 1 keeps the tokens below this one, which include the home of the whole tables. */
+const wholeRangeEnd = rangesOfHome(wholeHome)[0]!.start + tokensPerBlock;
 
 /**
  * A resharding requested by an operator or suggested by the load. A split without `to` targets an empty
@@ -28,7 +33,8 @@ export type Resharding =
       readonly to: number | undefined;
       readonly isWhole?: boolean;
     }
-  | ({ readonly type: 'move' } & RangeMove);
+  // Without `from`, the range moves from wherever it is.
+  | ({ readonly type: 'move'; readonly from: number | undefined } & Omit<RangeMove, 'from'>);
 
 export interface Ownership {
   readonly map: ShardMap;
@@ -53,10 +59,17 @@ export function movesFor(
     const evenOver = (ids: readonly number[]): readonly RangeMove[] =>
       movesToEven(map, ids).filter((move) => ordinary.includes(move.from));
     const ofFirst = map.rangesOf(1);
-    // An automatic split has reduced shard 1 to the system range, because every node stores that shard.
-    if (!sparesFirst && ofFirst.length === 1 && ofFirst[0]!.end === systemRangeEnd)
+    // An automatic split has reduced shard 1 to the system range and the whole tables, because every node stores that shard.
+    if (!sparesFirst && ofFirst.length === 1 && ofFirst[0]!.end <= wholeRangeEnd)
       return evenOver(ordinary.slice(1)).filter((move) => move.from !== 1);
     return evenOver(sparesFirst && ordinary.length > 1 ? ordinary.slice(1) : ordinary);
+  }
+  if (wanted.from === undefined) {
+    const owners = ownersOfRange(map, wanted);
+    if (owners.length === 0) throw moveRefused(`the data is on ${shardName(wanted.to!)} already`);
+    return owners.flatMap((from) =>
+      movesFor({ ...wanted, from }, { map, shards, sparesFirst, shardRules }),
+    );
   }
   const {
     from,
@@ -75,9 +88,13 @@ export function movesFor(
   if (from === to) throw moveRefused(`shard ${from} cannot give a range to itself`);
   const moves =
     wanted.type === 'move'
-      ? movesOfRange(map, wanted)
+      ? movesOfRange(map, { ...wanted, from })
       : wanted.isWhole === true
-        ? movesOfRange(map, { from, to, range: { start: systemRangeEnd, end: tokensEnd } })
+        ? movesOfRange(map, {
+            from,
+            to,
+            range: { start: sparesFirst ? systemRangeEnd : wholeRangeEnd, end: tokensEnd },
+          })
         : (wanted.type === 'split' ? movesToSplit : movesToMerge)(map, from, to);
   const owned = sizeOf(map.rangesOf(from));
   const isHalving = wanted.type === 'split' && wanted.isWhole !== true && owned > 0n;
@@ -93,6 +110,13 @@ export function movesFor(
   const owner = shardName(map.shardOf(wanted.range.start));
   throw moveRefused(
     `${shardName(from)} owns none of these tokens; the first of them belongs to ${owner} already`,
+  );
+}
+
+function ownersOfRange(map: ShardMap, wanted: Resharding): number[] {
+  if (wanted.type !== 'move') return [];
+  return map.shards.filter(
+    (from) => from !== wanted.to && movesOfRange(map, { ...wanted, from }).length > 0,
   );
 }
 

@@ -1,7 +1,13 @@
 import { themisError } from '@themisdb/protocol';
 import { catalogShardId, shardName } from '@themisdb/sharding';
 import type { ClusterNodes } from '../nodes/cluster-nodes.ts';
-import { statusOfNode, type NodeStatus, type Role, type ShardBody } from '../nodes/topology.ts';
+import {
+  type WholeTables,
+  statusOfNode,
+  type NodeStatus,
+  type Role,
+  type ShardBody,
+} from '../nodes/topology.ts';
 import { roomPerByte, type PlacedNode, type PlacedShard } from './next-move.ts';
 import { moveRefused } from '../state/errors.ts';
 import { membersOf, type DirectoryEntry, type ShardDirectory } from '../state/shard-directory.ts';
@@ -99,6 +105,15 @@ export class Survey {
         Object.entries(shard_bytes).map(([shard, size]) => [Number(shard), size] as const),
       ),
     ));
+  }
+
+  /** The whole tables on each of those shards. */
+  get wholeTables(): ReadonlyMap<number, WholeTables> {
+    return new Map(
+      this.responses.flatMap(({ whole_tables = {} }) =>
+        Object.entries(whole_tables).map(([shard, tables]) => [Number(shard), tables] as const),
+      ),
+    );
   }
 
   /** The highest 99th percentile latency on any node; 0 if there is no traffic. */

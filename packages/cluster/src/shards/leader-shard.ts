@@ -3,8 +3,11 @@ import type { ReadOptions } from '@themisdb/replication';
 import {
   advisoryGraceMs,
   emptyWriteSet,
+  keyText,
+  pinLost,
   type DecideRequest,
   type Freshness,
+  type LeadershipProof,
   type LockRequest,
   type LockResult,
   type Outcome,
@@ -21,8 +24,8 @@ import {
   type ShardSample,
   type WaitReport,
   type IdCounter,
-  keyText,
-  pinLost,
+  type SequenceRequest,
+  type SequenceResponse,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 
@@ -34,8 +37,8 @@ const notYet: LockResult = {
   skipped: [],
 };
 
-/** A reader waits this long for its own replica to catch up, and then reads at the leader. */
-const copyWaitMs = 1000;
+/** A reader waits this long for its own replica to reach the leader's state, and then reads at the leader. */
+const copyWaitMs = 500;
 
 type Participant = ShardStore['participant'];
 
@@ -52,6 +55,8 @@ export class LeaderShard implements Shard {
   /** The number of leadership checks. Concurrent checks share a ReadIndex round. */
   leadershipChecks = 0;
   readonly #participant: Participant;
+  /** The latest leadership check that has passed, by its place among `leadershipChecks`. */
+  #passed = { check: 0, term: 0 };
   readonly #leadership: Leadership;
   readonly #options: ReadOptions;
 
@@ -59,6 +64,9 @@ export class LeaderShard implements Shard {
     this.#participant = participant;
     this.#leadership = leadership;
     this.#options = options;
+    leadership.onChange(() => {
+      if (leadership.isLeading && !leadership.replica.isAlone) participant.expectFollowerReads();
+    });
   }
 
   get id(): number {
@@ -76,18 +84,23 @@ export class LeaderShard implements Shard {
   read(request: ReadRequest): Awaitable<ReadResult> {
     this.requests++;
     this.calls++;
-    if (request.freshness !== undefined)
-      return andThen(this.#awaitFresh(request.freshness), () => this.#participant.read(request));
+    const { keys, schema, freshness, validatesAt, proof } = request;
+    const isConfirmed = this.#leadership.isProvenBy(proof);
+    if (freshness !== undefined) {
+      const waiting = isConfirmed ? this.#begin() : this.#awaitFresh(freshness);
+      return andThen<unknown, ReadResult>(waiting, () => this.#participant.read(request));
+    }
     const reading = andThen(this.#begin(), (term) =>
       this.#participant.read(request, () => this.#confirmPin(term)),
     );
-    const { keys, schema, validatesAt } = request;
-    if (validatesAt === undefined) return reading;
+    if (validatesAt === undefined)
+      return isConfirmed ? andThen(reading, (read) => merge(read, { isConfirmed })) : reading;
     return andThen(reading, ({ state, values }) => {
       const after = state.timestamp > validatesAt ? state.timestamp : validatesAt;
       const reads = { keys: keys.map(keyText), ranges: [] };
       // After a failure, the caller validates as usual, and gets the error then.
-      return this.validate(merge(emptyWriteSet, { since: state.index, reads, schema, after })).then(
+      const writeSet = merge(emptyWriteSet, { since: state.index, reads, schema, after });
+      return this.validate(writeSet, proof).then(
         () => ({ state, values, isValidated: true }),
         () => ({ state, values }),
       );
@@ -116,14 +129,34 @@ export class LeaderShard implements Shard {
     return state;
   }
 
-  validate(reads: ShardWriteSet): Promise<void> {
-    this.calls++;
-    return this.#confirmed(() => this.#participant.validate(reads));
+  catchUp(): Awaitable<boolean> {
+    this.leadershipChecks++;
+    return this.#leadership.catchUp();
   }
 
-  latest(): Promise<Timestamp> {
+  pinOwn(schema: SchemaVersions, isCaughtUp: boolean): ShardSnapshot | undefined {
+    const { isUpToDate, isLeading, servingTerm: term } = this.#leadership;
+    const needsConfirmation = isLeading && !isCaughtUp;
+    if (!isUpToDate || (needsConfirmation && term === undefined)) return undefined;
+    if (isLeading) this.requests++;
+    if (!needsConfirmation) return this.#participant.pinCurrent(schema, undefined);
+    // Any check of the same term that begins after the pin confirms it, such as that of a sequence or of another client.
+    const earlierChecks = this.leadershipChecks;
+    return this.#participant.pinCurrent(schema, () =>
+      this.#passed.term === term && this.#passed.check > earlierChecks
+        ? undefined
+        : this.#confirmPin(term!),
+    );
+  }
+
+  validate(reads: ShardWriteSet, proof?: LeadershipProof): Promise<void> {
     this.calls++;
-    return this.#confirmed(() => this.#participant.latest());
+    return this.#confirmed(() => this.#participant.validate(reads), proof);
+  }
+
+  latest(proof?: LeadershipProof): Promise<Timestamp> {
+    this.calls++;
+    return this.#confirmed(() => this.#participant.latest(), proof);
   }
 
   outcome(id: string): Promise<Outcome> {
@@ -145,16 +178,17 @@ export class LeaderShard implements Shard {
   }
 
   async openCopy(readTimestamp: Timestamp, head: SnapshotHead): Promise<ShardSnapshot | undefined> {
-    const { replica, hasCaughtUp } = this.#leadership;
-    if (!hasCaughtUp) return undefined;
+    const { replica, isUpToDate } = this.#leadership;
+    if (!isUpToDate) return undefined;
     try {
-      if (replica.store.lastCommit < head.timestamp)
-        await replica.awaitReadable({ type: 'strong' }, { timeoutMs: copyWaitMs });
+      const { timestamp } = head;
+      await replica.awaitReadable({ type: 'atLeast', timestamp }, { timeoutMs: copyWaitMs });
       return this.#leadership.isMember
         ? await this.#participant.openCopy(readTimestamp, head)
         : undefined;
     } catch (error) {
       if (!hasCode(error, 'NO_LEADER')) throw error;
+      this.#leadership.noteLag();
       return undefined;
     }
   }
@@ -224,7 +258,7 @@ export class LeaderShard implements Shard {
       !participant.handover.knowsAllLocks;
     if (mustWait) return this.#leadership.awaitChange(notYet.waitedMs).then(() => notYet);
     return request.isConfirmed && !this.#leadership.replica.isAlone
-      ? this.#confirmed(participant.lock.bind(participant, request))
+      ? this.#confirmed(participant.lock.bind(participant, request), request.proof)
       : participant.lock(request);
   }
 
@@ -242,6 +276,12 @@ export class LeaderShard implements Shard {
 
   takeIds(of: IdCounter, count: number): Promise<number> {
     return this.#participant.takeIds(of, count);
+  }
+
+  useSequence(request: SequenceRequest, proof?: LeadershipProof): Promise<SequenceResponse> {
+    this.calls++;
+    const serve = (): Promise<SequenceResponse> => this.#participant.useSequence(request);
+    return request.type === 'give back' ? serve() : this.#confirmed(serve, proof);
   }
 
   sample(request: SampleRequest): Promise<ShardSample> {
@@ -267,9 +307,11 @@ export class LeaderShard implements Shard {
       return replica.awaitReadable({ type: 'bounded', maxLagMs }, this.#options);
   }
 
-  #confirmed<Result>(compute: () => Awaitable<Result>): Promise<Result> {
+  #confirmed<Result>(compute: () => Awaitable<Result>, proof?: LeadershipProof): Promise<Result> {
     const run = (term: number): Awaitable<Result> =>
-      andThen(compute(), (result) => andThen(this.#confirm(term), () => result));
+      andThen(compute(), (result) =>
+        this.#leadership.isProvenBy(proof) ? result : andThen(this.#confirm(term), () => result),
+      );
     return Promise.resolve(rejecting(() => andThen(this.#begin(), run)));
   }
 
@@ -279,7 +321,9 @@ export class LeaderShard implements Shard {
   }
 
   #confirm(term: number): Awaitable<void> {
-    this.leadershipChecks++;
-    return this.#leadership.confirm(term, this.#options);
+    const check = ++this.leadershipChecks;
+    return andThen(this.#leadership.confirm(term, this.#options), () => {
+      if (check > this.#passed.check) this.#passed = { check, term };
+    });
   }
 }

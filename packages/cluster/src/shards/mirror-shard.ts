@@ -1,15 +1,12 @@
 import { merge, type Awaitable } from '@themisdb/base';
 import type {
-  Freshness,
   ReadRequest,
   ReadResult,
   SchemaVersions,
   ShardSnapshot,
   ShardStore,
 } from '@themisdb/storage';
-import { ShardClient, type ShardClientOptions } from './shard-client.ts';
-
-const asItIs: Freshness = { maxLagMs: Infinity, after: 0n, prefersLocal: true };
+import { asItIs, ShardClient, type ShardClientOptions } from './shard-client.ts';
 
 /**
  * A shard as a session process sees it. Reads pin the state of the mirror, without a message or a clock. That state is
@@ -35,6 +32,18 @@ export class MirrorShard extends ShardClient {
 
   override tryPin(schema: SchemaVersions): ShardSnapshot | undefined {
     return this.#participant.tryPin(schema);
+  }
+
+  override get remoteLeader(): undefined {
+    return undefined;
+  }
+
+  override catchUp(): boolean {
+    return false;
+  }
+
+  override pinOwn(): undefined {
+    return undefined;
   }
 
   get #participant(): ShardStore['participant'] {

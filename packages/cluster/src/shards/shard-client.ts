@@ -1,6 +1,8 @@
 import {
+  andThen,
   hasCode,
   isThemisError,
+  merge,
   orElse,
   type Awaitable,
   type Env,
@@ -11,6 +13,7 @@ import {
   watchKeepAliveMs,
   type DecideRequest,
   type Freshness,
+  type LeadershipProof,
   type LockRequest,
   type LockResult,
   type Outcome,
@@ -26,6 +29,8 @@ import {
   type Timestamp,
   type WaitReport,
   type IdCounter,
+  type SequenceRequest,
+  type SequenceResponse,
 } from '@themisdb/storage';
 import type { Leadership } from '../leadership/leadership.ts';
 import { mayHaveTakenEffect, unknownOutcome } from '../requests/outcome.ts';
@@ -54,6 +59,9 @@ interface Call<Name extends Method, Result> {
   /** The monotonic time until which a leader is looked for. */
   readonly endMs: number;
 }
+
+/** Lets a replica serve a read without any check. */
+export const asItIs: Freshness = { maxLagMs: Infinity, after: 0n, prefersLocal: true };
 
 const retryMs = 20;
 const callMsMin = 100;
@@ -94,6 +102,11 @@ export class ShardClient implements Shard {
     return !this.#options.leadership.isMember;
   }
 
+  get remoteLeader(): number | undefined {
+    const { knownLeader, nodeId } = this.#options.leadership;
+    return knownLeader === nodeId ? undefined : knownLeader;
+  }
+
   get outage(): Error | undefined {
     return this.#options.leadership.leader === undefined ? this.#outage : undefined;
   }
@@ -101,17 +114,22 @@ export class ShardClient implements Shard {
   read(request: ReadRequest): Awaitable<ReadResult> {
     const { leadership } = this.#options;
     const fromRemote = (
-      { handle, values, prefetched: chunk, isValidated }: ResultOf<'read'>,
+      { handle, values, prefetched: chunk, isValidated, isConfirmed }: ResultOf<'read'>,
       node: number,
     ): ReadResult => ({
       isValidated,
+      isConfirmed,
       state: this.#remote(node, handle, {
         prefetched: chunk && { ...request.prefetch!, chunk },
       }),
       values: values as ReadResult['values'],
     });
-    const atLeader = (): Awaitable<ReadResult> =>
-      this.#attempt('read', request, (shard) => shard.read(request), fromRemote);
+    const atLeader = (): Awaitable<ReadResult> => {
+      // A check that fails after the read would leave its state pinned.
+      const proof = leadership.proof();
+      const argument = proof?.isCheckedBySender === false ? merge(request, { proof }) : request;
+      return this.#attempt('read', argument, (shard) => shard.read(request), fromRemote);
+    };
     const { freshness } = request;
     if (freshness?.prefersLocal !== true) return atLeader();
     if (!leadership.isMember) {
@@ -129,9 +147,14 @@ export class ShardClient implements Shard {
         },
       );
     }
-    // A strong read needs a leader in any case, and a replica that is catching up would delay it.
-    const isBehind = leadership.leader === undefined || !leadership.hasCaughtUp;
-    if (freshness.maxLagMs === 0 && isBehind) return atLeader();
+    if (freshness.maxLagMs > 0) return this.#readOwn(request, atLeader);
+    if (leadership.isLeading) return atLeader();
+    return andThen(this.catchUp(), (isCaughtUp) =>
+      isCaughtUp ? this.#readOwn(merge(request, { freshness: asItIs }), atLeader) : atLeader(),
+    );
+  }
+
+  #readOwn(request: ReadRequest, atLeader: () => Awaitable<ReadResult>): Awaitable<ReadResult> {
     return orElse(
       () => this.#local.read(request),
       (error) => {
@@ -176,13 +199,27 @@ export class ShardClient implements Shard {
     return this.isLocal ? this.#local.tryPin?.(schema) : undefined;
   }
 
-  open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
-    return this.#call(
+  catchUp(): Awaitable<boolean> {
+    return this.isRemote ? false : this.#local.catchUp!();
+  }
+
+  pinOwn(schema: SchemaVersions, isCaughtUp: boolean): ShardSnapshot | undefined {
+    return this.isRemote ? undefined : this.#local.pinOwn!(schema, isCaughtUp);
+  }
+
+  /** The leader's state serves fragments and searches, and a copy in this node's replica all other reads. */
+  async open(readTimestamp: Timestamp, absent: readonly number[]): Promise<ShardSnapshot> {
+    const withCopy = async (handle: StateHandle, node: number): Promise<ShardSnapshot> => {
+      const copy =
+        this.#options.locals.get(this.id)?.pinCopy?.(handle) ??
+        (absent.length > 0 ? undefined : await this.openCopy(readTimestamp, handle));
+      return this.#remote(node, handle, { copy });
+    };
+    return await this.#call<'open', Awaitable<ShardSnapshot>>(
       'open',
       { readTimestamp, absent },
       (shard) => shard.open(readTimestamp, absent),
-      (handle, node) =>
-        this.#remote(node, handle, { copy: this.#options.locals.get(this.id)?.pinCopy?.(handle) }),
+      withCopy,
     );
   }
 
@@ -194,12 +231,18 @@ export class ShardClient implements Shard {
     return this.isRemote ? undefined : await this.#local.openCopy?.(readTimestamp, head);
   }
 
-  validate(reads: ShardWriteSet): Promise<void> {
-    return this.#call('validate', reads, (shard) => shard.validate(reads), same);
+  async validate(reads: ShardWriteSet): Promise<void> {
+    await this.#withProof((proof) =>
+      this.#attempt('validate', { reads, proof }, (shard) => shard.validate(reads), same),
+    );
   }
 
-  latest(): Promise<Timestamp> {
-    return this.#call('latest', undefined, (shard) => shard.latest(), same);
+  async latest(): Promise<Timestamp> {
+    // The second round asks for the state at a timestamp from now on.
+    if (!this.isLocal) this.recordStates();
+    return await this.#withProof((proof) =>
+      this.#attempt('latest', proof, (shard) => shard.latest(), same),
+    );
   }
 
   changed(after: Timestamp): Promise<Timestamp> {
@@ -246,7 +289,10 @@ export class ShardClient implements Shard {
   }
 
   lock(request: LockRequest): Awaitable<LockResult> {
-    return this.#attempt('lock', request, lockAt, same);
+    if (!request.isConfirmed || this.isLocal) return this.#attempt('lock', request, lockAt, same);
+    return this.#withProof((proof) =>
+      this.#attempt('lock', merge(request, { proof }), lockAt, same),
+    );
   }
 
   unlock(holder: string): Promise<void> {
@@ -263,6 +309,12 @@ export class ShardClient implements Shard {
 
   takeIds(of: IdCounter, count: number): Promise<number> {
     return this.#call('takeIds', { of, count }, (shard) => shard.takeIds(of, count), same);
+  }
+
+  async useSequence(request: SequenceRequest): Promise<SequenceResponse> {
+    const call = (proof?: LeadershipProof): Awaitable<SequenceResponse> =>
+      this.#attempt('useSequence', { request, proof }, (shard) => shard.useSequence(request), same);
+    return await (request.type === 'give back' ? call() : this.#withProof(call));
   }
 
   sample(request: SampleRequest): Promise<ShardSample> {
@@ -293,6 +345,16 @@ export class ShardClient implements Shard {
       (shard) => shard.stage(call, argument),
       (result) => decodeResult(call, result),
     );
+
+  /** Makes an idempotent call that the leader must confirm, in one round trip if this node has a follower. */
+  #withProof<Result>(call: (proof?: LeadershipProof) => Awaitable<Result>): Awaitable<Result> {
+    const { leadership } = this.#options;
+    const proof = leadership.proof();
+    if (proof?.isCheckedBySender !== true) return call(proof);
+    return Promise.all([call(proof), leadership.catchUp()]).then(([result, isConfirmed]) =>
+      isConfirmed && leadership.replica.term === proof.term ? result : call(),
+    );
+  }
 
   #call<Name extends Method, Result>(
     method: Name,

@@ -9,23 +9,24 @@ import {
 import type { KvEntry, KvRange, ScanOptions } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import {
-  type DecideRequest,
   decodeOwned,
   decodeVectors,
   decodeWriteSet,
+  encodeOwned,
+  encodeVectors,
+  encodeWriteSet,
+  keyBytes,
+  keyText,
+  type DecideRequest,
   type EdgeList,
   type EdgeLists,
   type EdgeRequest,
   type LinkColumn,
-  encodeOwned,
-  encodeVectors,
-  encodeWriteSet,
   type FragmentOutput,
   type FragmentRequest,
   type Freshness,
-  keyBytes,
   type KeyLock,
-  keyText,
+  type LeadershipProof,
   type LockRequest,
   type LockResult,
   type Outcome,
@@ -42,6 +43,8 @@ import {
   type WatchRequest,
   type WatchResult,
   type IdCounter,
+  type SequenceRequest,
+  type SequenceResponse,
 } from '@themisdb/storage';
 import * as c from './codecs.ts';
 import { stagingRequest, type StagingRequest } from './staging-rpc.ts';
@@ -89,10 +92,11 @@ export interface ShardMethods {
       readonly values: Values;
       readonly prefetched: Uint8Array | undefined;
       readonly isValidated: boolean;
+      readonly isConfirmed: boolean;
     },
   ];
-  validate: [ShardWriteSet, void];
-  latest: [void, Timestamp];
+  validate: [{ readonly reads: ShardWriteSet; readonly proof: LeadershipProof | undefined }, void];
+  latest: [LeadershipProof | undefined, Timestamp];
   open: [{ readonly readTimestamp: Timestamp; readonly absent: readonly number[] }, StateHandle];
   changed: [Timestamp, Timestamp];
   commit: [ShardWriteSet, Timestamp];
@@ -126,6 +130,10 @@ export interface ShardMethods {
   takeIds: [{ readonly of: IdCounter; readonly count: number }, number];
   sample: [SampleRequest, ShardSample];
   watch: [WatchRequest, WatchResult];
+  useSequence: [
+    { readonly request: SequenceRequest; readonly proof: LeadershipProof | undefined },
+    SequenceResponse,
+  ];
 }
 
 export type Method = keyof ShardMethods;
@@ -240,6 +248,21 @@ const edgeList: c.Codec<EdgeList> = {
 const key = c.via(c.bytes, keyBytes, keyText);
 const keyLocks = c.list(c.struct<KeyLock>({ key, modes: c.count }));
 
+const proof = c.optional(
+  c.struct<LeadershipProof>({ node: c.count, term: c.count, isCheckedBySender: c.flag }),
+);
+
+/** The values of a sequence can be negative, and its position can lie past 64 bits. */
+const integer = c.via(c.text, String, BigInt);
+const drawnValues = c.struct({ first: integer, count: c.count, epoch: c.count, draw: c.count });
+const sequenceRequest = c.struct({
+  type: c.text,
+  id: c.count,
+  schemaVersion: c.count,
+  count: c.optional(c.count),
+  values: c.optional(drawnValues),
+}) as unknown as c.Codec<SequenceRequest>;
+
 /** Append new methods at the end: the position is the number on the wire. */
 export const methods: {
   readonly [Name in Method]: readonly [c.Codec<ArgumentOf<Name>>, c.Codec<ResultOf<Name>>];
@@ -254,11 +277,18 @@ export const methods: {
       prefetch: c.optional(c.struct({ gte: c.bytes, lt: c.bytes })),
       validatesAt: c.optional(c.u64),
       isPartOfSnapshot: c.optional(c.flag),
+      proof,
     }),
-    c.struct({ handle: stateHandle, values, prefetched: c.optional(c.bytes), isValidated: c.flag }),
+    c.struct({
+      handle: stateHandle,
+      values,
+      prefetched: c.optional(c.bytes),
+      isValidated: c.flag,
+      isConfirmed: c.flag,
+    }),
   ],
-  validate: [writeSet, c.nothing],
-  latest: [c.nothing, c.u64],
+  validate: [c.struct({ reads: writeSet, proof }), c.nothing],
+  latest: [proof, c.u64],
   open: [c.struct({ readTimestamp: c.u64, absent: c.list(c.count) }), stateHandle],
   changed: [c.u64, c.u64],
   commit: [writeSet, c.u64],
@@ -306,6 +336,7 @@ export const methods: {
       since: c.count,
       schema,
       isConfirmed: c.flag,
+      proof,
       read: c.optional(c.bytes),
       acceptsProposed: c.flag,
     }),
@@ -351,6 +382,13 @@ export const methods: {
     c.struct({ watcher: c.optional(c.text), invalid: c.list(c.count) }),
   ],
   keepWrites: [c.count, c.nothing],
+  useSequence: [
+    c.struct({ request: sequenceRequest, proof }),
+    c.struct<SequenceResponse>({
+      values: c.optional(drawnValues),
+      position: c.optional(c.struct({ next: integer, isCalled: c.flag })),
+    }),
+  ],
 };
 
 const methodNames = Object.keys(methods) as Method[];

@@ -207,18 +207,23 @@ export class ShardServer implements ShardService, SnapshotLender {
 
   readonly #handlers: Handlers = {
     read: async (request, { node, shard }) => {
-      const { state, values, isValidated = false } = await this.#shard(shard).read(request);
+      const read = await this.#shard(shard).read(request);
+      const { state, values, isValidated = false, isConfirmed = false } = read;
       const prefetched = request.prefetch && (await prefetchEntries(state, request.prefetch));
-      return { handle: this.#handleOf(state, node), values, prefetched, isValidated };
+      return { handle: this.#handleOf(state, node), values, prefetched, isValidated, isConfirmed };
     },
-    open: async ({ readTimestamp, absent }, { node, shard }) =>
-      this.#handleOf(await this.#shard(shard).open(readTimestamp, absent), node),
-    validate: (reads, { shard }) => this.#shard(shard).validate(reads),
-    latest: (_, { shard }) => this.#shard(shard).latest(),
+    open: async ({ readTimestamp, absent }, { node, shard }) => {
+      const state = await this.#shard(shard).open(readTimestamp, absent);
+      // The caller reads the same state from its own follower.
+      this.#shard(shard).announceCommit?.(node);
+      return this.#handleOf(state, node);
+    },
+    validate: ({ reads, proof }, { shard }) => this.#shard(shard).validate(reads, proof),
+    latest: (proof, { shard }) => this.#shard(shard).latest(proof),
     changed: (after, { shard }) => this.#shard(shard).changed(after),
     commit: (writeSet, { node, shard }) =>
       this.#noteCommit(node, this.#shard(shard).commit(writeSet)).then((timestamp) => {
-        // The caller's next write by key reads its own follower.
+        // The caller's next write reads its own follower.
         this.#shard(shard).announceCommit?.(node);
         return timestamp;
       }),
@@ -238,6 +243,7 @@ export class ShardServer implements ShardService, SnapshotLender {
     keepWrites: (since, { shard }) => this.#shard(shard).keepWrites(since),
     reportWait: (report, { shard }) => this.#shard(shard).reportWait(report),
     takeIds: ({ of, count }, { shard }) => this.#shard(shard).takeIds(of, count),
+    useSequence: ({ request, proof }, { shard }) => this.#shard(shard).useSequence(request, proof),
     sample: (request, { shard }) => this.#shard(shard).sample(request),
     watch: (request, { shard }) => this.#shard(shard).watch(request),
     confirm: (state) => this.#use(state).state.confirm(),

@@ -1,4 +1,10 @@
-import { catalogShardId, tokenText, type OwnedRange, type TokenRange } from '@themisdb/sharding';
+import {
+  type Home,
+  catalogShardId,
+  tokenText,
+  type OwnedRange,
+  type TokenRange,
+} from '@themisdb/sharding';
 import type { RangeMove } from '@themisdb/coordinator';
 import type { NodeAddress } from './node-address.ts';
 import type { PlacementRule } from './placement-rule.ts';
@@ -103,11 +109,20 @@ export interface StoredMove extends StoredRange {
   readonly to: number;
 }
 
+/** See `TableMove`. */
+export interface StoredTableMove {
+  readonly table: number;
+  /** The namespace and the name, when the job began. */
+  readonly name: string;
+  readonly from?: Home;
+  readonly to?: Home;
+}
+
 /** A list of range moves that run sequentially. */
 export interface Job {
   /** Starts at 1. */
   readonly id: number;
-  readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'undo';
+  readonly type: 'rebalance' | 'move' | 'split' | 'merge' | 'divide' | 'gather' | 'undo';
   readonly state: 'running' | 'done' | 'cancelled';
   /** Whether the manager started the job, rather than an operator. */
   readonly isAutomatic: boolean;
@@ -116,6 +131,10 @@ export interface Job {
   /** The complete signed request, against which the source and target shards verify the newest job. */
   readonly proof?: string | undefined;
   readonly moves: readonly StoredMove[];
+  /** The tables that change their home. Such a job has no `moves`, because it derives them as it goes. */
+  readonly tables?: readonly StoredTableMove[] | undefined;
+  /** Set once a job with `tables` is cancelled. It runs until they are back. */
+  readonly isReturning?: boolean | undefined;
   readonly bytesPerSecond: number;
   readonly createdMs: number;
   readonly endedMs?: number;

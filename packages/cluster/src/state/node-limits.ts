@@ -1,4 +1,5 @@
-import { shardName, type TokenRange } from '@themisdb/sharding';
+import { rangesOfHome, transitHome, shardName, type TokenRange } from '@themisdb/sharding';
+import { withoutRange } from '@themisdb/storage';
 import { moveRefused } from './errors.ts';
 
 /**
@@ -18,7 +19,10 @@ export function mayHold(
   owned: readonly TokenRange[],
 ): boolean {
   if (shards?.includes(shard) === false) return false;
-  return !tokens || owned.every(({ start, end }) => tokens.start <= start && end <= tokens.end);
+  if (tokens === undefined) return true;
+  // The transit brings a shard only the rows that its other tokens entitle it to.
+  const counted = rangesOfHome(transitHome).reduce(withoutRange, owned);
+  return counted.every(({ start, end }) => tokens.start <= start && end <= tokens.end);
 }
 
 /** @throws MOVE_REFUSED unless all `nodes` may store the ranges that the shard is about to receive. */

@@ -6,4 +6,5 @@ export interface ManagerSettings {
   readonly hotRequestsPerSecond: number;
   readonly autoReshard: 'off' | 'growth' | 'all';
   readonly shardBytesMax: number;
+  readonly wholeBytesMax: number;
 }

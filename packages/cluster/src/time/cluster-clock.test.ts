@@ -131,6 +131,22 @@ test('cluster time is not set before the first sample of a peer', () =>
     expect(clock.isSet).toBe(true);
   }));
 
+test.each([
+  [month, 0],
+  [12 * month, 1],
+])('a start after %i ms holds retention, with %i warnings', (gapMs, warnings) =>
+  withServers([1], async (servers) => {
+    await servers.start(1);
+    await servers.sleep(5000);
+    servers.crash(1);
+    servers.env(1).clock.jump(gapMs);
+    const clock = await servers.start(1);
+    await servers.sleep(5000);
+    expect(clock.heldMs).toBeGreaterThanOrEqual(gapMs - hour);
+    expect(servers.warnings(1)).toHaveLength(warnings);
+  }),
+);
+
 test('a jump holds retention at once, and the hold ends when the clock returns', () =>
   withServers([1], async (servers) => {
     const clock = await servers.start(1);

@@ -56,10 +56,10 @@ const saveEveryMs = 60_000;
 /** If cluster time is this close to the wall clock, the wall clock is used, to avoid rounding errors. */
 const roundingMs = 5;
 /**
- * Retention is held back after every restart, by the length of the downtime. A gap shorter than this is
- * therefore logged without a warning.
+ * Retention is held back after every gap in time, but only a gap that suggests a wrong clock is worth a warning. Downtime
+ * explains a far longer one than a jump of the clock while the node runs.
  */
-const warnedGapMs = 3_600_000;
+const warnedGapMs = { running: 3_600_000, starting: 90 * 24 * 3_600_000 };
 
 /**
  * The clock of a node: its `nowMs` is **cluster time**, which hybrid clocks, read timestamp limits and expiry
@@ -93,7 +93,7 @@ export class ClusterClock implements Clock, ClusterTime {
    */
   #isNew: boolean;
   #savedMs = Number.NEGATIVE_INFINITY;
-  #logged = { isOffset: false, isHeld: false };
+  #logged = { isOffset: false, isHeld: false, isSet: false };
   #timer: TimerHandle | undefined;
   #isRunning = false;
 
@@ -279,12 +279,14 @@ export class ClusterClock implements Clock, ClusterTime {
     if (isHeld && !this.#logged.isHeld) {
       const message =
         'the time has moved forward, by downtime or a wrong clock, so retention is held back; if the time is correct, wait or run themisdb clock confirm';
-      log.write(heldMs > warnedGapMs ? 'warn' : 'info', message, {
+      const isSuspect = heldMs > warnedGapMs[this.#logged.isSet ? 'running' : 'starting'];
+      log.write(isSuspect ? 'warn' : 'debug', message, {
         jumpMs: heldMs,
         remainingMs: this.read().holdRemainingMs,
       });
-    } else if (!isHeld && this.#logged.isHeld) log.write('info', 'the hold on retention has ended');
-    this.#logged = { isOffset, isHeld };
+    } else if (!isHeld && this.#logged.isHeld)
+      log.write('debug', 'the hold on retention has ended');
+    this.#logged = { isOffset, isHeld, isSet: this.isSet };
   }
 
   #save(): Promise<void> {

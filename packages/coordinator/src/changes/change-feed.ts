@@ -24,7 +24,7 @@ import {
   eventsCollectionId,
 } from '@themisdb/storage/changes';
 import { definitionsOf, type CatalogEntry } from '@themisdb/storage/catalog';
-import { catalogShardId, mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
+import { ringTokenOf, catalogShardId, mayHold, tokenOf, type ShardMap } from '@themisdb/sharding';
 import { hasCode } from '@themisdb/base';
 import type { DistributedView } from '../read/distributed-view.ts';
 import {
@@ -236,7 +236,12 @@ function unlessOmitted(
 ): FoundChange | undefined {
   if (omitsShards === undefined || found?.change.uuid === undefined) return found;
   const { change, collection } = found;
-  if (!omitsShards.includes(map.shardOf(tokenOf(collection, change.uuid!)))) return found;
+  if (
+    !omitsShards.includes(
+      map.shardOf(ringTokenOf(collection.home, tokenOf(collection, change.uuid!))),
+    )
+  )
+    return found;
   // The change may stand for a whole load.
   return omitsDocuments === true ? { change, collection } : undefined;
 }

@@ -25,7 +25,8 @@ export async function absentFormerOwners(
   );
   await allOrFirstError(reads);
   return (collection) => {
-    const hasTenants = (collection.shardKey ?? collection.colocatedIn) !== undefined;
+    const hasTenants =
+      (collection.shardKey ?? collection.colocatedIn ?? collection.home) !== undefined;
     const owners = new Set([...states.keys()].filter((shard) => mayHold(map, shard, collection)));
     // The loop also visits the shards that it adds.
     for (const owner of owners) {

@@ -6,7 +6,7 @@ import { textOnShard, virtualShard, type KeyText } from '@themisdb/storage/forma
 import type { LockModes } from '@themisdb/storage/commit';
 import type { DistributedView } from '../read/distributed-view.ts';
 import type { LockHolder } from './lock-holder.ts';
-import { restart } from './restart.ts';
+import { restart } from '../read/restart.ts';
 import { WantedLocks } from './row-locks.ts';
 
 type Rows = ReadonlyMap<KeyText, LockModes>;

@@ -67,6 +67,8 @@ export interface Acquisition extends LockWait {
   readonly read?: Uint8Array | undefined;
   /** Set if the client will learn the result, so that it must be committed, and come from the current leader. */
   readonly isRevealed?: boolean | undefined;
+  /** Set if this node has confirmed the leader since the client's statement arrived. */
+  readonly isLeaderKnown?: boolean | undefined;
 }
 
 export type Acquired = Pick<LockResult, 'skipped' | 'value' | 'isProposed'> & {
@@ -87,6 +89,18 @@ interface OnShard {
   requested?: readonly KeyLock[] | undefined;
 }
 
+/** A holder between two requests, as JSON. */
+export interface HolderImage {
+  readonly id: string;
+  readonly sequence: number;
+  readonly shards: readonly {
+    readonly shard: number;
+    readonly grant?: number | undefined;
+    readonly held: readonly (readonly [KeyText, LockModes])[];
+  }[];
+  readonly log: readonly (KeyLock & { readonly shard: number })[];
+}
+
 const locksPerRequestMax = 5000;
 const noSchema: SchemaVersions = new Map();
 const none: readonly never[] = [];
@@ -94,10 +108,12 @@ const unchanged: Acquired = { status: 'unchanged', skipped: none };
 
 /** The client of the shards' lock tables, for one transaction or session. See `LockTable`. */
 export class LockHolder {
+  /** Called before locks are requested. */
+  onRequest: ((shard: number) => void) | undefined;
   readonly #deps: LockHolderDeps;
   readonly #options: LockHolderOptions;
   /** Sorts by age, youngest last. */
-  readonly #id: string;
+  #id: string;
   #session: string;
   readonly #shards = new Map<number, OnShard>();
   /** The locks that were requested, in order, with only the modes that were new. */
@@ -189,6 +205,7 @@ export class LockHolder {
       isRevealed = false,
     } = how;
     if (locks.length + ranges.length === 0 && read === undefined && !isRevealed) return unchanged;
+    this.onRequest?.(shard);
     if (locks.length > locksPerRequestMax) return this.#acquireInParts(shard, locks, how);
     const here = this.#on(shard);
     if (here.releasing !== undefined) return this.#acquireAfterRelease(shard, locks, how);
@@ -204,7 +221,8 @@ export class LockHolder {
       schema,
       policy,
       read,
-      isConfirmed: isRevealed,
+      isConfirmed: isRevealed && how.isLeaderKnown !== true,
+      acceptsProposed: !isRevealed,
     };
     if (this.#deps.counts !== undefined) this.#deps.counts.requests++;
     const first = this.#send(shard, request);
@@ -285,6 +303,25 @@ export class LockHolder {
       if (here.held.size > 0) this.#noteRelease(shard, unlocking);
     }
     this.#shards.clear();
+  }
+
+  /** Waits for the releases that were sent. @param isLast Set to forget the locks, so that `close` leaves them. */
+  async exportImage(isLast: boolean): Promise<HolderImage> {
+    for (const here of this.#shards.values()) await untilReleased(here);
+    const shards = Array.from(this.#shards, ([shard, { grant, held }]) => ({
+      shard,
+      grant,
+      held: [...held],
+    }));
+    if (isLast) this.#shards.clear();
+    return { id: this.#id, sequence: this.#sequence, shards, log: this.#log };
+  }
+
+  /** Becomes the holder of the image, which continues this one or replaces one without locks. */
+  adoptImage({ id, sequence, shards, log }: HolderImage): void {
+    [this.#id, this.#sequence, this.#log] = [id, sequence, [...log]];
+    for (const { shard, grant, held } of shards)
+      this.#shards.set(shard, { ...this.#on(shard), grant, held: new Map(held) });
   }
 
   /** Forgets the locks on a shard that has released them on its own. */
@@ -417,7 +454,7 @@ export class LockHolder {
         policy: request.policy ?? 'wait',
         isConfirmed: isLeased || request.isConfirmed === true,
         read: request.read,
-        acceptsProposed: request.isConfirmed !== true,
+        acceptsProposed: request.acceptsProposed ?? request.isConfirmed !== true,
       });
     } catch (error) {
       sending = Promise.reject(error as Error);

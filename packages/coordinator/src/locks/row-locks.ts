@@ -8,7 +8,7 @@ import {
   type PendingEntry,
   type PendingRecord,
 } from '@themisdb/storage/commit';
-import { textOnShard, tokenOfKey, virtualShard, type KeyText } from '@themisdb/storage/format';
+import { textOnShard, virtualShard, type KeyText } from '@themisdb/storage/format';
 import type { DistributedView } from '../read/distributed-view.ts';
 
 /** Whether a key needs no lock, only its own, or also an intent lock on the table with this id. */
@@ -55,7 +55,7 @@ export class WantedLocks {
       const modes = this.modes.get(text)!;
       const scope = scopes?.scopeOf(key, modes) ?? 'key';
       if (scope === 'none') continue;
-      const shard = view.isSole ? virtualShard : view.shardOf(tokenOfKey(key)!);
+      const shard = view.shardOfKey(key);
       // Keys begin with their token, so the last group is usually the right one.
       let group = groups.at(-1);
       if (group?.shard !== shard) group = groupOf(groups, shard);

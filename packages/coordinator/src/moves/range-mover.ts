@@ -1,5 +1,5 @@
 import { hasCode, retry, type Env, type RetryPolicy } from '@themisdb/base';
-import type { TokenRange } from '@themisdb/sharding';
+import { tokensPerValue, valueBoundary, overlapOf, type TokenRange } from '@themisdb/sharding';
 import {
   withoutRange,
   type OwnedRanges,
@@ -62,6 +62,8 @@ export interface RangeMoverDeps {
 export const stepBytesMax: number = 4 * 1024 * 1024;
 const scansAtOnce = 16;
 const stepsFirst = 256n;
+/** The factor by which a step is wider than an empty one before it. */
+const emptyGrowth = 16;
 const attemptsMax = 200;
 const retryMs = 10;
 
@@ -80,6 +82,8 @@ export class RangeMover {
    * moved.
    */
   #width: bigint | undefined;
+  /** The start of a tenant or a home with much data. A step that begins before it ends there. */
+  #denseStart = 0n;
   #stepBytes = stepBytesMax;
 
   constructor(parts: RangeMoverDeps) {
@@ -105,7 +109,7 @@ export class RangeMover {
         return env.timers.sleep(retryMs * (0.5 + env.random.float()));
       },
     };
-    for (; ; this.#halve()) {
+    for (;;) {
       const found = await retry(policy, async () =>
         this.#tryStep(await currentState(shards.get(from)!), { from, to, range }),
       );
@@ -129,11 +133,13 @@ export class RangeMover {
       const left = firstWithin(before, range);
       if (left === undefined) return undefined;
       this.#width ??= (range.end - range.start) / stepsFirst || 1n;
-      const end = left.start + this.#width;
+      const wanted = left.start + this.#width;
+      const end =
+        left.start < this.#denseStart && this.#denseStart < wanted ? this.#denseStart : wanted;
       const part = { start: left.start, end: end < left.end ? end : left.end };
       const catalog = await readCatalog(source, new KeySpace(from));
       const content = await this.#read(source, { from, to, range: part }, catalog);
-      if (content.isTooMuch) return 'too much';
+      if (content.isTooMuch) return this.#narrow(part, content);
       if (content.files.length > 0)
         area = await AreaClient.open({ env: context.env, limits: context.limits, shards }, to);
       const targetOwned = area?.owned ?? (await ownedBy(shards.get(to)!));
@@ -170,8 +176,19 @@ export class RangeMover {
     }
   }
 
+  /** Halving alone would need thirty attempts to find a tenant, each of which reads several steps' worth. */
+  #narrow({ start, end }: TokenRange, { reached = end }: StepContent): 'too much' {
+    const block = valueBoundary(reached);
+    if (block > start && reached < block + tokensPerValue) this.#denseStart = block;
+    else {
+      const [half, seen] = [(end - start) / 2n, (reached - start) / 4n];
+      this.#width = (seen < half ? seen : half) || 1n;
+    }
+    return 'too much';
+  }
+
   #learnWidth({ load }: StepContent): void {
-    const factor = Math.min(4, Math.max(0.5, 1 / load));
+    const factor = load === 0 ? emptyGrowth : Math.min(4, Math.max(0.5, 1 / load));
     this.#width = (this.#width! * BigInt(Math.round(factor * 16))) / 16n || 1n;
   }
 
@@ -182,7 +199,8 @@ export class RangeMover {
     catalog: CatalogView,
   ): Promise<StepContent> {
     const keys = new KeySpace(from);
-    const scope = { from, to, catalog, stepBytes: this.#stepBytes };
+    const isOneToken = range.end - range.start === 1n;
+    const scope = { from, to, catalog, stepBytes: this.#stepBytes, isOneToken };
     const content = new StepContent(this.#deps.context, scope);
     // Each collection has three key ranges. Most are empty, but scanning one still costs a round trip.
     const empty = await emptyCollections(source, keys, catalog);
@@ -216,14 +234,7 @@ async function emptyCollections(
 
 /** Returns the first part of `range` that intersects an owned range. */
 function firstWithin(owned: OwnedRanges, range: TokenRange): TokenRange | undefined {
-  for (const { start, end } of owned) {
-    const piece = {
-      start: start > range.start ? start : range.start,
-      end: end < range.end ? end : range.end,
-    };
-    if (piece.start < piece.end) return piece;
-  }
-  return undefined;
+  return owned.map((each) => overlapOf(each, range)).find(Boolean);
 }
 
 export async function ownedBy(shard: Shard): Promise<OwnedRanges> {
@@ -254,7 +265,7 @@ export async function readCatalog(source: ShardSnapshot, keys: KeySpace): Promis
   return new CatalogView(1, entries, {
     graphs: graphs === undefined ? [] : decodeGraphs(graphs),
     analyzers: analyzers === undefined ? [] : decodeAnalyzers(analyzers),
-    colocated: new Set(),
+    colocated: new Map(),
   }).without([], pages);
 }
 

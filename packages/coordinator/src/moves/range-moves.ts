@@ -6,8 +6,9 @@ import { InPlaceSplit, type SplitOptions } from './in-place-split.ts';
 import { RangeMover, type MoveStep, type RangeMove } from './range-mover.ts';
 import { recordOwners } from './record-owners.ts';
 import type { ShardContext } from '@themisdb/storage/commit';
+import { moveTables, type TableMove, type TableMovesDeps } from './table-moves.ts';
 
-interface RangeMovesDeps {
+interface RangeMovesDeps extends TableMovesDeps {
   readonly env: Env;
   readonly shards: ReadonlyMap<number, Shard>;
   /** This node's replicas. */
@@ -59,6 +60,14 @@ export class RangeMoves {
     const split = new InPlaceSplit({ env, shards, nodes }, move);
     if (yield* split.run(copyStepBytes)) await snapshots.refreshMap();
     else yield* this.moveRange(move, { stepBytes });
+  }
+
+  /** Gives tables another home while they are served, and yields after each step. This node must lead shard 1. */
+  moveTables(
+    wanted: readonly TableMove[],
+    options: { readonly stepBytes?: () => number } = {},
+  ): AsyncGenerator<MoveStep, void> {
+    return moveTables(this.#deps, wanted, (move) => this.moveRange(move, options));
   }
 
   /** Performs this node's part of `splitRange`. */

@@ -15,6 +15,7 @@ import {
 import { type AreaClient } from '../transaction/bulk/staged-layer.ts';
 import { type MovedWrite } from '@themisdb/storage/participant';
 import type { ShardContext } from '@themisdb/storage/commit';
+import { ringTokenOfKey } from '@themisdb/storage/catalog';
 
 interface StepScope {
   readonly from: number;
@@ -22,6 +23,8 @@ interface StepScope {
   readonly catalog: CatalogView;
   /** The intended size of the step. */
   readonly stepBytes: number;
+  /** Whether the step moves one ring token, which can have several key tokens of a whole table. */
+  readonly isOneToken: boolean;
 }
 
 /** Single keys cost every replica far more than a file does, so a step should have only this many bytes of them. */
@@ -43,6 +46,9 @@ export class StepContent {
   entities = 0;
   /** The size of the keys and values that were read. */
   bytes = 0;
+  /** The ring token that the read of the largest key range has reached. */
+  reached: bigint | undefined;
+  #largestBytes = 0;
   readonly #context: ShardContext;
   readonly #scope: StepScope;
   #keyedBytes = 0;
@@ -61,7 +67,7 @@ export class StepContent {
 
   /** If so, the content is incomplete. The data of one ring token must stay together, whatever its size. */
   get isTooMuch(): boolean {
-    return this.load > loadMax && !this.#isOneToken;
+    return this.load > loadMax && !this.#isOneToken && !this.#scope.isOneToken;
   }
 
   /** Adds one of the ranges that `keyRangesOf` returns. */
@@ -72,6 +78,10 @@ export class StepContent {
     for await (const batch of source.scan(range, { batchEntries: 256 })) {
       batches.push(batch);
       bytes += this.#measure(batch, range.gte.length);
+      if (bytes > this.#largestBytes && batch.length > 0) {
+        this.#largestBytes = bytes;
+        this.reached = ringTokenOfKey(this.#scope.catalog, batch.at(-1)!.key);
+      }
       if (where === space.record) await this.#noteRecords(ownerOf(range.gte), batch);
       if (this.isTooMuch) return;
     }

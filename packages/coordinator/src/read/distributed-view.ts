@@ -19,8 +19,16 @@ import {
   type KvSpan,
 } from '@themisdb/kv';
 import { themisError, retryReasonOf, systemNamespace } from '@themisdb/protocol';
-import { mayHold, ringRangeOfPrefix, type ShardMap, type TokenRange } from '@themisdb/sharding';
 import {
+  rangesOfUndivided,
+  wholeHome,
+  type Home,
+  mayHold,
+  type ShardMap,
+  type TokenRange,
+} from '@themisdb/sharding';
+import {
+  type OwnedRanges,
   emptyWriteSet,
   wholeRing,
   type Freshness,
@@ -44,29 +52,37 @@ import {
   tokenOfKey,
   virtualShard,
   type KeyText,
+  type TextRange,
 } from '@themisdb/storage/format';
 import { mustMatchSchema, sinceWithoutReads } from '@themisdb/storage/participant';
 import { ReadSet } from '@themisdb/storage/commit';
 import { type KeyRange } from '@themisdb/storage/indexes';
-import { CatalogReads } from '@themisdb/catalog';
+import { hasOnlyWholeTables, CatalogReads } from '@themisdb/catalog';
+import { collectionOfKey, homeOfKey, ringTokenOfKey } from '@themisdb/storage/catalog';
 import { BoundStates, ownersOf, ShardStates } from './shard-states.ts';
 import { highest, type ClusterSnapshot } from './snapshot-provider.ts';
 import {
-  collectionOfKey,
   leadsToSameShard,
   listsOf,
   mustReachBack,
   pinIsOutdated,
   recordRange,
+  rangesOf,
   remindLeaders,
+  turnToShard,
   type JoinedShard,
 } from './shard-reads.ts';
 import { ResumableState, Resumption, type ResumptionDeps } from './resumable-state.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
+import { UnconfirmedReads, UnconfirmedState } from './unconfirmed-state.ts';
+import { restart } from './restart.ts';
 import { indexCursor, scanKeys, type ViewScanOptions } from './scans.ts';
+import { isOnFirstShard, ownsWholeHome, ringRangesOfFirstUse } from './whole-tables.ts';
 
 /** A transaction that reads more keys than this from several shards takes a snapshot. */
 const keysMax = 10_000;
+/** Further attempts read all shards, whatever has made the earlier ones fail. */
+const wholeAttemptsMax = 5;
 /** The maximum number of times that a read is rerouted because its data has moved to another shard. */
 const reroutesMax = 10;
 
@@ -110,13 +126,21 @@ const none = new Map<number, never>();
  * state. The view records the keys and ranges that it reads, and tracks T, the highest timestamp of a
  * pinned state. The states of different shards are pinned at different times, so they must be validated:
  *
- * - One shard: its state is a consistent snapshot, and needs only one leadership check (ReadIndex). The
- *   first read of a read-only transaction includes that check, and a follower may serve it.
+ * - One shard: its state is a consistent snapshot, and needs only one leadership check (ReadIndex). A follower on
+ *   this node serves it after that check, unless it lags or the transaction has had a conflict.
  * - Several shards: after the last read, each leader checks that the read set is unchanged and unlocked,
  *   promises to commit nothing more at or below T, and confirms its leadership. A commit performs the same
  *   checks, so it needs no separate validation. If the last read is the only remote one, it validates its own shard.
  *
- * If one shard owns all data and can be pinned without waiting, it is pinned when the transaction begins.
+ * **The own replica.** If one shard owns all data, this node's replica is pinned when the transaction begins, provided that
+ *
+ * - it is the only one, or the caller has let it catch up. Its reads then need no check;
+ * - or the transaction writes. Its reads are then *unconfirmed*: a leader confirms its leadership afterwards, and a follower
+ *   has the leader check that they are unchanged. A commit or a request for locks includes that check.
+ *
+ * **Whole tables.** If shard 1 is one of several, it is pinned in the same way for a `TableScope` of whole tables. The first use
+ * of another table then restarts the statement. Idempotency records and the server's own collections are independent of
+ * the user's rows, so a second view reads them (`beside`).
  *
  * **Snapshot reads.** A scan of several shards, a read as of an earlier time, `pin()`, and the third attempt
  * of a read-only transaction take a snapshot at or above T from `SnapshotProvider`. Earlier reads are
@@ -150,10 +174,14 @@ export class DistributedView implements KeyReader {
   #timestamp: Timestamp = 0n;
   #hasUnvalidatedReads = false;
   #hasUncheckedDefinitions = false;
+  /** Whether a write has left the check of some definitions to its locks or its commit. */
+  #hasDeferredDefinitions = false;
   /** Whether definitions that must be checked were first used after the last read. */
   #hasLateDefinitions = false;
-  /** Whether a follower has served a read that only a commit can validate. */
-  #hasSpeculated = false;
+  /** See `prepareDefinitionsCheck`. */
+  #catalogSync: Promise<void> | undefined;
+  /** Set while the state that `tryPin` has pinned may lack acknowledged commits. */
+  #unconfirmed: UnconfirmedReads | undefined;
   /**
    * The shard that is pinned last, while nothing else has been read from it since it was asked to validate its own read.
    * Further reads of the other pinned states do not raise the timestamp, so they leave that validation intact.
@@ -166,6 +194,9 @@ export class DistributedView implements KeyReader {
   #states: ShardStates | undefined;
   /** The state that `tryPin` has pinned. */
   #sole: ShardSnapshot | undefined;
+  /** The ring ranges of the pinned state, if it serves only the whole tables. */
+  #pinnedRanges: OwnedRanges | undefined;
+  #beside: DistributedView | undefined;
   #snapshot: ClusterSnapshot | undefined;
   /** The states that `readOwnReplicas` has pinned. */
   #copies: Map<number, ShardSnapshot> = none;
@@ -190,32 +221,162 @@ export class DistributedView implements KeyReader {
     if (options.isWatched === true) this.overlay = recordingOverlay(catalog);
     // At READ COMMITTED, each statement has a new view.
     if (this.isLongLived && options.readOnly !== true && options.isolation !== 'read committed')
-      this.#reminder = remindLeaders(deps, this);
+      this.#reminder = remindLeaders(deps, this, 'rarely');
   }
 
   get catalog(): CatalogView {
     return this.overlay?.(this.committedCatalog) ?? this.committedCatalog;
   }
 
-  /** Pins shard 1 if it owns all data and no wait is needed. Returns whether it has. */
+  /** Pins shard 1 if it owns all data or all tables of the scope, and no wait is needed. Returns whether it has. */
   tryPin(): boolean {
     const { shards, snapshots } = this.#deps;
-    if (this.#options.asOf !== undefined || snapshots.map.shards.length > 1) return false;
-    const state = shards.get(virtualShard)!.tryPin?.(this.schema);
+    const shard = shards.get(virtualShard)!;
+    const isPartial = snapshots.map.shards.length > 1;
+    if (this.#options.asOf !== undefined || (isPartial && !this.#mayPinWhole(shard))) return false;
+    const state = shard.tryPin?.(this.schema) ?? this.#tryPinOwn(shard);
     if (state === undefined) return false;
-    if (!isWholeRing(state.owned)) {
+    if (!(isPartial ? ownsWholeHome(state.owned) : isWholeRing(state.owned))) {
       state.release();
+      this.#unconfirmed = undefined;
       return false;
     }
+    if (isPartial) this.#pinnedRanges = state.owned;
     this.#sole = state;
     this.committedCatalog = state.catalog!;
     this.#raise(state.timestamp);
     return true;
   }
 
+  #mayPinWhole({ isAlone }: Shard): boolean {
+    const { scope, attempt = 1, isolation } = this.#options;
+    // A snapshot that another session process imports must have all shards.
+    if (isAlone === true && this.isLongLived && isolation !== 'read committed') return false;
+    return attempt <= wholeAttemptsMax && isOnFirstShard(this.#deps, scope);
+  }
+
+  /** Whether the pinned state is one of several shards. */
+  get isPartial(): boolean {
+    return this.#pinnedRanges !== undefined;
+  }
+
+  /** The view of the server's own data, once a partial view has needed any. */
+  get beside(): DistributedView | undefined {
+    return this.#beside;
+  }
+
+  /** Returns the view that reads a collection. @throws WRITE_CONFLICT if the statement has to start again with all shards. */
+  serving(collectionId: number | undefined): DistributedView {
+    if (this.#pinnedRanges === undefined) return this;
+    const info = collectionId === undefined ? undefined : this.catalog.entry(collectionId)?.info;
+    if (info?.home === wholeHome) return this;
+    if (info !== undefined && info.namespace !== systemNamespace) throw this.#leaveWholeTables();
+    const { isolation, readOnly, attempt, isLongLived, after } = this.#options;
+    const options = { isolation, readOnly, attempt, isLongLived, after };
+    return (this.#beside ??= new DistributedView(this.#deps, options, this.#deps.catalog()));
+  }
+
+  #servingKey(key: Uint8Array): DistributedView {
+    return this.#isAtHand(key) ? this : this.serving(collectionOfKey(this.catalog, key));
+  }
+
+  #isAtHand(key: Uint8Array): boolean {
+    const ranges = this.#pinnedRanges;
+    if (ranges === undefined) return true;
+    return spaceOf(key) === space.dedup
+      ? hasToken(ranges, tokenOfKey(key)!)
+      : homeOfKey(this.catalog, key) === wholeHome;
+  }
+
+  #leaveWholeTables(): Error {
+    const { scope } = this.#options;
+    if (scope !== undefined) scope.isWhole = false;
+    const error = restart('divided table');
+    this.#conflict ??= error;
+    return error;
+  }
+
+  /** Pins this node's replica in a group of several. */
+  #tryPinOwn(shard: Shard): ShardSnapshot | undefined {
+    const { isCaughtUp = false, readOnly, beforeFirstRead } = this.#options;
+    const isOnFollower = !shard.isLocal;
+    const mayPin = isCaughtUp || (isOnFollower ? this.#isSpeculative : readOnly !== true);
+    const state =
+      mayPin && beforeFirstRead === undefined ? shard.pinOwn?.(this.schema, isCaughtUp) : undefined;
+    if (state === undefined) return undefined;
+    if (isOnFollower) this.#keepLeaderWrites(state);
+    if (isCaughtUp) return state;
+    return new UnconfirmedState(state, (this.#unconfirmed = new UnconfirmedReads(isOnFollower)));
+  }
+
+  get #isSpeculative(): boolean {
+    const { isSpeculative, readOnly, attempt = 1 } = this.#options;
+    return isSpeculative === true && readOnly !== true && attempt === 1;
+  }
+
+  /** The leader does not know of a follower's state, but may have to check what was read from it. */
+  #keepLeaderWrites({ owned }: ShardSnapshot): void {
+    const { readOnly, isWatched } = this.#options;
+    const isNeverChecked = readOnly === true && (!this.isLongLived || isWholeRing(owned));
+    if (isNeverChecked && isWatched !== true) return;
+    this.#reminder?.cancel();
+    this.#reminder = remindLeaders(this.#deps, this, this.isLongLived ? 'at once' : 'soon');
+  }
+
+  /**
+   * Returns what was read from a follower and not confirmed, for a request to the leader that reports changes in key ranges.
+   * The caller calls `confirm` if there were none.
+   */
+  get unconfirmedRanges(): { readonly ranges: TextRange[]; confirm(): void } | undefined {
+    const reads = this.#unconfirmed;
+    if (reads?.set === undefined || reads.isEmpty || reads.isOpaque) return undefined;
+    const { count } = reads;
+    const confirm = (): void => {
+      reads.confirm(count);
+      this.#hasUncheckedDefinitions = false;
+    };
+    return { ranges: rangesOf(reads.set), confirm };
+  }
+
+  /** Confirms the reads of a state that may lack acknowledged commits. */
+  confirmOwnReplica(): Promise<void> | undefined {
+    const reads = this.#unconfirmed;
+    const isDone = reads === undefined || (reads.isEmpty && !this.#hasUncheckedDefinitions);
+    return isDone ? undefined : this.#confirmOwnReplica(reads);
+  }
+
+  async #confirmOwnReplica(reads: UnconfirmedReads): Promise<void> {
+    const { count, set } = reads;
+    try {
+      if (set === undefined) {
+        await this.#sole!.confirm();
+        this.#unconfirmed = undefined;
+      } else {
+        if (reads.isOpaque) throw restart('row changed');
+        const { schema } = this;
+        const writeSet = {
+          ...emptyWriteSet,
+          since: this.#sole!.index,
+          reads: listsOf(set),
+          schema,
+        };
+        await this.#deps.shards.get(virtualShard)!.validate(writeSet);
+        reads.confirm(count);
+      }
+      this.#hasUncheckedDefinitions = false;
+    } catch (error) {
+      // Another attempt needs no pause, only a replica that has caught up.
+      const isBehind = set && hasCode(error, 'WRITE_CONFLICT') && !retryReasonOf(error);
+      const reported = isBehind ? restart('row changed') : error;
+      await this.recover(reported);
+      throw reported;
+    }
+  }
+
   /** Directs all further reads to `snapshot`. The view becomes responsible for releasing it. */
   adopt(snapshot: ClusterSnapshot): ShardStates {
     this.#snapshot = snapshot;
+    this.#options.confirmedShards?.clear();
     this.#raise(snapshot.timestamp);
     return (this.#states = this.#bound(snapshot));
   }
@@ -276,6 +437,7 @@ export class DistributedView implements KeyReader {
     if (this.#snapshot === undefined || (this.#origin ?? this).#copies.size > 0) {
       view.#origin = this.#origin ?? this;
       view.#origin.#readers++;
+      view.#pinnedRanges = this.#pinnedRanges;
       view.#raise(this.#timestamp);
       view.borrow(view.#bound(fixed));
     }
@@ -298,18 +460,24 @@ export class DistributedView implements KeyReader {
     return (this.#sole ?? this.#states) !== undefined;
   }
 
-  /** Whether the transaction pinned the only shard when it began. */
+  /** Whether the transaction pinned shard 1 when it began, and reads all its tables there. */
   get isSole(): boolean {
     return this.#sole !== undefined;
   }
 
-  /** The result of every `cover`, if the transaction pinned the only shard when it began. */
+  /** Whether that shard has no other replica, so that no commit which its leader has proposed can be lost. */
+  get isOnOnlyReplica(): boolean {
+    return this.isSole && !this.isPartial && this.#deps.shards.get(virtualShard)!.isAlone === true;
+  }
+
+  /** The result of every `cover`, if `isSole`. The caller must have asked `serving`. */
   get sole(): ShardStates | undefined {
     return this.#sole && this.fixed;
   }
 
-  /** The state that serves all reads without further checks, if one shard owns all data. */
-  get onlyShard(): ShardSnapshot | undefined {
+  /** The state that serves all reads of a collection without further checks, if one shard owns all data or all whole tables. */
+  onlyShardOf(collectionId: number | undefined): ShardSnapshot | undefined {
+    if (this.isPartial && this.homeOf(collectionId) !== wholeHome) return undefined;
     if (this.#sole !== undefined) return this.#sole;
     const states = this.#recordsFixedReads ? undefined : this.#states;
     const isAlone = states?.map.shards.length === 1 && states.map.shards[0] === virtualShard;
@@ -332,7 +500,7 @@ export class DistributedView implements KeyReader {
   /** Whether the view has a snapshot of several shards, and this node holds the state of a key's shard. */
   hasLocalSnapshotOf(key: Uint8Array): boolean {
     if (!this.isDistributed) return false;
-    const state = this.#states!.states.get(this.shardOf(tokenOfKey(key)!));
+    const state = this.#states!.states.get(this.shardOfKey(key));
     return state !== undefined && state.node === undefined;
   }
 
@@ -340,7 +508,7 @@ export class DistributedView implements KeyReader {
   since(shard: number): number {
     if (this.#sole !== undefined && shard === virtualShard) return this.#sole.index;
     const state = this.#states?.states.get(shard) ?? this.#joined.get(shard)?.state;
-    return state?.index ?? sinceWithoutReads;
+    return state?.index ?? this.#beside?.since(shard) ?? sinceWithoutReads;
   }
 
   hasRead(shard: number): boolean {
@@ -349,6 +517,10 @@ export class DistributedView implements KeyReader {
 
   /** Returns the shard that owns a ring token, as far as this view knows. */
   shardOf(token: bigint): number {
+    if (this.#pinnedRanges !== undefined)
+      return hasToken(this.#pinnedRanges, token)
+        ? virtualShard
+        : this.serving(undefined).shardOf(token);
     if (this.#sole !== undefined) return virtualShard;
     if (this.fixed !== undefined) return this.fixed.map.shardOf(token);
     const hinted = this.#deps.snapshots.map.shardOf(token);
@@ -357,6 +529,19 @@ export class DistributedView implements KeyReader {
     for (const [shard, { state }] of this.#joined)
       if (state !== undefined && hasToken(state.owned, token)) return shard;
     return hinted;
+  }
+
+  /** Like `shardOf`, for a key that has a token. */
+  shardOfKey(key: Uint8Array): number {
+    const view = this.#servingKey(key);
+    if (view !== this) return view.shardOfKey(key);
+    return this.#sole === undefined
+      ? this.shardOf(ringTokenOfKey(this.catalog, key)!)
+      : virtualShard;
+  }
+
+  homeOf(collectionId: number | undefined): Home {
+    return collectionId === undefined ? undefined : this.catalog.entry(collectionId)?.info.home;
   }
 
   /** Notes that the transaction depends on the definition of a collection. */
@@ -372,6 +557,14 @@ export class DistributedView implements KeyReader {
     for (let i = 0; i < collections.length; i++) this.use(collections[i]!.id);
     this.#hasLateDefinitions ||= mustCheck && this.schema.size > size && this.#sole === undefined;
     this.#hasUncheckedDefinitions ||= mustCheck && (this.#options.maxLagMs ?? 0) === 0;
+    this.#hasDeferredDefinitions ||= !mustCheck && this.schema.size > size;
+  }
+
+  /** Like `validate`, in the middle of a write. */
+  confirmReads(): Promise<void> | undefined {
+    this.#hasUncheckedDefinitions ||= this.#hasDeferredDefinitions;
+    this.#hasDeferredDefinitions = false;
+    return this.validate();
   }
 
   /** Notes that a confirmed leader has checked `schema`, as it does for a read. */
@@ -386,11 +579,10 @@ export class DistributedView implements KeyReader {
     return id;
   }
 
-  /** Returns the ring range that holds all data of a collection: the whole ring, unless it is co-located. */
+  /** Returns the ring ranges that hold all data of a collection. */
   ringOf(collectionId: number | undefined): readonly TokenRange[] {
-    const namespace =
-      collectionId === undefined ? undefined : this.catalog.entry(collectionId)?.info.colocatedIn;
-    return namespace === undefined ? wholeRing : [ringRangeOfPrefix(namespace)];
+    const info = collectionId === undefined ? undefined : this.catalog.entry(collectionId)?.info;
+    return (info && rangesOfUndivided(info)) ?? wholeRing;
   }
 
   /** Returns the owners of `ringRanges` that can hold data of a collection, in ring order. */
@@ -410,19 +602,26 @@ export class DistributedView implements KeyReader {
     if (keys.length === 0) return [];
     for (const key of keys) this.useKey(key);
     this.#hasLateDefinitions = false;
+    if (this.isPartial && !keys.every((key) => this.#isAtHand(key))) return this.#getBeside(keys);
     return this.#sole?.get(keys, this.#options.readOnly) ?? perform(this.#route(keys));
   }
 
+  async #getBeside(keys: readonly Uint8Array[]): Promise<Values> {
+    const values: Values = [];
+    for (const key of keys) values.push(await this.#servingKey(key).getOne(key));
+    return values;
+  }
+
   getOne(key: Uint8Array): Awaitable<Uint8Array | undefined> {
-    if (this.#sole?.getOne === undefined) return andThen(this.get([key]), firstValue);
+    if (this.#sole?.getOne === undefined || !this.#isAtHand(key))
+      return andThen(this.get([key]), firstValue);
     this.useKey(key);
     return this.#sole.getOne(key, this.#options.readOnly === true);
   }
 
   /** The first scan of several shards has to wait for their snapshot. Later ones have a cursor if this node holds all of them. */
   cursor(range: KvSpan, reverse: boolean): KvCursor {
-    this.useKey(range.gte);
-    const { onlyShard } = this;
+    const onlyShard = this.onlyShardOf(this.useKey(range.gte));
     if (onlyShard !== undefined) return onlyShard.cursor?.(range, reverse) ?? stalledCursor;
     if (this.#snapshot === undefined || this.#recordsFixedReads) return stalledCursor;
     return indexCursor(this, this.#states!, range, reverse);
@@ -437,8 +636,8 @@ export class DistributedView implements KeyReader {
    * caller should read the key instead, because that needs no other node.
    */
   requireAbsent(key: Uint8Array): boolean {
-    if (this.#sole !== undefined || this.#deps.shards.get(this.shardOf(tokenOfKey(key)!))!.isLocal)
-      return false;
+    if (this.#sole !== undefined && this.#isAtHand(key)) return false;
+    if (this.#deps.shards.get(this.shardOfKey(key))!.isLocal) return false;
     (this.absent ??= []).push(key);
     return true;
   }
@@ -460,6 +659,8 @@ export class DistributedView implements KeyReader {
    * @param read The key range that the caller will read on each owner.
    */
   async cover(ringRanges: readonly TokenRange[], read?: KeyRange): Promise<ShardStates> {
+    const view = this.isPartial && read ? this.serving(this.useKey(read.gte)) : this;
+    if (view !== this) return await view.cover(ringRanges, read);
     this.#hasLateDefinitions = false;
     for (let reroutes = 0; ; reroutes++) {
       try {
@@ -484,20 +685,27 @@ export class DistributedView implements KeyReader {
   }
 
   pin(ringRanges: readonly TokenRange[] = wholeRing): Promise<void> | undefined {
+    const { scope } = this.#options;
+    // Once rows have been sent, it would be too late to find that a policy or a function needs a divided table.
+    if (this.isPartial && scope && !hasOnlyWholeTables(this.committedCatalog, scope.namespace))
+      return Promise.reject(this.#leaveWholeTables());
     if (this.#isFixed) return undefined;
     const isSpread = this.#joined.size > 1;
     return this.cover(isSpread ? wholeRing : ringRanges).then(() => undefined);
   }
 
   validate(): Promise<void> | undefined {
+    const own = this.#validateOwn();
+    const other = this.#beside?.validate();
+    return own && other ? Promise.resolve(allOrFirstError([own, other])) : (own ?? other);
+  }
+
+  #validateOwn(): Promise<void> | undefined {
     if (this.#conflict !== undefined) return Promise.reject(this.#conflict as Error);
+    if (this.#unconfirmed !== undefined) return this.confirmOwnReplica();
     if (this.#hasUncheckedDefinitions && !this.#isFixed && this.#joined.size === 0)
       return this.#checkDefinitions();
     if (this.#hasLateDefinitions) return this.#checkLateDefinitions();
-    if (this.#hasSpeculated)
-      return Promise.reject(
-        themisError('WRITE_CONFLICT', { message: 'a read has to be repeated at the leader' }),
-      );
     if (!this.#hasUnvalidatedReads) return undefined;
     if (this.#snapshot === undefined && this.#joined.size <= 1) {
       const [sole] = this.#joined.values();
@@ -543,12 +751,14 @@ export class DistributedView implements KeyReader {
    */
   mustBeIntact(): void {
     if (this.#conflict !== undefined) throw this.#conflict;
+    this.#beside?.mustBeIntact();
   }
 
   release(): void {
     if (this.#isReleased) return;
     this.#isReleased = true;
     this.#snapshot?.release();
+    this.#beside?.release();
     this.#resumption?.release();
     this.#reminder?.cancel();
     (this.#origin ?? this).#releaseStates();
@@ -586,12 +796,12 @@ export class DistributedView implements KeyReader {
 
   *#getByShard(keys: readonly Uint8Array[]): Task<Values> {
     if (keys.length === 1) {
-      const shard = this.shardOf(tokenOfKey(keys[0]!)!);
+      const shard = this.shardOfKey(keys[0]!);
       return yield* this.#getFrom(shard, [onShard(keys[0]!, shard)], true);
     }
     const groups = new Map<number, KeyGroup>();
     keys.forEach((key, position) => {
-      const shard = this.shardOf(tokenOfKey(key)!);
+      const shard = this.shardOfKey(key);
       let group = groups.get(shard);
       if (group === undefined) groups.set(shard, (group = { keys: [], positions: [] }));
       group.keys.push(onShard(key, shard));
@@ -630,7 +840,8 @@ export class DistributedView implements KeyReader {
       const where = spaceOf(keys[0]!);
       const isLast = isFinal && where !== space.placed && where !== space.index;
       this.#recordKeys(shard, texts);
-      const { values } = yield* awaited(this.#join(shard, { keys, ringRanges: [] }, isLast));
+      const ringRanges = ringRangesOfFirstUse(this.catalog, keys);
+      const { values } = yield* awaited(this.#join(shard, { keys, ringRanges }, isLast));
       return values;
     }
     const { state } = yield* awaited(joined.result!);
@@ -638,7 +849,7 @@ export class DistributedView implements KeyReader {
       yield this.#upgrading;
       return yield* this.#getByShard(keys);
     }
-    if (!keys.every((key) => hasToken(state.owned, tokenOfKey(key)!)))
+    if (!keys.every((key) => hasToken(state.owned, ringTokenOfKey(this.catalog, key)!)))
       throw yield* awaited(pinIsOutdated(this.#deps.snapshots));
     this.#recordKeys(shard, texts);
     return yield* awaited(state.get(keys));
@@ -679,11 +890,12 @@ export class DistributedView implements KeyReader {
     isLast: boolean,
   ): Awaitable<ReadResult> {
     const { shards, snapshots } = this.#deps;
-    if (this.#joined.size === 0) this.#options.beforeFirstRead?.(shard);
     const isOnly = this.#joined.size === 0 && (isLast || snapshots.map.shards.length === 1);
-    if (isOnly && shards.get(shard)!.isRemote === true && leadsToSameShard(this.catalog, keys))
-      this.#options.beforeRemoteRead?.(shard);
+    const isOfTenant = isOnly && leadsToSameShard(this.catalog, keys);
+    if (this.#joined.size === 0) this.#options.beforeFirstRead?.(shard, isOfTenant);
+    if (isOfTenant && shards.get(shard)!.isRemote === true) this.#options.beforeRemoteRead?.(shard);
     const freshness = isOnly ? this.#freshness(shards.get(shard)!) : undefined;
+    const isBehind = freshness?.maxLagMs === Infinity && this.#options.readOnly !== true;
     const isInteractive = this.#options.attempt === undefined;
     // Other transactions are validated by their commit.
     const validates =
@@ -704,18 +916,28 @@ export class DistributedView implements KeyReader {
       prefetch,
       validatesAt,
     };
-    const joined: JoinedShard = { state: undefined, isConfirmed: freshness !== undefined };
+    turnToShard(shard, this.#options.confirmedShards);
+    const joined: JoinedShard = {
+      state: undefined,
+      isConfirmed:
+        (freshness !== undefined && !isBehind) ||
+        (shards.get(shard)!.isLocal && this.#options.confirmedShards?.has(shard) === true),
+      isBehind,
+    };
     if (this.#joined === none) this.#joined = new Map();
     this.#joined.set(shard, joined);
     this.#hasUnvalidatedReads = true;
     return (joined.result = settle(
       () => shards.get(shard)!.read(request),
-      ({ state: pinned, values, isValidated }) => {
+      ({ state: pinned, values, isValidated, isConfirmed }) => {
         if (isValidated !== true) this.#lastRead = undefined;
+        joined.isConfirmed ||= isConfirmed === true;
         if (this.#isReleased) pinned.release();
+        else if (pinned.node === undefined && !shards.get(shard)!.isLocal)
+          this.#keepLeaderWrites(pinned);
         const state = (joined.state = this.#bind(shard, pinned));
         this.#raise(state.timestamp);
-        const isWhole = isWholeRing(state.owned) && this.#joined.size === 1;
+        const isWhole = isWholeRing(state.owned) && this.#joined.size === 1 && !isBehind;
         if (isWhole && this.#upgrading === undefined) this.#states = ShardStates.of(shard, state);
         return (joined.result = { state, values });
       },
@@ -728,19 +950,20 @@ export class DistributedView implements KeyReader {
   }
 
   /**
-   * Returns the freshness that a read requires. Read-write transactions skip the leadership check on
-   * reads, because their commit confirms leadership anyway.
+   * Returns the freshness that the first read requires. At the leader, a transaction that writes skips the leadership check,
+   * because its commit includes one.
    */
-  #freshness({ isLocal, isRemote }: Shard): Freshness | undefined {
-    const { readOnly, maxLagMs, after = 0n, attempt = 1 } = this.#options;
-    if (readOnly !== true) {
-      if (attempt > 1 || isLocal || isRemote !== false || this.#options.isSpeculative?.() !== true)
-        return undefined;
-      this.#hasSpeculated = true;
-      return { maxLagMs: Infinity, after: 0n, prefersLocal: true };
-    }
-    const prefersLocal = maxLagMs !== undefined && attempt === 1;
-    return { maxLagMs: prefersLocal ? maxLagMs : 0, after, prefersLocal };
+  #freshness({ isLocal, isRemote, isAlone }: Shard): Freshness | undefined {
+    const { readOnly, maxLagMs = 0, after = 0n, attempt = 1 } = this.#options;
+    const prefersLocal = attempt === 1;
+    if (readOnly === true) return { maxLagMs: prefersLocal ? maxLagMs : 0, after, prefersLocal };
+    if (!prefersLocal || isLocal || isRemote !== false || isAlone === true) return undefined;
+    // With one shard, `tryPin` has declined a speculative read already.
+    const isSpeculative =
+      this.#isSpeculative &&
+      this.#options.isolation !== 'read committed' &&
+      this.#deps.snapshots.map.shards.length > 1;
+    return { maxLagMs: isSpeculative ? Infinity : 0, after: 0n, prefersLocal };
   }
 
   #upgrade(): Promise<ShardStates> {
@@ -769,11 +992,23 @@ export class DistributedView implements KeyReader {
     return this.adopt(snapshot);
   }
 
-  #checkDefinitions(): Promise<void> | undefined {
+  /** Begins the wait of a later check of the definitions, so that it overlaps with the work of nested statements. */
+  prepareDefinitionsCheck(): void {
+    if (!this.#hasUncheckedDefinitions || this.#isFixed || this.#joined.size > 0) return;
+    this.#catalogSync ??= this.#syncCatalog();
+    // The check reports the error.
+    this.#catalogSync?.catch(() => undefined);
+  }
+
+  #syncCatalog(): Promise<void> | undefined {
     const namespace = [...this.schema.keys()]
       .map((id) => this.catalog.byId(id)?.namespace)
       .find((each) => each !== systemNamespace);
-    return this.#deps.syncCatalog(namespace)?.then(() => {
+    return this.#deps.syncCatalog(namespace);
+  }
+
+  #checkDefinitions(): Promise<void> | undefined {
+    return (this.#catalogSync ?? this.#syncCatalog())?.then(() => {
       mustMatchSchema(this.#deps.catalog(), this.schema);
       this.#hasUncheckedDefinitions = false;
     });
@@ -799,13 +1034,16 @@ export class DistributedView implements KeyReader {
     await this.#pinsSettled();
     this.#hasUnvalidatedReads = false;
     try {
-      if (this.#snapshot !== undefined || this.#joined.size > 1)
+      const isBehind = [...this.#joined.values()].some((joined) => joined.isBehind);
+      if (this.#snapshot !== undefined || this.#joined.size > 1 || isBehind)
         return await this.#validateAt(
           this.#timestamp,
           this.#snapshot === undefined ? this.#lastRead : undefined,
         );
-      for (const joined of this.#joined.values()) {
+      for (const [shard, joined] of this.#joined) {
         if (!joined.isConfirmed) await joined.state!.confirm();
+        if (!joined.isConfirmed && joined.state!.node === undefined)
+          this.#options.confirmedShards?.add(shard);
         joined.isConfirmed = true;
       }
     } catch (error) {
@@ -855,7 +1093,8 @@ export class DistributedView implements KeyReader {
   }
 
   #recordRange(shard: number, read: KeyRange, ringRanges: readonly TokenRange[]): void {
-    recordRange(this.#readsOf(shard), read, { shard, ringRanges, fixedMap: this.fixed?.map });
+    const home = homeOfKey(this.catalog, read.gte);
+    recordRange(this.#readsOf(shard), read, { shard, ringRanges, fixedMap: this.fixed?.map, home });
   }
 
   #raise(timestamp: Timestamp): void {

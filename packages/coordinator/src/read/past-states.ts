@@ -39,7 +39,8 @@ import { mergeScan, type ShardContext } from '@themisdb/storage/commit';
 import { recordVersions, type RecordVersions } from './record-versions.ts';
 import { SortedTexts } from '@themisdb/storage/mvcc';
 import { type Patch } from '@themisdb/storage/participant';
-import { collectionOfKey } from './shard-reads.ts';
+import { ringTokenOf } from '@themisdb/sharding';
+import { collectionOfKey } from '@themisdb/storage/catalog';
 import type { ClusterSnapshot } from './snapshot-provider.ts';
 
 /** Identifies a state that was lost. */
@@ -234,7 +235,7 @@ export class PastStates {
       found.push({ key: onShard(entry.key, shard), value: entry.value });
       const placed = encoder.placedOf(entry);
       if (placed === undefined) continue;
-      const owner = this.newer.map.shardOf(tokenOfKey(placed.key)!);
+      const owner = this.newer.map.shardOf(ringTokenOf(table.home, tokenOfKey(placed.key)!));
       found.push({ key: onShard(placed.key, owner), value: placed.value });
     }
     return found;

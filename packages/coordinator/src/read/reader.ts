@@ -18,7 +18,7 @@ import { determinesPrefix, type CollectionInfo, type IndexInfo } from '@themisdb
 import { CommittedRecord, onShard, virtualShard, type KeySpace } from '@themisdb/storage/format';
 import { hitOrder, mergeEdges, noSlots, type EntityChange } from '@themisdb/storage/indexes';
 import { readsDifferently, type IndexKinds } from '@themisdb/storage/catalog';
-import { tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
+import { ringTokenOf, tokenOf, prefixOfId, ringRangesOfPrefixes } from '@themisdb/sharding';
 
 import type { DistributedView } from './distributed-view.ts';
 import { coverCollection } from './scans.ts';
@@ -158,7 +158,7 @@ export class DistributedReader {
     if (request.among === undefined) return holders.map((shard) => [snapshot.at(shard), request]);
     const byShard = new Map<number, Set<Uuid>>();
     for (const uuid of request.among) {
-      const shard = snapshot.map.shardOf(tokenOf(collection, uuid));
+      const shard = snapshot.map.shardOf(ringTokenOf(collection.home, tokenOf(collection, uuid)));
       const part = byShard.get(shard);
       if (part === undefined) byShard.set(shard, new Set([uuid]));
       else part.add(uuid);

@@ -11,9 +11,17 @@ import {
   type KvRange,
   type ScanOptions,
 } from '@themisdb/kv';
-import type { TokenRange } from '@themisdb/sharding';
+import {
+  keyTokensIn,
+  overlapOf,
+  ringRangesOf,
+  wholeHome,
+  type TokenRange,
+} from '@themisdb/sharding';
 import { type ScanRequest } from '@themisdb/storage';
 import {
+  keyTokensOf,
+  type ShardRange,
   coversRanges,
   decodeCount,
   hasToken,
@@ -24,7 +32,6 @@ import {
   ownerOf,
   partsOfRange,
   rangeOf,
-  ringRangeOf,
   space,
   spaceOf,
   tokenOfKey,
@@ -52,11 +59,21 @@ export function scanKeys(
   assert(gte !== undefined && lt !== undefined, 'a scan over shards has two bounds');
   const range = { gte, lt };
   const { sole } = view;
+  const isElsewhere = view.isPartial && view.homeOf(view.useKey(gte)) !== wholeHome;
+  if (isElsewhere) return scanBeside(view, range, request);
   // The index of a lone shard needs no routing, so a small scan can do without another generator.
   if (sole === undefined || ringRanges !== undefined || spaceOf(gte) !== space.index)
     return scanShards(view, range, request, options);
   view.useKey(gte);
   return scanShard(sole, virtualShard, range, options);
+}
+
+async function* scanBeside(
+  view: DistributedView,
+  range: KeyRange,
+  request: ViewScanOptions,
+): AsyncIterableIterator<KvEntry[]> {
+  yield* scanKeys(view.serving(view.useKey(range.gte)), range, request);
 }
 
 async function* scanShards(
@@ -68,10 +85,15 @@ async function* scanShards(
   const { gte, lt } = range;
   let left = options.limit ?? Infinity;
   if (left <= 0) return;
-  const byToken = ringRangeOf(gte, lt);
+  const byToken = keyTokensOf(gte, lt);
   const id = view.useKey(gte);
-  const ring = view.ringOf(id);
-  const wanted = byToken === undefined ? (ringRanges ?? ring) : overlap(byToken, ring[0]!);
+  const [ring, home] = [view.ringOf(id), view.homeOf(id)];
+  const wanted =
+    byToken === undefined
+      ? (ringRanges ?? ring)
+      : home === undefined
+        ? [overlapOf(byToken, ring[0]!) ?? []].flat()
+        : ringRangesOf(home, byToken);
   if (wanted.length === 0) return;
   const states = view.sole ?? (await view.cover(wanted, range));
   const { shards } = states.map;
@@ -86,7 +108,12 @@ async function* scanShards(
             ),
             options,
           )
-        : concatenated(states, view.holdersOf(states.map, id, wanted), range, options, read);
+        : concatenated(
+            partsOfRange(states.map, home, gte, lt),
+            view.holdersOf(states.map, id, wanted),
+            options,
+            read,
+          );
   try {
     for await (const batch of batches) {
       if (batch.length === 0) continue;
@@ -146,12 +173,6 @@ class VirtualKeyCursor implements KvCursor {
   }
 }
 
-function overlap(a: TokenRange, b: TokenRange): readonly TokenRange[] {
-  const start = a.start > b.start ? a.start : b.start;
-  const end = a.end < b.end ? a.end : b.end;
-  return start < end ? [{ start, end }] : [];
-}
-
 /** Yields the items unchanged. After an error, refreshes a stale catalog or shard map before rethrowing. */
 export async function* recovering<Item>(
   view: DistributedView,
@@ -185,13 +206,14 @@ export async function scanRegion(
   const states = await coverCollection(view, id);
   const wanted = ownersOf(states.map, ringRanges ?? view.ringOf(id));
   const shards = view.holdersOf(states.map, id).filter((shard) => wanted.includes(shard));
+  const tokens = ringRanges && keyTokensIn(view.homeOf(id), ringRanges);
   return shards.map(async function* (shard) {
     const [state, range] = [states.at(shard), rangeOf(onShard(region, shard))];
     const isWhole = ringRanges === undefined || coversRanges(ringRanges, state.owned);
     if (isWhole && state.scanFiles !== undefined) return yield* state.scanFiles(range);
     for await (const batch of state.scan(range, {}))
       yield blockOf(
-        isWhole ? batch : batch.filter(({ key }) => hasToken(ringRanges, tokenOfKey(key)!)),
+        isWhole ? batch : batch.filter(({ key }) => hasToken(tokens!, tokenOfKey(key)!)),
       );
   });
 }
@@ -245,7 +267,12 @@ export async function scanSegments(
     return view.isLongLived ? undefined : 'remote';
   const scans: AsyncIterable<ColumnRows>[] = [];
   try {
-    for (const { shard, ...range } of partsOfRange(states.map, gte, lt)) {
+    for (const { shard, ...range } of partsOfRange(
+      states.map,
+      view.homeOf(ownerOf(gte)),
+      gte,
+      lt,
+    )) {
       if (!owners.has(shard)) continue;
       const scan = await states.at(shard).scanColumns!(range, sources);
       if (scan === undefined) return undefined;
@@ -292,14 +319,13 @@ function merged(
  * are ordered by ring token, like the shards themselves.
  */
 async function* concatenated(
-  states: ShardStates,
+  all: readonly ShardRange[],
   holders: readonly number[],
-  { gte, lt }: KeyRange,
   options: ShardScanOptions,
   read: ReadShard,
 ): AsyncGenerator<KvEntry[]> {
   const owners = new Set(holders);
-  const parts = partsOfRange(states.map, gte, lt).filter(({ shard }) => owners.has(shard));
+  const parts = all.filter(({ shard }) => owners.has(shard));
   if (options.reverse === true) parts.reverse();
   const sources = parts.map(async function* ({ shard, ...range }) {
     yield* read(shard, range);

@@ -1,5 +1,5 @@
-import { hasCode } from '@themisdb/base';
-import { catalogShardId, ringRangeOfPrefix } from '@themisdb/sharding';
+import { andThen, hasCode } from '@themisdb/base';
+import { catalogShardId } from '@themisdb/sharding';
 import type {
   Timestamp,
   TransactionOptions,
@@ -7,7 +7,9 @@ import type {
   ShardSnapshot,
   ShardStore,
 } from '@themisdb/storage';
+import { rangeOfNamespace } from '@themisdb/catalog';
 import { DistributedView, type DistributedViewDeps } from './distributed-view.ts';
+import { catchUp } from './shard-reads.ts';
 import { ShardStates } from './shard-states.ts';
 import { ClusterSnapshot, highest, mapOfStates } from './snapshot-provider.ts';
 import { takeSnapshot } from './replica-snapshot.ts';
@@ -21,19 +23,38 @@ export class SnapshotViews {
   readonly #first: ShardStore;
   readonly #catchUp: CatchUp;
 
-  constructor(deps: DistributedViewDeps, first: ShardStore, catchUp: CatchUp) {
+  constructor(deps: DistributedViewDeps, first: ShardStore, reach: CatchUp) {
     this.#deps = deps;
     this.#first = first;
-    this.#catchUp = catchUp;
+    this.#catchUp = reach;
   }
 
   /** Returns a view of the fewest shards that can serve the transaction. */
   open(options: TransactionOptions): Promise<DistributedView> {
-    const { isLongLived, asOf, sameAs, maxLagMs = 0 } = options;
+    const { asOf, sameAs, maxLagMs = 0 } = options;
+    if ((asOf ?? sameAs) !== undefined || maxLagMs > 0) return this.#atLeaders(options);
+    const { shards, snapshots } = this.#deps;
+    const isDivided = snapshots.map.shards.length > 1;
+    const catching = (shards.size === 1 || isDivided) && catchUp(this.#deps, options.scope);
+    return Promise.resolve(
+      andThen(catching, (isCaughtUp) => {
+        if (!isCaughtUp) return this.#ofPresent(options);
+        if (!isDivided) return this.#ofOnlyShard({ ...options, isCaughtUp });
+        const view = new DistributedView(
+          this.#deps,
+          { ...options, isCaughtUp },
+          this.#deps.catalog(),
+        );
+        if (view.tryPin()) return view;
+        view.release();
+        return this.#ofPresent(options);
+      }),
+    );
+  }
+
+  #ofPresent(options: TransactionOptions): Promise<DistributedView> {
     const isCopied =
-      isLongLived === true &&
-      (asOf ?? sameAs) === undefined &&
-      maxLagMs === 0 &&
+      options.isLongLived === true &&
       [...this.#deps.shards.values()].some(
         ({ isLocal, isRemote }) => !isLocal && isRemote === false,
       );
@@ -62,8 +83,13 @@ export class SnapshotViews {
   /** Returns a view of the only shard, which a follower may serve. */
   async #ofOnlyShard(options: TransactionOptions): Promise<DistributedView> {
     const view = new DistributedView(this.#deps, options, this.#deps.catalog());
-    if (view.tryPin()) return view;
     try {
+      if (view.tryPin()) {
+        // Without a catch-up, only a leader has been pinned.
+        if (!view.isOnOnlyReplica && options.isCaughtUp !== true)
+          await view.fixed!.at(catalogShardId).confirm();
+        return view;
+      }
       await view.pin();
       await view.validate();
       view.committedCatalog = await this.catalogAt(view.fixed!);
@@ -82,7 +108,7 @@ export class SnapshotViews {
     const { namespace, asOf } = options;
     const catalog = this.#deps.catalog();
     if (namespace === undefined || asOf !== undefined) return this.ofAllShards(options);
-    const range = catalog.isColocated(namespace) ? ringRangeOfPrefix(namespace) : options.ringRange;
+    const range = rangeOfNamespace(catalog, namespace) ?? options.ringRange;
     if (range === undefined) return this.ofAllShards(options);
     const view = new DistributedView(this.#deps, options, catalog);
     // Have the shard verify all of the namespace's collection definitions up front. Otherwise a later read

@@ -1,5 +1,5 @@
 import { orAfter, isThemisError, type Env, type Value } from '@themisdb/base';
-import { sizeOf, tokensEnd } from '@themisdb/sharding';
+import { keyTokensIn, transitHome, sizeOf, tokensEnd } from '@themisdb/sharding';
 import type {
   CollectionInfo,
   IndexInfo,
@@ -7,13 +7,14 @@ import type {
   InMemoryStatistics,
   IndexBuildProgress,
 } from '@themisdb/catalog';
-import type {
-  OwnedRanges,
-  Shard,
-  ShardSample,
-  StoredRecord,
-  StoreStatistics,
-  ShardStore,
+import {
+  sizeOfCollection,
+  type OwnedRanges,
+  type Shard,
+  type ShardSample,
+  type StoredRecord,
+  type StoreStatistics,
+  type ShardStore,
 } from '@themisdb/storage';
 import { CommittedRecord } from '@themisdb/storage/format';
 import { IndexStatisticsCache } from '@themisdb/storage/indexes';
@@ -60,7 +61,7 @@ export class Statistics implements StoreStatistics {
     let here = 0;
     for (const store of this.#replicas.values())
       if (holdsData(store)) here += store.context.counters.get(collectionId);
-    return this.#estimate(here);
+    return this.#estimate(here, collectionId);
   }
 
   approximateCount({ id }: CollectionInfo): number {
@@ -70,7 +71,18 @@ export class Statistics implements StoreStatistics {
   approximateWrites({ id }: CollectionInfo): number {
     let here = 0;
     for (const { context } of this.#replicas.values()) here += context.statistics.replaced(id);
-    return this.#estimate(here);
+    return this.#estimate(here, id);
+  }
+
+  /** Estimates the size of a collection on all shards, with its indexes. It is 0 if this node has no part of it. */
+  async bytesOf(collection: CollectionInfo): Promise<number> {
+    let here = 0;
+    for (const store of this.held) {
+      if (store.context.counters.get(collection.id) === 0) continue;
+      const { data_bytes, indexes } = await sizeOfCollection(store, collection);
+      here += indexes.reduce((sum, { bytes }) => sum + bytes, data_bytes);
+    }
+    return this.#estimate(here, collection.id);
   }
 
   /** Each replica contributes in proportion to its size. */
@@ -109,15 +121,19 @@ export class Statistics implements StoreStatistics {
     const contexts = this.held.map(({ context }) => context);
     const inMemoryParts = contexts.flatMap((each) => each.searchIndexes.statistics(index) ?? []);
     if (inMemoryParts.length > 0) {
-      const inMemory = inMemoryOver(inMemoryParts, (here) => this.#estimate(here));
+      const inMemory = inMemoryOver(inMemoryParts, (here) =>
+        this.#estimate(here, index.collectionId),
+      );
       return { entries: inMemory.entities, selectivity: 1, inMemory };
     }
     const caches = contexts.map(({ statistics }) => statistics);
     const { entries, selectivity } = IndexStatisticsCache.combined(caches, index);
     const isSpread = index.routingField === undefined && index.colocatedIn === undefined;
     return {
-      entries: this.#estimate(entries),
-      selectivity: isSpread ? selectivityOfWhole(selectivity, this.#share) : selectivity,
+      entries: this.#estimate(entries, index.collectionId),
+      selectivity: isSpread
+        ? selectivityOfWhole(selectivity, this.#shareOf(index.collectionId))
+        : selectivity,
     };
   }
 
@@ -126,19 +142,30 @@ export class Statistics implements StoreStatistics {
     const parts = this.held.map((store) => store.context.searchIndexes.estimate(index, query));
     const known = parts.filter((part) => part !== undefined);
     if (known.length < parts.length || known.length === 0) return undefined;
-    return this.#estimate(known.reduce((sum, part) => sum + part));
+    return this.#estimate(
+      known.reduce((sum, part) => sum + part),
+      index.collectionId,
+    );
   }
 
   /** Extrapolates a total over the local replicas to all shards. */
-  #estimate(here: number): number {
-    return here === 0 ? 0 : Math.round(here / this.#share);
+  #estimate(here: number, collectionId: number): number {
+    return here === 0 ? 0 : Math.round(here / this.#shareOf(collectionId));
   }
 
-  /** The fraction of the ring that the local replicas cover. */
-  get #share(): number {
+  /** The fraction of a collection's tokens that the local replicas cover. */
+  #shareOf(collectionId: number): number {
     let share = 0;
     for (const store of this.#replicas.values())
       if (holdsData(store)) share += ringShareOf(store.participant.owned);
+    const info =
+      share < 1
+        ? this.#deps.first.context.views.current.catalog.entry(collectionId)?.info
+        : undefined;
+    if (info?.home === transitHome) {
+      const owned = this.held.flatMap(({ participant }) => participant.owned);
+      share = Number(sizeOf(keyTokensIn(transitHome, owned))) / Number(tokensEnd);
+    } else if ((info?.home ?? info?.colocatedIn) !== undefined) return 1;
     // Shards that hold only a few placed tenants are no random sample.
     return share < sampleShareMin ? 1 : share;
   }

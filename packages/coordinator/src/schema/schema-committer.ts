@@ -8,12 +8,18 @@ import {
   type CatalogView,
   type ShardStore,
 } from '@themisdb/storage';
-import { encodeStep, entriesOfStep, type SchemaStep } from '@themisdb/storage/catalog';
+import {
+  encodeStep,
+  entriesOfStep,
+  needlessGlobalIndex,
+  type SchemaStep,
+} from '@themisdb/storage/catalog';
 import { followsCatalog, schemaChanged } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 import { TwoPhaseCommit } from '../commit/two-phase-commit.ts';
 import { areLocksLost, isLockError, LockHolder } from '../locks/lock-holder.ts';
 import type { SnapshotProvider } from '../read/snapshot-provider.ts';
+import { ownersOfHomes } from './owners-of-homes.ts';
 
 export interface SchemaCommitterDeps {
   readonly env: Env;
@@ -34,7 +40,7 @@ const lockWaitMsMax = 3000;
  * deposed leader with an outdated catalog cannot commit one.
  *
  * The creation of a collection is committed only on shard 1. Other shards receive the definition with the
- * first write or range move. Co-locating a namespace is also committed only on shard 1, and reaches other
+ * first write or range move, except for the owners of its home. Co-locating a namespace is also committed only on shard 1, and reaches other
  * shards as part of the collection definitions. Every other schema change is a single transaction whose
  * write sets cover the whole ring.
  *
@@ -48,13 +54,16 @@ export class SchemaCommitter {
     this.#deps = deps;
   }
 
-  /** @throws INVALID_FIELD if a new index contradicts a placement policy. */
+  /** @throws INVALID_FIELD if a new index contradicts a placement policy, or INVALID_INDEX if it cannot be global. */
   mustAdmit(step: SchemaStep, base: CatalogView): void {
     for (const { info, isDropped } of entriesOfStep(step)) {
       const known = base.entry(info.id)?.info.indexes ?? [];
       const indexes = info.indexes.filter(({ id }) => known.every((index) => index.id !== id));
-      if (!isDropped && indexes.length > 0)
-        this.#deps.placement()?.mustAdmitIndexes({ ...info, indexes });
+      if (isDropped || indexes.length === 0) continue;
+      this.#deps.placement()?.mustAdmitIndexes({ ...info, indexes });
+      // The definition of a collection that was co-located after its creation does not say so.
+      if (indexes.some(({ global }) => global === true) && base.isColocated(info.namespace))
+        throw needlessGlobalIndex(info.namespace);
     }
   }
 
@@ -161,11 +170,13 @@ export class SchemaCommitter {
       schemaStep: encodeStep(step),
       after: first.lastCommit,
     };
-    if (step.type === 'colocated' || (step.type === 'collection' && changed.length === 0))
-      return new Map([[1, writeSet]]);
     const { map } = snapshots;
+    const isLocal =
+      step.type === 'colocated' || (step.type === 'collection' && changed.length === 0);
+    const owners = isLocal ? ownersOfHomes(map, step) : map.shards;
+    if (owners.length === 0) return new Map([[1, writeSet]]);
     return new Map(
-      [...new Set([1, ...map.shards])].map((shard) => [
+      [...new Set([1, ...owners])].map((shard) => [
         shard,
         { ...writeSet, ringRanges: map.rangesOf(shard) },
       ]),

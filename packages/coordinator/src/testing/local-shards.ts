@@ -1,11 +1,12 @@
 import { equalArcs, type ShardMap } from '@themisdb/sharding';
 import { type Shard, type ShardStore } from '@themisdb/storage';
 import { openLocalShard, type OpenStoreOptions } from '@themisdb/storage/testing';
-import { Coordinator } from '../coordinator.ts';
+import { type CoordinatorOptions, Coordinator } from '../coordinator.ts';
 
 /** Opens several unreplicated shards that share one engine and one log, and a coordinator over them. */
 export async function openLocalShards(
-  options: Omit<OpenStoreOptions, 'shard' | 'initialRanges'>,
+  options: Omit<OpenStoreOptions, 'shard' | 'initialRanges'> &
+    Pick<CoordinatorOptions, 'wholeBytesMax'>,
   count: number,
   map: ShardMap = equalArcs(count),
 ): Promise<LocalShards> {
@@ -17,7 +18,9 @@ export async function openLocalShards(
     shards.set(shard, store.participant);
   }
   const { env } = options;
-  const store = new Coordinator({ env, map, shards, stores });
+  // Most tests with several shards are about rows on different ones.
+  const wholeBytesMax = options.wholeBytesMax ?? (count > 1 ? 0 : Infinity);
+  const store = new Coordinator({ env, map, shards, stores, wholeBytesMax });
   const close = async (): Promise<void> => {
     await store.close();
     for (const each of stores.values()) await each.close();

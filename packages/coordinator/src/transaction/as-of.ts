@@ -1,7 +1,7 @@
 import { concatBytes } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import type { KvEntry } from '@themisdb/kv';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   type ScanRequest,
   type StoredRecord,
@@ -17,6 +17,7 @@ import {
   keysInRingRange,
 } from '@themisdb/storage/format';
 import type { KeyRange } from '@themisdb/storage/indexes';
+import { keyTokensIn } from '@themisdb/sharding';
 import type { TransactionState } from './state.ts';
 import { recordVersions } from '../read/record-versions.ts';
 
@@ -53,7 +54,7 @@ function mustHaveHistory(state: TransactionState, collection: CollectionInfo): T
   const start = state.catalog.entry(collection.id)?.historyStart ?? 0n;
   if (readTimestamp >= start) return readTimestamp;
   throw themisError('SNAPSHOT_TOO_OLD', {
-    message: `collection "${collection.name}" was truncated at ${formatTimestamp(start)}; its history starts there`,
+    message: `collection "${shownNameOf(collection)}" was truncated at ${formatTimestamp(start)}; its history starts there`,
     details: { oldest: formatTimestamp(start) },
   });
 }
@@ -74,7 +75,8 @@ export async function* scanRecords(
   const scan = (range: KeyRange): AsyncIterable<KvEntry[]> => view.scan(range, options);
   const prefix = keys.owned(space.record, collection.id);
   let left = request.limit ?? Infinity;
-  for (const ringRange of request.ringRanges ?? [undefined]) {
+  const ranges = request.ringRanges && keyTokensIn(collection.home, request.ringRanges);
+  for (const ringRange of ranges ?? [undefined]) {
     const range = ringRange === undefined ? rangeOf(prefix) : keysInRingRange(prefix, ringRange);
     for await (const versions of recordVersions(scan, range, readTimestamp, request.batchRows)) {
       const rows = versions

@@ -72,12 +72,12 @@ export async function readEdges(
 export function shardWithLists(
   state: TransactionState,
   { id }: CollectionInfo,
-): DistributedView['onlyShard'] {
+): ReturnType<DistributedView['onlyShardOf']> {
   state.mustBeOpen();
   const { view, validated, asOf } = state.reads;
   if (state.hasWrites || state.layers.length > 0 || (validated ?? asOf) !== undefined)
     return undefined;
   if (view.catalog.byId(id) !== view.committedCatalog.byId(id)) return undefined;
   view.use(id);
-  return view.onlyShard;
+  return view.onlyShardOf(id);
 }

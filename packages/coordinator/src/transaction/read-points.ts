@@ -1,6 +1,6 @@
 import type { KvRange } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   type PointRange,
   type Points,
@@ -10,7 +10,7 @@ import {
   positionOf,
   oldestKept,
 } from '@themisdb/storage';
-import { rangeOf, tokenOfKey } from '@themisdb/storage/format';
+import { rangeOf } from '@themisdb/storage/format';
 import type { TransactionState } from './state.ts';
 import {
   decodeBlock,
@@ -96,8 +96,9 @@ async function* readPieces(
   state.mustBeOpen();
   if (state.reads.asOf !== undefined)
     throw themisError('NOT_IMPLEMENTED', {
-      message: `collection "${collection.name}" holds time series, whose points cannot be read at a past timestamp`,
+      message: `collection "${shownNameOf(collection)}" holds time series, whose points cannot be read at a past timestamp`,
     });
+  if (collection.retention !== undefined) state.reads.onHiddenClock?.();
   const from = Math.max(wanted, oldestKept(collection, state.nowMs));
   if (from > to) return;
   const recordKey = state.recordKey(collection, uuid);
@@ -177,7 +178,7 @@ async function readFresh(
       found.push(block);
     }
   }
-  const shard = state.reads.view.shardOf(tokenOfKey(recordKey)!);
+  const shard = state.reads.view.shardOfKey(recordKey);
   if (shard === keys.shard)
     catalogShard.sealer.noteRead(recordKey, { points, blocks: found.length });
   return mergeAll(found);

@@ -1,6 +1,6 @@
 import { ReadSet } from '@themisdb/storage/commit';
 import type { Timestamp, TransactionOptions } from '@themisdb/storage';
-import type { KeyText } from '@themisdb/storage/format';
+import type { KeyText, TextRange } from '@themisdb/storage/format';
 import { FetchedRows } from './fetched-rows.ts';
 import { FilteredReadSets } from './filtered-read-sets.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
@@ -21,6 +21,7 @@ export class ReadState implements GuardedReads {
   readonly asOf: Timestamp | undefined;
   /** Set in a watched transaction, unless its queries may read the clock. */
   readonly filtered: FilteredReadSets | undefined;
+  readonly onHiddenClock: (() => void) | undefined;
   #view: DistributedView;
   #after: Timestamp;
   #validated: ReadSet | undefined;
@@ -33,6 +34,7 @@ export class ReadState implements GuardedReads {
   constructor(view: DistributedView, options: TransactionOptions, readOnly: boolean) {
     const isSerializable = (options.isolation ?? 'serializable') === 'serializable';
     this.asOf = options.asOf;
+    this.onHiddenClock = options.onHiddenClock;
     this.#after = options.after ?? 0n;
     if ((isSerializable && !readOnly) || options.isWatched === true)
       this.#validated = new ReadSet();
@@ -83,7 +85,13 @@ export class ReadState implements GuardedReads {
     return this.#isChecking || this.#validated !== undefined;
   }
 
-  /** The reads of constraint checks, which are locked or validated at any isolation level. A serializable transaction has only the keys here. */
+  /** Records a range on which a constraint relies. */
+  noteCheckedRange(range: TextRange): void {
+    this.#validated?.addRange(range);
+    (this.#constraintReads ??= new ReadSet()).addRange(range);
+  }
+
+  /** The reads of constraint checks, which are locked or validated at any isolation level. A serializable transaction has only the keys here, and the ranges of `noteCheckedRange`. */
   get constraintReads(): ReadSet | undefined {
     return this.#constraintReads;
   }

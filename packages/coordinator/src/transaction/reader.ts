@@ -12,7 +12,7 @@ import {
 } from '@themisdb/base';
 import { type KvEntry, type KvChange, MergedCursor, PagedCursor } from '@themisdb/kv';
 import { themisError, type Uuid } from '@themisdb/protocol';
-import { type TokenRange } from '@themisdb/sharding';
+import { keyTokensIn, type TokenRange } from '@themisdb/sharding';
 import { type CollectionInfo, type IndexInfo, ringRangesOfEntries } from '@themisdb/catalog';
 import {
   isUniqueLookup,
@@ -195,7 +195,13 @@ export function scanRecords(
   visible?: VisibleWrites,
 ): AsyncIterableIterator<StoredRecord[]> {
   if (request.ringRanges !== undefined)
-    return scanRingRanges(state, collection, request, request.ringRanges, visible);
+    return scanRingRanges(
+      state,
+      collection,
+      request,
+      keyTokensIn(collection.home, request.ringRanges),
+      visible,
+    );
   const range = rangeOf(state.deps.keys.owned(space.record, collection.id));
   return scanRecordRange(state, collection, range, request, visible);
 }

@@ -7,7 +7,7 @@ import {
   type Random,
   type Task,
 } from '@themisdb/base';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import { memoryExhausted, systemNamespace, themisError } from '@themisdb/protocol';
 import type { RowLimits } from '@themisdb/storage';
 import type { KeyReader } from '../read/distributed-view.ts';
@@ -44,11 +44,12 @@ export class RowGuard {
   }
 
   /** @throws LIMIT_EXCEEDED */
-  mustAdmit({ namespace, name }: CollectionInfo, rowBytes: number): void {
+  mustAdmit(collection: CollectionInfo, rowBytes: number): void {
+    const { namespace } = collection;
     if (this.admits(rowBytes) || namespace === systemNamespace) return;
     const max = this.#limits.rowBytesMax;
     throw themisError('LIMIT_EXCEEDED', {
-      message: `the row of ${name} would take ${rowBytes} bytes, but a browser may write only ${max}; let your server write it, or raise the setting limits.tokenRowBytesMax`,
+      message: `the row of ${shownNameOf(collection)} would take ${rowBytes} bytes, but a browser may write only ${max}; let your server write it, or raise the setting limits.tokenRowBytesMax`,
       details: { limit: 'row', max, sqlstate: '54000' },
     });
   }

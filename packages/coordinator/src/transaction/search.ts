@@ -70,7 +70,7 @@ export function tryLocalIndex(
     view.catalog.byId(id) !== view.committedCatalog.byId(id);
   if (isChanged) return undefined;
   view.use(id);
-  return view.onlyShard?.tryLocalIndex?.(mustBeUsable(state, given).id);
+  return view.onlyShardOf(given.collectionId)?.tryLocalIndex?.(mustBeUsable(state, given).id);
 }
 
 /** Marks the whole collection as read, and returns the writes to it that are in the buffer. */

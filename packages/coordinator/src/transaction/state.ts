@@ -118,7 +118,7 @@ export class TransactionState {
   }
 
   get origin(): WriteOrigin {
-    return (this.#origin ??= { writer: undefined, clock: undefined });
+    return (this.#origin ??= { writer: undefined, sight: undefined, clock: undefined });
   }
 
   get catalog(): CatalogView {
@@ -225,7 +225,7 @@ export class TransactionState {
 
   /** The caller must pass the layer to `WriteState.addLayer`, or close it. */
   openLayer(collectionId: number): Promise<StagedLayer> {
-    return StagedLayer.open(this.deps, collectionId);
+    return StagedLayer.open(this.deps, collectionId, this.reads.view.homeOf(collectionId));
   }
 
   /** Returns a time slice whose pauses end with an error once the transaction is cancelled or has ended. */

@@ -1,9 +1,10 @@
 import { preciseNowMs, rejecting, type Awaitable, type Lease } from '@themisdb/base';
-import { ringRangeOfPrefix, type TokenRange } from '@themisdb/sharding';
-import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import { type TokenRange } from '@themisdb/sharding';
+import { rangeOfNamespace, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { beingChanged } from '@themisdb/storage/catalog';
 import { idempotencySuffix } from '@themisdb/storage/changes';
 import {
+  keyText,
   idempotencyToken,
   type TransactionLocks,
   type TransactionSchema,
@@ -21,6 +22,7 @@ import {
   type TableWriter,
   type TransactionConstraints,
   validatedError,
+  type WriterSight,
 } from '@themisdb/storage';
 import { mustHaveUnusedKeys, findIdempotencyRecord } from './idempotency.ts';
 import { RowGuard } from './row-guard.ts';
@@ -34,6 +36,7 @@ import { awaitTables } from './locks/await-tables.ts';
 import type { LockHolder } from '../locks/lock-holder.ts';
 import { lockedKeyOf } from '../locks/row-locks.ts';
 import { PessimisticLocks } from './locks/pessimistic-locks.ts';
+import { type Uuid } from '@themisdb/protocol';
 
 /**
  * A transaction over all shards. It is optimistic, unless it has `locks`.
@@ -105,6 +108,16 @@ export class StoreTransaction implements Transaction {
     return this.#state.readOnly;
   }
 
+  get onHiddenClock(): Transaction['onHiddenClock'] {
+    return this.#state.reads.onHiddenClock;
+  }
+
+  mayHaveRewritten(table: CollectionInfo, uuid: Uuid): boolean {
+    const state = this.#state;
+    const { parts } = state.writes.buffer.records.get(keyText(state.recordKey(table, uuid))) ?? {};
+    return parts === undefined || parts.before !== parts.committed;
+  }
+
   get readFilters(): Transaction['readFilters'] {
     const { filtered } = this.#state.reads;
     return filtered?.isDiscarded === false ? filtered : undefined;
@@ -149,6 +162,10 @@ export class StoreTransaction implements Transaction {
     return this.#awaitRowsAndValidate();
   }
 
+  confirmReads(): Promise<void> | undefined {
+    return this.#state.status === 'open' ? this.#state.reads.view.confirmReads() : undefined;
+  }
+
   #awaitRowsAndValidate(): Promise<void> | undefined {
     const state = this.#state;
     if (state.status !== 'open') return undefined;
@@ -161,10 +178,10 @@ export class StoreTransaction implements Transaction {
   pin(ringRanges?: readonly TokenRange[]): Promise<void> | undefined {
     this.#state.mustBeOpen();
     const { namespace, ringRange } = this.#state.options;
-    const isColocated = namespace !== undefined && this.catalog.isColocated(namespace);
-    return this.#state.reads.view.pin(
-      ringRanges ?? (isColocated ? [ringRangeOfPrefix(namespace)] : ringRange && [ringRange]),
-    );
+    const range =
+      (namespace === undefined ? undefined : rangeOfNamespace(this.catalog, namespace)) ??
+      ringRange;
+    return this.#state.reads.view.pin(ringRanges ?? (range && [range]));
   }
 
   get isDistributed(): boolean {
@@ -342,9 +359,10 @@ export class StoreTransaction implements Transaction {
     this.#state.rowGuard ??= new RowGuard(limits, this.#state.deps.env.random);
   }
 
-  writeAs(writer: Writer, scheduler?: WriterScheduler): void {
+  writeAs(writer: Writer, scheduler?: WriterScheduler, sight?: WriterSight): void {
     this.#state.scheduler = scheduler;
     this.#state.origin.writer = writer;
+    this.#state.origin.sight = sight;
   }
 
   fixStartMs(): number {

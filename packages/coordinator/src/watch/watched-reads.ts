@@ -1,7 +1,7 @@
 import { assert } from '@themisdb/base';
 import { type Registration, keyBytes, ownedPrefixBytes } from '@themisdb/storage';
 import { mergeOverlapping, type ReadSet } from '@themisdb/storage/commit';
-import { textOnShard, tokenOfKey, type KeyText, type TextRange } from '@themisdb/storage/format';
+import { textOnShard, type KeyText, type TextRange } from '@themisdb/storage/format';
 import { type TransactionState } from '../transaction/state.ts';
 import type { DistributedView } from '../read/distributed-view.ts';
 import { partsOf } from '../read/shard-reads.ts';
@@ -56,13 +56,13 @@ function divide(
     shards.map((shard): [number, Parts] => [shard, { keys: [], ranges: [] }]),
   );
   const addKey = (key: KeyText): void => {
-    const shard = view.shardOf(tokenOfKey(keyBytes(key))!);
+    const shard = view.shardOfKey(keyBytes(key));
     byShard.get(shard)?.keys.push(textOnShard(key, shard));
   };
   const addRange = ({ gte, lt }: TextRange): void => {
     if (gte >= lt) return;
     const parts = view.isDistributed
-      ? partsOf(view.fixed!.map, { gte, lt })
+      ? partsOf(view.catalog, view.fixed!.map, { gte, lt })
       : shards.map((shard) => ({
           shard,
           gte: textOnShard(gte, shard),

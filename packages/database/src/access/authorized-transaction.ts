@@ -7,6 +7,7 @@ import {
   type ValueObject,
 } from '@themisdb/base';
 import {
+  shownNameOf,
   sqlKindOf,
   sqlNameOf,
   type Catalog,
@@ -32,9 +33,10 @@ import { withoutHiddenNames, withoutHiddenValues } from './hidden-names.ts';
 import { denial, isOfOtherSession } from './permission.ts';
 import { actingAs, loginOf, type Owner, type Principal, withResolved } from './principal.ts';
 import { type Privileges, anyWrite, privilege, writePrivileges } from './privileges.ts';
-import { RowFilter, type PolicyBatch, type PolicyRunner } from './row-filter.ts';
+import { RowFilter, type NewRows, type PolicyBatch, type PolicyRunner } from './row-filter.ts';
 import { visibleCatalog } from './visible-catalog.ts';
-import { PolicyResults, type VisibleRows } from './visible-rows.ts';
+import { Verdicts } from './verdicts.ts';
+import { newReadResults, PolicyResults, type VisibleRows } from './visible-rows.ts';
 import type { Caller } from './caller.ts';
 import { TransactionWrapper } from './transaction-wrapper.ts';
 
@@ -54,6 +56,9 @@ export interface PolicyFrame {
   /** Set within a query that only reads. */
   readonly results?: PolicyResults | undefined;
 }
+
+/** A snapshot lasts for one statement, during which subqueries keep their results. */
+const writeResults = new WeakMap<CommandSnapshot, PolicyResults<Map<string, NewRows>>>();
 
 const isDefiner = (principal: Principal): boolean =>
   'definerIn' in principal && principal.definerIn !== undefined;
@@ -110,7 +115,7 @@ export class AuthorizedTransaction
   forReadingQuery(): Transaction {
     return this.wrap(this.inner, this.#authority, {
       ...this.#ownFrame,
-      results: new PolicyResults(),
+      results: newReadResults(),
     });
   }
 
@@ -208,7 +213,7 @@ export class AuthorizedTransaction
       if (columns === undefined || !privileges.hasOnColumns(principal, named, needed, columns))
         throw denial(
           principal,
-          request,
+          { ...request, collection: shownNameOf(named) },
           privileges.isSqlRole(principal) ? `${sqlKindOf(named)} ${sqlNameOf(named)}` : undefined,
         );
     }
@@ -220,14 +225,14 @@ export class AuthorizedTransaction
     const isHistory = !this.inner.indexesReadable;
     if (
       isHistory &&
-      !privileges.readsAllOf(
+      !privileges.readsHistoryOf(
         isDefiner(this.principal) ? loginOf(this.principal) : this.principal,
         named,
       )
     )
       throw themisError('PERMISSION_DENIED', {
         message:
-          'a read of an earlier time needs the right to read all rows of its tables, without a policy or a view; leave out asOf',
+          'a read of an earlier time needs the privilege HISTORY or the permission changes:read on its tables, and the right to read all their rows, without a policy or a view; leave out asOf',
       });
     const table = privileges.filtered(principal, named);
     return table && this.#filterOf(collection, table, principal);
@@ -240,14 +245,23 @@ export class AuthorizedTransaction
     const session = this.#authority.caller;
     // A row that the query locks can be read in a later version than the others.
     const isLocked = collection.use?.privileges?.includes(privilege.update) === true;
+    const environment = (): unknown[] => [session.principal, session.settings, privileges.frozen];
     const visibleRows = (): VisibleRows | undefined =>
-      isLocked
-        ? undefined
-        : results?.of(collection, [session.principal, session.settings, privileges.frozen]);
+      isLocked ? undefined : results?.of(collection, environment());
+    const newRows = (key: string): NewRows | undefined => {
+      const { snapshot } = inner;
+      if (snapshot === undefined || collection.use === undefined) return undefined;
+      if (!writeResults.has(snapshot))
+        writeResults.set(snapshot, new PolicyResults(() => new Map()));
+      const known = writeResults.get(snapshot)!.of(collection, environment());
+      if (!known.has(key)) known.set(key, { verdicts: new Verdicts() });
+      return known.get(key);
+    };
     return new RowFilter({
       inner,
       collection,
       visibleRows,
+      newRows,
       statistics: this.#authority.database.store.statistics,
       policies: privileges.policiesOn(principal, table)!,
       matches: (condition, rows, options) => {

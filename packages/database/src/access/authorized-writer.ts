@@ -1,7 +1,15 @@
-import { type Awaitable, type Value, type ValueObject, assert, noItems } from '@themisdb/base';
+import {
+  type Awaitable,
+  type Value,
+  type ValueObject,
+  assert,
+  hasCode,
+  noItems,
+} from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import type {
+  BatchOptions,
   Changer,
   ChangerOptions,
   EncodedRows,
@@ -73,9 +81,18 @@ export class AuthorizedWriter implements TableWriter {
     );
   }
 
-  insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
+  insertMany(
+    documents: readonly ValueObject[],
+    options?: BatchOptions,
+  ): Promise<(WriteResult | RefusedRow)[]> {
     const writer = this.#check(privilege.insert, documents) ?? this.#inner;
-    return this.#eachRedacted(writer.insertMany(documents));
+    const replaces =
+      this.#table.model === 'timeseries' && (options?.existingPoints ?? 'replace') === 'replace';
+    const allowed: BatchOptions | undefined =
+      replaces && this.#replacingDenial() !== undefined
+        ? { ...options, existingPoints: 'refuse' }
+        : options;
+    return this.#eachRedacted(writer.insertMany(documents, allowed));
   }
 
   insertRows(rows: EncodedRows): Promise<(RefusedRow | undefined)[]> {
@@ -144,7 +161,27 @@ export class AuthorizedWriter implements TableWriter {
 
   putPoints(series: readonly SeriesWrite[]): Promise<SeriesWritten> {
     this.#check(privilege.insert, undefined);
-    return this.#inner.putPoints(series);
+    const mergeError = this.#replacingDenial();
+    if (mergeError === undefined) return this.#inner.putPoints(series);
+    // A caller that asks for the replacements refuses them itself.
+    return this.#inner.putPoints(
+      series.map((each) =>
+        each.reportsReplacements === true
+          ? each
+          : { ...each, reportsReplacements: true, mergeError },
+      ),
+    );
+  }
+
+  /** Replacing a point is an update. Returns the error if the principal may only add points. */
+  #replacingDenial(): Error | undefined {
+    try {
+      this.#guard.check(this.#revealing(privilege.update), undefined);
+      return undefined;
+    } catch (error) {
+      if (hasCode(error, 'PERMISSION_DENIED')) return error;
+      throw error;
+    }
   }
 
   removePoints(points: readonly Value[]): Promise<(WriteResult | RefusedRow)[]> {

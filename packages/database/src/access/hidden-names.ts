@@ -1,5 +1,11 @@
 import { hasCode, isThemisError, type ThemisError } from '@themisdb/base';
-import { partitionTree, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import {
+  shownNameIn,
+  shownNameOf,
+  partitionTree,
+  type Catalog,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 
 /**
@@ -26,17 +32,17 @@ export function withoutHiddenNames(
     other !== undefined && !own.includes(other) && visible.find(namespace, other) === undefined;
   if (isHidden(collection))
     return themisError(error.code as ErrorCode, {
-      message: `entities that you may not read still refer to this entity of ${name}`,
+      message: `entities that you may not read still refer to this entity of ${shownNameOf(written)}`,
       details: { collection: name },
     });
   if (isHidden(references?.collection))
     return themisError('FOREIGN_KEY_VIOLATION', {
-      message: `this write breaks the foreign key ${collection}.${column ?? constraint}, which leads to a collection that you may not read`,
+      message: `this write breaks the foreign key ${shownNameIn(visible, namespace, collection!)}.${column ?? constraint}, which leads to a collection that you may not read`,
       details: { collection: collection!, column: column! },
     });
   if (graphs !== undefined && hasCode(error, 'INVALID_EDGE'))
     return themisError('INVALID_EDGE', {
-      message: `no graph of "${name}" connects the collections of this edge; GET /graphs shows what they connect`,
+      message: `no graph of "${shownNameOf(written)}" connects the collections of this edge; GET /graphs shows what they connect`,
       details: { attribute: '_from' },
     });
   if (visible.reader?.readsAllOf(written) !== false)

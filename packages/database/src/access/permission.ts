@@ -1,4 +1,4 @@
-import { temporaryOwnerOf } from '@themisdb/catalog';
+import { shownNameOf, temporaryOwnerOf, type Named } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type { Owner, Principal } from './principal.ts';
 
@@ -34,7 +34,7 @@ export const permissions: Readonly<Record<Permission, string>> = {
   'collection:read': 'See collections, indexes and schemas.',
   'collection:manage': 'Create, change and drop collections and indexes.',
   'transaction:use': 'Open, commit and roll back transactions.',
-  'changes:read': 'Read the change feed.',
+  'changes:read': 'Read the change feed, and earlier versions of entities.',
   'server:observe': 'Read metrics and the topology.',
   'server:backup':
     'Read all namespaces for a backup, schedule backups, and restore them into the running cluster.',
@@ -56,6 +56,8 @@ export interface AccessRequest {
   readonly collection?: string;
   /** For `entity:write`: the letter of INSERT, UPDATE or DELETE. By default, any of them is enough. */
   readonly privilege?: string;
+  /** Leaves out the roles `viewer` and `editor`, whose permissions nobody has chosen one by one. */
+  readonly mustBeExplicit?: boolean;
 }
 
 /** Decides whether a principal is granted an access request. */
@@ -96,12 +98,18 @@ export function mustBeAllowed(
   { principal, namespace }: Owner,
   permission: Permission,
   authorizer: Authorizer,
-  collection?: string,
+  scope?: string | Named,
 ): void {
+  const collection = typeof scope === 'object' ? scope.name : scope;
   const accessRequest =
     collection === undefined ? { permission, namespace } : { permission, namespace, collection };
   if (authorizer(principal, accessRequest)) return;
-  throw denial(principal, accessRequest);
+  throw denial(
+    principal,
+    typeof scope === 'object'
+      ? { ...accessRequest, collection: shownNameOf(scope) }
+      : accessRequest,
+  );
 }
 
 /**
@@ -117,7 +125,7 @@ export function denial(
   if (principal.type === 'anonymous') {
     return themisError('UNAUTHENTICATED', {
       message:
-        'this server has users: log in (POST /auth/login), or send an API key as Authorization: Bearer',
+        'this request needs a credential: log in (POST /auth/login), or send an API key or a token as Authorization: Bearer',
     });
   }
   const via =

@@ -28,6 +28,7 @@ import {
   type ObjectGrant,
   type Policy,
 } from '@themisdb/catalog';
+import { isBrowser } from './browsers.ts';
 import {
   everyCollection,
   isOfOtherSession,
@@ -63,6 +64,8 @@ export const privilege = {
   update: 'w',
   delete: 'd',
   execute: 'X',
+  /** Not one of PostgreSQL's, and not part of GRANT ALL. It opens earlier versions of rows, and the change feed. */
+  history: 'H',
 } as const;
 export const writePrivileges = 'awd';
 /** Stands for any one of `writePrivileges`, in a step that belongs to several kinds of write. */
@@ -78,6 +81,11 @@ export const privilegesOfKind: Readonly<Record<string, readonly [all: string, co
   c: ['', ''],
   d: ['CTc', 'Tc'],
 };
+
+/** All that an owner can grant by name. */
+export function grantablePrivileges(kind: string): string {
+  return privilegesOfKind[kind]![0] + (kind === 'r' ? privilege.history : '');
+}
 
 const kindLetters: Readonly<Record<KindTraits['word'], string>> = {
   table: 'r',
@@ -157,7 +165,7 @@ export function schemaEntryOf(catalog: Catalog, namespace: string, schema: strin
 const privilegesFor: Readonly<Partial<Record<Permission, string>>> = {
   'entity:read': 'r',
   'encrypted:read': 'r',
-  'changes:read': 'r',
+  'changes:read': privilege.history,
   'entity:write': 'awdU',
   'collection:read': 'arwdDxtU',
 };
@@ -170,6 +178,7 @@ const attributePermissions = {
 /** The permission that stands for a privilege on all objects of a namespace. */
 function permissionFor(privilege: string, kind: string): Permission {
   if ('awd'.includes(privilege) || (kind === 'S' && privilege === 'U')) return 'entity:write';
+  if (privilege === 'H') return 'changes:read';
   return 'rUc'.includes(privilege) ? 'entity:read' : 'collection:manage';
 }
 
@@ -182,7 +191,7 @@ const byHolder = new CatalogIndex((object) => {
   const owned =
     owner === undefined
       ? []
-      : [{ role: owner, privileges: privilegesOfKind[privilegeKindOf(object)]![0] }];
+      : [{ role: owner, privileges: grantablePrivileges(privilegeKindOf(object)) }];
   return [...owned, ...grants].flatMap(({ role, privileges }) => [
     ...(isTemporary(object.name) ? [] : [role]),
     ...Array.from(privileges, (each) => `${role}\0${each}`),
@@ -388,8 +397,13 @@ export class Privileges {
   }
 
   /** Decides a request regardless of owners and GRANT. */
-  hasRight(principal: Principal, request: AccessRequest): boolean {
-    if (principal.type !== 'user') return this.#rights(principal, request);
+  hasRight(principal: Principal, given: AccessRequest): boolean {
+    if (principal.type !== 'user') return this.#rights(principal, given);
+    const request =
+      given.permission === 'changes:read' &&
+      isBrowser({ principal, namespace: given.namespace }, this.isAllowed)
+        ? { ...given, mustBeExplicit: true }
+        : given;
     return (
       (principal.login === undefined && this.#rights(principal, request)) ||
       this.#hasRightOfRole(principal, request)
@@ -589,9 +603,10 @@ export class Privileges {
       .join('');
     if (!grantees.includes(object.access?.owner ?? '')) return held;
     // An owner can always grant, and change the definition.
+    const kind = privilegeKindOf(object);
     return part === 'grantable' || 'isUnforced' in principal
-      ? privilegesOfKind[privilegeKindOf(object)]![0]
-      : privilegesOfOwner(object) + held;
+      ? grantablePrivileges(kind)
+      : privilegesOfOwner(object) + (kind === 'r' ? privilege.history : '') + held;
   }
 
   #columnGrants(principal: Principal, object: Securable): readonly ObjectGrant[] {
@@ -787,6 +802,11 @@ export class Privileges {
       return this.filtered(principal, table) === undefined;
     const parent = parentOf(table, this.#catalog());
     return parent !== undefined && this.readsAllOf(principal, parent, permission);
+  }
+
+  /** Whether a principal may read the earlier versions of all rows of a table, including those that were deleted. */
+  readsHistoryOf(principal: Principal, table: CollectionInfo): boolean {
+    return this.readsAllOf(principal, table) && this.readsAllOf(principal, table, 'changes:read');
   }
 
   /** The present form of a table that may have been renamed, rewritten or truncated. Undefined if it has been dropped. */

@@ -38,7 +38,7 @@ const access: readonly Permission[] = ['query:run', 'transaction:use', 'collecti
 
 /** The predefined roles of PostgreSQL that can have members, with their permissions in each database to which a member may connect. */
 export const predefinedRoles: ReadonlyMap<string, readonly Permission[]> = new Map([
-  ['pg_read_all_data', [...access, 'entity:read', 'encrypted:read', 'changes:read']],
+  ['pg_read_all_data', [...access, 'entity:read', 'encrypted:read']],
   ['pg_write_all_data', [...access, 'entity:write']],
   // It is a member of the `monitoringRoles`.
   ['pg_monitor', []],

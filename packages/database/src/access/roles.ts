@@ -1,4 +1,5 @@
-import { systemNamespace } from '@themisdb/protocol';
+import { exactNameOf, type Catalog } from '@themisdb/catalog';
+import { isName, systemNamespace } from '@themisdb/protocol';
 import { everyCollection, type AccessRequest, type Permission } from './permission.ts';
 
 export type RoleName =
@@ -63,6 +64,7 @@ export interface Grant {
   /** A built-in role, or one that an administrator defined. */
   readonly role: string;
   readonly namespaces: readonly string[];
+  /** Each is the name of a collection, or the `exactName` of a table. */
   readonly collections?: readonly string[] | undefined;
 }
 
@@ -101,10 +103,18 @@ export class Rights {
   /** Maps `namespace/collection` to the permissions granted on that collection. */
   readonly #byCollection = new Map<string, Set<Permission>>();
 
+  readonly #hasExactNames: boolean;
+
+  /** Those for `AccessRequest.mustBeExplicit`, if they differ. */
+  readonly #explicit: Rights | undefined;
+
   constructor(
     grants: readonly Grant[],
     known: ReadonlyMap<string, Role> = new Map(Object.entries(roles)),
   ) {
+    const explicit = grants.filter(({ role }) => role !== 'viewer' && role !== 'editor');
+    this.#explicit = explicit.length < grants.length ? new Rights(explicit, known) : undefined;
+    this.#hasExactNames = grants.some(({ collections = [] }) => !collections.every(isName));
     for (const { role, namespaces, collections } of grants) {
       // An unknown role, for example one from a newer version, grants nothing on this node.
       const permissions = known.get(role)?.permissions ?? none;
@@ -119,7 +129,11 @@ export class Rights {
     }
   }
 
-  allow({ permission, namespace, collection }: AccessRequest): boolean {
+  /** @param catalog Tells which table a collection holds. */
+  allow(request: AccessRequest, catalog?: () => Catalog): boolean {
+    if (request.mustBeExplicit === true && this.#explicit)
+      return this.#explicit.allow(request, catalog);
+    const { permission, namespace, collection } = request;
     if (namespace === systemNamespace) return false;
     if (this.#byNamespace.get(allNamespaces)?.has(permission) === true) return true;
     if (serverWide.has(permission)) return false;
@@ -129,9 +143,11 @@ export class Rights {
     if (collection === undefined) {
       return scopes.some((scope) => this.#inAnyCollection.get(scope)?.has(permission));
     }
-    return scopes.some((scope) =>
-      this.#byCollection.get(`${scope}/${collection}`)?.has(permission),
-    );
+    const covers = (name: string): boolean =>
+      scopes.some((scope) => this.#byCollection.get(`${scope}/${name}`)?.has(permission));
+    if (covers(collection)) return true;
+    const table = this.#hasExactNames ? catalog?.().find(namespace, collection) : undefined;
+    return table !== undefined && covers(exactNameOf(table));
   }
 }
 

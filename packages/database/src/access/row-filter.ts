@@ -9,7 +9,7 @@
  * - If a policy compares an indexed column with some values, the rows with other values are skipped without a query.
  * - A write tests the existing row first, and the new row just before the transaction buffers it.
  */
-import { identityKey, valueBytes } from '@themisdb/expression';
+import { valueBytes } from '@themisdb/expression';
 import {
   andThen,
   attribute,
@@ -22,6 +22,7 @@ import {
   type Value,
 } from '@themisdb/base';
 import {
+  shownNameOf,
   isDeepEqual,
   sqlNameOf,
   type AttributePath,
@@ -69,7 +70,6 @@ import {
   type Transaction,
   type WriteOptions,
   type WriteResult,
-  type CommandSnapshot,
   type EdgeLists,
   type EncodedRows,
   type TableReader,
@@ -78,6 +78,7 @@ import { coveredBy, derivedAttributes, printStored } from '@themisdb/planner';
 import { compileExactFilter, guardedBy, isWatchable, type QueryRun } from '@themisdb/query';
 import type { Owner } from './principal.ts';
 import { privilege } from './privileges.ts';
+import { Verdicts } from './verdicts.ts';
 import {
   listedRowsMax,
   type Candidates,
@@ -105,6 +106,8 @@ export interface PolicyQuery {
   readonly asFilter?: 'plain' | 'with lists' | undefined;
   /** Receives what the planner knows about the condition. If it returns false, the query yields nothing. */
   readonly onPlan?: ((facts: PolicyFacts) => unknown) | undefined;
+  /** Called if the condition has run anything volatile, before the rows that depend on it are yielded. */
+  readonly onVolatile?: (() => void) | undefined;
   readonly transaction: Transaction;
 }
 
@@ -148,26 +151,20 @@ export interface RowFilterDeps {
   readonly statistics: Pick<StoreStatistics, 'approximateCount'>;
   /** Undefined unless a query reads the table, and only reads. */
   visibleRows(): VisibleRows | undefined;
+  /** Undefined unless a statement of SQL writes the table. `key` names the commands and the partition. */
+  newRows(key: string): NewRows | undefined;
   matches(
     condition: string,
     rows?: readonly ValueObject[],
-    options?: Partial<Pick<PolicyQuery, 'table' | 'paths' | 'asFilter' | 'onPlan'>>,
+    options?: Partial<Pick<PolicyQuery, 'table' | 'paths' | 'asFilter' | 'onPlan' | 'onVolatile'>>,
   ): ReturnType<PolicyRunner>;
 }
 
-/** The new rows that a condition has admitted, by the values that decide. */
-interface Admitted {
-  readonly use: CollectionInfo['use'];
-  readonly commands: string;
-  readonly attributes: readonly string[] | undefined;
-  readonly keys: Set<string | undefined>;
-}
-
-/** A snapshot lasts for one statement, during which stable functions and subqueries keep their results. */
-const admitted = new WeakMap<CommandSnapshot, Admitted>();
-
-function keyOf(row: ValueObject, { attributes }: Admitted): string | undefined {
-  return attributes && identityKey(attributes.map((name) => row[name] ?? null));
+/** What a statement has learned about the new rows that the policies for some commands admit. */
+export interface NewRows {
+  /** Those that decide, once they are known. */
+  attributes?: readonly string[] | undefined;
+  readonly verdicts: Verdicts;
 }
 
 /** For each table, the conditions that `compile` has refused, with their costs. This only spares queries the attempt. */
@@ -219,8 +216,10 @@ export class RowFilter implements TableReader, ReadPolicy {
     rows?: readonly ValueObject[],
     size: number = batchRowsMax,
     onPlan?: PolicyQuery['onPlan'],
+    onVolatile?: () => void,
   ): AsyncIterable<readonly string[]> {
-    for await (const { length, vectors } of this.#deps.matches(this.#condition, rows, { onPlan }))
+    const batches = this.#deps.matches(this.#condition, rows, { onPlan, onVolatile });
+    for await (const { length, vectors } of batches)
       for (let from = 0; from < length; from += size)
         yield Array.from(
           { length: Math.min(size, length - from) },
@@ -246,12 +245,13 @@ export class RowFilter implements TableReader, ReadPolicy {
   async test(
     records: readonly StoredRecord[],
     paths: readonly AttributePath[] | undefined,
+    onVolatile?: () => void,
   ): ReturnType<ReadPolicy['test']> {
     const rows = records.map((record) => (paths ? partOf(record, paths) : record.document()));
     const visible = new Set<unknown>();
     let attributes = paths;
     const onPlan: PolicyQuery['onPlan'] = (facts) => (attributes ??= this.#attributesIn(facts));
-    for await (const keys of this.#visibleKeys(rows, batchRowsMax, onPlan))
+    for await (const keys of this.#visibleKeys(rows, batchRowsMax, onPlan, onVolatile))
       for (const key of keys) visible.add(key);
     return { isVisible: rows.map((row) => visible.has(row['_key'])), attributes };
   }
@@ -794,46 +794,36 @@ export class RowFilter implements TableReader, ReadPolicy {
     return sqlError('42501', `${subject} for table "${sqlNameOf(this.#table)}"`);
   }
 
-  /** Tests a new row. The rows of one statement mostly agree in the attributes that decide, such as their tenant. */
-  async #admits(commands: string, row: ValueObject): Promise<boolean> {
-    const { snapshot } = this.#inner;
-    const { use } = this.#deps.collection;
-    if (snapshot === undefined || use === undefined)
-      return await this.#satisfies(commands, row, true);
-    const last = admitted.get(snapshot);
-    let known = last?.use === use && last.commands === commands ? last : undefined;
-    if (known?.keys.has(keyOf(row, known)) === true) return true;
-    const condition = conditionOf(this.#deps, commands, true);
+  /** Tests a new row. The rows of one statement mostly agree in the attributes that decide, such as their tenant. A policy sees the system columns of the row's partition. */
+  async #admits(commands: string, row: ValueObject, table = this.#table): Promise<boolean> {
+    const known = this.#deps.newRows(`${commands} ${table.id}`) ?? { verdicts: new Verdicts() };
+    const { verdicts } = known;
+    const keyOfRow = (): string | undefined =>
+      verdicts.keyOf(known.attributes?.map((name) => row[name] ?? null));
+    const verdict = verdicts.get(keyOfRow());
+    if (verdict !== undefined) return verdict;
     let count = 0;
-    const onPlan: PolicyQuery['onPlan'] = (facts) =>
-      admitted.set(
-        snapshot,
-        (known ??= { use, commands, attributes: facts.decisiveAttributes, keys: new Set() }),
-      );
-    for await (const { length } of this.#deps.matches(condition, [row], { paths: [], onPlan }))
+    for await (const { length } of this.#deps.matches(
+      conditionOf(this.#deps, commands, true),
+      [row],
+      {
+        table,
+        paths: [],
+        onPlan: (facts) => void (known.attributes = facts.decisiveAttributes),
+        onVolatile: verdicts.onVolatile,
+      },
+    ))
       count += length;
-    const key = keyOf(row, known!);
-    if (count > 0 && key !== undefined && known!.keys.size < admittedMax) known!.keys.add(key);
+    verdicts.set(keyOfRow(), count > 0);
     return count > 0;
   }
 
   #admitting<Options extends InsertOptions>(command: string, options: Options): Options {
-    const admit: InsertOptions['admit'] = async (row, movedTo) => {
-      const commands = this.#commandsFor(command);
-      const admitting = movedTo
-        ? this.#admitsIn(movedTo, commands, row)
-        : this.#admits(commands, row);
-      if (!(await admitting)) throw this.#violation(true);
+    const admit: InsertOptions['admit'] = async (row, partition) => {
+      if (!(await this.#admits(this.#commandsFor(command), row, partition)))
+        throw this.#violation(true);
     };
     return { ...options, admit };
-  }
-
-  /** A policy sees the system columns of the partition into which a row moves. */
-  async #admitsIn(table: CollectionInfo, commands: string, row: ValueObject): Promise<boolean> {
-    const condition = conditionOf(this.#deps, commands, true);
-    for await (const { length } of this.#deps.matches(condition, [row], { table, paths: [] }))
-      if (length > 0) return true;
-    return false;
   }
 
   /** Tests the row that a write changes or removes, and returns the options for that write. A hidden row does not exist. */
@@ -1093,10 +1083,10 @@ function asRefusal(error: unknown): RefusedRow {
   return { error };
 }
 
-export function cannotFilter({ name }: CollectionInfo, what: string): Error {
+export function cannotFilter(collection: CollectionInfo, what: string): Error {
   return themisError('PERMISSION_DENIED', {
-    message: `row-level security applies to you on ${name}, and ${what} would reveal its hidden rows; use a query, or a role with BYPASSRLS`,
-    details: { collection: name },
+    message: `row-level security applies to you on ${shownNameOf(collection)}, and ${what} would reveal its hidden rows; use a query, or a role with BYPASSRLS`,
+    details: { collection: collection.name },
   });
 }
 
@@ -1159,5 +1149,4 @@ const entriesPerFetch = 4;
 const measuredRowsMax = 2048;
 const filterBytesMax = 256 * 1024;
 const keptBytesMax = 2048;
-const admittedMax = 1000;
 const loadBatchBytes = 256 * 1024;

@@ -30,6 +30,14 @@ export abstract class TransactionWrapper implements TransactionControl {
     return this.inner.readOnly;
   }
 
+  get onHiddenClock(): Transaction['onHiddenClock'] {
+    return this.inner.onHiddenClock;
+  }
+
+  mayHaveRewritten(...row: Parameters<Transaction['mayHaveRewritten']>): boolean {
+    return this.inner.mayHaveRewritten(...row);
+  }
+
   get readFilters(): Transaction['readFilters'] {
     return this.inner.readFilters;
   }
@@ -68,6 +76,10 @@ export abstract class TransactionWrapper implements TransactionControl {
 
   putIdempotencyRecord(key: string, record: IdempotencyRecord): void {
     this.inner.putIdempotencyRecord(key, record);
+  }
+
+  confirmReads(): Promise<void> | undefined {
+    return this.inner.confirmReads();
   }
 
   validate(): Promise<void> | undefined {

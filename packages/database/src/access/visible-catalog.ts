@@ -202,10 +202,10 @@ class VisibleCatalog implements Catalog, CatalogReader {
   /** A view lends the privileges of its owner only to the roles to which it was granted. */
   within(view: CollectionInfo, locksRows: boolean): Catalog {
     const { principal, namespace } = this.#owner;
-    mustBeAllowed(this.#owner, 'entity:read', this.#privileges.isAllowed, view.name);
+    mustBeAllowed(this.#owner, 'entity:read', this.#privileges.isAllowed, view);
     const granted = this.#privileges.granted(principal, view);
     if (locksRows && !granted.includes(privilege.update))
-      mustBeAllowed(this.#owner, 'entity:write', this.#privileges.isAllowed, view.name);
+      mustBeAllowed(this.#owner, 'entity:write', this.#privileges.isAllowed, view);
     this.mustBeCurrent(view);
     if (view.sql?.tuning?.options?.some((each) => /^security_invoker=(t|y|on|1)/i.test(each)))
       return this.#invoker;

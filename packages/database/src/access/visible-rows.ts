@@ -6,10 +6,9 @@
 // Invariants:
 // 1. A row passes only if the policy has passed or listed it, or a row with identical values in all attributes that it reads.
 // 2. Nothing is remembered beyond the query, its snapshot, or a change of its role, privileges or settings.
-// 3. A volatile policy is evaluated for every row.
+// 3. A policy that runs anything volatile is evaluated for every row.
 import { andThen, thresholds, type Awaitable } from '@themisdb/base';
 import { isDeepEqual, type AttributePath, type CollectionInfo } from '@themisdb/catalog';
-import { identityKey } from '@themisdb/expression';
 import type { Uuid } from '@themisdb/protocol';
 import type { CompiledFilter } from '@themisdb/query';
 import {
@@ -18,6 +17,7 @@ import {
   type PlainFilter,
   type StoredRecord,
 } from '@themisdb/storage';
+import { Verdicts } from './verdicts.ts';
 
 type Records = readonly (StoredRecord | undefined)[];
 
@@ -48,6 +48,7 @@ export interface ReadPolicy {
   test(
     records: readonly StoredRecord[],
     attributes: readonly AttributePath[] | undefined,
+    onVolatile: () => void,
   ): Promise<{
     readonly isVisible: readonly boolean[];
     readonly attributes: readonly AttributePath[] | undefined;
@@ -61,22 +62,29 @@ export interface ReadPolicy {
   compile(costMax: number): Awaitable<CompiledPolicy | number>;
 }
 
-/** The `VisibleRows` of a query, by the uses of its tables. */
-export class PolicyResults {
-  #tables = new WeakMap<CollectionInfo, VisibleRows>();
+/** What is known about the policies, by the uses of their tables. */
+export class PolicyResults<Known = VisibleRows> {
+  readonly #create: () => Known;
+  #tables = new WeakMap<CollectionInfo, Known>();
   #environment: readonly unknown[] = [];
 
+  constructor(create: () => Known) {
+    this.#create = create;
+  }
+
   /** @param environment Everything else on which the policies depend. */
-  of(table: CollectionInfo, environment: readonly unknown[]): VisibleRows {
+  of(table: CollectionInfo, environment: readonly unknown[]): Known {
     if (environment.some((each, i) => each !== this.#environment[i])) {
       this.#environment = environment;
       this.#tables = new WeakMap();
     }
-    let rows = this.#tables.get(table);
-    if (rows === undefined) this.#tables.set(table, (rows = new VisibleRows()));
-    return rows;
+    let known = this.#tables.get(table);
+    if (known === undefined) this.#tables.set(table, (known = this.#create()));
+    return known;
   }
 }
+
+export const newReadResults = (): PolicyResults => new PolicyResults(() => new VisibleRows());
 
 /** A longer list of visible rows is given up. */
 export const listedRowsMax = 20_000;
@@ -91,9 +99,8 @@ const entriesPerRow = 8;
 
 export class VisibleRows {
   /** For the tables that the policy itself reads. */
-  readonly nested: PolicyResults = new PolicyResults();
-  /** By the `identityKey` of the deciding attributes. */
-  readonly #verdicts = new Map<string, boolean>();
+  readonly nested: PolicyResults = newReadResults();
+  readonly #verdicts = new Verdicts();
   #attributes: readonly AttributePath[] | undefined;
   #hasTested = false;
   #compiled: CompiledPolicy | undefined;
@@ -262,6 +269,7 @@ export class VisibleRows {
       this.#wastedRows >= thresholds.hiddenRowsMin &&
       expected <= listedRowsMax &&
       this.#spent >= Math.max(this.#listCost, expected * hiddenRowCost) &&
+      !this.#verdicts.isVolatile &&
       this.#attributes !== undefined
     );
   }
@@ -283,15 +291,15 @@ export class VisibleRows {
   }
 
   #keyOf(record: StoredRecord): string | undefined {
-    return this.#attributes && identityKey(this.#attributes.map((path) => record.read(path)));
+    return this.#verdicts.keyOf(this.#attributes?.map((path) => record.read(path)));
   }
 
   #verdictOn(record: StoredRecord): boolean | undefined {
     if (this.#listed !== undefined) return this.#listed.has(record.uuid);
     const values = this.#attributes?.map((path) => record.read(path));
     if (values === undefined) return undefined;
-    const key = identityKey(values);
-    const known = key === undefined ? undefined : this.#verdicts.get(key);
+    const key = this.#verdicts.keyOf(values);
+    const known = this.#verdicts.get(key);
     if (known !== undefined) return known;
     const compiled = this.#compiled;
     const verdict = compiled?.test(
@@ -299,7 +307,7 @@ export class VisibleRows {
         ? values
         : compiled.attributes.map((path) => record.read(path)),
     );
-    if (verdict !== undefined) this.#remember(key, verdict);
+    if (verdict !== undefined) this.#verdicts.set(key, verdict);
     return verdict;
   }
 
@@ -337,19 +345,18 @@ export class VisibleRows {
     const { isVisible, attributes } = await policy.test(
       lists.map(([first]) => first!),
       this.#attributes,
+      this.#verdicts.onVolatile,
     );
     this.#attributes = attributes;
     this.#hasTested = true;
     this.#queriedRows += lists.length;
+    const others = this.#verdicts.isVolatile ? lists.flatMap((list) => list.splice(1)) : [];
+    if (others.length > 0)
+      for (const record of await this.#test(others, policy)) visible.add(record);
     for (const [i, list] of lists.entries()) {
       if (isVisible[i]!) for (const record of list) visible.add(record);
-      this.#remember(this.#keyOf(list[0]!), isVisible[i]!);
+      this.#verdicts.set(this.#keyOf(list[0]!), isVisible[i]!);
     }
     return visible;
-  }
-
-  #remember(key: string | undefined, verdict: boolean): void {
-    if (this.#verdicts.size >= thresholds.rememberedResultsMax) this.#verdicts.clear();
-    else if (key !== undefined) this.#verdicts.set(key, verdict);
   }
 }

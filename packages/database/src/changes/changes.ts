@@ -1,6 +1,12 @@
 import { Cancellation, type ValueObject, makeObject } from '@themisdb/base';
 import { externalRow, hasEncodings } from '@themisdb/models';
-import { isTemporary, type CollectionInfo, columnIdsOf } from '@themisdb/catalog';
+import {
+  exactNameOf,
+  isTemporary,
+  storedNameOf,
+  type CollectionInfo,
+  columnIdsOf,
+} from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type {
   Change,
@@ -31,9 +37,10 @@ export async function readChanges(
 ): Promise<ChangesPage> {
   const { database, namespace } = session;
   const { store } = database;
-  const named = store.catalog().find(namespace, filter.collection ?? '');
-  if (named && session.catalog.byId(named.id) && session.catalog.reader?.isFiltered(named))
-    throw cannotFilter(named, 'the change feed');
+  const find = (name: string): CollectionInfo | undefined => store.catalog().find(namespace, name);
+  const stored = filter.collection && storedNameOf(filter.collection, find);
+  const named = find(stored ?? '');
+  if (named && session.catalog.byId(named.id)) mustFollow(session, named);
   if (after !== undefined && after !== 'now') await mustNotBeAheadOfLog(store, after);
   const isRestricted = session.caller.principal.type !== 'unrestricted';
   const followsSome = isRestricted && !followsNamespace(session);
@@ -41,6 +48,7 @@ export async function readChanges(
   if (followsSome) mustBeAllowed(session.caller, 'changes:read', session.isAllowed);
   const page = await store.readChanges({
     ...filter,
+    collection: stored,
     namespace,
     after,
     includesDefinition: true,
@@ -61,6 +69,13 @@ export async function readChanges(
       ({ definition: _definition, ...change }) => change,
     ),
   };
+}
+
+/** A feed that silently stayed empty would look like a table without changes. */
+function mustFollow({ caller, catalog, privileges }: Session, table: CollectionInfo): void {
+  if (catalog.reader?.isFiltered(table) === true) throw cannotFilter(table, 'the change feed');
+  if (!privileges.readsAllOf(caller.principal, table, 'changes:read'))
+    mustBeAllowed(caller, 'changes:read', privileges.isAllowed, table);
 }
 
 const feedPermissions = ['entity:read', 'changes:read'] as const;
@@ -100,8 +115,7 @@ function visibleChanges(
   return changes.flatMap(({ definition, ...change }) => {
     const table = privileges.successorOf(definition!);
     if (table !== undefined) {
-      if (!feedPermissions.every((each) => privileges.readsAllOf(principal, table, each)))
-        return [];
+      if (!privileges.readsHistoryOf(principal, table)) return [];
       return followsSome && table.id !== definition!.id
         ? inColumnsOf(table, definition!, change)
         : change;
@@ -109,8 +123,10 @@ function visibleChanges(
     const { collection, uuid, isProtected } = change;
     const isVisible = followsSome
       ? uuid === undefined &&
-        feedPermissions.every((permission) =>
-          privileges.hasRight(principal, { permission, namespace, collection }),
+        [collection, exactNameOf(definition!)].some((name) =>
+          feedPermissions.every((permission) =>
+            privileges.hasRight(principal, { permission, namespace, collection: name }),
+          ),
         )
       : isProtected !== true ||
         privileges.bypassesRowSecurity(principal) ||

@@ -12,6 +12,7 @@ import { stringifyJson, themisError, type ErrorCode } from '@themisdb/protocol';
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
 import { rowExpressionCompiler } from '@themisdb/query';
 import {
+  shownNameOf,
   hasServerKeys,
   parseAttributePath,
   tokensAt,
@@ -88,7 +89,10 @@ export class Alteration {
     const keyring =
       rewrites &&
       hasServerKeys(declared) &&
-      database.cipher.keyrings.make({ namespace, name: declared.name });
+      database.cipher.keyrings.make(
+        { namespace, name: declared.name },
+        { namespace, encryption: declared.encryption },
+      );
     const spec = keyring
       ? { ...declared, encryption: { ...declared.encryption!, keyring } }
       : declared;
@@ -104,11 +108,11 @@ export class Alteration {
     );
     // Whether a constraint or a conversion accepts a value reveals something about that value.
     if ((rewrites || needsCheck || comparesTokens) && hasServerKeys(this.#old))
-      mustBeAllowed(caller, 'encrypted:read', database.isAllowed, this.#old.name);
+      mustBeAllowed(caller, 'encrypted:read', database.isAllowed, this.#old);
     // Equal values have different search tokens under different keys.
     if (comparesTokens && !rewrites && tokenKeysOf(this.#old).length > 1)
       throw themisError('INVALID_INDEX', {
-        message: `the keys of ${this.#old.name} are being rotated; add the unique constraint afterwards, or use CREATE UNIQUE INDEX CONCURRENTLY`,
+        message: `the keys of ${shownNameOf(this.#old)} are being rotated; add the unique constraint afterwards, or use CREATE UNIQUE INDEX CONCURRENTLY`,
       });
     const prepare = async (target: CollectionInfo): Promise<void> => {
       const rules = this.#columnRules(target);
@@ -367,7 +371,7 @@ export class Alteration {
     if (!isThemisError(error) || error.retryable) return error;
     const key = document['_key'];
     return themisError(error.code as ErrorCode, {
-      message: `${this.#old.name} was not changed, because of the entity with the key ${JSON.stringify(key)}: ${error.message}`,
+      message: `${shownNameOf(this.#old)} was not changed, because of the entity with the key ${JSON.stringify(key)}: ${error.message}`,
       details: { ...error.details, key },
       cause: new OffendingRow(document),
     });

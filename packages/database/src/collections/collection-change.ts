@@ -4,6 +4,7 @@ import { columnTypeText, isWideDecimal, otherAttributes, themisError } from '@th
 import { checkRowExpression, renameAttributes } from '@themisdb/planner';
 import { columnIndexes, slotsMax, withRenamedTarget, type WriteOrigin } from '@themisdb/storage';
 import {
+  shownNameOf,
   encryptionOf,
   parseAttributePath,
   type CollectionInfo,
@@ -100,7 +101,7 @@ export function planChange(old: CollectionInfo, change: CollectionChange): Chang
   const { name = old.name, schema = old.schema, retention = old.retention } = change;
   const { sql } = change;
   if (needsSql(old, change))
-    throw invalid(`${old.name} was defined in SQL; change it with ALTER TABLE`);
+    throw invalid(`${shownNameOf(old)} was defined in SQL; change it with ALTER TABLE`);
   const { columns, kept } = columnsAfter(old, change);
   const isDropped = (column: string): boolean =>
     !kept.has(column) && old.columns?.some((each) => each.name === column) === true;
@@ -224,8 +225,8 @@ function columnsAfter(
     if (dropColumns.length + renames.size + alterColumns.length + addColumns.length > 0)
       throw invalid(
         old.model === 'relational'
-          ? `${old.name} has no columns yet: declare all of them with "columns"`
-          : `${old.name} has the model ${old.model}, and only relational collections have columns`,
+          ? `${shownNameOf(old)} has no columns yet: declare all of them with "columns"`
+          : `${shownNameOf(old)} has the model ${old.model}, and only relational collections have columns`,
       );
     return { columns: change.columns, kept: new Map() };
   }
@@ -361,7 +362,7 @@ function mustBeChangeable(
   );
   if (before !== undefined && (!kept.has(before.name) || before.type !== after?.type))
     throw invalid(
-      `column ${before.name} is the shard key of ${old.name}, so it cannot be dropped or retyped`,
+      `column ${before.name} is the shard key of ${shownNameOf(old)}, so it cannot be dropped or retyped`,
     );
   for (const { name, type } of old.columns ?? []) {
     const to = spec.columns?.find((column) => column.name === kept.get(name))?.type ?? type;
@@ -374,7 +375,7 @@ function mustBeChangeable(
   );
   if (spec.name !== old.name || isMoved)
     throw invalid(
-      `clients have encrypted attributes of ${old.name} under their present names; copy the entities through a client that has the keys`,
+      `clients have encrypted attributes of ${shownNameOf(old)} under their present names; copy the entities through a client that has the keys`,
     );
 }
 

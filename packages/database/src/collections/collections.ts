@@ -1,5 +1,7 @@
 import { hasCode, objectFrom, suggest, type ValueObject } from '@themisdb/base';
 import {
+  resolvedName,
+  shownNameOf,
   isListed,
   mustHoldEntities,
   partitionLeaves,
@@ -11,7 +13,7 @@ import {
   type IndexSpec,
   sequenceNamesOf,
 } from '@themisdb/catalog';
-import { mustNotBeMaterialized } from '@themisdb/models';
+import { checkEncryptedNames, mustNotBeMaterialized } from '@themisdb/models';
 import { uuidNamespaceOf, parseUrn, themisError } from '@themisdb/protocol';
 import {
   mustBeTruncatable,
@@ -68,7 +70,7 @@ export class Collections {
   get(name: string): CollectionInfo {
     const collection = mustCatalogEntry(this.#session.catalog, this.#session.namespace, name);
     // SQL checks the target of its statement, and can cascade to the temporary objects that depend on it.
-    if (this.#handlesDependents && isOfOtherSession(this.#session.caller, name))
+    if (this.#handlesDependents && isOfOtherSession(this.#session.caller, collection.name))
       throw themisError('PERMISSION_DENIED', {
         message: `"${name}" is a temporary table, which only its SQL session can use`,
       });
@@ -94,15 +96,17 @@ export class Collections {
    * @throws COLLECTION_EXISTS, INVALID_NAME, INVALID_SCHEMA or INVALID_FIELD.
    */
   async create(
-    spec: CollectionSpec,
+    given: CollectionSpec,
     { ifNotExists = false }: CreateOptions = {},
   ): Promise<{ readonly collection: CollectionInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
+    const spec = this.#withTargets(given, 'foreignKeys');
     // A relational collection must declare its columns. Only `createImplied` may create one without them.
     database.checkSpec(
       namespace,
       spec.model === 'relational' ? { ...spec, columns: spec.columns ?? [] } : spec,
     );
+    checkEncryptedNames(spec);
     const keyring =
       hasServerKeys(spec) && database.cipher.keyrings.make({ namespace, name: spec.name });
     const keyed = keyring ? { ...spec, encryption: { ...spec.encryption!, keyring } } : spec;
@@ -157,7 +161,11 @@ export class Collections {
   async alter(name: string, change: CollectionChange): Promise<CollectionInfo> {
     const { id } = await this.#inTransaction((own) => {
       if ((change.name ?? name) !== name) own.#mustHaveNoDependents(name);
-      return new Alteration(own.#session, own.get(name), change).run();
+      return new Alteration(
+        own.#session,
+        own.get(name),
+        own.#withTargets(own.#withTargets(change, 'foreignKeys'), 'addForeignKeys'),
+      ).run();
     });
     return this.#session.schema.catalog().byId(id) ?? this.get(change.name ?? name);
   }
@@ -171,7 +179,7 @@ export class Collections {
   /**
    * Sets whether the namespace keeps all its data on one shard.
    *
-   * @throws COLLECTION_EXISTS if the namespace already has collections.
+   * @throws The errors of `Store.setColocated`.
    */
   async setColocated(isColocated: boolean): Promise<void> {
     const { database, namespace } = this.#beginChange();
@@ -219,7 +227,7 @@ export class Collections {
     const stored = encryptedIndex(collection, this.#withDefinition(spec));
     // A unique index reveals whether two encrypted values are equal.
     if (spec.unique && hasServerKeys(collection) && stored.fields.join() !== spec.fields.join())
-      mustBeAllowed(this.#session.caller, 'encrypted:read', database.isAllowed, name);
+      mustBeAllowed(this.#session.caller, 'encrypted:read', database.isAllowed, collection);
     // An index on an encrypted attribute stores search tokens, which depend on the encryption key. A
     // unique index can detect duplicates only if all entities use the same key, so finish any key
     // rotation first.
@@ -249,6 +257,19 @@ export class Collections {
   get #store(): Store {
     this.#session.database.mustBeOpen();
     return this.#session.database.store;
+  }
+
+  /** Resolves the names of SQL in a list of foreign keys. */
+  #withTargets<Spec extends Pick<CollectionChange, 'foreignKeys' | 'addForeignKeys'>>(
+    spec: Spec,
+    list: 'foreignKeys' | 'addForeignKeys',
+  ): Spec {
+    const { catalog, namespace } = this.#session;
+    const keys = spec[list]?.map((key) => {
+      const collection = resolvedName(key.references.collection, catalog, namespace);
+      return { ...key, references: { ...key.references, collection } };
+    });
+    return keys === undefined ? spec : { ...spec, [list]: keys };
   }
 
   #mustHaveNoDependents(name: string): void {
@@ -292,21 +313,21 @@ export class Collections {
 function mustBeCompatible(found: CollectionInfo, spec: CollectionSpec): void {
   if (spec.encryption !== undefined && found.encryption === undefined) {
     throw themisError('COLLECTION_EXISTS', {
-      message: `there is a collection ${found.name}, and it is not encrypted; copy it into a new one`,
+      message: `there is a collection ${shownNameOf(found)}, and it is not encrypted; copy it into a new one`,
       details: { collection: found.name },
     });
   }
   const { shardKey = found.shardKey, disjoint = found.disjoint } = spec;
   if (shardKey !== found.shardKey || (disjoint === true && found.disjoint !== true)) {
     throw themisError('COLLECTION_EXISTS', {
-      message: `there is a collection ${found.name} with another shardKey or disjoint setting; copy it into a new one`,
+      message: `there is a collection ${shownNameOf(found)} with another shardKey or disjoint setting; copy it into a new one`,
       details: { collection: found.name },
     });
   }
   const { model = found.model, type = found.type } = spec;
   if (found.model === model && found.type === type) return;
   throw themisError('COLLECTION_EXISTS', {
-    message: `there is a collection ${found.name} of model ${found.model} and type ${found.type}, not ${model} and ${type}`,
+    message: `there is a collection ${shownNameOf(found)} of model ${found.model} and type ${found.type}, not ${model} and ${type}`,
     details: { collection: found.name },
   });
 }
@@ -321,13 +342,14 @@ export function refuseTransaction({ caller, joined }: Session): void {
 }
 
 /** Only the TRUNCATE of SQL fires these triggers. */
-function mustHaveNoTruncateTrigger({ name, sql }: CollectionInfo): void {
+function mustHaveNoTruncateTrigger(collection: CollectionInfo): void {
+  const { sql } = collection;
   const trigger = sql?.triggers?.find(
     ({ events, enabled }) => events.includes('truncate') && enabled !== 'D',
   );
   if (trigger === undefined) return;
   throw themisError('COLLECTION_IN_USE', {
-    message: `truncating ${name} must fire the trigger "${trigger.name}"; use the SQL statement TRUNCATE`,
-    details: { collection: name, trigger: trigger.name },
+    message: `truncating ${shownNameOf(collection)} must fire the trigger "${trigger.name}"; use the SQL statement TRUNCATE`,
+    details: { collection: collection.name, trigger: trigger.name },
   });
 }

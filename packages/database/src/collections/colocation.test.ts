@@ -9,13 +9,11 @@ const failure = (code: string, message: string) => ({
 });
 
 describe.each([1, 4])('with %i shards', (shards) => {
-  test('the setting changes only without collections, excludes shard keys, and ends with the namespace', () =>
+  test('the setting excludes shard keys, and ends with the namespace', () =>
     withDatabase({ shards }, async ({ database }) => {
       const acme = database.inNamespace('acme');
-      await acme.createCollection({ name: 'early' });
-      await expect(acme.colocate()).rejects.toMatchObject(
-        failure('COLLECTION_EXISTS', '"acme" has collections'),
-      );
+      await acme.createCollection({ name: 'early', shardKey: 'tenant' });
+      await expect(acme.colocate()).rejects.toMatchObject(failure('MOVE_REFUSED', 'shard key'));
       await acme.dropNamespace();
       await acme.colocate();
       await acme.createCollection({ name: 'people' });

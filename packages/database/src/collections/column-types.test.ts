@@ -119,6 +119,7 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
         [`RETURN SORTED(DOCUMENT(t, ${keys})[*].v)`, [sorted]],
         [`FOR k IN ${keys} LET d = DOCUMENT(CONCAT("t/", k)) || {} SORT d.v RETURN d.v`, sorted],
         ['FOR r IN t SORT r[@name] RETURN r.v', sorted],
+        ['FOR r IN t FOR name IN ["_key"] FILTER r[name] > "k1" RETURN r[name]', ['k2']],
         ['FOR r IN APPEND([], (FOR r IN t RETURN r)) SORT r.v RETURN r.v', sorted],
         [`FOR x IN ${out} loose FILTER x.v != null AND x._key < "k1" RETURN x.v`, ['10.00']],
       ];
@@ -130,7 +131,7 @@ describe.each(byEffort([3], [1, 3]))('on %i shards', (shards) => {
         'FOR r IN t FOR name IN ["v"] RETURN r[name] * 3',
         'FOR r IN UNION((FOR r IN t RETURN r), (FOR p IN people RETURN p)) SORT r.v RETURN 1',
       ])
-        expect((await run(query))[1], query).toEqual(['AQL_AMBIGUOUS_TYPE']);
+        await expect(run(query), query).rejects.toMatchObject(failure('AQL_AMBIGUOUS_TYPE'));
     }));
 
   test('equal decimals and bytes are one value for unique columns and foreign keys', () =>

@@ -1,6 +1,11 @@
 import { themisError } from '@themisdb/protocol';
 import { objectFrom, type ValueObject } from '@themisdb/base';
-import { databaseEntryName, isTemporary, type CollectionInfo } from '@themisdb/catalog';
+import {
+  shownNameOf,
+  databaseEntryName,
+  isTemporary,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import {
   inSchemaTransaction,
   runTransaction,
@@ -25,6 +30,7 @@ export async function copyNamespace(from: Session, to: Session): Promise<void> {
   for (const table of from.privileges.protectedTables(from.namespace))
     if (from.privileges.filtered(from.caller.principal, table))
       throw cannotFilter(table, 'a copy of the database');
+  await store.sequences.release();
   const snapshot = await store.beginSnapshot({ readOnly: true });
   try {
     const { catalog } = snapshot;
@@ -34,7 +40,7 @@ export async function copyNamespace(from: Session, to: Session): Promise<void> {
     const encrypted = sources.find(({ encryption }) => encryption !== undefined);
     if (encrypted !== undefined)
       throw themisError('NOT_IMPLEMENTED', {
-        message: `"${encrypted.name}" is encrypted, so its database cannot be a template; restore a backup under another name instead`,
+        message: `"${shownNameOf(encrypted)}" is encrypted, so its database cannot be a template; restore a backup under another name instead`,
       });
     for (const { name, definition } of catalog.analyzers(from.namespace))
       await store.createAnalyzer(to.namespace, name, definition);

@@ -1,5 +1,11 @@
 import { vectorSpecOf } from '@themisdb/storage';
-import type { CollectionInfo, CollectionSpec, IndexInfo, IndexSpec } from '@themisdb/catalog';
+import {
+  isWholeByDefault,
+  type CollectionInfo,
+  type CollectionSpec,
+  type IndexInfo,
+  type IndexSpec,
+} from '@themisdb/catalog';
 
 /** Returns the declaration from which an identical collection can be created. */
 export function specOf(collection: CollectionInfo): CollectionSpec {
@@ -9,7 +15,8 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
     originId: _originId,
     namespaceId: _namespaceId,
     namespace: _namespace,
-    colocatedIn: _colocatedIn,
+    colocatedIn,
+    home,
     indexes: _indexes,
     uuidNamespace: _uuidNamespace,
     schemaVersion: _schemaVersion,
@@ -17,7 +24,8 @@ export function specOf(collection: CollectionInfo): CollectionSpec {
     state: _state,
     ...declared
   } = collection;
-  return { ...declared, vector: vectorSpecOf(collection) };
+  const isWhole = colocatedIn === undefined ? home !== undefined : isWholeByDefault(collection);
+  return { ...declared, isWhole, vector: vectorSpecOf(collection) };
 }
 
 /** Returns the declaration from which an identical index can be created. */

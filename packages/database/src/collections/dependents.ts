@@ -1,6 +1,7 @@
 // The dependencies that SQL creates between collections, for the callers that change collections without SQL.
 
 import {
+  shownNameOf,
   sqlKindOf,
   type Catalog,
   type CollectionInfo,
@@ -27,7 +28,7 @@ function dependentOn(collection: CollectionInfo, whole: Catalog): CollectionInfo
 function shown(other: CollectionInfo, visible: Catalog): string {
   return visible.byId(other.id) === undefined
     ? `a ${sqlKindOf(other)}`
-    : `the ${sqlKindOf(other)} ${other.name}`;
+    : `the ${sqlKindOf(other)} ${shownNameOf(other)}`;
 }
 
 /** @throws COLLECTION_IN_USE if a view, a policy or a function needs the columns as they are. */
@@ -41,7 +42,7 @@ export function mustKeepDependents(
   const { entry, part, column } = broken;
   const user = `${part.kind === 'policy' ? 'a policy of ' : ''}${shown(entry, visible)}`;
   throw themisError('COLLECTION_IN_USE', {
-    message: `${table.name} cannot be changed in this way, because ${user} depends on ${column === undefined ? 'its columns' : `the column ${column}`}; drop that first`,
+    message: `${shownNameOf(table)} cannot be changed in this way, because ${user} depends on ${column === undefined ? 'its columns' : `the column ${column}`}; drop that first`,
     details: { namespace: table.namespace, collection: table.name },
   });
 }
@@ -58,7 +59,7 @@ export function mustHaveNoDependents(
   const other = dependentOn(collection, whole);
   if (other === undefined) return;
   throw themisError('COLLECTION_IN_USE', {
-    message: `${name} cannot be dropped or renamed, because ${shown(other, visible)} depends on it; drop that first, or use DROP or ALTER in SQL`,
+    message: `${shownNameOf(collection)} cannot be dropped or renamed, because ${shown(other, visible)} depends on it; drop that first, or use DROP or ALTER in SQL`,
     details: { namespace, collection: name },
   });
 }

@@ -14,7 +14,7 @@ import {
   withStoredSql,
   builtInCollation,
 } from '@themisdb/catalog';
-import { indexOfSql, vectorSpecOf, type Store } from '@themisdb/storage';
+import { sqlIndexNameOf, vectorSpecOf, type Store } from '@themisdb/storage';
 import { domainOf, encodingOf, externalValue, sqlColumnType } from '@themisdb/models';
 import { formatType } from '@themisdb/sql';
 import { shownExpression, shownField, printStored, defaultOfColumn } from '@themisdb/planner';
@@ -130,8 +130,7 @@ export function describeIndex(
       ? { entries: 0, selectivity: 1 }
       : store.statistics.indexStatistics(index);
   const { geoJson, analyzer, ...params } = index.params;
-  const sqlName =
-    collection.sql?.indexes?.find((each) => indexOfSql(each).name === name)?.name ?? name;
+  const sqlName = sqlIndexNameOf(collection, name);
   return {
     id,
     name,

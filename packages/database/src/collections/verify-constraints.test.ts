@@ -23,7 +23,8 @@ test('a unique value that is held twice and an orphan are found across shards', 
       unique: true,
     });
     const orders = await store.createCollection('default', {
-      name: 'orders',
+      name: 'shop-orders',
+      sql: { schema: 'shop', name: 'orders' },
       foreignKeys: [{ column: 'user', references: { collection: 'users' } }],
     });
     await runTransaction(store, {}, async (t) => {
@@ -48,7 +49,7 @@ test('a unique value that is held twice and an orphan are found across shards', 
     expect(await verifyConstraints(store, signal)).toEqual(
       expect.arrayContaining([
         { collection: 'users', index: 'mail', what: expect.stringContaining(idOf(users, 'twin')) },
-        { collection: 'orders', what: expect.stringContaining(idOf(orders, 'o3')) },
+        { collection: 'shop.orders', what: expect.stringContaining(idOf(orders, 'o3')) },
       ]),
     );
     await close();

@@ -7,7 +7,7 @@ import {
   type Transaction,
   type VerifyFault,
 } from '@themisdb/storage';
-import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 
 /**
  * Checks the constraints that span shards, on one snapshot of the whole database: no value of a unique index is held
@@ -55,7 +55,7 @@ async function duplicatesIn(
         equalValues(previous.values, entry.values)
       ) {
         const what = `the entities ${previous.uuid} and ${entry.uuid} have the same value in unique index "${index.name}"`;
-        return [{ collection: collection.name, index: index.name, what }];
+        return [{ collection: shownNameOf(collection), index: index.name, what }];
       }
       previous = entry;
     }
@@ -74,7 +74,7 @@ async function orphansIn(
     const violation = await findViolation(transaction, batch);
     if (violation === undefined) continue;
     const what = `the entity ${violation.row.uuid} violates ${violation.error.message}`;
-    return [{ collection: collection.name, what }];
+    return [{ collection: shownNameOf(collection), what }];
   }
   return [];
 }

@@ -71,7 +71,7 @@ export interface Database {
     options?: CreateOptions,
   ): Promise<Collection<T>>;
 
-  /** Keeps all data of this namespace on one shard. @throws COLLECTION_EXISTS unless it has no collections. */
+  /** Keeps all data of this namespace on one shard. @throws MOVE_REFUSED if a collection has a shard key. */
   colocate(): Promise<void>;
 
   /** Drops all collections, graphs and analyzers of this namespace. */

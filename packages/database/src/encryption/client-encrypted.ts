@@ -1,6 +1,6 @@
 import { isObject, type ValueObject } from '@themisdb/base';
 import { ciphertextName, themisError, tokenNames } from '@themisdb/protocol';
-import { encryptionOf, type CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, encryptionOf, type CollectionInfo } from '@themisdb/catalog';
 
 /** The version, salt and authentication tag alone take 44 base64 characters. */
 const ciphertext = /^[A-Za-z0-9+/=]{44,}$/;
@@ -30,7 +30,7 @@ export function mustBeEncrypted(collection: CollectionInfo, document: ValueObjec
       parts.every(([part, form]) => typeof value[part] === 'string' && form.test(value[part]));
     if (fits) continue;
     throw themisError('SCHEMA_VIOLATION', {
-      message: `${JSON.stringify(name.slice(0, 80))} of ${collection.name} has to be encrypted by the client, as an object with ${parts.map(([part]) => part).join(' and ')}; EncryptedCollection of the TypeScript client does that`,
+      message: `${JSON.stringify(name.slice(0, 80))} of ${shownNameOf(collection)} has to be encrypted by the client, as an object with ${parts.map(([part]) => part).join(' and ')}; EncryptedCollection of the TypeScript client does that`,
       details: { collection: collection.name, path: [name] },
     });
   }

@@ -2,6 +2,7 @@ import type { ValueObject, Value } from '@themisdb/base';
 import { type CollectionInfo, type IndexInfo, hasServerKeys, tokensAt } from '@themisdb/catalog';
 import type { Uuid } from '@themisdb/protocol';
 import type {
+  BatchOptions,
   ColumnPath,
   EncodedRows,
   IndexEntry,
@@ -178,9 +179,12 @@ export class DecryptingWriter implements TableWriter {
     return this.#decrypted(await this.#inner.insert(document, options));
   }
 
-  async insertMany(documents: readonly ValueObject[]): Promise<(WriteResult | RefusedRow)[]> {
+  async insertMany(
+    documents: readonly ValueObject[],
+    options?: BatchOptions,
+  ): Promise<(WriteResult | RefusedRow)[]> {
     this.#decryption.mustDecrypt();
-    const results = await this.#inner.insertMany(documents);
+    const results = await this.#inner.insertMany(documents, options);
     return results.map((each) => ('error' in each ? each : this.#decrypted(each)));
   }
 

@@ -21,6 +21,7 @@ import {
   type Mac,
 } from '@themisdb/protocol';
 import {
+  shownNameOf,
   encryptionOf,
   hasServerKeys,
   type CollectionInfo,
@@ -111,7 +112,7 @@ export class DocumentCipher {
       return collection.columns ? withDigits(plain, 'hidden') : plain;
     }
     throw themisError('ENCRYPTION_KEY_MISSING', {
-      message: `no key of this server decrypts ${name} of an entity in ${collection.name}`,
+      message: `no key of this server decrypts ${name} of an entity in ${shownNameOf(collection)}`,
       details: { collection: collection.name, uuid },
     });
   }

@@ -21,11 +21,12 @@
 
 import { isThemisError } from '@themisdb/base';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
-import { type CollectionInfo, type Keyring, withServerKeys } from '@themisdb/catalog';
-import { keyringOf, tokenKeysOf } from './keyrings.ts';
+import { shownNameOf, type CollectionInfo, type Keyring, withServerKeys } from '@themisdb/catalog';
+import { keyOwnerOf, keyringOf, tokenKeysOf } from './keyrings.ts';
 import { isUniqueByTokens } from './mixed-tokens.ts';
 import { rewriteStale, type ReencryptionDeps } from './rewrite-stale.ts';
 import type { JobAttempt, JobType } from '../jobs/job-registry.ts';
+import { tableSubjectsOf, withShownName } from '../jobs/table-subject.ts';
 
 interface Rotation {
   readonly id: number;
@@ -35,6 +36,7 @@ interface Rotation {
 /** Rotates and destroys the data keys of a namespace. It is also the type of the jobs that re-encrypt. */
 export class KeyManager implements JobType<Rotation> {
   readonly name = 'rotation';
+  readonly subjectsOf: typeof tableSubjectsOf = tableSubjectsOf;
   readonly whyUncancellable =
     'writes already use the new key, and searches are slower until all entities do';
   readonly #database: ReencryptionDeps;
@@ -67,12 +69,15 @@ export class KeyManager implements JobType<Rotation> {
   }
 
   /**
-   * Destroys the namespace's data keys, which makes its encrypted attributes unreadable.
+   * Destroys the data keys of a namespace and of its copies, which makes their encrypted attributes unreadable.
    *
    * @throws COLLECTION_NOT_FOUND
    */
   async destroy(namespace: string): Promise<void> {
-    for (const { id } of this.#mustFind(namespace))
+    const copies = this.collections().filter(
+      (one) => one.namespace !== namespace && keyOwnerOf(one) === namespace,
+    );
+    for (const { id } of this.#mustFind(namespace, copies))
       await this.#change(id, (current) => ({
         ...keyringOf(current),
         wrapped: '',
@@ -81,7 +86,7 @@ export class KeyManager implements JobType<Rotation> {
   }
 
   describe({ name }: Rotation): string {
-    return `encrypt ${name} with its new key`;
+    return `encrypt ${withShownName(name, this.#database.store.catalog())} with its new key`;
   }
 
   pending(): Rotation[] {
@@ -112,8 +117,8 @@ export class KeyManager implements JobType<Rotation> {
     }
   }
 
-  #mustFind(namespace: string): readonly CollectionInfo[] {
-    const found = this.collections().filter((one) => one.namespace === namespace);
+  #mustFind(namespace: string, copies: readonly CollectionInfo[] = []): readonly CollectionInfo[] {
+    const found = [...copies, ...this.collections().filter((one) => one.namespace === namespace)];
     if (found.length > 0) return found;
     throw themisError('COLLECTION_NOT_FOUND', {
       message: `the namespace ${JSON.stringify(namespace.slice(0, 100))} has no collection that the server encrypts`,
@@ -169,6 +174,6 @@ function mustNotBeBuilding(collection: CollectionInfo): CollectionInfo {
   );
   if (index === undefined) return collection;
   throw themisError('WRITE_CONFLICT', {
-    message: `the unique index ${index.name} of ${collection.name} is being built; rotate when it is ready`,
+    message: `the unique index ${index.name} of ${shownNameOf(collection)} is being built; rotate when it is ready`,
   });
 }

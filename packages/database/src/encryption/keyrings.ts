@@ -1,10 +1,11 @@
 import { assert, utf8Decode, utf8Encode } from '@themisdb/base';
-import type { FieldCipher, RootKeys } from '@themisdb/pki';
+import type { FieldCipher, RootKeyName, RootKeys } from '@themisdb/pki';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, Keyring } from '@themisdb/catalog';
+import { shownNameOf, withServerKeys, type CollectionInfo, type Keyring } from '@themisdb/catalog';
 import type { Store } from '@themisdb/storage';
 
 type Named = Pick<CollectionInfo, 'namespace' | 'name'>;
+type Keyed = Pick<CollectionInfo, 'namespace'> & Partial<Pick<CollectionInfo, 'encryption'>>;
 
 /**
  * Manages data keys. Each collection has its own random keys, stored in the catalog and wrapped by a
@@ -48,11 +49,30 @@ export class Keyrings {
     return cipher;
   }
 
-  /** Creates the keyring of a new collection. */
-  make(collection: Named): Keyring {
-    const wrapped = this.#wrapNewKey(collection);
+  /**
+   * Creates the keyring of a new collection.
+   *
+   * @param original The collection of which it is a copy. By default, it has the same key owner as the others of its namespace.
+   */
+  make(collection: Named, original?: Keyed): Keyring {
+    const like = original ?? this.#store?.catalog().lookup(collection.namespace, withServerKeys)[0];
+    const { wrapped, owner } = this.#wrapNewKey(collection, keyOwnerOf(like ?? collection));
     // The wrapped key starts with a random nonce, which serves as the keyring's id.
-    return { id: wrapped.slice(2, 18), wrapped, version: 1, state: 'ready' };
+    return {
+      id: wrapped.slice(2, 18),
+      wrapped,
+      ...(owner && { owner }),
+      version: 1,
+      state: 'ready',
+    };
+  }
+
+  /** Tells for each collection which root key wraps its keys, if this node has that key. */
+  rootKeysOf(collections: readonly CollectionInfo[]): (RootKeyName | undefined)[] {
+    if (collections.length > 0) this.#roots = this.#readRoots?.();
+    return collections.map((each) =>
+      this.#roots?.nameOfKey(keyOwnerOf(each), labelOf(each), keyringOf(each).wrapped),
+    );
   }
 
   /** Returns the collection's keyring with a new key appended, wrapped by the newest root key. */
@@ -63,15 +83,16 @@ export class Keyrings {
     assert(keyCount === previous, 'K1: a keyring has lost a key');
     if (isFull) {
       throw themisError('LIMIT_EXCEEDED', {
-        message: `${collection.name} has had ${keyCount} keys, which is the maximum; copy it into a new collection`,
+        message: `${shownNameOf(collection)} has had ${keyCount} keys, which is the maximum; copy it into a new collection`,
         details: { limit: 'keys', max: keyCount },
       });
     }
-    const wrapped = this.#wrapNewKey(collection, cipher);
+    const { wrapped, owner } = this.#wrapNewKey(collection, keyOwnerOf(collection), cipher);
     const version = keyCount + 1;
     return {
       id,
       wrapped,
+      ...(owner && { owner }),
       version,
       tokenKeys: [...tokenKeysOf(collection), version],
       state: 'rewriting',
@@ -92,17 +113,24 @@ export class Keyrings {
     );
   }
 
-  #wrapNewKey(collection: Named, earlier?: FieldCipher): string {
+  /** A copy becomes a tenant of its own once it has been given a root key. */
+  #wrapNewKey(
+    collection: Named,
+    original: string,
+    earlier?: FieldCipher,
+  ): Pick<Keyring, 'wrapped' | 'owner'> {
     const { namespace } = collection;
     this.#roots = this.#readRoots?.();
-    return this.#withRoots(namespace, (roots) =>
-      roots.wrapNewKey(namespace, labelOf(collection), earlier),
+    const owner = this.#roots?.hasOwn(namespace) === true ? namespace : original;
+    const wrapped = this.#withRoots(owner, (roots) =>
+      roots.wrapNewKey(owner, labelOf(collection), earlier),
     );
+    return { wrapped, owner: owner === namespace ? undefined : owner };
   }
 
   #unwrap(collection: CollectionInfo): FieldCipher {
     mustHaveKeys(collection);
-    const { namespace } = collection;
+    const namespace = keyOwnerOf(collection);
     const { wrapped } = keyringOf(collection);
     return this.#withRoots(namespace, (roots) =>
       roots.unwrap(namespace, labelOf(collection), wrapped),
@@ -132,6 +160,11 @@ export function tokenKeysOf({ encryption }: CollectionInfo): readonly number[] {
 export function keyringOf({ encryption }: CollectionInfo): Keyring {
   assert(encryption?.keyring !== undefined, 'a collection that the server encrypts has a keyring');
   return encryption.keyring;
+}
+
+/** The namespace whose root key protects a collection. */
+export function keyOwnerOf({ namespace, encryption }: Keyed): string {
+  return encryption?.keyring?.owner ?? namespace;
 }
 
 function labelOf({ namespace, name }: Named): string {

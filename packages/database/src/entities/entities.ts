@@ -1,3 +1,4 @@
+import { shownNameOf } from '@themisdb/catalog';
 import { andThen, type Awaitable, type ValueObject } from '@themisdb/base';
 import { themisError, type WriteResponse } from '@themisdb/protocol';
 import type { StoredRecord, Transaction, WriteOptions } from '@themisdb/storage';
@@ -114,7 +115,7 @@ function writeOne(
 export function entityNotFound({ collection, uuid, key }: Target): Error {
   const name = key === undefined ? `uuid ${uuid}` : `key ${JSON.stringify(key)}`;
   return themisError('ENTITY_NOT_FOUND', {
-    message: `collection ${collection.name} has no entity with the ${name}`,
+    message: `collection ${shownNameOf(collection)} has no entity with the ${name}`,
     details: { collection: collection.name },
   });
 }

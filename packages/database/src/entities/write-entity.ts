@@ -8,6 +8,7 @@ import {
   type WriteResult,
 } from '@themisdb/storage';
 import { mustBeExternal } from '@themisdb/models';
+import { shownNameOf } from '@themisdb/catalog';
 import { checkKeyOf, withKeyOf, type Target } from '../lookup/reference.ts';
 
 /**
@@ -42,7 +43,7 @@ export function writeIn(
       check?.(current);
       if (current !== undefined && mode === 'put') return;
       throw themisError('INVALID_SHARD_KEY', {
-        message: `collection "${collection.name}" has a shard key, so a URN alone cannot create an entity; add its _key to the document, or address it as ${collection.name}/<_key>`,
+        message: `collection "${shownNameOf(collection)}" has a shard key, so a URN alone cannot create an entity; add its _key to the document, or address it as ${shownNameOf(collection)}/<_key>`,
         details: { collection: collection.name, attribute: '_key' },
       });
     };

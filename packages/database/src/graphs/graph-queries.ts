@@ -5,7 +5,7 @@ import {
   type ShortestPathRequest,
   type TraverseRequest,
 } from '@themisdb/protocol';
-import type { Catalog } from '@themisdb/catalog';
+import { resolvedName, type Catalog } from '@themisdb/catalog';
 import { idOfReference } from '../lookup/reference.ts';
 
 /** An AQL query with its parameters. */
@@ -72,7 +72,9 @@ function edgeSourceOf(request: GraphVisitBody, catalog: Catalog, namespace: stri
   const { graph, direction = 'outbound' } = request;
   const type = request.edge_type ?? undefined;
   const collections = edgeCollectionsOf(request, catalog, namespace);
-  const isCollection = type !== undefined && collections.includes(type);
+  const isCollection =
+    type !== undefined &&
+    [type, resolvedName(type, catalog, namespace)].some((each) => collections.includes(each));
   const params: Record<string, Value> = {};
   let over = 'GRAPH @graph';
   if (graph === undefined || isCollection) {

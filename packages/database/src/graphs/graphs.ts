@@ -1,6 +1,12 @@
 import { hasCode } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, CollectionSpec, GraphInfo, GraphSpec } from '@themisdb/catalog';
+import {
+  resolvedName,
+  type CollectionInfo,
+  type CollectionSpec,
+  type GraphInfo,
+  type GraphSpec,
+} from '@themisdb/catalog';
 import { refuseTransaction } from '../collections/collections.ts';
 import type { Session } from '../session/session.ts';
 
@@ -36,9 +42,10 @@ export class Graphs {
    *
    * @throws INVALID_GRAPH, GRAPH_EXISTS or INVALID_NAME.
    */
-  async create(spec: GraphSpec): Promise<{ readonly graph: GraphInfo; readonly isNew: boolean }> {
+  async create(given: GraphSpec): Promise<{ readonly graph: GraphInfo; readonly isNew: boolean }> {
     const { database, namespace } = this.#beginChange();
     const { store } = database;
+    const spec = withNames(given, (name) => resolvedName(name, this.#session.catalog, namespace));
     const missing = collectionsOf(spec).filter(
       ({ name }) => store.catalog().find(namespace, name) === undefined,
     );
@@ -69,6 +76,19 @@ export class Graphs {
     this.#session.caller.checkDeadline();
     return this.#session;
   }
+}
+
+function withNames(spec: GraphSpec, rename: (name: string) => string): GraphSpec {
+  return {
+    ...spec,
+    edgeDefinitions: spec.edgeDefinitions.map((each) => ({
+      ...each,
+      collection: rename(each.collection),
+      from: each.from.map(rename),
+      to: each.to.map(rename),
+    })),
+    orphanCollections: (spec.orphanCollections ?? []).map(rename),
+  };
 }
 
 /**

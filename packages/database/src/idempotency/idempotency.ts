@@ -23,7 +23,7 @@
 // rights and the claims of the original request.
 // I4. The shard that stores a record depends on whether the namespace is co-located. That setting is
 // always read from the catalog of the writing transaction, so the commit fails if the setting has
-// changed.
+// changed. The records from before a namespace with data was co-located stay where they are, and are looked up until they expire.
 
 import {
   andThen,
@@ -232,7 +232,7 @@ export class IdempotentWrite {
   async find(): Promise<void> {
     await this.#learnNamespace();
     const key = this.#keyIn(this.#store.catalog());
-    await this.#replayIfRecorded(await this.#store.findIdempotencyRecord(key));
+    await this.#replayAny(await this.#store.findIdempotencyRecord(key));
   }
 
   /**
@@ -241,7 +241,7 @@ export class IdempotentWrite {
   check(transaction: Transaction): Awaitable<void> {
     this.#checked = this.#keyIn(transaction.catalog);
     return andThen(transaction.findIdempotencyRecord(this.#checked), (known) =>
-      this.#replayIfRecorded(known),
+      this.#replayAny(known),
     );
   }
 
@@ -344,6 +344,15 @@ export class IdempotentWrite {
     return {
       encrypted: this.#cipher.keyrings.encryptText(this.#owner.namespace, this.#name, text),
     };
+  }
+
+  /** @param known The record at the present place of the key (I4). */
+  #replayAny(known: IdempotencyRecord | undefined): Awaitable<void> {
+    if (known !== undefined || !this.#store.isNewlyColocated(this.#owner.namespace))
+      return this.#replayIfRecorded(known);
+    return this.#store
+      .findIdempotencyRecord(this.#name)
+      .then((earlier) => this.#replayIfRecorded(earlier));
   }
 
   #replayIfRecorded(known: IdempotencyRecord | undefined): Awaitable<void> {

@@ -79,12 +79,16 @@ export function documentOf({ documents }: ImportPart, i: number): ValueObject {
  */
 export function asRecorded(
   { placement }: Store,
-  { encryption, shardKey }: CollectionInfo,
+  { encryption, shardKey, namespace, home }: CollectionInfo,
   done: CommittedBatch,
 ): CommittedBatch {
+  // The records of a collection that was co-located after its creation do not lie with its rows.
   const mayBeConfined =
-    shardKey !== undefined &&
-    placement?.policies.some(({ type, only }) => type !== 'namespace' && only.length > 0) === true;
+    placement?.policies.some(
+      ({ type, name, only }) =>
+        only.length > 0 &&
+        (type === 'namespace' ? name === namespace && home !== undefined : shardKey !== undefined),
+    ) === true;
   return encryption !== undefined || mayBeConfined ? { ...done, errors: [] } : done;
 }
 

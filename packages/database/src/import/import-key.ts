@@ -3,7 +3,7 @@ import { splitEntityId, stringifyJson, themisError } from '@themisdb/protocol';
 
 /**
  * Returns the line with its `_key` taken from the attribute named by `from`. Without `from`, a missing
- * `_key` is taken from `_id`, where other databases export their keys.
+ * `_key` is taken from `_id`, where other databases export their keys. An integer becomes its digits.
  *
  * @throws INVALID_KEY or INVALID_FIELD if no key can be derived, or if the line has a `_key` or `_id`
  * whose value would be lost.
@@ -12,9 +12,10 @@ export function withKey(
   line: ValueObject,
   { collection, from }: { readonly collection: string; readonly from?: string | undefined },
 ): ValueObject {
-  const given = Object.hasOwn(line, '_key') ? line['_key']! : undefined;
+  const own = Object.hasOwn(line, '_key') ? line['_key']! : undefined;
+  const given = typeof own === 'bigint' || Number.isSafeInteger(own) ? textOf(own!) : own;
   const id = Object.hasOwn(line, '_id') ? line['_id']! : undefined;
-  if (from === undefined && id === undefined) return line;
+  if (from === undefined && id === undefined) return given === own ? line : keyed(line, given!);
   const key = from === undefined ? (given ?? keyOfId(id!, collection)) : mustKeyText(line, from);
   if (given !== undefined && given !== key) throw notKept('_key', from);
   const isIdKept = id === undefined || from === '_id' || keyOfId(id, collection) === key;

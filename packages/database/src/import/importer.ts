@@ -15,6 +15,8 @@ import {
   itemErrorToBody,
   themisError,
   chargeBody,
+  parseJson,
+  type JsonLimits,
   type NdjsonLine,
   type NdjsonSink,
 } from '@themisdb/protocol';
@@ -30,6 +32,7 @@ import {
 import {
   type Catalog,
   type CollectionInfo,
+  type ColumnSpec,
   partitionLeaves,
   throughParent,
 } from '@themisdb/catalog';
@@ -37,6 +40,7 @@ import { uuidOfKey } from '@themisdb/sharding';
 import { mustBeExternal, withJsonNulls } from '@themisdb/models';
 import { mustBeAllowed } from '../access/permission.ts';
 import { mustNotHaveExpired, personOf } from '../access/principal.ts';
+import { jsonColumnsOf, mayHaveLongNumber, mustKeepNumbersIn } from './rounded-numbers.ts';
 import { refuseTransaction } from '../collections/collections.ts';
 import { mustTable } from '../lookup/must-collection.ts';
 import { idempotencyRecordKey } from '../idempotency/idempotency.ts';
@@ -120,7 +124,7 @@ export async function beginImport(
   // Check the permission now rather than at the first write. A retried import may write nothing at all,
   // but it still returns the errors of the original request.
   if (principal.type !== 'unrestricted')
-    mustBeAllowed(session.caller, 'entity:write', isAllowed, collection.name);
+    mustBeAllowed(session.caller, 'entity:write', isAllowed, collection);
   // Every input that affects the import's result, other than the lines themselves.
   const fingerprint =
     JSON.stringify([collection.id, options.onDuplicate, options.keyFrom ?? null]) +
@@ -194,6 +198,7 @@ export class Importer implements NdjsonSink {
   readonly #options: ImporterOptions;
   readonly #slice: TimeSlice;
   readonly #encoder: RowEncoder | undefined;
+  readonly #jsonColumns: readonly ColumnSpec[];
   #lines: number[] = [];
   #documents: ValueObject[] = [];
   #refused: Refused = noneRefused();
@@ -225,6 +230,7 @@ export class Importer implements NdjsonSink {
   constructor(options: ImporterOptions) {
     this.#options = options;
     this.#slice = options.slice ?? new TimeSlice(options.env);
+    this.#jsonColumns = options.isStored === true ? [] : jsonColumnsOf(options.collection);
     this.#encoder = options.store.rowEncoder(options.collection, options.limits);
   }
 
@@ -260,6 +266,18 @@ export class Importer implements NdjsonSink {
     if (this.#lineBytes > 0) this.#releaseLine();
     if (this.#skips(line)) return true;
     this.#inputBytes += end - start;
+    if (this.#jsonColumns.length > 0 && mayHaveLongNumber(bytes, start, end))
+      try {
+        const limits = { ...(this.#options.limits as Partial<JsonLimits>), keepsDigits: true };
+        mustKeepNumbersIn(
+          this.#jsonColumns,
+          parseJson(bytes.subarray(start, end), limits, this.charge),
+        );
+        this.#releaseLine();
+      } catch (error) {
+        this.add({ line, error });
+        return true;
+      }
     // Do not encode a long line directly. Parsing it charges its decoded size to the memory quota,
     // which rejects a document that could be stored but would be too large to read back.
     if (this.#options.keyFrom !== undefined || end - start > unparsedBytesMax) return false;

@@ -23,6 +23,7 @@ import {
 } from '@themisdb/base';
 import { themisError, type JobFailure, type JobProgress, type JobRecord } from '@themisdb/protocol';
 import { StoredState, type StateStore } from './stored-state.ts';
+import type { AccessRequest } from '../access/permission.ts';
 
 /** One kind of job. Its requests, checkpoints and results are JSON. */
 export interface JobType<Request = unknown, Checkpoint = unknown> {
@@ -32,12 +33,16 @@ export interface JobType<Request = unknown, Checkpoint = unknown> {
   /** Set if the job cannot be cancelled. */
   readonly whyUncancellable?: string;
   describe(request: Request): string;
+  /** All that the description names. A job without subjects is shown only to the observers of all namespaces. */
+  subjectsOf?(request: Request): readonly JobSubject[];
   /** Returns the unfinished work that the catalog declares. Its jobs are retried for as long as it stays there. */
   pending?(): readonly Request[];
   resume(attempt: JobAttempt<Request, Checkpoint>): Promise<JobOutcome | void>;
   /** Undoes the work of a job that is being cancelled. If it throws, the job continues. */
   cleanUp?(request: Request): Promise<void>;
 }
+
+export type JobSubject = Pick<AccessRequest, 'namespace' | 'collection'>;
 
 export type JobOutcome = Pick<JobRecord, 'result' | 'warnings'>;
 

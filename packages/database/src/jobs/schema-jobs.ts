@@ -11,6 +11,7 @@ import {
 } from '@themisdb/catalog';
 import type { Store, CatalogView } from '@themisdb/storage';
 import type { JobType } from './job-registry.ts';
+import { tableSubjectsOf, withShownName } from './table-subject.ts';
 
 interface SchemaJobDeps {
   readonly env: Pick<Env, 'timers'>;
@@ -34,7 +35,8 @@ export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
   return {
     name: 'index',
     isConcurrent: true,
-    describe: ({ name }) => `build the index ${name}`,
+    describe: ({ name }) => `build the index ${withShownName(name, store.catalog())}`,
+    subjectsOf: tableSubjectsOf,
     pending: () =>
       store
         .catalog()
@@ -48,7 +50,7 @@ export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
       for (let index = find(request); index?.state !== 'ready'; index = find(request)) {
         if (index === undefined)
           throw themisError('INDEX_NOT_FOUND', {
-            message: `the index ${request.name} was dropped, or has refused a document`,
+            message: `the index ${withShownName(request.name, store.catalog())} was dropped, or has refused a document`,
           });
         report({ phase: 'indexing', ...(await store.statistics.indexBuildProgress(index)) });
         await env.timers.sleep(pollMs, signal);
@@ -56,7 +58,7 @@ export function indexBuilds({ env, store }: SchemaJobDeps): JobType<Subject> {
     },
     async cleanUp(request) {
       const index = find(request);
-      if (index?.state !== 'building') throw hasEnded(request);
+      if (index?.state !== 'building') throw hasEnded(request, store);
       await store.dropIndex(store.catalog().byId(index.collectionId)!, index);
     },
   };
@@ -76,7 +78,9 @@ export function migrations({
   return {
     name: 'migration',
     isConcurrent: true,
-    describe: ({ name }) => `validate, index or rewrite ${name}, while its writers wait`,
+    describe: ({ name }) =>
+      `validate, index or rewrite ${withShownName(name, store.catalog())}, while its writers wait`,
+    subjectsOf: tableSubjectsOf,
     pending: () =>
       migratingIn(store)
         .filter(({ state }) => state === 'locked')
@@ -100,18 +104,18 @@ export function migrations({
       const table = store.catalog().byId(request.id);
       if (table !== undefined && publicVersionOf(table) === request.version)
         throw themisError('TRANSACTION_ENDED', {
-          message: `the transaction that was changing ${request.name} has been rolled back; if a statement failed, its client has received the reason`,
+          message: `the transaction that was changing ${withShownName(request.name, store.catalog())} has been rolled back; if a statement failed, its client has received the reason`,
         });
     },
     async cleanUp(request) {
-      if (!isRunning(request)) throw hasEnded(request);
+      if (!isRunning(request)) throw hasEnded(request, store);
       await store.recoverSchema(familyOf(request.originId).map(({ id }) => id));
     },
   };
 }
 
-function hasEnded({ name }: Subject): Error {
+function hasEnded({ name }: Subject, store: Store): Error {
   return themisError('BAD_REQUEST', {
-    message: `the work on ${name} has just ended, so it cannot be cancelled`,
+    message: `the work on ${withShownName(name, store.catalog())} has just ended, so it cannot be cancelled`,
   });
 }

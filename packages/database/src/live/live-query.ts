@@ -49,6 +49,9 @@ const roundTripsPerRun = 6;
 /** The memory of a query besides its text and result, and that of the read set for each row. */
 const overheadBytes = { query: 3000, row: 100 };
 
+/** The interval of a query that depends on the clock in a way that its subscriber cannot see. */
+const hiddenClockMs = 5000;
+
 /**
  * One query with its subscribers. It runs in a transaction that records its reads, watches those reads (see
  * `ShardWatches`), and runs again once they have changed, or once the interval of its source has passed.
@@ -73,6 +76,8 @@ export class LiveQuery implements Rerun {
   #state: 'watched' | 'due' | 'running' | 'outdated' | 'closed' = 'watched';
   #description: string | undefined;
   #runs = 0;
+  /** Whether the last run depended on the clock through a policy or a retention period. */
+  #hasHiddenClock = false;
   /** The transient errors since the last result. */
   #failures: unknown[] = [];
   #lastRunMs = 0;
@@ -185,9 +190,12 @@ export class LiveQuery implements Rerun {
   }
 
   #rest(): void {
-    const { refreshMs } = this.#source;
+    const refreshMs = Math.min(
+      this.#source.refreshMs ?? Infinity,
+      this.#hasHiddenClock ? hiddenClockMs : Infinity,
+    );
     this.#state = 'watched';
-    if (refreshMs !== undefined) this.#timer = this.boundary.after(refreshMs, this.invalidate);
+    if (refreshMs < Infinity) this.#timer = this.boundary.after(refreshMs, this.invalidate);
   }
 
   #schedule(): void {
@@ -225,7 +233,9 @@ export class LiveQuery implements Rerun {
     if (principal.type !== 'unrestricted')
       mustBeAllowed(this.owner, 'query:run', database.isAllowed);
     const mayReadClock = this.#source.refreshMs !== undefined;
-    const consistency = { isWatched: true, mayReadClock, after: this.#token };
+    this.#hasHiddenClock = false;
+    const onHiddenClock = (): void => void (this.#hasHiddenClock = true);
+    const consistency = { isWatched: true, mayReadClock, onHiddenClock, after: this.#token };
     const session = new Session(database, {
       ...embeddedCaller(namespace, principal, signal),
       consistency,

@@ -107,7 +107,7 @@ export function querySource(
       }
       const options = { types, liveRowsMax, refusesClock, notation, settings };
       const response = await runSql(session, query, params, options);
-      if (notation === undefined) return await rowTexts([sqlObjects(response)], liveRowsMax);
+      if (notation !== 'text') return await rowTexts([sqlObjects(response)], liveRowsMax);
       return [stringifyJson(response.columns), ...(await rowTexts([response.rows], liveRowsMax))];
     },
   };

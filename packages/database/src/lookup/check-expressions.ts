@@ -2,6 +2,7 @@ import { mustHaveColumn, ttlIndex } from '@themisdb/models';
 import { doubleDigits, isWideDecimal, themisError } from '@themisdb/protocol';
 import { checkRowExpression, wholeDocument, shownField } from '@themisdb/planner';
 import {
+  shownNameOf,
   encryptionOf,
   parseAttributePath,
   type CollectionInfo,
@@ -47,7 +48,7 @@ export function checkIndexFields(collection: CollectionInfo, spec: IndexSpec): v
     const attributes = attributesOfField(field);
     if (collection.encryption !== undefined && attributes.includes(wholeDocument))
       throw themisError('INVALID_INDEX', {
-        message: `${collection.name} has encrypted attributes, so its whole documents cannot be indexed; index single attributes`,
+        message: `${shownNameOf(collection)} has encrypted attributes, so its whole documents cannot be indexed; index single attributes`,
       });
     for (const name of attributes) mustHaveColumn(collection, name);
     if (parseAttributePath(field).expression === undefined) continue;

@@ -3,13 +3,15 @@ import { defaultNamespace, themisError } from '@themisdb/protocol';
 import {
   type Catalog,
   type CollectionInfo,
+  findNamed,
   isListed,
   mustHoldEntities,
   mustHoldRows,
+  shownNameOf,
 } from '@themisdb/catalog';
 
 /**
- * Looks up a collection by name.
+ * Looks up a collection by its name, or by that of its table in SQL.
  *
  * @throws COLLECTION_NOT_FOUND, which suggests a similar name, or NAMESPACE_NOT_FOUND.
  */
@@ -28,12 +30,9 @@ export function mustCatalogEntry(
   namespace: string,
   name: string,
 ): CollectionInfo {
-  const found = catalog.find(namespace, name);
+  const found = findNamed(name, (each) => catalog.find(namespace, each));
   if (found !== undefined) return found;
-  const names = catalog
-    .collections(namespace)
-    .filter(isListed)
-    .map((collection) => collection.name);
+  const names = catalog.collections(namespace).filter(isListed).map(shownNameOf);
   if (names.length === 0 && namespace !== defaultNamespace) {
     const isKnown = catalog.namespaces().includes(namespace);
     if (!isKnown) throw namespaceNotFound(catalog, namespace);

@@ -7,7 +7,7 @@ import {
   themisError,
   type Uuid,
 } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
 import { mustCollection } from './must-collection.ts';
 
@@ -65,7 +65,7 @@ function targetOfUrn(catalog: Catalog, namespace: string, text: string): Target 
   const collection = mustCollection(catalog, namespace, urn.collection);
   if (urn.model !== collection.model) {
     throw themisError('MODEL_MISMATCH', {
-      message: `the URN names model ${urn.model}; collection ${collection.name} has model ${collection.model}`,
+      message: `the URN names model ${urn.model}; collection ${shownNameOf(collection)} has model ${collection.model}`,
       details: { model: collection.model },
     });
   }
@@ -119,7 +119,7 @@ export function checkKeyOf(
   const { collection, uuid } = target;
   if (uuidOfKey(collection, given) === uuid) return;
   throw themisError('IMMUTABLE_ATTRIBUTE', {
-    message: `the _key in the document belongs to another entity than the one addressed in collection ${collection.name}`,
+    message: `the _key in the document belongs to another entity than the one addressed in collection ${shownNameOf(collection)}`,
     details: { attribute: '_key' },
   });
 }

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import { themisError, type VectorSearchRequest } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import { shownNameOf, type Catalog, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { mustCollection } from '../lookup/must-collection.ts';
 import { entityText, filterText } from './entity-filter.ts';
 
@@ -87,7 +87,9 @@ export function resolveVectorIndex(
     throw themisError('INDEX_NOT_FOUND', {
       message: `there is no vector index${where}: create one with {"type": "vector", "fields": ["embedding"], "params": {"dimension": 768}}`,
     });
-  const names = targets.map((target) => `${target.collection.name}.${target.index.fields[0]}`);
+  const names = targets.map(
+    (target) => `${shownNameOf(target.collection)}.${target.index.fields[0]}`,
+  );
   throw themisError('INVALID_FIELD', {
     message: `there are several vector indexes${where}: ${names.join(', ')}; say which one with "collection" and "field"`,
   });

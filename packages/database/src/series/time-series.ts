@@ -10,7 +10,7 @@ import {
   type SeriesQueryResponse,
   type SeriesQueryRequest,
 } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import type { PointRange, Transaction } from '@themisdb/storage';
 import { mustCollection } from '../lookup/must-collection.ts';
 import type { Session, Written } from '../session/session.ts';
@@ -48,7 +48,7 @@ export class TimeSeries {
         });
       const error = errorToBody(
         themisError('POINT_TOO_OLD', {
-          message: `the point is older than collection "${collection.name}" keeps points`,
+          message: `the point is older than collection "${shownNameOf(collection)}" keeps points`,
         }),
       );
       const refused = tooOld.map(({ series, point }) => ({

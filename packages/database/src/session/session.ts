@@ -97,7 +97,8 @@ export interface AutocommitOptions<Result> {
   /** Set if the work is an attempt of this query. The query's limits then apply, and it is told the outcome. */
   readonly query?: QueryWrite | undefined;
   /** They replace those of the caller's consistency. */
-  readonly transaction?: (Consistency & Pick<TransactionOptions, 'isolation'>) | undefined;
+  readonly transaction?:
+    (Consistency & Pick<TransactionOptions, 'isolation' | 'isSpeculative'>) | undefined;
 }
 
 /**
@@ -222,7 +223,7 @@ export class Session implements TransactionSource {
     // The server's own records, such as logins, must be writable when callers have used up the memory.
     if (!transaction.readOnly && caller.namespace !== systemNamespace)
       transaction.chargeTo?.(database.queries.memory.lease(holderOf(caller.principal)));
-    transaction.writeAs?.(caller, this);
+    transaction.writeAs?.(caller, this, this);
     const rowBytesMax = database.tokenLimitsOf(caller)?.tokenRowBytesMax;
     if (rowBytesMax !== undefined)
       transaction.limitRows?.({
@@ -427,10 +428,9 @@ export class Session implements TransactionSource {
     const retryOptions = query === undefined ? this.retryOptions : this.#retryOptionsOf(query);
     // A key is read before the row, and an isolation level that was asked for has no exceptions.
     const maySpeculate = key === undefined && given?.isolation === undefined;
+    const isSpeculative = maySpeculate && given?.isSpeculative !== false;
     const options =
-      query === undefined
-        ? given
-        : merge(given, { isAutocommit: true, isSpeculative: () => maySpeculate && query.isByKey });
+      query === undefined ? given : merge(given, { isAutocommit: true, isSpeculative });
     const commit = (
       makeResult: ResultForRev<Result>,
       transaction: Transaction,

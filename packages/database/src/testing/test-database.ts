@@ -28,6 +28,8 @@ await loadTokenHash();
 export interface TestDatabaseOptions {
   /** Default 1. */
   readonly shards?: number;
+  /** See `Store.wholeBytesMax`. Default: with several shards, tables are divided. */
+  readonly wholeBytesMax?: number;
   /** If set, queries can spill to disk. */
   readonly queryLimits?: Partial<QueryLimits>;
   readonly onFinish?: Parameters<typeof makeQueryEngine>[0]['onFinish'];
@@ -103,6 +105,7 @@ export async function openTestDatabase(
       segmentLimits: options.segmentLimits,
       segmentRows: options.segmentRows ?? (options.thresholds === undefined ? 31 : undefined),
       retention: options.retention,
+      wholeBytesMax: options.wholeBytesMax,
     },
     shards,
   );
@@ -166,7 +169,12 @@ export function withDatabase(
 }
 
 /** Root keys for tests. Each key consists of one repeated byte. */
-export function testRootKeys(...bytes: number[]): RootKeys {
-  const lines = bytes.map((byte) => btoa(String.fromCharCode(byte).repeat(32)));
+export function testRootKeys(
+  ...keys: (number | readonly [namespace: string, byte: number])[]
+): RootKeys {
+  const text = (byte: number): string => btoa(String.fromCharCode(byte).repeat(32));
+  const lines = keys.map((key) =>
+    typeof key === 'number' ? text(key) : `${key[0]} ${text(key[1])}`,
+  );
   return RootKeys.parse(lines.join('\n')) as RootKeys;
 }

@@ -18,7 +18,7 @@ import {
   type Routine,
   type OutputFormats,
 } from '@themisdb/sql';
-import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
+import { randomSourceOf, type Evaluate, type EvaluationContext } from '../runtime/contract.ts';
 import { once, pauseIfDue, settle, settleCall } from '../runtime/steps.ts';
 import { dynamicCode, evaluateAll, foldedCode, type Code, type Compiler } from './code.ts';
 import { isLongText, sharedResult, usesOnlyParameters } from './invariant.ts';
@@ -158,7 +158,7 @@ class CallContext implements SqlContext {
     return this.#context.session?.clockMs() ?? this.#context.clockMs?.() ?? this.#context.nowMs;
   }
   randomBytes(length: number): Uint8Array {
-    return this.#context.randomBytes(length);
+    return randomSourceOf(this.#context).randomBytes(length);
   }
 
   finish<T>(steps: CallSteps<T>): T {
@@ -166,7 +166,7 @@ class CallContext implements SqlContext {
   }
 
   random(): number {
-    return this.#context.random();
+    return randomSourceOf(this.#context).random();
   }
   charge(bytes: number): void {
     this.#context.charge(bytes);

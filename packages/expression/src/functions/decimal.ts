@@ -13,7 +13,7 @@ import {
   decimalSortKey,
   tryStoredBytes,
 } from '@themisdb/models';
-import { doubleDigits, tryUuid } from '@themisdb/protocol';
+import { doubleDigits, themisError, tryUuid } from '@themisdb/protocol';
 import { decimals } from '@themisdb/sql';
 import type { EvaluationContext } from '../runtime/contract.ts';
 import { toNumeric } from '../runtime/convert.ts';
@@ -222,6 +222,16 @@ function comparableNumber(value: Value): Value {
   return finite(near + side * step) ?? near;
 }
 
+/** Returns its argument, unless that or one of its elements is a text in the form of a column's values. */
+function refusing(name: string, form: RegExp): AqlFunction {
+  const hasForm = (value: Value): boolean => typeof value === 'string' && form.test(value);
+  return define2(`${name}(value, message) → any`, '', (value, message, context) => {
+    if (isArray(value)) context.work(value.length);
+    if (isArray(value) ? !value.some(hasForm) : !hasForm(value)) return value;
+    throw themisError('AQL_AMBIGUOUS_TYPE', { message: message as string });
+  });
+}
+
 /** The functions that the binder substitutes or inserts. Queries cannot name them. */
 export const typedFunctions: ReadonlyMap<string, AqlFunction> = new Map(
   [
@@ -245,6 +255,11 @@ export const typedFunctions: ReadonlyMap<string, AqlFunction> = new Map(
     }),
     conversion('decimal_key', decimalSortKey),
     conversion('decimal_number', comparableNumber),
+    conversion('decimal_condition', (value) =>
+      typeof value === 'string' && /^-?[0.]+$/.test(value) ? 0 : value,
+    ),
+    refusing('not_decimal', /^-?\d+(?:\.\d+)?$/),
+    refusing('not_timestamp', /^\d{4}-\d\d-\d\dT[\d:.]+Z$/),
     conversion('uuid', (value) => (typeof value === 'string' && tryUuid(value)) || value),
     conversion('bytes', (value) => (typeof value === 'string' && tryStoredBytes(value)) || value),
   ].map((entry) => [entry.name, entry]),

@@ -10,7 +10,7 @@ import {
   jsonTextMark,
   loadedWithDigits,
 } from '@themisdb/sql';
-import type { EvaluationContext } from '../runtime/contract.ts';
+import { randomSourceOf, type EvaluationContext } from '../runtime/contract.ts';
 import { toInteger, toText } from '../runtime/convert.ts';
 import { jsonInSteps, jsonOf } from '../runtime/json-steps.ts';
 import type { Steps } from '../runtime/steps.ts';
@@ -108,7 +108,7 @@ function randomToken(value: Value, context: EvaluationContext): Value {
   // A string built by appending single characters would take thirty times its length in memory.
   const out: string[] = [];
   while (out.length < length) {
-    for (const byte of context.randomBytes(length - out.length)) {
+    for (const byte of randomSourceOf(context).randomBytes(length - out.length)) {
       // Rejection sampling avoids bias: 248 is the largest multiple of 62 that fits in a byte.
       if (byte < 248) out.push(tokenCharacters[byte % 62]!);
     }
@@ -118,7 +118,7 @@ function randomToken(value: Value, context: EvaluationContext): Value {
 
 /** A random UUID (RFC 9562, version 4). */
 function uuid(context: EvaluationContext): string {
-  const bytes = context.randomBytes(16).slice();
+  const bytes = randomSourceOf(context).randomBytes(16).slice();
   bytes[6] = (bytes[6]! & 0x0f) | 0x40;
   bytes[8] = (bytes[8]! & 0x3f) | 0x80;
   const hex = toHex(bytes);

@@ -1,3 +1,4 @@
+import { randomSourceOf } from '../runtime/contract.ts';
 import { toNumber, toNumeric } from '../runtime/convert.ts';
 import { add, power, subtract } from '../runtime/exact.ts';
 import type { AqlFunction } from './contract.ts';
@@ -22,7 +23,7 @@ function rounding(
 
 const rand = nondeterministic(
   define('RAND() → number', 'A random number from 0 up to, but not including, 1.', (_, context) =>
-    context.random(),
+    randomSourceOf(context).random(),
   ),
 );
 

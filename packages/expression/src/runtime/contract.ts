@@ -89,3 +89,10 @@ export interface CompileScope {
   /** The value of a bind parameter (without @). */
   bind(name: string): Value | undefined;
 }
+
+/** A function draws from the session if there is one, which thereby learns that the result cannot be repeated. */
+export function randomSourceOf(
+  context: EvaluationContext,
+): Pick<EvaluationContext, 'random' | 'randomBytes'> {
+  return context.session ?? context;
+}

@@ -3,16 +3,18 @@ import type * as http from 'node:http';
 import { text } from 'node:stream/consumers';
 import type { EtcdAddress } from './etcd-url.ts';
 
-/** The access token has expired or was lost in an etcd restart. The request had no effect. */
+/** The access token has expired or was lost in an etcd restart, or authentication has been turned on. The request had no effect. */
 class StaleToken extends Error {}
 
-const staleToken = /invalid auth token|revision (of auth store|in header) is old/;
+const staleToken =
+  /invalid auth token|user name is empty|revision (of auth store|in header) is old/;
 
 /** One member of etcd, reached through the JSON gateway to its gRPC interface. */
 export class EtcdGateway {
   readonly #origin: string;
   readonly #address: EtcdAddress;
   #agent: http.Agent | undefined;
+  /** Empty while etcd's authentication is off. */
   #token: string | undefined;
 
   constructor(endpoint: string, address: EtcdAddress) {
@@ -29,7 +31,12 @@ export class EtcdGateway {
     } catch (error) {
       if (!(error instanceof StaleToken)) throw error;
     }
-    const { token } = await this.#post<{ token: string }>('auth/authenticate', login, signal);
+    const { token } = await this.#post<{ token: string }>('auth/authenticate', login, signal).catch(
+      (error: Error) => {
+        if (error.message.includes('authentication is not enabled')) return { token: '' };
+        throw error;
+      },
+    );
     this.#token = token;
     return this.#post(method, body, signal, token);
   }

@@ -80,7 +80,10 @@ test('a user logs in, and again when etcd has dropped the token', async ({ skip 
   const root = { name: 'root', password: 'p/w' };
   await auth('user/add', { ...root, options: {} });
   await auth('user/grant', { user: 'root', role: 'root' });
+  const early = open(`etcd://root:p%2Fw@${endpoint}`);
+  expect(await early.get('key')).toBeUndefined();
   await auth('enable', {});
+  expect(await early.get('key')).toBeUndefined();
 
   await expect(open(`etcd://root:wrong@${endpoint}`).get('key')).rejects.toThrow(
     'authentication failed',

@@ -1,6 +1,6 @@
 import { makeObject, type Value, type ValueObject } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo, SchemaSpec } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, type SchemaSpec } from '@themisdb/catalog';
 import type { Rule } from '@themisdb/storage';
 import { compileSchema, type Violation } from './json-schema.ts';
 import type { SchemaWork } from './schema-work.ts';
@@ -66,7 +66,7 @@ function withoutSystem(document: ValueObject): ValueObject {
 function schemaViolation(collection: CollectionInfo, schema: SchemaSpec, found: Violation): Error {
   const own = schema.message === undefined ? '' : `${schema.message}: `;
   return themisError('SCHEMA_VIOLATION', {
-    message: `${own}document for collection ${collection.name} at ${found.pointer}: ${found.message}`,
+    message: `${own}document for collection ${shownNameOf(collection)} at ${found.pointer}: ${found.message}`,
     details: { collection: collection.name, pointer: found.pointer, keyword: found.keyword },
   });
 }

@@ -1,16 +1,44 @@
+import { objectFrom } from '@themisdb/base';
 import { splitEntityId, themisError } from '@themisdb/protocol';
-import type { Catalog, CollectionInfo, EdgeDefinition } from '@themisdb/catalog';
+import {
+  shownNameIn,
+  shownNameOf,
+  storedIdOf,
+  type Catalog,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import type { Rule } from '@themisdb/storage';
 import { removeMatching } from '../relational/foreign-keys.ts';
+
+/** Stores an end that is given as `shop.items/1` as the `_id` of that row. Storage rejects a name that stays unresolved. */
+export function edgeEndsRule(
+  { namespace, type }: CollectionInfo,
+  catalog: Catalog,
+): Rule | undefined {
+  if (type !== 'edge') return undefined;
+  return {
+    kind: 'edge ends',
+    prepare(given, { origin }) {
+      let edge = given;
+      for (const end of endAttributes) {
+        const id = edge[end];
+        if (typeof id !== 'string' || storedIdOf(id, catalog, namespace) === id) continue;
+        const visible = origin?.sight?.visibleCatalog(catalog) ?? catalog;
+        edge = objectFrom({ ...edge, [end]: storedIdOf(id, visible, namespace) });
+      }
+      return edge;
+    },
+  };
+}
+
+const endAttributes = ['_from', '_to'];
 
 /**
  * Checks that an edge connects collections that a named graph allows. If several graphs share the edge
  * collection, one matching edge definition is enough. Edges that predate the graph are not checked.
  */
-export function edgeRule(
-  { name, namespace, type }: CollectionInfo,
-  catalog: Catalog,
-): Rule | undefined {
+export function edgeRule(edges: CollectionInfo, catalog: Catalog): Rule | undefined {
+  const { name, namespace, type } = edges;
   if (type !== 'edge') return undefined;
   const definitions = catalog.graphs(namespace).flatMap((graph) => {
     const definition = graph.edgeDefinitions.find(({ collection }) => collection === name);
@@ -22,6 +50,8 @@ export function edgeRule(
     // Storage rejects malformed entity ids.
     return collection === undefined || collections.includes(collection);
   };
+  const shown = (names: readonly string[]): string =>
+    names.map((each) => shownNameIn(catalog, namespace, each)).join(', ');
   return {
     kind: 'edge definitions',
     prepare(edge, { before }) {
@@ -29,17 +59,15 @@ export function edgeRule(
       if (before !== undefined && before['_from'] === _from && before['_to'] === _to) return edge;
       if (definitions.some(({ definition: { from, to } }) => isEnd(_from, from) && isEnd(_to, to)))
         return edge;
-      const allowed = definitions.map(({ graph, definition }) => `${graph}: ${shown(definition)}`);
+      const allowed = definitions.map(
+        ({ graph, definition: { from, to } }) => `${graph}: from ${shown(from)} to ${shown(to)}`,
+      );
       throw themisError('INVALID_EDGE', {
-        message: `an edge from ${String(_from)} to ${String(_to)} is not allowed by any graph of "${name}" (${allowed.join('; ')}); create a graph that connects these collections`,
+        message: `an edge from ${String(_from)} to ${String(_to)} is not allowed by any graph of "${shownNameOf(edges)}" (${allowed.join('; ')}); create a graph that connects these collections`,
         details: { attribute: '_from', graphs: definitions.map(({ graph }) => graph) },
       });
     },
   };
-}
-
-function shown({ from, to }: EdgeDefinition): string {
-  return `from ${from.join(', ')} to ${to.join(', ')}`;
 }
 
 /** Removes the edges of a removed vertex, for the edge definitions that ask for it. */

@@ -9,6 +9,7 @@ import {
 } from '@themisdb/base';
 import { attributeOfColumn, columnTypeText, themisError, type ErrorCode } from '@themisdb/protocol';
 import {
+  shownNameOf,
   encryptionOf,
   ownColumnsIn,
   type CollectionInfo,
@@ -237,7 +238,7 @@ function columnError(
   facts?: { readonly sqlstate: string },
 ): Error {
   return themisError('SCHEMA_VIOLATION', {
-    message: `column ${column.name} (${columnTypeText(column)}) of ${collection.name} ${requirement}`,
+    message: `column ${column.name} (${columnTypeText(column)}) of ${shownNameOf(collection)} ${requirement}`,
     details: {
       collection: collection.name,
       pointer: `/${column.name}`,
@@ -263,7 +264,7 @@ function unknownColumn(
   const hint = suggest(name, names);
   const shown = names.length > shownMax ? [...names.slice(0, shownMax), '…'] : names;
   return themisError(code, {
-    message: `${collection.name} has no column ${JSON.stringify(name.slice(0, 100))}${hint ? `; did you mean "${hint}"?` : '.'} Columns: ${shown.join(', ')}`,
+    message: `${shownNameOf(collection)} has no column ${JSON.stringify(name.slice(0, 100))}${hint ? `; did you mean "${hint}"?` : '.'} Columns: ${shown.join(', ')}`,
     details: { collection: collection.name, pointer: `/${name}`, keyword: 'column' },
   });
 }

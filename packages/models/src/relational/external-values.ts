@@ -34,14 +34,14 @@ import {
   type CompositeDefinition,
   type SqlType,
 } from '@themisdb/sql';
-import type { CollectionInfo, ColumnSpec } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, type ColumnSpec } from '@themisdb/catalog';
 import type { StoredRecord } from '@themisdb/storage';
 import { storedFromText } from './sql-rules.ts';
 
 /** A map has the encodings of the fields of a composite type. */
 export type Encoding = 'float' | 'time' | 'json' | ReadonlyMap<string, Encoding>;
 
-type Table = Pick<CollectionInfo, 'name' | 'columns'>;
+type Table = Pick<CollectionInfo, 'name' | 'columns' | 'sql'>;
 
 /** The encoding of a column's values, or of their elements. */
 export function encodingOf({ sql }: Pick<ColumnSpec, 'sql'>): Encoding | undefined {
@@ -218,10 +218,11 @@ export function overwrittenJson(stored: Value, given: Value): Value {
  * @throws SCHEMA_VIOLATION
  */
 export function mustBeExternal(
-  { name: table, columns }: Table,
+  table: Table,
   document: ValueObject,
   mayShowDigits = false,
 ): ValueObject {
+  const { columns } = table;
   if (columns === undefined) return document;
   for (const column of columns) {
     const { name } = column;
@@ -230,13 +231,13 @@ export function mustBeExternal(
     if (value === undefined) continue;
     if (encoding !== 'float' && !mayShowDigits && showsDigits(value))
       throw themisError('SCHEMA_VIOLATION', {
-        message: `column ${name} of ${table} cannot hold the character U+0000`,
-        details: { collection: table, pointer: `/${name}`, sqlstate: '22021' },
+        message: `column ${name} of ${shownNameOf(table)} cannot hold the character U+0000`,
+        details: { collection: table.name, pointer: `/${name}`, sqlstate: '22021' },
       });
     if (encoding === 'float' && externalValue(value, 'float') !== value)
       throw themisError('SCHEMA_VIOLATION', {
-        message: `column ${name} of ${table} holds numbers, "NaN", "Infinity" and "-Infinity"; the value was false`,
-        details: { collection: table, pointer: `/${name}`, keyword: column.type },
+        message: `column ${name} of ${shownNameOf(table)} holds numbers, "NaN", "Infinity" and "-Infinity"; the value was false`,
+        details: { collection: table.name, pointer: `/${name}`, keyword: column.type },
       });
   }
   return document;
@@ -253,7 +254,8 @@ function showsDigits(value: Value): boolean {
 export const jsonNullsAttribute = '$jsonNulls';
 
 /** Restores the JSON nulls of an exported row. @throws SCHEMA_VIOLATION */
-export function withJsonNulls({ name: table, columns }: Table, row: ValueObject): ValueObject {
+export function withJsonNulls(table: Table, row: ValueObject): ValueObject {
+  const { columns } = table;
   if (columns === undefined || !Object.hasOwn(row, jsonNullsAttribute)) return row;
   const { [jsonNullsAttribute]: names, ...others } = row;
   const restored: MutableObject = objectFrom(others);
@@ -261,8 +263,8 @@ export function withJsonNulls({ name: table, columns }: Table, row: ValueObject)
     const column = columns.find((each) => each.name === name);
     if (column === undefined || !/^jsonb?$/.test(column.sql?.type ?? ''))
       throw themisError('SCHEMA_VIOLATION', {
-        message: `${jsonNullsAttribute} must list json or jsonb columns of ${table}, but is ${stringifyJson(names!).slice(0, 100)}`,
-        details: { collection: table, pointer: `/${jsonNullsAttribute}` },
+        message: `${jsonNullsAttribute} must list json or jsonb columns of ${shownNameOf(table)}, but is ${stringifyJson(names!).slice(0, 100)}`,
+        details: { collection: table.name, pointer: `/${jsonNullsAttribute}` },
       });
     restored[column.name] ??= storedFromText('null', column);
   }

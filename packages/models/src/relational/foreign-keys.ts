@@ -25,6 +25,7 @@ import {
   type WrittenRow,
 } from '@themisdb/storage';
 import {
+  shownNameOf,
   type AttributePath,
   type Catalog,
   type CollectionInfo,
@@ -315,7 +316,7 @@ function missingTarget(key: ForeignKey, row: StoredRecord): Error {
   const scope = key.spec.includesShardKey === true ? ` with the same ${key.to.shardKey}` : '';
   return violation(
     key,
-    `no ${referencedColumn(key.spec)} in ${key.to.name}${scope} has the value of ${key.from.name}.${key.spec.column}`,
+    `no ${referencedColumn(key.spec)} in ${shownNameOf(key.to)}${scope} has the value of ${shownNameOf(key.from)}.${key.spec.column}`,
   );
 }
 
@@ -396,7 +397,7 @@ async function releaseTarget(
     if (declared === undefined && tryDefer(transaction, key, 'to', before)) return;
     transaction.writer(from).noteConflictingRow(referring[0]!);
     if (spec.name !== undefined) throw namedViolation(key, 'to', before.document());
-    throw violation(key, `entities of ${from.name} still refer to it by ${spec.column}`);
+    throw violation(key, `entities of ${shownNameOf(from)} still refer to it by ${spec.column}`);
   }
   const hasCode = runsCode(from) || runsCode(key.root);
   if (!hasCode && action !== 'set default')
@@ -488,7 +489,7 @@ export async function removeMatching(
 
 function violation(key: ForeignKey, why: string): Error {
   return themisError('FOREIGN_KEY_VIOLATION', {
-    message: `foreign key ${key.from.name}.${key.spec.column} → ${key.to.name}.${referencedColumn(key.spec)}: ${why}`,
+    message: `foreign key ${shownNameOf(key.from)}.${key.spec.column} → ${shownNameOf(key.to)}.${referencedColumn(key.spec)}: ${why}`,
     details: {
       collection: key.from.name,
       column: key.spec.column,

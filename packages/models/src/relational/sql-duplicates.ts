@@ -1,5 +1,5 @@
 import { hasCode, makeObject, type ValueObject } from '@themisdb/base';
-import { partitionTree, type CollectionInfo } from '@themisdb/catalog';
+import { sqlNameOf, partitionTree, type CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { Transaction } from '@themisdb/storage';
 import { duplicateKey } from './sql-rules.ts';
@@ -30,7 +30,7 @@ export async function asSqlViolation(
     ({ isEnforcing, fields }) => isEnforcing && fields.join() === stored?.fields.join(),
   );
   const declared = alike.find(({ name }) => name === stored?.name) ?? alike[0];
-  const constraint = (declared ?? stored ?? primaryKey)?.name ?? `${collection.name}_pkey`;
+  const constraint = (declared ?? stored ?? primaryKey)?.name ?? `${sqlNameOf(collection)}_pkey`;
   const columns = declared?.keys.map(({ column }) => column) ??
     stored?.fields ??
     primaryKey?.columns ?? ['_key'];

@@ -26,6 +26,7 @@ import {
   isVector,
 } from '@themisdb/sql';
 import {
+  shownNameOf,
   encryptionOf,
   type CollectionInfo,
   type ColumnSpec,
@@ -231,12 +232,13 @@ export function* sqlRules(
     };
 }
 
-function wrongKey({ name, sql }: CollectionInfo, key: string, exists: boolean): Error {
-  const columns = sql!.primaryKey!.columns.join(', ');
+function wrongKey(table: CollectionInfo, key: string, exists: boolean): Error {
+  const columns = table.sql!.primaryKey!.columns.join(', ');
+  const name = shownNameOf(table);
   return exists
     ? themisError('IMMUTABLE_ATTRIBUTE', {
         message: `the primary key (${columns}) of ${name} determines the _key, so only an UPDATE in SQL can change it`,
-        details: { collection: name },
+        details: { collection: table.name },
       })
     : themisError('INVALID_KEY', {
         message: `the primary key (${columns}) of ${name} determines the _key, which is ${JSON.stringify(key)} for this row; use that, or leave _key out`,
@@ -268,7 +270,7 @@ function normalized(collection: CollectionInfo, column: ColumnSpec, stored: Valu
   } catch (error) {
     const isShown = isThemisError(error) && encryptionOf(collection, column.name) === undefined;
     throw themisError('SCHEMA_VIOLATION', {
-      message: `column ${column.name} of ${collection.name} must hold a value of type ${type.displayName}${isShown ? `: ${error.message.slice(0, 200)}` : ''}`,
+      message: `column ${column.name} of ${shownNameOf(collection)} must hold a value of type ${type.displayName}${isShown ? `: ${error.message.slice(0, 200)}` : ''}`,
       details: { collection: collection.name, pointer: `/${column.name}`, keyword: column.type },
     });
   }

@@ -9,6 +9,7 @@ import {
 } from '@themisdb/protocol';
 import { columnPairsOf, isRetention, isUniqueOn } from '@themisdb/storage';
 import {
+  shownNameOf,
   encryptionOf,
   type Catalog,
   type CollectionSpec,
@@ -116,6 +117,32 @@ function checkEncryption(spec: CollectionSpec): void {
   const refused = known.find(([name]) => encryptionOf(spec, name) !== undefined);
   if (refused !== undefined)
     throw invalid('encryption', `${refused[0]} cannot be encrypted: ${refused[1]}`);
+}
+
+/** For a new collection. A misspelled name would leave the intended column in plaintext. */
+export function checkEncryptedNames({ encryption, columns, schema }: CollectionSpec): void {
+  const { properties, additionalProperties, patternProperties } = schema?.rule ?? {};
+  const isClosed = additionalProperties === false && patternProperties === undefined;
+  const declared = columns?.map(({ name }) => name) ?? Object.keys(properties ?? {});
+  const fields = Object.keys(encryption?.fields ?? {});
+  const plain = fields.includes(otherAttributes)
+    ? []
+    : declared.filter((name) => !fields.includes(name));
+  for (const name of fields) {
+    if (name === otherAttributes || declared.includes(name)) continue;
+    const shown = JSON.stringify(name.slice(0, 80));
+    if (columns !== undefined || isClosed)
+      throw invalid(
+        'encryption',
+        `${shown} cannot be encrypted, because the collection has no such column; it has: ${declared.slice(0, 30).join(', ')}`,
+      );
+    const meant = suggest(name, plain);
+    if (meant !== undefined)
+      throw invalid(
+        'encryption',
+        `${shown} is not declared, and "${meant}" would stay in plaintext; correct the name, or declare both attributes`,
+      );
+  }
 }
 
 function isEncryptable(name: string, spec: CollectionSpec): boolean {
@@ -242,7 +269,10 @@ function checkForeignKey(
   catalog: Catalog,
 ): void {
   if (!columns.has(key.column))
-    throw invalid('foreignKeys', `${JSON.stringify(key.column)} is not a column of ${spec.name}`);
+    throw invalid(
+      'foreignKeys',
+      `${JSON.stringify(key.column)} is not a column of ${shownNameOf(spec)}`,
+    );
   if (key.onDelete !== undefined && !actions.includes(key.onDelete)) {
     throw invalid(
       'foreignKeys',
@@ -265,6 +295,7 @@ function checkForeignKey(
       'foreignKeys',
       `collection ${JSON.stringify(target)} does not exist in namespace ${namespace}`,
     );
+  const shown = shownNameOf(other ?? spec);
   if (setsNull && key.column === spec.shardKey)
     throw invalid(
       'foreignKeys',
@@ -274,10 +305,10 @@ function checkForeignKey(
   if (key.includesShardKey === true && (shardKey === undefined || spec.shardKey === undefined))
     throw invalid(
       'foreignKeys',
-      `includesShardKey requires a shardKey on both ${spec.name} and ${target}`,
+      `includesShardKey requires a shardKey on both ${shownNameOf(spec)} and ${shown}`,
     );
   if (other?.model === 'timeseries')
-    throw invalid('foreignKeys', `${target} holds time series, which cannot be referenced`);
+    throw invalid('foreignKeys', `${shown} holds time series, which cannot be referenced`);
   const column = key.references.column ?? '_key';
   if (shardKey !== undefined && (key.column === spec.shardKey || column === shardKey))
     throw invalid(
@@ -288,15 +319,15 @@ function checkForeignKey(
   if (/[.[(]|^_(id|rev|urn)$/.test(column))
     throw invalid(
       'foreignKeys',
-      `${JSON.stringify(column.slice(0, 80))} cannot be referenced; name _key or a stored top-level attribute of ${target}, such as a generated column`,
+      `${JSON.stringify(column.slice(0, 80))} cannot be referenced; name _key or a stored top-level attribute of ${shown}, such as a generated column`,
     );
   if (encryptionOf(isSelf ? spec : other!, column) !== undefined)
-    throw invalid('foreignKeys', `${target}.${column} is encrypted, so it cannot be referenced`);
+    throw invalid('foreignKeys', `${shown}.${column} is encrypted, so it cannot be referenced`);
   const isUnique =
     (isSelf && spec.columns?.some((c) => c.name === column && c.unique)) ||
     (other !== undefined && isUniqueOn(other, [column], shardKey));
   if (!isUnique)
-    throw invalid('foreignKeys', `${target}.${column} must be _key or have a unique index`);
+    throw invalid('foreignKeys', `${shown}.${column} must be _key or have a unique index`);
 }
 
 function invalid(field: string, why: string): Error {

@@ -1,9 +1,9 @@
 import { themisError } from '@themisdb/protocol';
-import { type Catalog, type CollectionInfo, sqlKindOf } from '@themisdb/catalog';
+import { shownNameOf, type Catalog, type CollectionInfo, sqlKindOf } from '@themisdb/catalog';
 import { type Rule, checksByCode } from '@themisdb/storage';
 import type { CompileRowExpression } from '../contract/row-expressions.ts';
 import { schemaRule } from '../document/schema-rules.ts';
-import { edgeRule, vertexRule } from '../graph/edge-rules.ts';
+import { edgeEndsRule, edgeRule, vertexRule } from '../graph/edge-rules.ts';
 import { columnRules } from '../relational/column-rules.ts';
 import { foreignKeyRule } from '../relational/foreign-keys.ts';
 import { mustNotBeMaterialized } from '../relational/sql-rules.ts';
@@ -25,6 +25,7 @@ export function collectionRules(
   if (columns !== undefined && sqlKindOf(collection) !== 'table') return [readOnlyRule(collection)];
   return [
     awaitedDefaultsRule(collection, catalog),
+    edgeEndsRule(collection, catalog),
     ...(columns === undefined ? [] : columnRules(collection, columns, compile)),
     sql?.partitioning && routingRule(collection, catalog, compile),
     schema && schemaRule(collection, schema),
@@ -40,7 +41,7 @@ function readOnlyRule(collection: CollectionInfo): Rule {
   const refuse = (): never => {
     mustNotBeMaterialized(collection);
     throw themisError('SCHEMA_VIOLATION', {
-      message: `${collection.name} is a ${sqlKindOf(collection)}, and cannot be written`,
+      message: `${shownNameOf(collection)} is a ${sqlKindOf(collection)}, and cannot be written`,
     });
   };
   return { kind: 'read only', prepare: refuse, afterWrite: refuse };

@@ -3,10 +3,12 @@ import { positionAt, type CollectionRef, type Span } from '@themisdb/aql';
 import type { Expression, FunctionCall } from '@themisdb/expression';
 import { themisError, type ErrorCode } from '@themisdb/protocol';
 import {
+  shownNameOf,
   type Catalog,
   type CollectionInfo,
   type GraphInfo,
   collectionNamesOf,
+  findNamed,
   isListed,
   mustHoldEntities,
   sqlSchemaOf,
@@ -61,7 +63,6 @@ export interface Host {
 
 const subqueriesMax = 1_000;
 const embeddingsMax = 100;
-const ambiguousWarningsMax = 5;
 
 /** The state shared while binding one query. */
 export class BindContext {
@@ -76,7 +77,9 @@ export class BindContext {
   readonly loops: Map<string, Loop> = new Map();
   /** The variables that hold a row of a relational collection. */
   readonly tables: Map<string, CollectionInfo> = new Map();
-  readonly types: StaticTypes = new StaticTypes((type, span) => this.#warnAmbiguous(type, span));
+  readonly types: StaticTypes = new StaticTypes((type, span) =>
+    this.#describeAmbiguous(type, span),
+  );
   readonly external: ExternalValues = new ExternalValues(
     this.types,
     () =>
@@ -100,7 +103,6 @@ export class BindContext {
   #nextId = 1;
   #subqueries = 0;
   #anyEntity: { readonly type: StaticType } | undefined;
-  readonly #ambiguous = new Set<string>();
   #embeddings = 0;
 
   constructor(input: BindInput) {
@@ -156,18 +158,13 @@ export class BindContext {
     this.warnings.push({ code, message });
   }
 
-  #warnAmbiguous(type: string, { start, end }: Span): void {
+  #describeAmbiguous(type: string, { start, end }: Span): string {
     const operand = this.input.text.slice(start, Math.min(end, start + 80));
-    if (this.#ambiguous.has(operand) || this.#ambiguous.size === ambiguousWarningsMax) return;
-    this.#ambiguous.add(operand);
     const [column, advice] =
       type === 'maybe-decimal'
         ? ['decimal', 'Wrap each value in TO_DECIMAL() for exact results, or in TO_NUMBER()']
         : ['timestamp', 'Wrap the other operand in UTC_TIMESTAMP()'];
-    this.warn(
-      'AQL_AMBIGUOUS_TYPE',
-      `${operand} may come from a ${column} column, but its type cannot be determined, so it is treated as plain JSON. ${advice}.`,
-    );
+    return `${operand} may come from a ${column} column, but its type cannot be determined. ${advice}.`;
   }
 
   /** The type of an entity whose collection is not known until the query runs. */
@@ -237,16 +234,23 @@ export class BindContext {
   collectionName(ref: CollectionRef): string {
     if (ref.type === 'CollectionName') {
       const { schema, name } = ref;
-      return schema === undefined ? name : (this.findTable(schema, name) ?? `${schema}.${name}`);
+      return schema === undefined
+        ? this.storedName(name)
+        : (this.findTable(schema, name) ?? `${schema}.${name}`);
     }
     const value = this.param(ref.key, ref.span, 'structural');
-    if (typeof value === 'string') return value;
+    if (typeof value === 'string') return this.storedName(value);
     throw this.error(
       'AQL_BIND_TYPE',
       ref.span,
       `Bind parameter @${ref.key} must be the name of a collection (a string).`,
       { parameter: ref.key },
     );
+  }
+
+  /** Translates a name of SQL, such as `order items`, to that of its collection. */
+  storedName(shown: string): string {
+    return findNamed(shown, (each) => this.findCollection(each))?.name ?? shown;
   }
 
   /** Returns the name of the collection for a table in a schema of SQL, such as `shop.orders`. */
@@ -262,7 +266,7 @@ export class BindContext {
   }
 
   mustCollection(name: string, span: Span): CollectionInfo {
-    const found = this.findCollection(name);
+    const found = this.findCollection(this.storedName(name));
     if (found?.sql?.view?.isUnpopulated === true)
       throw this.notImplemented(span, `Reading the materialized view ${name} before its REFRESH`);
     if (found?.sql?.isRefreshing === true)
@@ -284,7 +288,7 @@ export class BindContext {
 
   bindView(view: CollectionInfo, span: Span): Pipeline {
     if (this.input.bindView === undefined)
-      throw this.notImplemented(span, `Reading the view ${view.name} in this place`);
+      throw this.notImplemented(span, `Reading the view ${shownNameOf(view)} in this place`);
     this.noteSubquery(span);
     try {
       return this.input.bindView(view, this, span);
@@ -309,10 +313,7 @@ export class BindContext {
   }
 
   collectionNames(): string[] {
-    return this.input.catalog
-      .collections(this.input.namespace)
-      .filter(isListed)
-      .map((info) => info.name);
+    return this.input.catalog.collections(this.input.namespace).filter(isListed).map(shownNameOf);
   }
 
   noteRead(collection: CollectionInfo, span: Span): void {
@@ -330,7 +331,7 @@ export class BindContext {
     return this.error(
       'AQL_ACCESS_AFTER_MODIFICATION',
       span,
-      `The query uses collection ${collection.name} after having modified it: split the query.`,
+      `The query uses collection ${shownNameOf(collection)} after having modified it: split the query.`,
       { collection: collection.name },
     );
   }

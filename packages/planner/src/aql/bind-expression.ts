@@ -119,14 +119,14 @@ function bindUntyped(node: Expression, site: BindSite): Expression {
  * only if the left operand does not decide the result.
  */
 function bindLogic(node: Binary, site: BindSite): Expression {
-  const left = bindExpression(node.left, site);
+  const left = site.context.types.asCondition(bindExpression(node.left, site));
   const right = bindBranch(node.right, site);
   const condition = emitBranches(node.left, left, { [node.operator]: right.hoisted }, site);
   return { ...node, left: condition, right: right.value };
 }
 
 function bindTernary(node: Ternary, site: BindSite): Expression {
-  const bound = bindExpression(node.condition, site);
+  const bound = site.context.types.asCondition(bindExpression(node.condition, site));
   const then = node.then && bindBranch(node.then, site);
   const otherwise = bindBranch(node.otherwise, site);
   const branches = { '&&': then?.hoisted, '||': otherwise.hoisted };
@@ -359,7 +359,12 @@ function bindInline(node: Inline, site: BindSite): Expression {
     const bind = (): Expression => bindExpression(operand, inner);
     const isExpansion = node.type === 'Expansion';
     if (isExpansion && operand === node.body) return types.within(expansionItem, item, bind);
-    const bound = types.within('CURRENT', element, bind);
+    const isFilter = 'filter' in node && operand === node.filter;
+    const bound = types.within(
+      'CURRENT',
+      element,
+      isFilter ? () => types.asCondition(bind()) : bind,
+    );
     if (isExpansion && operand === node.projection) item = types.of(bound);
     return bound;
   });
@@ -402,7 +407,7 @@ function expansionAsSubquery(node: Expansion, site: BindSite): Expression {
   scope.declare('CURRENT', element);
   context.types.declare(element, elementOf(context.types.of(list.source), node.levels));
   if (filter !== undefined) {
-    const condition = bind(filter);
+    const condition = context.types.asCondition(bind(filter));
     body.push({ type: 'filter', id: context.id(), condition });
   }
   if (limit !== undefined) {
@@ -521,13 +526,25 @@ function bindPlainCall(node: FunctionCall, site: BindSite): Expression {
 
 /** The collection that an unquoted argument names, if any. */
 function namedCollection(node: Expression, site: BindSite): CollectionInfo | undefined {
-  const { context, scope } = site;
+  const { context } = site;
   if (node.type === 'CollectionParameter') {
     return context.mustCollection(context.collectionName(node), node.span);
   }
-  if (node.type !== 'Reference' || site.inline.has(node.name)) return undefined;
-  if (scope.resolve(node.name) !== undefined) return undefined;
-  return context.findCollection(node.name) && context.mustCollection(node.name, node.span);
+  const name = collectionOf(node, site);
+  return name === undefined
+    ? undefined
+    : context.findCollection(name) && context.mustCollection(name, node.span);
+}
+
+/** Returns the collection that an expression would name, or undefined if it begins with a variable or is no name. */
+export function collectionOf(source: Expression, site: BindSite): string | undefined {
+  if (source.type === 'CollectionParameter') return site.context.collectionName(source);
+  const first = source.type === 'Member' ? source.object : source;
+  if (first.type !== 'Reference' || site.inline.has(first.name)) return undefined;
+  if (site.scope.resolve(first.name) !== undefined) return undefined;
+  return source.type === 'Member'
+    ? site.context.findTable(first.name, source.name)
+    : site.context.storedName(first.name);
 }
 
 /** Replaces a bare collection in the first argument with its name. */

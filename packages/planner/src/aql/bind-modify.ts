@@ -1,7 +1,12 @@
 import { isObject, type Value } from '@themisdb/base';
 import type { CollectionRef, Modification, Span, Upsert } from '@themisdb/aql';
 import type { Expression, ObjectLiteral } from '@themisdb/expression';
-import { partitionLeaves, throughParent, type CollectionInfo } from '@themisdb/catalog';
+import {
+  shownNameOf,
+  partitionLeaves,
+  throughParent,
+  type CollectionInfo,
+} from '@themisdb/catalog';
 import { valueToExpression } from '@themisdb/expression';
 import { checkedColumn, noteRows } from './bind-columns.ts';
 import { bindExpression } from './bind-expression.ts';
@@ -87,14 +92,14 @@ function withPartitions(
 
 function needsPartition(
   feature: string,
-  { name }: CollectionInfo,
+  table: CollectionInfo,
   span: Span,
   { context }: BindSite,
 ): Error {
   return context.error(
     'MODEL_MISMATCH',
     span,
-    `${feature} is not supported for the partitioned table ${name}: name a partition, or use INSERT … ON CONFLICT in SQL.`,
+    `${feature} is not supported for the partitioned table ${shownNameOf(table)}: name a partition, or use INSERT … ON CONFLICT in SQL.`,
   );
 }
 

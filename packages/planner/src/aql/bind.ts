@@ -19,7 +19,13 @@ import { isAnalysis, isMovable } from '@themisdb/expression';
 import { bindCollect } from './bind-collect.ts';
 import { checkedColumn, noteColumnType, noteRows } from './bind-columns.ts';
 import { BindContext, type BindInput } from './bind-context.ts';
-import { bindBranch, bindExpression, needsGuard, emitSubquery } from './bind-expression.ts';
+import {
+  collectionOf,
+  bindBranch,
+  bindExpression,
+  needsGuard,
+  emitSubquery,
+} from './bind-expression.ts';
 import { bindModification } from './bind-modify.ts';
 import { bindForOptions } from './bind-options.ts';
 import { bindWindow } from './bind-window.ts';
@@ -251,17 +257,6 @@ function allOf(tests: readonly Expression[], whole: Expression): Expression {
   const at = tests.length > 100 ? tests.length >> 1 : tests.length - 1;
   const [left, right] = [allOf(tests.slice(0, at), whole), allOf(tests.slice(at), whole)];
   return { type: 'Binary', span: whole.span, operator: '&&', left, right };
-}
-
-/** Returns the collection that the source of a FOR names, or undefined if the source is an expression. */
-function collectionOf(source: Expression, site: BindSite): string | undefined {
-  if (source.type === 'CollectionParameter') return site.context.collectionName(source);
-  if (source.type === 'Member' && source.object.type === 'Reference') {
-    const schema = collectionOf(source.object, site);
-    return schema && site.context.findTable(schema, source.name);
-  }
-  if (source.type !== 'Reference') return undefined;
-  return site.scope.resolve(source.name) === undefined ? source.name : undefined;
 }
 
 function bindLet(clause: Let, site: BindSite): void {

@@ -1,6 +1,6 @@
 import type { QueryAdvice } from '@themisdb/protocol';
 import { isPersistent } from '@themisdb/storage';
-import { type CollectionInfo, isCompiled } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, isCompiled } from '@themisdb/catalog';
 import { quoteIdentifier } from '@themisdb/sql';
 import { coveredBy } from '../plan/covering.ts';
 import type { Pipeline, Plan } from '../plan/node.ts';
@@ -33,7 +33,8 @@ export function routingAdvice(plan: Plan, shards: number): QueryAdvice[] {
   const found = new Map<string, QueryAdvice>();
   for (const node of shards > 1 ? eachNode(plan.root) : []) {
     if (node.type !== 'scan' || found.size >= adviceMax) continue;
-    const { name: collection, shardKey, colocatedIn } = node.collection;
+    const { shardKey, colocatedIn } = node.collection;
+    const collection = shownNameOf(node.collection);
     const isRouted =
       (colocatedIn ?? routeOf(node)) !== undefined ||
       node.access.type === 'primary' ||
@@ -129,7 +130,7 @@ export function coveringAdvice(plan: Plan, rowsReadBy: (node: number) => number)
     const statement = `CREATE INDEX ON ${tableText(collection)} (${list(key)}) INCLUDE (${list(included)})`;
     return {
       type: 'create-index',
-      collection: collection.name,
+      collection: shownNameOf(collection),
       fields: index.fields,
       statement,
     } as const;

@@ -1,6 +1,8 @@
 import { makeObject, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { parseJson } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlIndexNameOf } from '@themisdb/storage';
+import type { Expression } from '../plan/expression.ts';
 import type { ExplainedNode, Explanation, QueryWarning } from '../plan/explanation.ts';
 import { estimateNode } from './cost.ts';
 import type { Estimate } from './cost-factors.ts';
@@ -34,7 +36,7 @@ export function explainPlan(
 ): Explanation {
   const { plan, applied } = prepared;
   const nodes: ExplainedNode[] = [];
-  const last = explainPipeline(plan.root, 0, nodes, concealing(statistics, plan));
+  const last = explainPipeline(plan, plan.root, 0, nodes, concealing(statistics, plan));
   const access = (kind: 'read' | 'write') => (collection: { readonly name: string }) => ({
     name: collection.name,
     access: kind,
@@ -61,6 +63,7 @@ export function explanationValue(explanation: Explanation): Value {
 }
 
 function explainPipeline(
+  plan: Plan,
   pipeline: Pipeline,
   depth: number,
   out: ExplainedNode[],
@@ -75,7 +78,7 @@ function explainPipeline(
       id: node.id,
       depth,
       type: node.type,
-      text: nodeText(node) + keyHint(node, pipeline),
+      text: nodeText(node, plan) + keyHint(node, pipeline),
       estimatedRows: estimate.rows,
       estimatedCost: estimate.cost,
       details: detailsOf(node),
@@ -84,7 +87,7 @@ function explainPipeline(
     // An UPSERT's update is shown inline, unless it has hoisted nodes.
     const isPlain = node.type === 'upsert' && node.modify.length === 1;
     for (const inner of isPlain ? [node.search] : nestedOf(node)) {
-      explainPipeline(inner, depth + 1, out, statistics, input);
+      explainPipeline(plan, inner, depth + 1, out, statistics, input);
     }
   }
   return estimate;
@@ -125,7 +128,7 @@ function formatRows(rows: number): string {
   return rows >= 10 ? String(Math.round(rows)) : String(Math.round(rows * 10) / 10);
 }
 
-function nodeText(node: PlanNode): string {
+function nodeText(node: PlanNode, plan: Plan): string {
   switch (node.type) {
     case 'scan':
       return scanText(node);
@@ -134,7 +137,7 @@ function nodeText(node: PlanNode): string {
     case 'enumerate':
       return `FOR ${node.variable} IN ${show(node.list)}`;
     case 'analysis':
-      return `FOR ${node.variable} IN ${node.algorithm}("${node.graph}", ${show(node.options)}) over ${node.edges.map(({ collection }) => collection.name).join(', ')}`;
+      return `FOR ${node.variable} IN ${node.algorithm}("${node.graph}", ${show(node.options)}) over ${node.edges.map(({ collection }) => shownNameOf(collection)).join(', ')}`;
     case 'traversal':
       return traversalText(node, show);
     case 'path-search':
@@ -146,7 +149,7 @@ function nodeText(node: PlanNode): string {
     case 'subquery':
       return `LET ${node.variable} = (subquery)${node.once ? ' once' : node.determinedBy ? ' memoized' : ''}${node.when === undefined ? '' : ` where ${show(node.when)}`}`;
     case 'lookup':
-      return `LET ${node.variable} = DOCUMENT(${[node.collection, node.ids].flatMap((part) => (part === undefined ? [] : [show(part)])).join(', ')})`;
+      return `LET ${node.variable} = DOCUMENT(${node.collection === undefined ? '' : `${collectionText(node.collection, plan)}, `}${show(node.ids)})`;
     case 'derived': {
       const what = node.recursion
         ? 'recursive query'
@@ -194,21 +197,31 @@ function nodeText(node: PlanNode): string {
       const parts = [node.key, node.document].flatMap((part) =>
         part === undefined ? [] : [show(part)],
       );
-      return `${node.operation.toUpperCase()} ${parts.join(' WITH ')} IN ${node.collection.name}`;
+      return `${node.operation.toUpperCase()} ${parts.join(' WITH ')} IN ${shownNameOf(node.collection)}`;
     }
     case 'upsert':
-      return `UPSERT INSERT ${show(node.insert)} ${node.modifyKind.toUpperCase()} ${changeText(node.modify)} IN ${node.collection.name}`;
+      return `UPSERT INSERT ${show(node.insert)} ${node.modifyKind.toUpperCase()} ${changeText(node.modify)} IN ${shownNameOf(node.collection)}`;
     case 'return':
       return `RETURN ${node.distinct ? 'DISTINCT ' : ''}${show(node.value)}`;
   }
 }
 
+/** An argument that names a collection. */
+function collectionText(name: Expression, { reads }: Plan): string {
+  const named = reads.find((each) => name.type === 'String' && each.name === name.value);
+  return named === undefined ? show(name) : JSON.stringify(shownNameOf(named));
+}
+
 function countText({ collection, words }: Extract<PlanNode, { type: 'count' }>): string {
-  if (words.length === 0) return `COUNT(${collection.name})`;
+  if (words.length === 0) return `COUNT(${shownNameOf(collection)})`;
   const attributes = new Set(words.map(({ steps }) => steps.join('.')));
-  const indexes = new Set(words.flatMap(({ index }) => (index === undefined ? [] : index.name)));
+  const indexes = new Set(
+    words.flatMap(({ index }) =>
+      index === undefined ? [] : sqlIndexNameOf(collection, index.name),
+    ),
+  );
   const source = indexes.size === 0 ? 'full scan' : `index ${[...indexes].join(', ')}`;
-  return `counts of words in ${[...attributes].join(', ')} of ${collection.name}, ${source}`;
+  return `counts of words in ${[...attributes].join(', ')} of ${shownNameOf(collection)}, ${source}`;
 }
 
 /** The text of the update that an UPSERT applies to a matched document. */
@@ -238,7 +251,7 @@ function aggregatesText(aggregates: Extract<PlanNode, { type: 'collect' }>['aggr
 
 function scanText(node: ScanNode): string {
   const parts = [
-    `FOR ${node.variable} IN ${node.collection.name} ${accessText(node.access, node.collection)}`,
+    `FOR ${node.variable} IN ${shownNameOf(node.collection)} ${accessText(node.access, node.collection)}`,
   ];
   const route = routeOf(node);
   if (route !== undefined) parts.push(`routed by ${routeText(route)}`);
@@ -271,11 +284,14 @@ function accessText(access: Access, collection: CollectionInfo): string {
       ];
       if (isReverse(access)) words.push('reverse');
       if (access.covering) words.push('covering');
-      if (access.top) words.push(`top rows by ${access.top.along.ranges[0]!.index.name}`);
+      if (access.top)
+        words.push(
+          `top rows by ${sqlIndexNameOf(collection, access.top.along.ranges[0]!.index.name)}`,
+        );
       return words.join(' ');
     }
     case 'gin':
-      return `index ${access.index.name} ${access.text}`;
+      return `index ${sqlIndexNameOf(collection, access.index.name)} ${access.text}`;
     case 'search':
       return searchText(access, collection);
     case 'union':
@@ -301,7 +317,7 @@ function searchText(
   { index, text, score, settled, rest, within, along }: SearchAccess,
   collection: CollectionInfo,
 ): string {
-  const words = [`index ${index.name} ${text}`];
+  const words = [`index ${sqlIndexNameOf(collection, index.name)} ${text}`];
   if (score !== undefined) words.push(`as ${score}`);
   if (along !== undefined) words.push(`along ${accessText(along, collection)}`);
   if (within !== undefined) {
@@ -346,8 +362,8 @@ function rangeText(
     conditions.push(`${field} ${upper.inclusive ? '<=' : '<'} ${show(upper.value)}`);
   }
   return conditions.length === 0
-    ? `${index.name} whole`
-    : `${index.name} (${conditions.join(' && ')})`;
+    ? `${sqlIndexNameOf(collection, index.name)} whole`
+    : `${sqlIndexNameOf(collection, index.name)} (${conditions.join(' && ')})`;
 }
 
 function detailsOf(node: PlanNode): ValueObject {

@@ -3,6 +3,7 @@
 import { makeObject } from '@themisdb/base';
 import { sqlColumnType } from '@themisdb/models';
 import {
+  shownNameOf,
   sqlNameOf,
   sqlSchemaOf,
   type AttributePath,
@@ -96,7 +97,7 @@ function candidateOf(
   return {
     advice: {
       type: 'create-index',
-      collection: collection.name,
+      collection: shownNameOf(collection),
       fields: names,
       ...(isSql && { statement }),
     },

@@ -3,6 +3,8 @@ import type { Access, Pipeline, Plan, PlanNode } from '../plan/node.ts';
 import { routeOf } from '../plan/route.ts';
 import { strategyOf } from '../plan/strategy.ts';
 import { nestedOf } from '../plan/variables.ts';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
+import { sqlIndexNameOf } from '@themisdb/storage';
 
 const lengthMax = 2000;
 const knownLines = new WeakMap<Plan, readonly string[]>();
@@ -33,44 +35,49 @@ function lineOf(node: PlanNode): string {
     case 'scan': {
       const routed = routeOf(node) === undefined ? '' : ', routed';
       const filtered = node.filters.length === 0 ? '' : ', filtered';
-      return `scan ${node.collection.name}: ${accessOf(node.access)}${routed}${filtered}`;
+      return `scan ${shownNameOf(node.collection)}: ${accessOf(node.access, node.collection)}${routed}${filtered}`;
     }
     case 'gather':
       return `on each of ${node.shards} shards`;
     case 'traversal':
     case 'path-search': {
       const sides = node.graph.edges.flatMap(edgeSides);
-      const indexes = sides.map(({ collection, index }) => `${collection.name} (${index.name})`);
+      const indexes = sides.map(
+        ({ collection, index }) =>
+          `${shownNameOf(collection)} (${sqlIndexNameOf(collection, index.name)})`,
+      );
       return `${node.type} over ${indexes.join(', ')}`;
     }
     case 'modify':
-      return `${node.operation} ${node.collection.name}`;
+      return `${node.operation} ${shownNameOf(node.collection)}`;
     case 'upsert':
     case 'count':
-      return `${node.type} ${node.collection.name}`;
+      return `${node.type} ${shownNameOf(node.collection)}`;
     default:
       return node.type;
   }
 }
 
-function accessOf(access: Access): string {
+function accessOf(access: Access, collection: CollectionInfo): string {
   switch (access.type) {
     case 'full':
       return 'full scan';
     case 'primary':
       return `by ${access.attribute}`;
     case 'index': {
-      const names = new Set(access.ranges.map(({ index }) => index.name));
+      const names = new Set(
+        access.ranges.map(({ index }) => sqlIndexNameOf(collection, index.name)),
+      );
       return `index ${[...names].join(' or ')}${access.covering ? ' covering' : ''}`;
     }
     case 'gin':
     case 'search':
-      return `index ${access.index.name}`;
+      return `index ${sqlIndexNameOf(collection, access.index.name)}`;
     case 'union':
-      return access.parts.map(accessOf).join(' or ');
+      return access.parts.map((part) => accessOf(part, collection)).join(' or ');
     case 'points':
-      return `points of series from ${accessOf(access.series)}`;
+      return `points of series from ${accessOf(access.series, collection)}`;
     case 'hash':
-      return `hash join over ${accessOf(access.build)}`;
+      return `hash join over ${accessOf(access.build, collection)}`;
   }
 }

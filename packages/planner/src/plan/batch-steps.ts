@@ -1,3 +1,4 @@
+import { shownNameOf } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import { reference } from './build.ts';
 import type { Expression } from './expression.ts';
@@ -62,7 +63,7 @@ export function stepPlan(plan: Plan, step: BatchStep): Plan {
   }
   if (scan.collection.id !== step.collectionId) {
     throw themisError('COLLECTION_NOT_FOUND', {
-      message: `The collection ${scan.collection.name} was replaced or rewritten after the query had selected its documents.`,
+      message: `The collection ${shownNameOf(scan.collection)} was replaced or rewritten after the query had selected its documents.`,
     });
   }
   const value = reference(`@${keysParameter}`, span);

@@ -375,12 +375,14 @@ export interface LetNode extends NodeBase {
   /** Whether the number of its evaluations may change, although the value cannot move. */
   readonly isCrossable?: boolean;
   /**
-   * Set if `through` has the same result for identical arguments, as long as snapshot, role and settings stay. It is the
-   * id of the first node that calls the same function with the same types.
+   * Set if `through` is declared to have the same result for identical arguments, as long as snapshot, role and settings
+   * stay. It is the id of the first node that calls the same function with the same types.
    */
   readonly stableCall?: number | undefined;
   /** Whether such results are remembered. */
   readonly reusesResults?: boolean;
+  /** Set for a call that is made in advance, although its function seems to make ids or random values. */
+  readonly drawsValues?: boolean;
 }
 
 /** The array of a subquery's results. */
@@ -535,6 +537,8 @@ export interface ModifyOptions {
   readonly commitEvery: number | undefined;
   /** Whether the write is an SQL statement, which writes each row at most once. See `Transaction.statement`. */
   readonly isStatement?: boolean;
+  /** Set by ON CONFLICT on a time series. Without it, a statement refuses a point that exists. */
+  readonly existingPoints?: 'skip' | 'replace';
   /** Set for a write in WITH, which the command tag leaves out. */
   readonly isUncounted?: boolean;
   /** In SQL: whether anything reads the rows that the write passes on. */

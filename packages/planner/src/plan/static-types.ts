@@ -235,11 +235,11 @@ export class StaticTypes {
   /** False until the first typed expression is seen. Most queries have none, and skip type inference. */
   #isActive = false;
   #merges = 0;
-  readonly #onAmbiguous: (type: Ambiguous, span: Span) => void;
+  readonly #describeAmbiguous: ((type: Ambiguous, span: Span) => string) | undefined;
 
-  /** @param onAmbiguous Called for each operand whose type matters to its operation but cannot be determined. */
-  constructor(onAmbiguous: (type: Ambiguous, span: Span) => void = () => {}) {
-    this.#onAmbiguous = onAmbiguous;
+  /** @param describeAmbiguous Words the error for an operand whose type matters to its operation but cannot be determined. */
+  constructor(describeAmbiguous?: (type: Ambiguous, span: Span) => string) {
+    this.#describeAmbiguous = describeAmbiguous;
   }
 
   get isActive(): boolean {
@@ -279,10 +279,14 @@ export class StaticTypes {
     return typed;
   }
 
+  /** Returns an expression with the value of `node` that is false for a zero, although a wide decimal is a string. */
+  asCondition(node: Expression): Expression {
+    return this.#scalarOf(node) === 'decimal' ? call('decimal_condition', node) : node;
+  }
+
   /** Returns the expression by which the values of `node` must be sorted and grouped. */
   sortKey(node: Expression): Expression {
-    this.#reportIf('maybe-decimal', node);
-    return this.#scalarOf(node) === 'decimal' ? call('decimal_key', node) : node;
+    return this.#scalarOf(node) === 'decimal' ? call('decimal_key', node) : this.#guarded(node);
   }
 
   /** Like `sortKey`, for a query. An index holds the labels of an enum, but a query sorts them as they were declared. */
@@ -297,12 +301,12 @@ export class StaticTypes {
     const { variable, function: name, argument } = aggregate;
     const type = this.of(argument);
     const exact = exactAggregate(name, type);
-    if (dependsOnType.test(name)) this.#reportIf('maybe-decimal', argument);
     if (exact !== undefined) this.declare(variable, 'decimal');
     else if (name === 'MIN' || name === 'MAX') this.declare(variable, type);
     else if (/^(PUSH|(SORTED_)?UNIQUE)$/.test(name)) this.declare(variable, arrayOf(type));
     if (name.startsWith('COUNT_')) return { ...aggregate, argument: this.sortKey(argument) };
-    return { ...aggregate, function: exact ?? name };
+    const guarded = dependsOnType.test(name) ? this.#guarded(argument) : argument;
+    return { ...aggregate, function: exact ?? name, argument: guarded };
   }
 
   #rewrite(node: Expression): Expression {
@@ -323,13 +327,12 @@ export class StaticTypes {
         const name = operators[operator];
         if (name === undefined) return node;
         if (isDecimal(this.of(left)) || isDecimal(this.of(right))) return call(name, left, right);
-        this.#reportIf('maybe-decimal', left, right);
-        return node;
+        return { ...node, left: this.#guarded(left), right: this.#guarded(right) };
       }
       case 'Unary':
-        if (node.operator === '!') return node;
-        this.#reportIf('maybe-decimal', node.operand);
-        if (!isDecimal(this.of(node.operand))) return node;
+        if (node.operator === '!') return { ...node, operand: this.asCondition(node.operand) };
+        if (!isDecimal(this.of(node.operand)))
+          return { ...node, operand: this.#guarded(node.operand) };
         return call(
           operators[node.operator]!,
           { type: 'Number', span: node.span, value: 0 },
@@ -344,14 +347,20 @@ export class StaticTypes {
 
   #rewriteCall(node: FunctionCall): Expression {
     const { name, arguments: operands } = node;
+    if (/^(TO_BOOL|ASSERT|WARN)$/.test(name) && operands.length > 0)
+      return { ...node, arguments: operands.with(0, this.asCondition(operands[0]!)) };
     const compared = comparedArguments[name];
     if (compared !== undefined) {
       const converted = this.#comparable(operands.slice(0, compared), name === 'IN_RANGE');
       return { ...node, arguments: [...converted, ...operands.slice(compared)] };
     }
     const type = operands[0] && this.of(operands[0]);
-    if (type !== undefined && dependsOnType.test(name))
-      this.#reportIf('maybe-decimal', operands[0]!);
+    if (
+      type !== undefined &&
+      dependsOnType.test(name) &&
+      this.#scalarOf(operands[0]!) === 'maybe-decimal'
+    )
+      return { ...node, arguments: operands.with(0, this.#guarded(operands[0]!)) };
     const element = elementOf(type);
     if (isEnum(element) && /^SORTED(_UNIQUE)?$/.test(name))
       return enumCall('enum_sorted', node, element);
@@ -386,10 +395,12 @@ export class StaticTypes {
       return operands.map((node) => (mayBeDateText(node) ? call('milliseconds', node) : node));
     if (types.includes('decimal')) return operands.map((node) => call('decimal_key', node));
     if (operands.some(({ type }) => type === 'Null')) return operands;
-    this.#reportIf('maybe-decimal', ...operands);
-    if (!operands.some((node) => node.type === 'FunctionCall' && node.name === 'UTC_TIMESTAMP'))
-      this.#reportIf('maybe-timestamp', ...operands);
-    return operands;
+    const hasTimestamp = operands.some(
+      (node) => node.type === 'FunctionCall' && node.name === 'UTC_TIMESTAMP',
+    );
+    return operands.map((node) =>
+      this.#guarded(hasTimestamp ? node : this.#guarded(node, 'maybe-timestamp')),
+    );
   }
 
   #comparison<T extends Record<'left' | 'right', Expression> & { readonly operator: string }>(
@@ -399,9 +410,12 @@ export class StaticTypes {
     return { ...node, left, right };
   }
 
-  #reportIf(type: Ambiguous, ...operands: readonly Expression[]): void {
-    const operand = operands.find((node) => this.#scalarOf(node) === type);
-    if (operand !== undefined) this.#onAmbiguous(type, operand.span);
+  /** As plain JSON, "10.00" would precede "9.00". The query therefore fails when it meets a text that such a column could hold. */
+  #guarded(operand: Expression, type: Ambiguous = 'maybe-decimal'): Expression {
+    if (this.#describeAmbiguous === undefined || this.#scalarOf(operand) !== type) return operand;
+    const { span } = operand;
+    const name = type === 'maybe-decimal' ? 'not_decimal' : 'not_timestamp';
+    return call(name, operand, valueToExpression(this.#describeAmbiguous(type, span), span));
   }
 
   /** The type of a value, or of the elements of an array. */

@@ -23,7 +23,9 @@ export function strategyOf({ root, reads: collections }: Plan): Strategy | undef
   const reads = eachNode(root).filter(isReading);
   const [first] = reads;
   if (first === undefined) return undefined;
-  if (collections[0]?.colocatedIn !== undefined || readsOneValue(root)) return 'single shard';
+  const { colocatedIn, home } = collections[0] ?? {};
+  const isTogether = home !== undefined && collections.every((each) => each.home === home);
+  if (colocatedIn !== undefined || isTogether || readsOneValue(root)) return 'single shard';
   if (reads.some(isRouted) && reads.every((node) => isRouted(node) || readsByKey(node)))
     return 'routed';
   if (reads.length > 1 || first.type === 'traversal' || first.type === 'path-search')
@@ -36,7 +38,12 @@ export function strategyOf({ root, reads: collections }: Plan): Strategy | undef
 /** The collections for which a plan has a scan that is not routed. */
 export function scannedOnAllShards({ root }: Plan): CollectionInfo[] {
   return eachNode(root).flatMap((node) =>
-    node.type === 'scan' && !isRouted(node) && !readsByKey(node) ? node.collection : [],
+    node.type === 'scan' &&
+    !isRouted(node) &&
+    !readsByKey(node) &&
+    node.collection.home === undefined
+      ? node.collection
+      : [],
   );
 }
 

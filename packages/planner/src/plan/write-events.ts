@@ -2,7 +2,7 @@ import { partitionTree, type Catalog } from '@themisdb/catalog';
 import { runsCode, type WriteEvent } from '@themisdb/storage';
 import type { Expression } from './expression.ts';
 import type { Pipeline, PlanNode, ModifyNode, UpsertNode } from './node.ts';
-import { readsSettings } from './settings.ts';
+import { isSettingCall, isUnderPolicies, readsSettings } from './settings.ts';
 import { eachNode } from './strategy.ts';
 
 export function attributesOf(patch: Expression | undefined): string[] | undefined {
@@ -71,6 +71,7 @@ export function effectsOf(root: Pipeline, catalog: Catalog): Effects {
     isRowByRow:
       calls.length > 1 ||
       (hasCode && readsSettings(root)) ||
+      (nodes.some(isSettingCall) && writes.some(isUnderPolicies)) ||
       (calls.length === 1 && (hasCode || mayEndEarly || writes.length === 0)),
     writes,
   };

@@ -84,6 +84,8 @@ export interface BoundStatement extends BoundPlan {
   readonly parameterTypes: readonly SqlType[];
   /** The numbers of the parameters without a declared type in whose place a string literal could mean something else. */
   readonly unlikeLiterals: ReadonlySet<number>;
+  /** The numbers of the parameters without a declared type that are compared with an attribute, or may end up in one. It has no type either. */
+  readonly typedLikeAttributes: ReadonlyMap<number, 'compared' | 'stored'>;
   /** Undefined if the statement returns no rows. */
   readonly columns: readonly ResultColumn[] | undefined;
   /** The tables and views that the statement names. */
@@ -180,6 +182,12 @@ export function bindStatement(
     prunings: context.prunings,
     parameterTypes,
     unlikeLiterals: context.unlikeLiterals,
+    typedLikeAttributes: new Map<number, 'compared' | 'stored'>([
+      ...[...context.comparedWithAttributes].map((n) => [n, 'compared'] as const),
+      ...[...(context.writesTextToAttribute ? context.textByDefault : [])].map(
+        (n) => [n, 'stored'] as const,
+      ),
+    ]),
     columns: outputs?.map(({ name, value: { type, typmod, origin, collation, declared } }) => ({
       ...(declared && { domain: declared }),
       name,

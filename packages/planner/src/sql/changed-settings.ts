@@ -6,24 +6,28 @@ import { isSettingCall, isUnderPolicies, settingFunctions } from '../plan/settin
 import { expressionsOf, nestedOf } from '../plan/variables.ts';
 import type { BindContext } from './context.ts';
 import { usesFormats } from './expressions/coerce.ts';
-import { routinesFor } from './routines/routine-overloads.ts';
+import { callsRoutine, routinesFor } from './routines/routine-overloads.ts';
 import { namesOf, nodeAs, walk } from './tree.ts';
 
 /** What a statement takes from its session only once, when it starts. */
 export type FixedSetting = 'time zone' | 'output formats' | 'text search settings' | 'role';
 
-/** Whether a list of expressions may change a setting. It is then evaluated from left to right, as in PostgreSQL. */
+/**
+ * Whether a list of expressions may change a setting, or other state of the session that one of its stored functions could
+ * read, such as `currval`. It is then evaluated from left to right, as in PostgreSQL.
+ */
 export function namesSettingCall(list: unknown, { schema }: BindContext): boolean {
-  let found = false;
+  let [found, hasEffect] = [false as boolean, false as boolean];
   walk(list, (node) => {
     const call = nodeAs(node, 'FuncCall');
+    hasEffect ||= call !== undefined && schema.orderedFunctions.has(namesOf(call.funcname).at(-1)!);
     found ||=
       call !== undefined &&
       (settingFunctions.includes(namesOf(call.funcname).at(-1)!) ||
         routinesFor(call, schema).some(({ sql }) => sql!.routine!.volatility === 'volatile'));
     return !found;
   });
-  return found;
+  return found || (hasEffect && callsRoutine(list, schema));
 }
 
 /** Returns those that a statement still needs after a call that may change them, or undefined if there are none. */

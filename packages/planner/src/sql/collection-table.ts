@@ -241,7 +241,9 @@ export function tableOver(
         const key = member(row, '_key');
         const concatenation = resolveOperator('||', types.text, types.text);
         const version = immutableCall(concatenation, [member(row, '_rev'), key]);
-        const own = { tableOid: schema.oidOf(collection), key, version };
+        const tableOid = schema.oidOf(collection);
+        const checked = (ctid: Typed): Typed => rowIdCall('row_checked', tableOid, ctid, schema);
+        const own = { tableOid, key, version, checked };
         return {
           ...rowIdCall(
             'row_ctid',

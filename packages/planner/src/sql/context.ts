@@ -72,6 +72,8 @@ export interface SqlSchema {
   readonly resolutions?: Resolutions | undefined;
   /** Reads one of `boundSettings`. */
   setting(name: string): string | undefined;
+  /** The time zone that a browser has replaced, if it has. */
+  trustedTimeZone?(): string | undefined;
   /** For the conversion of literals. */
   readonly context: SqlContext;
   /** The functions that need the session. They include `system_rows` and `system_values` (see system-lookups.ts), and `sequence_state(oid)`. */
@@ -117,6 +119,8 @@ export interface RoutineCall {
   readonly collation?: CollationRef | undefined;
   /** For an aggregate, whose one argument is the list of its input rows. */
   readonly aggregate?: { readonly state: ModifiedType; readonly inputs: readonly SqlType[] };
+  /** See `BindContext.isInOwnersView`. */
+  readonly isInOwnersView?: boolean;
 }
 
 export interface SystemColumn extends RecordField {
@@ -224,6 +228,8 @@ export interface Site {
   readonly packedRow?: Expression | undefined;
   /** Set where aggregates, window functions and set-returning functions are allowed. */
   readonly allowsAggregates?: boolean | undefined;
+  /** Stands in for the query's aggregates where only a type is needed, before the query is grouped. */
+  readonly aggregateType?: ((call: pg.FuncCall) => Typed) | undefined;
   readonly window?: ((call: pg.FuncCall, site: Site) => Typed) | undefined;
   /** Set in a query that is grouped by `time_bucket_gapfill()`. */
   readonly gapFilling?: ((name: string, call: pg.FuncCall, site: Site) => Typed) | undefined;
@@ -293,6 +299,12 @@ export class BindContext {
   readonly parametersOfOneType: (readonly number[])[] = [];
   /** See `BoundStatement`. */
   readonly unlikeLiterals: Set<number> = new Set();
+  /** See `BoundStatement.typedLikeAttributes`. */
+  readonly comparedWithAttributes: Set<number> = new Set();
+  /** The numbers of the parameters that are text only because nothing has given them a type. */
+  readonly textByDefault: Set<number> = new Set();
+  /** Whether the statement writes a text to an attribute of a document. */
+  writesTextToAttribute = false;
   readonly literals: Map<string, Value> = new Map();
   readonly reads: Set<CollectionInfo> = new Set();
   readonly writes: Set<CollectionInfo> = new Set();
@@ -377,6 +389,11 @@ export class BindContext {
     const isBrowser = schema.context.catalog.hasTokenLimits === true;
     this.#queriesMax = isBrowser ? forBrowsers.queriesMax : nodesMax;
     this.#expandedMax = isBrowser ? forBrowsers.expandedMax : expandedMax;
+  }
+
+  /** Whether a view is being bound that reads with its owner's privileges. Like a policy, it decides which rows its reader gets. */
+  get isInOwnersView(): boolean {
+    return this.viewDepth > 0 && this.schema.catalog.reader?.role !== undefined;
   }
 
   id(): number {
@@ -471,9 +488,15 @@ export class BindContext {
     )
       return literal([this.inlinedTimeZone, 0]);
     if (this.programClock !== undefined) return this.programClock;
-    return this.isRowExpression
-      ? arrayOf([literal(null), aqlCall('DATE_NOW')])
-      : variable(`@${clockParameter}`);
+    if (this.isRowExpression) return arrayOf([literal(null), aqlCall('DATE_NOW')]);
+    const clock = variable(`@${clockParameter}`);
+    const zone = this.viewTimeZone;
+    return zone === undefined ? clock : aqlCall('REPLACE_NTH', clock, literal(0), literal(zone));
+  }
+
+  /** The time zone of the view that is being bound, if it is not that of the session. */
+  get viewTimeZone(): string | undefined {
+    return this.isInOwnersView ? this.schema.trustedTimeZone?.() : undefined;
   }
 
   /** An immutable function computes in the time zone that it sets, or else in UTC. */

@@ -135,6 +135,18 @@ export class Scope<Cte = unknown> {
     throw sqlError('42P01', `missing FROM-clause entry for table "${name}"`, { location });
   }
 
+  /** Whether a name may mean a row of this level or an outer one, even in a subquery. Unlike `findColumn`, this notes nothing. */
+  mayResolve(parts: readonly string[]): boolean {
+    const { tables, columns } = this.names;
+    return (
+      tables.some(
+        ({ name, attribute }) => parts.includes(name) || (parts.length === 1 && attribute),
+      ) ||
+      columns.some(({ name }) => name === parts[0]) ||
+      this.parent?.mayResolve(parts) === true
+    );
+  }
+
   /** Resolves `column`, `table.column` or `schema.table.column`. @throws 42702 if it is ambiguous, and 42P01. */
   findColumn(parts: readonly string[], location: number | undefined): FoundColumn | undefined {
     if (this.findVariable(parts, location) !== undefined) return undefined;

@@ -87,6 +87,7 @@ export type QueryStreamLine =
   | { readonly error: Problem };
 
 export interface RunningQueryBody {
+  readonly node: number;
   readonly id: string;
   readonly namespace: string;
   readonly query: string;

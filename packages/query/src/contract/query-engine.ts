@@ -122,8 +122,6 @@ export interface QueryEngine {
 export interface QueryWrite {
   /** The most attempts that the engine's limits allow. */
   readonly attemptsMax: number;
-  /** Whether the running attempt writes only one row, which it addresses by its key. */
-  readonly isByKey: boolean;
   /** Aborts a wait for other transactions when the query is killed or times out. */
   readonly signal: AbortSignal;
   /** Call it before each attempt and before the commit. A later kill comes too late. @throws QUERY_KILLED */

@@ -1,6 +1,6 @@
 import { keyBytesMax, looksLikeUrn, parseUrn, splitEntityId, type Uuid } from '@themisdb/protocol';
 import { hasCode } from '@themisdb/base';
-import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import { type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { uuidOfKey } from '@themisdb/sharding';
 import type { TableReader } from '@themisdb/storage';
 

@@ -6,7 +6,7 @@ import { type Evaluate, identityKey, valueBytes } from '@themisdb/expression';
 import { HeldMemory } from './memory.ts';
 import type { AnyBatches, Batches, ColumnOperator, Operator, Row, Execution } from './operator.ts';
 import { rowsOf } from './batches.ts';
-import { resultsOf } from './remembered-results.ts';
+import { resultsOf, type RememberedResults } from './remembered-results.ts';
 import type { Calculation } from './vectors/calculation.ts';
 
 /** LET: puts a value computed from the row into a register. */
@@ -95,8 +95,9 @@ export function makeAwaitingLet(nodeId: number, register: number, value: Evaluat
 }
 
 /** The query as stored code sees it. */
-export function codeCallerOf(run: Execution): CodeCaller {
+export function codeCallerOf(run: Execution, remembered?: RememberedResults): CodeCaller {
   return {
+    onVolatile: remembered?.onVolatile,
     session: run.pausable.session,
     check: () => void run.checkpoint(),
     snapshot: run.transaction.snapshot,
@@ -163,8 +164,8 @@ async function* callForRows(
   value: Evaluate,
   run: Execution,
 ): Batches {
-  const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run)];
   const remembered = resultsOf(node, run);
+  const [held, caller] = [new HeldMemory(run.memory), codeCallerOf(run, remembered)];
   /** The rows that have got their result without a call. */
   const ready: Row[] = [];
   try {

@@ -26,6 +26,7 @@ export class RememberedResults {
   readonly #memory: MemoryMeter;
   readonly #held: HeldMemory;
   #environment: readonly unknown[] = [];
+  #isVolatile = false;
 
   constructor(memory: MemoryMeter) {
     this.#memory = memory;
@@ -41,11 +42,18 @@ export class RememberedResults {
     this.#clear();
   }
 
+  /** A function that makes ids is often declared stable, because PostgreSQL calls it for each row anyway. */
+  readonly onVolatile = (): void => {
+    this.#isVolatile = true;
+    this.#clear();
+  };
+
   get(key: string): Value | undefined {
     return this.#results.get(key);
   }
 
   set(key: string, result: Value): void {
+    if (this.#isVolatile) return;
     const { used, limit } = this.#memory;
     const bytes = 64 + 2 * key.length + valueBytes(result);
     if (bytes > resultBytesMax) return;

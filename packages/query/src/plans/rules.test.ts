@@ -102,6 +102,7 @@ describe('every rule', () => {
       'sort-by-attribute',
       'merge-lateral-lookups',
       'reuse-function-results',
+      'draw-for-each-row',
       'replace-exists-with-in',
       'use-exclusion-index',
       'use-included-columns',

@@ -134,7 +134,8 @@ function assigning(value: Evaluate, register: number, awaits: boolean): RowStep 
 function calling(value: Evaluate, register: number, node: LetNode): RowStep {
   const call = (given: Value, run: Execution): Awaitable<Value> => {
     if (given === null) return null;
-    const [caller, remembered] = [codeCallerOf(run), resultsOf(node, run)];
+    const remembered = resultsOf(node, run);
+    const caller = codeCallerOf(run, remembered);
     const key = remembered && identityKey(given as Value[]);
     if (key === undefined) return node.through!(given, run.transaction, caller);
     remembered!.enter(run.transaction.code.environmentOf(caller));

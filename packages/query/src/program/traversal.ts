@@ -2,6 +2,7 @@
 import type { TraversalNode } from '@themisdb/planner';
 import { looksLikeUrn } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
+import { storedIdOf } from '@themisdb/catalog';
 import { findEntity } from '../exec/entity-id.ts';
 import { ifAt } from '../exec/scans/fetch-records.ts';
 import { depthsOf } from '../exec/traversal/ends.ts';
@@ -26,7 +27,8 @@ export function compileTraversal(node: TraversalNode, compiler: Compiler): Link 
     const reached = reach(attempt, start, depths.max, attempt.rowsLeft) ?? attempt.abandon();
     attempt.spend(0, reached.edgesRead >> 2);
     const first = recordOf(start, attempt);
-    if (first === undefined) return false;
+    if (first === undefined)
+      return storedIdOf(start, attempt.catalog, context.namespace) !== start && attempt.abandon();
     attempt.counters.scannedIndex += reached.edgesRead;
 
     const visit = (vertex: string, depth: number): boolean => {

@@ -127,6 +127,12 @@ export interface Replica {
   readonly isMirror?: boolean | undefined;
   /** The current term, if this replica has the role `leader`. It is much cheaper than `status`. */
   readonly leadingTerm: number | undefined;
+  /** The highest term that this replica has seen. It has voted in no later one. */
+  readonly term: number;
+  /** Whether this replica has applied all entries that it knows to be committed. */
+  readonly hasAppliedCommitted: boolean;
+  /** Whether this replica and the one on a node are a majority of the voters. */
+  isQuorumWith(nodeId: number): boolean;
   status(): ReplicaStatus;
   /**
    * The progress of the snapshot that this replica is receiving, if any. It rises from 0 to 1 about evenly, through

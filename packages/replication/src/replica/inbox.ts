@@ -10,13 +10,17 @@ import type { ReplicaContext } from './context.ts';
 import type { RaftBatch } from '../contract/contract.ts';
 import type { Peers } from './peers.ts';
 import type { Quiescence } from './quiescence.ts';
+import type { Reads } from './reads.ts';
 import type { SnapshotFetch } from './snapshot-fetch.ts';
 import { isVoteRequest } from './vote-requests.ts';
+import { roundOf, type Witnesses } from './witnesses.ts';
 
 export interface InboxDeps {
   readonly peers: Peers;
   readonly fetching: SnapshotFetch;
   readonly quiescence: Quiescence;
+  readonly reads: Reads;
+  readonly witnesses: Witnesses;
   /** Calls into the core without waking the replica. */
   readonly step: ReplicaContext['step'];
   /** Called when the group has assigned a new id to this node's replica. */
@@ -50,6 +54,7 @@ export class Inbox {
     if (log.state.isDiscarded) return;
     if (!this.#isSameIncarnation(batch) || !peers.accepts(node, batch)) return;
     group.activity.noteMessage(batch.from);
+    if (batch.messages.length === 1 && this.#takeForWitness(batch.messages[0]!)) return;
     quiescence.beforeBatch(batch);
     step((core) => {
       for (const message of batch.messages) this.#take(core, node, message);
@@ -57,10 +62,23 @@ export class Inbox {
     quiescence.afterBatch(batch);
   }
 
+  /** Handles a message to or from a witness, which wakes neither replica. Returns false for any other message. */
+  #takeForWitness(message: Message): boolean {
+    const round = roundOf(message);
+    const isRequest = message.type === MessageType.ReadIndex;
+    if (round?.witnesses.includes(isRequest ? message.to : message.from) !== true) return false;
+    if (isRequest) this.#deps.witnesses.testify(message, round);
+    else this.#deps.reads.takeTestimony(round, message.from);
+    return true;
+  }
+
   #take(core: RawNode, node: number, message: Message): void {
     const { env, state } = this.#context;
     const mayVote = env.clock.monotonicMs() >= this.#votesFromMs || isForcedVote(message);
     if (isVoteRequest(message) && !mayVote) return;
+    if (this.#takeForWitness(message)) return;
+    const round = message.type === MessageType.ReadIndex ? roundOf(message) : undefined;
+    if (round !== undefined && this.#deps.witnesses.tryAnswer(message, round)) return;
     // A leader that asks for votes has stepped down, so there is no need to wait for the election timeout.
     const { type, from, term } = message;
     if (type === MessageType.PreVote && from === state.leader && term > state.term)

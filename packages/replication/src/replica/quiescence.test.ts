@@ -1,3 +1,4 @@
+import { MessageType } from '@themisdb/raft';
 import { expect, test } from 'vitest';
 import { byEffort, longTest, sampleByEffort } from '@themisdb/testing/effort';
 import { expectEqual, get, put, soon, strong } from '../testing/group-use.ts';
@@ -59,9 +60,11 @@ test('strong reads on the leader and on a follower wake no replica', () =>
     }
   }));
 
-test.each(trio)('a ReadIndex round of node %i whose heartbeats are lost wakes the group', (id) =>
+test.each(trio)('a ReadIndex round of node %i outlasts the loss of quiet heartbeats', (id) =>
   whenIdle(4, async (group) => {
-    group.loses = (_from, { isQuiesced }) => isQuiesced;
+    // The leader's round wakes the group. A follower's needs no heartbeats.
+    group.loses = (_from, { isQuiesced, messages }) =>
+      isQuiesced && messages.some(({ type }) => type === MessageType.Heartbeat);
     const startMs = group.scheduler.nowMs;
     await group.replica(id).awaitReadable(strong, soon);
     expect(group.scheduler.nowMs - startMs).toBeLessThan(3 * heartbeatMs);

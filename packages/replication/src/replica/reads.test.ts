@@ -236,3 +236,13 @@ test('a newly elected leader accepts no writes until it has applied earlier term
     await group.until(() => follower.status().role === 'leader');
     expect(await get(follower, 'k')).toBe(2);
   }));
+
+test('a learner and its leader are no majority', () =>
+  withGroup(79, async (group, leader) => {
+    const learner = await group.open(4);
+    await leader.changeMembers({ type: 'add-learner', nodeId: 4 });
+    await learner.awaitReadable(strong, soon);
+    expect(leader.isQuorumWith(4)).toBe(false);
+    group.cut(...[1, 2, 3].filter((id) => id !== leader.nodeId));
+    await expect(learner.awaitReadable(strong, { timeoutMs: 300 })).rejects.toMatchObject(noLeader);
+  }));

@@ -1,9 +1,10 @@
-import { ByteWriter, probe, type Awaitable, type TimerHandle } from '@themisdb/base';
+import { probe, type Awaitable, type TimerHandle } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import type { ReadState } from '@themisdb/raft';
 import type { ReplicaContext } from './context.ts';
 import type { ReadMode, ReadOptions } from '../contract/contract.ts';
 import type { Quiescence } from './quiescence.ts';
+import { decodeRound, encodeRound, type RoundContext, type Witnesses } from './witnesses.ts';
 
 /** A waiting read. It is abandoned when it times out or is aborted. */
 interface Waiter {
@@ -14,10 +15,15 @@ interface Waiter {
 interface Round {
   readonly startMs: number;
   readonly waiters: readonly Waiter[];
-  readonly timer: TimerHandle;
+  timer: TimerHandle;
+  /** The witnesses that have not answered yet. */
+  missing: readonly number[];
+  /** Set once the leader has answered. */
+  index: number | undefined;
 }
 
 export interface ReadsDeps {
+  readonly witnesses: Witnesses;
   readonly quiescence: Pick<Quiescence, 'freshMs'>;
   /** Asks the node's loop to call `startRound`. */
   readonly wake: () => void;
@@ -36,7 +42,7 @@ const roundsMax = 4;
  *
  * 1. Reads that arrive together are batched into a round, identified by a unique context.
  * 2. The leader notes its commit index (the read index) and confirms its leadership with a quorum of
- *    heartbeat responses.
+ *    heartbeat responses. For a follower's round, the voters answer it directly; see `witnesses.ts`.
  * 3. The reads proceed once this replica has applied the read index.
  *
  * A round without a response within an election timeout is retried under a new context. Nothing is
@@ -52,10 +58,12 @@ const roundsMax = 4;
 export class Reads {
   readonly #context: ReplicaContext;
   readonly #deps: ReadsDeps;
-  readonly #rounds = new Map<string, Round>();
+  readonly #rounds = new Map<number, Round>();
   #queued: Waiter[] = [];
   /** Whether a round should start even if no read waits for its result. */
   #wantsRound = false;
+  /** Set after a witness has failed to answer, so that the next round leaves the check to the leader. */
+  #avoidsWitnesses = false;
   #counter = 0;
   #freshMs = Number.NEGATIVE_INFINITY;
   #leaseEndMs = Number.NEGATIVE_INFINITY;
@@ -114,7 +122,38 @@ export class Reads {
 
   /** Handles the core's ReadIndex results. */
   take(states: readonly ReadState[]): void {
-    for (const { index, context } of states) this.#completeRound(index, keyOf(context));
+    for (const { index, context } of states)
+      if (context) this.#takeIndex(decodeRound(context), index);
+  }
+
+  #takeIndex(context: RoundContext, index: number): void {
+    const round = this.#roundOf(context);
+    if (round === undefined || round.index !== undefined) return;
+    round.index = index;
+    if (round.missing.length === 0) return this.#completeRound(context.number, round);
+    const { env, timing } = this.#context;
+    round.timer.cancel();
+    round.timer = env.timers.after(timing.heartbeatMs + this.#now() - round.startMs, () => {
+      for (const id of round.missing) this.#deps.witnesses.noteLatency(id, timing.electionMs);
+      this.#avoidsWitnesses = true;
+      this.#retryRound(context.number, round);
+    });
+  }
+
+  /** Handles the answer of a witness. */
+  takeTestimony(context: RoundContext, witness: number): void {
+    const round = this.#roundOf(context);
+    if (round === undefined) return;
+    this.#deps.witnesses.noteLatency(witness, this.#now() - round.startMs);
+    round.missing = round.missing.filter((id) => id !== witness);
+    if (round.missing.length === 0 && round.index !== undefined)
+      this.#completeRound(context.number, round);
+  }
+
+  #roundOf({ incarnation, number }: RoundContext): Round | undefined {
+    return incarnation === this.#context.log.state.incarnation
+      ? this.#rounds.get(number)
+      : undefined;
   }
 
   applied(): void {
@@ -178,26 +217,34 @@ export class Reads {
     this.#queued = [];
     if (waiters.length === 0 && !this.#wantsRound) return;
     this.#wantsRound = false;
-    const { env, timing, log } = this.#context;
-    const out = new ByteWriter(24);
-    out.varint(log.state.incarnation);
-    out.varint(++this.#counter);
-    const context = out.subarray();
-    const key = keyOf(context);
-    const timer = env.timers.after(timing.electionMs, () => {
-      probe('read round retried');
-      this.#rounds.delete(key);
-      this.#queued.push(...waiters);
-      this.startRound();
-    });
-    this.#rounds.set(key, { startMs: this.#now(), waiters, timer });
+    const { env, timing, log, state } = this.#context;
+    const witnesses = this.#avoidsWitnesses ? [] : this.#deps.witnesses.choose();
+    this.#avoidsWitnesses = false;
+    const number = ++this.#counter;
+    const { incarnation } = log.state;
+    const context = encodeRound({ incarnation, number, term: state.term, witnesses });
+    const round: Round = {
+      startMs: this.#now(),
+      waiters,
+      timer: env.timers.after(timing.electionMs, () => this.#retryRound(number, round)),
+      missing: witnesses,
+      index: undefined,
+    };
+    this.#rounds.set(number, round);
     this.#deps.readIndex(context);
+    this.#deps.witnesses.ask(witnesses, context);
   }
 
-  #completeRound(index: number, key: string): void {
-    const round = this.#rounds.get(key);
-    if (round === undefined) return;
-    this.#rounds.delete(key);
+  #retryRound(number: number, { waiters }: Round): void {
+    probe('read round retried');
+    this.#rounds.delete(number);
+    this.#queued.push(...waiters);
+    this.startRound();
+  }
+
+  #completeRound(number: number, round: Round): void {
+    const index = round.index!;
+    this.#rounds.delete(number);
     round.timer.cancel();
     const { timing, state, machine } = this.#context;
     const { leaseMs } = timing;
@@ -248,10 +295,6 @@ export class Reads {
       begin(waiter);
     });
   }
-}
-
-function keyOf(context: Uint8Array | undefined): string {
-  return context === undefined ? '' : context.join('.');
 }
 
 function notReadable(mode: ReadMode, timeoutMs: number): Error {

@@ -30,6 +30,7 @@ import { Peers } from './peers.ts';
 import { PendingBytes } from './pending-bytes.ts';
 import { Proposals } from './proposals.ts';
 import { Quiescence } from './quiescence.ts';
+import { Witnesses } from './witnesses.ts';
 import { Reads } from './reads.ts';
 import { RetainedEntries } from './retained-entries.ts';
 import { Roles } from './roles.ts';
@@ -137,7 +138,9 @@ export class RaftReplica implements Replica {
       startTicking: () => ticking.add(this),
       send: (to, messages) => this.#loop.send(to, messages),
     }));
+    const witnesses = new Witnesses(context, (to, messages) => this.#loop.send(to, messages));
     this.#reads = new Reads(context, {
+      witnesses,
       quiescence,
       wake: () => this.#loop.wake(),
       readIndex: (round) => {
@@ -171,6 +174,8 @@ export class RaftReplica implements Replica {
       quiescence,
       step,
       fetching: this.#fetching,
+      reads: this.#reads,
+      witnesses,
       becomeReplica: (id) => void this.#becomeReplica(id).catch(context.fail),
     });
     this.#loop = new CoreLoop(context, {
@@ -210,6 +215,21 @@ export class RaftReplica implements Replica {
   get leadingTerm(): number | undefined {
     const { state } = this.#context;
     return state.isLeading ? state.term : undefined;
+  }
+
+  get term(): number {
+    return this.#context.state.term;
+  }
+
+  get hasAppliedCommitted(): boolean {
+    const { machine, state } = this.#context;
+    return machine.applied.index >= state.commitIndex;
+  }
+
+  isQuorumWith(nodeId: number): boolean {
+    const { group, log } = this.#context;
+    const other = group.replicaOn(nodeId);
+    return other !== undefined && group.isQuorum([log.state.replicaId, other]);
   }
 
   get receivedShare(): number | undefined {

@@ -109,7 +109,7 @@ const statements = {
   readLinks: 'SELECT * FROM links',
   readPoints: 'SELECT * FROM points',
   insertPoint: insertPoint(2, 5),
-  replacePoint: insertPoint(1, 5),
+  replacePoint: `${insertPoint(1, 5)} ON CONFLICT (time, tags) DO UPDATE SET value = excluded.value`,
 };
 type Statement = keyof typeof statements;
 /** The variants of an operation, by their equivalent statements. */
@@ -163,6 +163,7 @@ const aql: Record<AqlOperation, Variants<string>> = {
     insert: `INSERT ${json(newRow)} INTO t`,
     insertReturning: `INSERT ${json(newRow)} INTO t RETURN NEW`,
     insertPoint: `INSERT ${json({ time: 2000, value: 5, ...tags })} INTO points`,
+    replacePoint: `INSERT ${json({ time: 1000, value: 5, ...tags })} INTO points`,
   },
   Update: {
     update: 'UPDATE "1" WITH { v: "new" } IN t',

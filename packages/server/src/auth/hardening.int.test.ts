@@ -42,8 +42,8 @@ async function addUser(name: string): Promise<string> {
 const basic = (user: string, password: string) => ({
   authorization: `Basic ${btoa(`${user}:${password}`)}`,
 });
-const logIn = async (user: string, password: string): Promise<string> =>
-  (await visitor.send('POST', '/auth/login', { json: { user, password } })).json.token;
+const logIn = async (user: string, password: string, client?: 'program'): Promise<string> =>
+  (await visitor.send('POST', '/auth/login', { json: { user, password, client } })).json.token;
 const get = (path: string, headers = {}): Promise<TestResponse> =>
   visitor.send('GET', path, { headers });
 
@@ -56,7 +56,7 @@ test('a login ends when the certificate that it was created with expires', async
 });
 
 test('a change stream ends when its login expires', async () => {
-  const authorization = `Bearer ${await logIn('carl', await addUser('carl'))}`;
+  const authorization = `Bearer ${await logIn('carl', await addUser('carl'), 'program')}`;
   await admin.send('POST', '/collections', { json: { name: 'news' } });
   const headers = { authorization, accept: 'text/event-stream' };
   const stream = readResponse(

@@ -265,7 +265,8 @@ beforeAll(async () => {
     CREATE INDEX ON items USING gin (facts); CREATE INDEX ON items USING gin (to_tsvector('english', body));
     CREATE INDEX ON items USING hnsw (embedding vector_l2_ops);
     CREATE VIEW own_items WITH (security_invoker) AS SELECT id FROM items;
-    GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO visitor`);
+    GRANT SELECT, INSERT, UPDATE, DELETE, HISTORY ON ALL TABLES IN SCHEMA public TO visitor;
+    GRANT HISTORY ON ALL TABLES IN SCHEMA public TO editor`);
   for (const table of ['notes', 'links', 'items'])
     await admin.query(`ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY;
       CREATE POLICY own ON ${table} USING (author = current_setting('request.jwt.claims', true)::jsonb ->> 'sub')`);
@@ -389,7 +390,7 @@ test(
   async () => {
     await admin.query(`CREATE TABLE parted (id serial PRIMARY KEY, n int DEFAULT 0 CHECK (n < 9)) PARTITION BY LIST (id);
     CREATE TABLE parted_a PARTITION OF parted FOR VALUES IN (1, 99); CREATE TABLE parted_b PARTITION OF parted FOR VALUES IN (2, 3, 4, 98);
-    INSERT INTO parted VALUES (99); GRANT SELECT, INSERT ON parted TO visitor; GRANT USAGE ON parted_id_seq TO visitor`);
+    INSERT INTO parted VALUES (99); GRANT SELECT, INSERT, HISTORY ON parted TO visitor; GRANT USAGE ON parted_id_seq TO visitor`);
     const aql = (query: string): Probe => ['POST /query/aql', { query }];
     const merge: Probe = [
       'POST /query/sql',

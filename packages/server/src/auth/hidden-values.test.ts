@@ -13,20 +13,20 @@ const writes = 'INSERT, UPDATE, DELETE';
 const hidings: Readonly<Record<string, string>> = {
   closed: '',
   blind: `GRANT ${writes} ON blind TO ann`,
-  filtered: `GRANT SELECT, ${writes} ON filtered TO ann; ALTER TABLE filtered ENABLE ROW LEVEL SECURITY;
+  filtered: `GRANT SELECT, HISTORY, ${writes} ON filtered TO ann; ALTER TABLE filtered ENABLE ROW LEVEL SECURITY;
     CREATE POLICY member ON filtered USING (id IN (TABLE members))`,
-  renamed: `ALTER TABLE renamed RENAME TO vault; CREATE VIEW renamed AS SELECT id, 0 AS n FROM vault; GRANT SELECT ON renamed TO ann`,
-  narrowed: `ALTER TABLE narrowed DROP n, DROP v, DROP e; GRANT SELECT ON narrowed TO ann`,
-  replaced: `DROP TABLE replaced; CREATE TABLE replaced (id int, n int); GRANT SELECT ON replaced TO ann`,
+  renamed: `ALTER TABLE renamed RENAME TO vault; CREATE VIEW renamed AS SELECT id, 0 AS n FROM vault; GRANT SELECT, HISTORY ON renamed TO ann`,
+  narrowed: `ALTER TABLE narrowed DROP n, DROP v, DROP e; GRANT SELECT, HISTORY ON narrowed TO ann`,
+  replaced: `DROP TABLE replaced; CREATE TABLE replaced (id int, n int); GRANT SELECT, HISTORY ON replaced TO ann`,
   lent: `ALTER TABLE lent RENAME TO base; CREATE VIEW lent WITH (security_barrier) AS SELECT * FROM base WHERE id IN (TABLE members);
-    GRANT SELECT ON lent TO ann`,
+    GRANT SELECT, HISTORY ON lent TO ann`,
 };
 
 /** Tables whose new rows get hidden values from a default and a trigger. `ann` may insert rows, but not read them. */
 const inboxes: Readonly<Record<string, string>> = {
   unread: 'GRANT INSERT ON unread TO ann',
   partly: `GRANT SELECT (id), ${writes} ON partly TO ann`,
-  guarded: `GRANT SELECT, ${writes} ON guarded TO ann; ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
+  guarded: `GRANT SELECT, HISTORY, ${writes} ON guarded TO ann; ALTER TABLE guarded ENABLE ROW LEVEL SECURITY;
     CREATE POLICY anyone ON guarded FOR INSERT WITH CHECK (true)`,
 };
 

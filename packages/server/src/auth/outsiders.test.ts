@@ -110,6 +110,29 @@ describe('OIDC tokens', () => {
     expect(response.text).toContain('no longer valid');
   });
 
+  test('are accepted in the forms of Auth0, Cognito and Entra ID', async () => {
+    const name = 'auth0|65f0/c1';
+    await asRoot('POST', '/api/admin/users', { name, oidc: true, grants: everywhere('viewer') });
+    const statusWith = async (claims: object): Promise<number> =>
+      (await withToken(await tokenWith(claims), 'GET', '/auth/whoami')).status;
+    const cognito = { aud: undefined, token_use: 'access', client_id: 'themis' };
+    const groups = Array<string>(200).fill('0e5b7a52-6f0c-4c8e-9d55-3c1f0a7b2d94');
+    for (const claims of [{ sub: name, aud: ['themis', 'userinfo'] }, cognito, { groups }])
+      expect(await statusWith(claims)).toBe(200);
+    for (const change of [{ client_id: 'other' }, { token_use: 'id' }, { aud: 'other' }])
+      expect(await statusWith({ ...cognito, ...change })).toBe(401);
+    await asRoot('DELETE', `/api/admin/users/${encodeURIComponent(name)}`);
+    expect(await statusWith({ sub: name })).toBe(401);
+  });
+
+  test.each(['-Xy3_a', 'a'.repeat(255)])('can have the subject %s', async (name) => {
+    await asRoot('POST', '/api/admin/users', { name, oidc: true, grants: everywhere('viewer') });
+    expect((await withToken(await tokenWith({ sub: name }), 'GET', '/auth/whoami')).status).toBe(
+      200,
+    );
+    await asRoot('DELETE', `/api/admin/users/${name}`);
+  });
+
   test('create logins that end with them', async () => {
     const exp = Math.floor(Date.now() / 1000) + 900;
     const { code } = (await withToken(await tokenWith({ exp }), 'POST', '/auth/codes')).json;

@@ -15,7 +15,7 @@ test('the change feed shows a table as its reader may see it today', async () =>
   await root.sql('TRUNCATE log; ALTER TABLE draft RENAME TO final');
   await root.sql("INSERT INTO log VALUES (42, 'dropped')");
   await root.sql(
-    'ALTER TABLE log DROP v; ALTER TABLE log ADD v text; GRANT SELECT ON log TO ann; ALTER TABLE final ENABLE ROW LEVEL SECURITY',
+    'ALTER TABLE log DROP v; ALTER TABLE log ADD v text; GRANT SELECT, HISTORY ON log TO ann; ALTER TABLE final ENABLE ROW LEVEL SECURITY',
   );
   const { text, json } = await ann.http('GET /changefeed');
   expect(text).not.toContain('dropped');
@@ -34,7 +34,7 @@ test('the change feed shows a table as its reader may see it today', async () =>
 test('changes from before a rewrite have the present names of their columns', async () => {
   await root.sql("CREATE TABLE moved (a int, b text); INSERT INTO moved VALUES (1, 'dropped')");
   await root.sql('ALTER TABLE moved ALTER a TYPE bigint USING a + 1, DROP b');
-  await root.sql('ALTER TABLE moved RENAME a TO b; GRANT SELECT ON moved TO ann');
+  await root.sql('ALTER TABLE moved RENAME a TO b; GRANT SELECT, HISTORY ON moved TO ann');
   const { text, json } = await ann.http('GET /changefeed?collection=moved');
   expect(text).not.toContain('dropped');
   expect(json.changes[0]).toMatchObject({ operation: 'insert', document: { b: 1 } });
@@ -44,9 +44,9 @@ test('changes from before a rewrite have the present names of their columns', as
 test.each(['/changefeed/stream?after=now', '/notifications?channels=a'])(
   '%s ends with the last grant',
   async (path) => {
-    await root.sql('GRANT SELECT ON log TO ann');
+    await root.sql('GRANT SELECT, HISTORY ON log TO ann');
     const stream = await server.open('GET', path, { headers: ann.headers });
-    await root.sql('REVOKE SELECT ON log FROM ann');
+    await root.sql('REVOKE ALL ON log FROM ann');
     await root.sql("INSERT INTO log VALUES (1); NOTIFY a, 'late'");
     const text = (await stream.toArray()).join('');
     expect(text.match(/PERMISSION_DENIED|"insert"|"late"/)![0]).toBe('PERMISSION_DENIED');

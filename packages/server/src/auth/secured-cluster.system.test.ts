@@ -146,13 +146,15 @@ test('a token identifies its user on every node and shard, and invalid tokens ar
 });
 
 test.each([
-  'REVOKE SELECT ON followed FROM ben',
+  'REVOKE SELECT, HISTORY ON followed FROM ben',
   'ALTER ROLE ben NOLOGIN',
   'DROP OWNED BY ben; DROP ROLE ben',
 ])('%s ends the streams of every node', async (change) => {
   const sql = (query: string): Promise<unknown> => post('default', '/query/sql', { query });
   await sql(`DROP TABLE IF EXISTS followed; DROP ROLE IF EXISTS ben`);
-  await sql(`CREATE USER ben; CREATE TABLE followed (s text); GRANT SELECT ON followed TO ben`);
+  await sql(
+    `CREATE USER ben; CREATE TABLE followed (s text); GRANT SELECT, HISTORY ON followed TO ben`,
+  );
   const headers = bearer((await post('default', '/api/admin/api-keys', { user: 'ben' })).key);
   let open = 0;
   let received = '';

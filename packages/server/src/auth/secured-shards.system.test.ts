@@ -234,10 +234,10 @@ test('people log in and certificates are revoked while another shard is down', a
     expect(seen.json.user, text + seen.text).toBe('anna');
   }
   // The node that is down might be serving clients behind a partition.
-  const revoked = await order('/api/admin/revocations', { serial_number: '10' });
+  const revoked = await order('/api/admin/revocations', { serial_number: '10'.repeat(16) });
   expect(revoked.code, revoked.text).toBe('REVOCATION_INCOMPLETE');
   for (const node of cluster.nodes.slice(0, 2))
-    expect((await node.send('GET', '/api/admin/revocations')).text).toContain('"10"');
+    expect((await node.send('GET', '/api/admin/revocations')).text).toContain('10'.repeat(16));
   expect((await here!.send('POST', '/auth/login', { json: login })).status).toBe(200);
 });
 

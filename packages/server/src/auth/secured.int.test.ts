@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { silentLog } from '@themisdb/base';
 import { makeAuthorities } from '@themisdb/pki';
+import { until } from '@themisdb/testing/until';
 import { makeConfig } from '../config/config.ts';
 import { startServer, type RunningServer } from '../server.ts';
 import { TestCertificates } from '../testing/test-certificates.ts';
@@ -98,6 +99,13 @@ test('a revoked certificate is rejected, even on open connections', async () => 
   const admin = testClient(server.url, operator);
   const order = signedRequest(operator, '/api/admin/revocations', json, await audienceAt(admin));
   expect((await admin.send('POST', '/api/admin/revocations', order)).status).toBe(200);
+  const revoke = async (body: object): Promise<number> => {
+    const signed = signedRequest(operator, '/api/admin/revocations', body, await audienceAt(admin));
+    return (await admin.send('POST', '/api/admin/revocations', signed)).status;
+  };
+  // Neither a part of the number nor a repetition changes the list.
+  expect(await revoke({ serial_number: serialNumber.slice(0, 8) })).toBe(400);
+  expect(await revoke({ serial_number: serialNumber, reason: 'again' })).toBe(200);
   await cut;
   await expect(thief.send('GET', '/collections')).rejects.toThrow(/socket hang up|ECONNRESET/);
   expect((await admin.send('GET', '/api/admin/revocations')).json.revocations).toMatchObject([
@@ -139,4 +147,19 @@ test('inconsistent certificate files are reported with a remedy', () => {
     expect(wrong({ certs: open })).rejects.toThrow(/others can read it; run: chmod 600/),
     expect(wrong({ certs: expired })).rejects.toThrow(/expired on/),
   ]);
+});
+
+test('the only node outlives the revocation of its certificate, and loads the renewed one', async () => {
+  const admin = testClient(server.url, operator);
+  const serialOf = (): string =>
+    new X509Certificate(readFileSync(join(certs, 'node.crt'))).serialNumber;
+  const json = { serial_number: serialOf() };
+  const order = signedRequest(operator, '/api/admin/revocations', json, await audienceAt(admin));
+  expect((await admin.send('POST', '/api/admin/revocations', order)).status).toBe(200);
+  certificates.node(1);
+  await until(async () =>
+    (await admin.send('GET', '/api/admin/pki/certificates')).text.includes(serialOf()),
+  );
+  expect((await admin.send('GET', '/readyz')).status).toBe(200);
+  expect((await admin.send('POST', '/collections', { json: { name: 'later' } })).status).toBe(201);
 });

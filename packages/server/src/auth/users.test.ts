@@ -19,13 +19,17 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
-async function userWith(name: string, grants: object[]): Promise<Record<string, string>> {
+async function userWith(
+  name: string,
+  grants: object[],
+  client?: 'program',
+): Promise<Record<string, string>> {
   const made = await server.send('POST', '/api/admin/users', {
     json: { name, grants },
     headers: admin,
   });
   expect(made.status, made.text).toBe(201);
-  const json = { user: name, password: made.json.password as string };
+  const json = { user: name, password: made.json.password as string, client };
   const { token } = (await server.send('POST', '/auth/login', { json })).json;
   return { authorization: `Bearer ${token}` };
 }
@@ -166,7 +170,7 @@ test('users are not accessible as data', async () => {
 });
 
 test('withdrawing a permission ends cursors, transactions and streams at once', async () => {
-  const headers = await userWith('edith', [{ role: 'editor', namespaces: everywhere }]);
+  const headers = await userWith('edith', [{ role: 'editor', namespaces: everywhere }], 'program');
   await server.aql('RETURN 1');
   const page = await server.send('POST', '/query/aql', {
     json: { query: 'FOR i IN 1..10 RETURN i', options: { batchSize: 1 } },

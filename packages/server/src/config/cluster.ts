@@ -49,6 +49,7 @@ const usedAlone = [
   'manageMs',
   'autoReshard',
   'shardBytesMax',
+  'wholeBytesMax',
   'moveLatencyMs',
   'diskReserveBytes',
   'maxClockOffsetMs',

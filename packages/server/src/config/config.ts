@@ -126,8 +126,12 @@ function fromFile(path: string): Given[] {
       const full = at.join('.');
       const where = (): string => `${source}, ${file.place(at)}`;
       if (isConfigName(full)) out.push({ name: full, value: value as Setting, source, where });
-      else if (isObject(value) && configNames.some((name) => name.startsWith(`${full}.`))) {
-        visit(value, at);
+      // A group whose lines are all commented out is null.
+      else if (
+        (value === null || isObject(value)) &&
+        configNames.some((name) => name.startsWith(`${full}.`))
+      ) {
+        visit(value ?? {}, at);
       } else unknown(`${where()}: key ${full}`, full, configNames);
     }
   };

@@ -130,7 +130,8 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
   'oidc.audience': {
     type: 'text',
     default: '',
-    summary: 'Required value of the `aud` claim in access tokens.',
+    summary:
+      'Required value of the `aud` claim in access tokens, or of `client_id` in those of Amazon Cognito, which have no `aud`.',
   },
   'oidc.nameClaim': {
     type: 'text',
@@ -253,6 +254,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 100,
     max: 86_400_000,
     summary: 'Time allowed for a client to send a request, or to read one chunk of a response.',
+  },
+  'limits.connectionIdleMs': {
+    type: 'duration',
+    default: 65_000,
+    min: 1000,
+    max: 86_400_000,
+    summary:
+      'Time after which an HTTP connection without requests is closed. Behind a load balancer, it must exceed the time for which that keeps its connections.',
   },
   'limits.connectionsMax': {
     type: 'integer',
@@ -661,7 +670,7 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     default: 'growth',
     choices: ['off', 'growth', 'all'],
     summary:
-      'Which suggestions of `themisdb rebalance-status` the manager follows without an operator. `growth` splits shards that are too large, and splits large or hot shards to make use of added nodes. `all` includes the other splits and merges. In a cluster with certificates, `growth` only makes suggestions.',
+      'Which suggestions of `themisdb rebalance-status` the manager follows without an operator. `growth` divides tables and splits shards that are too large, and splits large or hot shards to make use of added nodes. `all` includes the other splits and merges. In a cluster with certificates, `growth` only makes suggestions.',
   },
   'cluster.shardBytesMax': {
     type: 'bytes',
@@ -669,6 +678,14 @@ export const configKeys: Readonly<Record<ConfigName, ConfigKey>> = {
     min: 65_536,
     max: 1024 ** 5,
     summary: 'Size on disk, without local indexes, above which a shard is split.',
+  },
+  'cluster.wholeBytesMax': {
+    type: 'bytes',
+    default: 4 * 1024 ** 3,
+    min: 0,
+    max: 1024 ** 5,
+    summary:
+      'Size on disk, without local indexes, that the whole tables may have together. Above it, the largest is divided, or a database moves to another shard. With 0, new tables are divided.',
   },
   'cluster.heartbeatMs': {
     type: 'duration',

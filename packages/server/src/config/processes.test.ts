@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { makeConfig, type ConfigInput } from './config.ts';
-import { planProcesses } from './processes.ts';
+import { availableCores, planProcesses } from './processes.ts';
 
 function sessionsOf(
   flags: ConfigInput['flags'],
@@ -28,4 +28,14 @@ test.each([
   [{ processes: 3, 'memory-bytes': '2GiB' }, 'at least 2560MiB'],
 ])('%j is refused', (flags, hint) => {
   expect(() => sessionsOf(flags)).toThrow(hint);
+});
+
+test.each<[Record<string, string>, number]>([
+  [{}, 16],
+  [{ 'cpu.max': 'max 100000\n' }, 16],
+  [{ 'cpu.max': '250000 100000\n' }, 3],
+  [{ 'cpu/cpu.cfs_quota_us': '-1\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 16],
+  [{ 'cpu/cpu.cfs_quota_us': '200000\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 2],
+])('a container with %j has %i of 16 cores', (files, cores) => {
+  expect(availableCores(16, (name) => files[name] ?? '')).toBe(cores);
 });

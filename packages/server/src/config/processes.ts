@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { themisError } from '@themisdb/protocol';
 import { isRouter } from './cluster.ts';
@@ -22,13 +23,32 @@ interface Machine {
   readonly platform: NodeJS.Platform;
 }
 
+function readGroup(name: string): string {
+  try {
+    return readFileSync(`/sys/fs/cgroup/${name}`, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/** In Node.js 20, `availableParallelism` ignores the CPU quota of a container, in both versions of control groups. */
+export function availableCores(
+  cores: number = availableParallelism(),
+  read: (name: string) => string = readGroup,
+): number {
+  const limit =
+    read('cpu.max') || `${read('cpu/cpu.cfs_quota_us')} ${read('cpu/cpu.cfs_period_us')}`;
+  const [quota = 0, period = 0] = limit.split(/\s+/).map(Number);
+  return quota > 0 && period > 0 ? Math.min(cores, Math.ceil(quota / period)) : cores;
+}
+
 /**
  * Resolves the setting `processes`. `auto` means one process wherever several cannot run.
  * @throws CONFIG_INVALID
  */
 export function planProcesses(
   config: ServerConfig,
-  machine: Machine = { cores: availableParallelism(), platform: process.platform },
+  machine: Machine = { cores: availableCores(), platform: process.platform },
 ): ProcessPlan {
   const { processes } = config;
   const totalBytes = processMemoryBytes(config.memoryBytes);

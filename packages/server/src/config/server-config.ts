@@ -8,6 +8,7 @@ export interface ServerLimits extends TokenLimits {
   readonly batchItemsMax: number;
   readonly requestTimeoutMs: number;
   readonly receiveTimeoutMs: number;
+  readonly connectionIdleMs: number;
   readonly connectionsMax: number;
   readonly pendingLoginsMax: number;
   readonly streamsMax: number;

@@ -10,7 +10,8 @@ export type Setting = string | number | boolean | readonly string[] | readonly N
  */
 export function readSetting(key: ConfigKey, given: unknown, where: () => string): Setting {
   if (key.type === 'peers') return readPeers(given, where);
-  if (key.word !== undefined && given === key.word) return key.word;
+  if (key.word !== undefined && typeof given === 'string' && given.toLowerCase() === key.word)
+    return key.word;
   const value = convert(key, given);
   if (value !== undefined && isWithin(key, value)) return value;
   throw themisError('CONFIG_INVALID', {
@@ -21,8 +22,9 @@ export function readSetting(key: ConfigKey, given: unknown, where: () => string)
 
 function convert(key: ConfigKey, given: unknown): Setting | undefined {
   switch (key.type) {
-    case 'text':
     case 'choice':
+      return typeof given === 'string' ? given.toLowerCase() : undefined;
+    case 'text':
       return typeof given === 'string' && given !== '' ? given : undefined;
     case 'texts':
       return texts(given);

@@ -60,6 +60,17 @@ test('__proto__ is a name like any other', () => {
   expect(Object.getPrototypeOf(value)).toBe(Object.prototype);
 });
 
+test('reads settings files as people and Windows write them', () => {
+  const defaults = loadConfig({}).config;
+  for (const text of ['', '# port: 1\n', 'limits:\n  # depthMax: 3\n', 'logLevel: INFO'])
+    expect(loadConfig({ file: file(text) }).config).toEqual(defaults);
+  const marked = '\ufeff{"data": "é"}\r\n';
+  const wide = (): Buffer => Buffer.from(marked, 'utf16le');
+  for (const bytes of [marked, wide(), wide().swap16()])
+    for (const ending of ['yaml', 'json'])
+      expect(readStructuredFile(file(bytes, ending)).value).toEqual({ data: 'é' });
+});
+
 const laughs = Array.from(
   { length: 9 },
   (_, i) => `l${i + 1}: &l${i + 1} [${Array(9).fill(`*l${i}`).join(', ')}]`,
@@ -88,8 +99,7 @@ describe('refused', () => {
     ['a rounded number', 'a: 9007199254740993', 'line 1, column 4: the number would be rounded'],
     ['infinity', 'a: .inf', 'line 1, column 4: infinity'],
     ['a lone surrogate', 'a: "\\ud800"', 'line 1, column 4: the text holds a lone surrogate'],
-    ['invalid UTF-8', Uint8Array.from([0x61, 0x3a, 0x20, 0xff]), 'not well-formed UTF-8 at byte 3'],
-    ['nothing', '', 'it must hold an object'],
+    ['invalid UTF-8', Uint8Array.from([0x61, 0x3a, 0x20, 0xff]), 'not well-formed UTF-8'],
     ['a list', '- 1', 'it must hold an object'],
     ['a text', 'port 8080', 'it must hold an object'],
     ['deep lists', '['.repeat(hostileDepth), 'nested more than 32 deep'],

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { isObject, isThemisError, type Value, type ValueObject } from '@themisdb/base';
-import { decodeUtf8, parseJson, themisError } from '@themisdb/protocol';
+import { parseJson, themisError } from '@themisdb/protocol';
 import { parseYaml, placesOf } from './yaml.ts';
 
 /** A file of nested settings, with the position of each. */
@@ -38,11 +38,17 @@ function readText(path: string): string {
     throw invalid(path, `it cannot be read (${code})`, error);
   }
   if (bytes.length > bytesMax) throw invalid(path, `it is larger than ${bytesMax} bytes`);
-  return explained(path, '', () => decodeUtf8(bytes));
+  // Windows PowerShell writes UTF-16 with a byte order mark, which YAML 1.2 allows.
+  const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[bytes.subarray(0, 2).join()];
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch (error) {
+    throw invalid(path, `it is not well-formed ${(encoding ?? 'utf-8').toUpperCase()}`, error);
+  }
 }
 
 function parse(path: string, text: string): Value {
-  if (/\.ya?ml$/i.test(path)) return explained(path, '', () => parseYaml(text));
+  if (/\.ya?ml$/i.test(path)) return explained(path, '', () => parseYaml(text) ?? {});
   const hint = ' (files not named .yaml or .yml are read as JSON)';
   return explained(path, hint, () => parseJson(text));
 }

@@ -20,7 +20,7 @@ export interface NodeData extends DatabaseDeps {
   /** The cluster version; the same object as `env.clusterVersion`. See `FolderVersion`. */
   readonly version: ClusterVersion & {
     require(version: number): Promise<void>;
-    activate(version: number): Promise<void>;
+    activate(version: number | undefined): Promise<void>;
   };
   /** Present in a node that has session processes. */
   readonly mirrors?: Mirrors | undefined;

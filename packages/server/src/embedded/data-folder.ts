@@ -7,8 +7,9 @@ const harmless = /^(\.gitkeep|\.gitignore|\.DS_Store|lost\+found|state|certs)$/;
 /** A folder with all entries of one list is ours. Opening it reports any damage. */
 const signatures = [
   ['log', 'state'],
-  ['log', 'format-version'],
-  ['state', 'format-version'],
+  ['format-version'],
+  ['log', 'version.json'],
+  ['state', 'version.json'],
   ['restore-incomplete'],
 ];
 

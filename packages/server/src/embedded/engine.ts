@@ -1,4 +1,4 @@
-import { hasCode, type Env } from '@themisdb/base';
+import { hasCode, type Disk } from '@themisdb/base';
 import { StateCopy } from '@themisdb/cluster';
 import { LiveQueries, makeDatabase } from '@themisdb/database';
 import type { KvEngine } from '@themisdb/kv';
@@ -16,12 +16,14 @@ import { markWhenCredentialsExist } from '../node/storage/login-marker.ts';
 import { envOf, openData, openReserve, type OpenOptions } from '../node/storage/open.ts';
 import { brokenInvariant, failedInBackground } from '../requests/broken-invariant.ts';
 import { localBackend } from '../sharing/backend.ts';
+import { migrateFolder, withCurrentNames } from '../node/storage/folder-migration.ts';
+import { FolderVersion } from '../node/storage/folder-version.ts';
 import { retentionOf } from '../sharing/folder-options.ts';
 import { FolderOwner } from '../sharing/owner.ts';
 import type { ClosableBackend } from '../sharing/shared-folder.ts';
 import { StatementStatistics } from '../telemetry/statement-statistics.ts';
 import type { Connections } from './connections.ts';
-import { FolderGuard } from './folder-guard.ts';
+import { FolderGuard } from '../env/folder-guard.ts';
 import type { HttpService } from './http.ts';
 import { imageOf } from './image.ts';
 import type { Lifetime } from './lifetime.ts';
@@ -49,12 +51,14 @@ export async function openEngine(
 ): Promise<Engine> {
   const { lifetime, connections } = host;
   const hasFolder = (given.env ?? memory) === undefined;
-  const options = hasFolder ? { ...given, retention: retentionOf(path, given.retention) } : given;
   const guard = hasFolder ? new FolderGuard(path) : undefined;
-  const unguarded = options.env ?? lifetime.adapt(envOf(path, options));
+  const unguarded = given.env ?? lifetime.adapt(envOf(path, given));
   const env = guard?.adapt(unguarded) ?? unguarded;
-  if (hasFolder) await mustNotBeInCluster(path, env);
-  const reserve = await openReserve(env, options);
+  const version = hasFolder ? await FolderVersion.open(env.disk) : undefined;
+  if (version) await mustNotBeInCluster(path, withCurrentNames(env.disk, version));
+  const reserve = await openReserve(env, given);
+  if (version) await migrateFolder(env, version);
+  const options = hasFolder ? { ...given, retention: retentionOf(path, given.retention) } : given;
   const statements = new StatementStatistics({
     env,
     disk: hasFolder ? env.disk : undefined,
@@ -67,6 +71,7 @@ export async function openEngine(
     onFinish: statements.record,
     env,
     reserve,
+    version,
     pinsFolder: hasFolder,
     openEngine: memory && (async () => memory),
   });
@@ -177,7 +182,7 @@ export async function openEngine(
 }
 
 /** A member cannot serve without its peers, and a guest that took its folder over would keep it from starting again. */
-async function mustNotBeInCluster(path: string, { disk }: Env): Promise<void> {
+async function mustNotBeInCluster(path: string, disk: Disk): Promise<void> {
   const { state } = await StateCopy.open(disk);
   if (state === undefined || state.nodes.length <= 1) return;
   throw themisError('CONFIG_INVALID', {

@@ -11,13 +11,14 @@ import type {
   ServerResponse,
 } from 'node:http';
 import type { Socket } from 'node:net';
-import { pipeline, Readable, type Duplex } from 'node:stream';
+import { PassThrough, pipeline, Readable, type Duplex } from 'node:stream';
 import type { ReadableStream as NodeStream } from 'node:stream/web';
 import { isThemisError } from '@themisdb/base';
 import { socketPath, themisError } from '@themisdb/protocol';
 import { eventStreamType, problemType } from '../http/transport/media-type.ts';
 import { problemOf, problemText } from '../requests/problem.ts';
 import type { Mount } from './types.ts';
+import { endWithServer, watchServersOf } from './stopping-servers.ts';
 
 /** These concern one connection. */
 const hopByHop = /^(connection|keep-alive|transfer-encoding|te|trailer|upgrade|expect)$/;
@@ -30,6 +31,7 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
     throw themisError('INVALID_FIELD', {
       message: `the path of mount() is ${JSON.stringify(path)}; give one such as "/db", without a slash at its end`,
     });
+  watchServersOf(path);
   const restOf = (url: string): string | undefined =>
     url.startsWith(`${path}/`) ? url.slice(path.length) : undefined;
   const notFound = (): Error =>
@@ -105,6 +107,11 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
       gone.signal,
     );
     response.writeHead(reply.statusCode!, headersOf(reply));
+    if (isLive(reply))
+      reply.once(
+        'close',
+        endWithServer(request.socket, () => response.destroy()),
+      );
     pipeline(reply, response, ignore);
   }
 
@@ -134,7 +141,8 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
         const status = reply.statusCode!;
         const isEmpty = status === 204 || status === 304 || method === 'HEAD';
         if (isEmpty) reply.resume();
-        return new Response(isEmpty ? null : (Readable.toWeb(reply) as ReadableStream), {
+        const source = isLive(reply) && !isEmpty ? untilServerStops(reply) : reply;
+        return new Response(isEmpty ? null : (Readable.toWeb(source) as ReadableStream), {
           status,
           headers: headersOf(reply) as Record<string, string>,
         });
@@ -167,6 +175,19 @@ export function makeMount(path: string, connect: () => Duplex): Mount {
   };
 }
 
+/** The stream ends without an error, which the framework would log. */
+function untilServerStops(reply: IncomingMessage): Readable {
+  const events = new PassThrough();
+  reply.on('error', (error) => events.writableEnded || events.destroy(error)).pipe(events);
+  events.once('close', () => reply.destroy());
+  const forget = endWithServer(undefined, () => {
+    reply.unpipe(events).destroy();
+    events.end();
+  });
+  reply.once('close', forget);
+  return events;
+}
+
 const requestsBySocket = new WeakMap<Socket, Set<() => void>>();
 
 /**
@@ -193,9 +214,11 @@ function tunnel(outgoing: ClientRequest, socket: Duplex, head: Buffer, refuse: (
     const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
     socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`);
     socket.off('close', giveUp);
+    const forget = endWithServer(socket, () => socket.destroy());
     inner.unshift(innerHead);
     socket.unshift(head);
     pipeline(socket, inner, socket, () => {
+      forget();
       inner.destroy();
       socket.destroy();
     });
@@ -210,12 +233,15 @@ function urlOf(request: IncomingMessage & { originalUrl?: string }): string {
   return request.originalUrl ?? request.url!;
 }
 
-function headersOf({ headers }: IncomingMessage): IncomingHttpHeaders {
-  // A middleware that compresses would hold events back.
-  const isLive = headers['content-type'] === eventStreamType;
+function isLive({ headers }: IncomingMessage): boolean {
+  return headers['content-type'] === eventStreamType;
+}
+
+function headersOf(reply: IncomingMessage): IncomingHttpHeaders {
   return {
-    ...without(hopByHop, headers),
-    ...(isLive && { 'cache-control': 'no-store, no-transform' }),
+    ...without(hopByHop, reply.headers),
+    // A middleware that compresses would hold events back.
+    ...(isLive(reply) && { 'cache-control': 'no-store, no-transform' }),
   };
 }
 

@@ -58,6 +58,8 @@ export class CertificateFolder {
   readonly isRevoked = (serial: string): boolean =>
     this.#current.revoked.has(serial) || this.isRevokedByCluster(serial);
   isRevokedByCluster: (serial: string) => boolean = () => false;
+  /** Called when another node refuses a certificate of this one as revoked. */
+  onOwnRevocation: (serial: string) => void = () => undefined;
   /**
    * Called for each certificate that a peer presents; `who` is undefined if the certificate is rejected.
    */

@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { blockBytesOf } from '@themisdb/base';
 import type { DiskSpace } from '@themisdb/protocol';
 import type { ServerConfig } from '../config/server-config.ts';
 
@@ -22,8 +23,8 @@ export async function diskSpaceOf(folder: string): Promise<DiskSpace | undefined
   if (found.blocks === 0) return undefined;
   // Blocks that only root may use count as neither free nor total, as in the percentage of df.
   return {
-    total_bytes: (found.blocks - found.bfree + found.bavail) * found.bsize,
-    free_bytes: found.bavail * found.bsize,
+    total_bytes: (found.blocks - found.bfree + found.bavail) * blockBytesOf(found),
+    free_bytes: found.bavail * blockBytesOf(found),
   };
 }
 

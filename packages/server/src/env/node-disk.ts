@@ -12,6 +12,7 @@ import {
 } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import {
+  blockBytesOf,
   assert,
   assertDiskPath,
   PendingCalls,
@@ -128,8 +129,8 @@ async function openFile(
 }
 
 async function availableBytes(native: string): Promise<number> {
-  const { bavail, bsize } = await statfs(native);
-  return bavail * bsize;
+  const space = await statfs(native);
+  return space.bavail * blockBytesOf(space);
 }
 
 class NodeFile implements DiskFile {

@@ -1,4 +1,4 @@
-import { ThemisError, type Log, type LogLevel } from '@themisdb/base';
+import { escapeControls, ThemisError, type Log, type LogLevel } from '@themisdb/base';
 
 const ranks: Readonly<Record<LogLevel, number>> = { debug: 0, info: 1, warn: 2, error: 3 };
 
@@ -20,7 +20,7 @@ export function makeJsonLog(options: JsonLogOptions = {}): Log {
     write(level, message, fields) {
       if (ranks[level] < ranks[typeof lowest === 'function' ? lowest() : lowest]) return;
       const line = { time: new Date().toISOString(), level, message };
-      write(`${JSON.stringify({ ...fields, ...line }, plain)}\n`);
+      write(`${escapeControls(JSON.stringify({ ...fields, ...line }, plain))}\n`);
     },
   };
 }

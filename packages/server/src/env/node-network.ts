@@ -43,10 +43,12 @@ export interface Sockets {
   /** Emitted once an outgoing socket can be used. */
   readonly connectEvent: 'connect' | 'secureConnect';
   /**
-   * Authenticates the peer node. If it returns undefined, the socket is destroyed. Default: all peers
+   * Authenticates the peer node. If it returns undefined, the socket is refused. Default: all peers
    * are accepted.
    */
   readonly prove?: (socket: Socket) => ProvenNode | undefined;
+  /** Closes the socket of a peer that `prove` has not accepted. */
+  readonly refuse?: (socket: Socket) => void;
 }
 
 /** A network over sockets. Small writes are sent at once (TCP_NODELAY), so callers should batch them. */
@@ -55,7 +57,7 @@ export function networkOver(sockets: Sockets): Network {
     async listen(address, onConnection) {
       const server = sockets.makeServer((socket) => {
         const provenNode = sockets.prove?.(socket);
-        if (sockets.prove !== undefined && provenNode === undefined) return void socket.destroy();
+        if (sockets.prove !== undefined && provenNode === undefined) return sockets.refuse!(socket);
         onConnection(new SocketConnection(socket, provenNode));
       });
       await listening(server, address);
@@ -125,7 +127,9 @@ function connectTo(
     const onConnect = (): void => {
       const provenNode = sockets.prove?.(socket);
       if (sockets.prove !== undefined && provenNode === undefined) {
-        return giveUp(connectionFailed(address, 'it has no certificate of a node of this cluster'));
+        settle();
+        sockets.refuse!(socket);
+        return reject(connectionFailed(address, 'it has no certificate of a node of this cluster'));
       }
       settle();
       resolve(new SocketConnection(socket, provenNode));

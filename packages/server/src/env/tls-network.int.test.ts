@@ -158,3 +158,24 @@ test('new certificates are loaded without a restart, unless they are inconsisten
   );
   expect(watched.current.expiresMs).toBeGreaterThan(Date.now());
 });
+
+test.each(['dials', 'is dialled'])('a revoked node that %s is told so', async (role) => {
+  const [peer, revoked] = [2, 3].map((id) => new CertificateFolder(certificates.node(id), env)) as [
+    CertificateFolder,
+    CertificateFolder,
+  ];
+  folders.push(peer, revoked);
+  peer.isRevokedByCluster = (serial) => serial === revoked.current.serial;
+  const told = new Promise((resolve) => (revoked.onOwnRevocation = resolve));
+  const [dialling, listening] = role === 'dials' ? [revoked, peer] : [peer, revoked];
+  const greet = (connection: NetworkConnection): void => {
+    connection.start({ data: () => undefined, close: () => undefined });
+    connection.write(Buffer.from('hello'));
+  };
+  const listener = await makeTlsNetwork(listening).listen('127.0.0.1:0', greet);
+  await makeTlsNetwork(dialling)
+    .connect(listener.address)
+    .then(greet, () => undefined);
+  expect(await told).toBe(revoked.current.serial);
+  await listener.close();
+});

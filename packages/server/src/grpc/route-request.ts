@@ -8,6 +8,7 @@ import { eventStreamType, jsonType, ndjsonType } from '../http/transport/media-t
 import type { RequestTransport } from '../http/transport/request-transport.ts';
 import type { Call } from './call.ts';
 import { connectionBoundary } from '../env/guard-events.ts';
+import { proxyHeaders } from '../http/transport/host-guard.ts';
 import type { OnLogin } from '../contract/on-login.ts';
 
 export interface RouteOptions {
@@ -109,7 +110,8 @@ class RouteRequest implements RequestTransport {
     const { metadata, peer } = call;
     const { body, transactionId, ifMatch, accept } = options;
     const headers: IncomingHttpHeaders = { host: metadata[':authority'] ?? metadata.host ?? '' };
-    for (const name of passedOn) if (metadata[name] !== undefined) headers[name] = metadata[name];
+    for (const name of [...passedOn, ...proxyHeaders])
+      if (metadata[name] !== undefined) headers[name] = metadata[name];
     if (transactionId) headers['x-themis-transaction'] = transactionId;
     if (ifMatch) headers['if-match'] = `"${ifMatch}"`;
     if (accept) headers.accept = accept;

@@ -101,9 +101,14 @@ import {
 import { openMirrorData } from './processes/open-mirror.ts';
 import { OwnerIds, type SharedIds } from './processes/shared-ids.ts';
 import type { OwnerServices } from './processes/owner-services.ts';
+import { OwnRevocation } from './own-revocation.ts';
 import { prepareRevocation } from './prepare-revocation.ts';
 import { routingTableOf } from './routing-table.ts';
 import { endWhenReplicaFails, exitForFailedReplica } from './storage/failed-replica.ts';
+import { migrateFolder, withCurrentNames } from './storage/folder-migration.ts';
+import { identityMissing } from './storage/missing-files.ts';
+import { untilMajorityIsUpgraded } from './upgraded-majority.ts';
+import { serverRetention } from '../sharing/folder-options.ts';
 import { FolderVersion } from './storage/folder-version.ts';
 import { mustRequireLoginIfMarked } from './storage/login-marker.ts';
 import { envOf, openData, openReserve, type OpenDataOptions } from './storage/open.ts';
@@ -115,6 +120,7 @@ import { nodeHost } from '../postgres/node-host.ts';
 import { keepDroppingOrphanedSchemas } from '../postgres/orphaned-schemas.ts';
 import { monitorHeap } from '../env/heap-monitor.ts';
 import { processMemoryBytes } from '../config/memory.ts';
+import { FolderGuard, lastingIdentityOf } from '../env/folder-guard.ts';
 
 interface NodeServices extends Services {
   readonly growth: Growth;
@@ -142,6 +148,7 @@ interface NodeDeps
     Pick<ShardedNodeDeps, 'copy' | 'external' | 'onReplica' | 'diskGauge'>,
     Pick<NodeOptions, 'connectToPublisher' | 'openBackups' | 'testing'>,
     Pick<Services, 'incidents' | 'logging' | 'tracer'> {
+  readonly guard?: FolderGuard | undefined;
   readonly config: ServerConfig;
   readonly data: NodeData;
   readonly nodes: ClusterNodes;
@@ -182,6 +189,9 @@ export class DatabaseNode {
   /** The number of SQL statements that this node is running for other nodes. */
   #statementsOfPeers = 0;
 
+  readonly #guard: FolderGuard | undefined;
+  readonly #ownRevocation: OwnRevocation | undefined;
+
   private constructor(deps: NodeDeps) {
     const { config, data, nodes } = deps;
     const { env } = data;
@@ -189,6 +199,7 @@ export class DatabaseNode {
     const { leaderWaitMs } = config.cluster;
     this.#data = data;
     this.#watchdog = deps.watchdog;
+    this.#guard = deps.guard;
     this.#sharedIds = deps.sharedIds;
     this.certificates = deps.certificates;
     const shards = deps.shards.leaderships;
@@ -227,7 +238,16 @@ export class DatabaseNode {
       this.#services.live,
     );
     const { access, database } = this.#services;
-    if (this.certificates !== undefined) watchCertificates(this.certificates, this.#services);
+    if (this.certificates !== undefined) {
+      watchCertificates(this.certificates, this.#services);
+      const folder = config.engine === 'memory' ? undefined : config.data;
+      const own = (this.#ownRevocation = new OwnRevocation(folder));
+      this.certificates.onOwnRevocation = (serial) => {
+        own.record(serial);
+        this.#endRevoked();
+      };
+      this.#endRevoked();
+    }
     this.#services.growth.onManaged(() => this.certificates && prepareRevocation(this.#services));
     keepLoginsAlive(this.#services);
     this.#services.recovery.watch(() => {
@@ -276,11 +296,14 @@ export class DatabaseNode {
       processes,
       ...given
     } = options;
-    const { historyMs, changesMs } = settings.store;
     const logging = { level: settings.logLevel };
     const log = given.log ?? makeJsonLog({ level: () => logging.level });
     const opening = { log, ...given, engine: settings.engine };
-    const machine = envOf(settings.data, opening);
+    const hasFolder = settings.engine !== 'memory' && given.env === undefined;
+    const guard =
+      hasFolder && processes?.role !== 'session' ? new FolderGuard(settings.data) : undefined;
+    const unguarded = envOf(settings.data, opening);
+    const machine = guard?.adapt(unguarded) ?? unguarded;
     const reserve = await openReserve(machine, opening);
     const diskGauge =
       givenGauge ??
@@ -311,7 +334,9 @@ export class DatabaseNode {
     const external = externalMetadata(settings);
     // Refuse a mistyped target or a missing secret now, rather than at the first backup.
     if (settings.backup.target !== '') openRepository(settings.backup, { variables: process.env });
-    const copy = settings.engine === 'memory' ? new StateCopy() : await StateCopy.open(env.disk);
+    const folder =
+      settings.engine === 'memory' ? undefined : withCurrentNames(env.disk, clusterVersion);
+    const copy = folder === undefined ? new StateCopy() : await StateCopy.open(folder);
     const certificates = CertificateFolder.of(settings, env);
     const config = withGrownCluster(settings, copy.state, certificates?.current.identity.cluster);
     // The processes of a node talk over sockets in a private folder, and no other node can join them.
@@ -321,7 +346,6 @@ export class DatabaseNode {
     const session = processes?.role === 'session' ? processes : undefined;
     const watchdog = makeWatchdog?.(log);
     const limitsOf = nodeCertificates && nodeLimits(nodeCertificates);
-    const folder = settings.engine === 'memory' ? undefined : env.disk;
     const identity = await ClusterIdentity.open(env, folder, copy.state?.uuid);
     if (session !== undefined) await identity.adopt(session.clusterUuid);
     const world = {
@@ -350,6 +374,10 @@ export class DatabaseNode {
       return shards.shards;
     };
     try {
+      if (clusterVersion.isOutdated && clusterVersion.canRollBack)
+        await untilMajorityIsUpgraded(env, nodes, copy.state);
+      const { openEngine } = opening;
+      await migrateFolder(env, clusterVersion, { hasPeers: nodes.hasOthers, openEngine });
       const lostNodes = new LostNodes(folder, nodes);
       await lostNodes.load();
       await statements.load();
@@ -362,7 +390,7 @@ export class DatabaseNode {
         rootKeys: readEncryptionKeys(config),
         memoryBytes: config.memoryBytes,
         queryLimits: config.query,
-        retention: { historyMs, changesMs },
+        retention: serverRetention(config, given.env === undefined),
         scrub: config.store,
         diskStallMs: config.limits.diskStallMs,
         historyBytesMax: await historyBytesMaxOf(config, given.env === undefined),
@@ -371,15 +399,23 @@ export class DatabaseNode {
         shards: config.cluster.shards === 0 ? undefined : config.cluster.shards,
         connectShards,
         leaderWaitMs,
+        wholeBytesMax: config.cluster.wholeBytesMax,
         onTimeSlice: watchdog?.onTimeSlice,
         onFinish: config.query.statementsMax === 0 ? undefined : statements.record,
-        queryIdPrefix: session && `${session.id}-`,
+        // Session processes could not follow a path that only this process has.
+        pinsFolder: hasFolder && processes === undefined,
+        queryIdPrefix: `${session?.id ?? config.cluster.node}-`,
         mirrors: processes?.role === 'owner' ? processes.mirrors : undefined,
       } satisfies OpenDataOptions;
       const data =
         source === undefined
           ? await openData(config.data, testing?.dataOptions(dataOptions) ?? dataOptions)
           : await openMirrorData(source, dataOptions);
+      const isFounder = nodes.lacksIdentity && nodes.hasOthers && !config.cluster.join;
+      if (isFounder && data.coordinator.catalog().all().length > 0) {
+        await data.close();
+        throw identityMissing();
+      }
       await nodes.bootstrap();
       if (processes !== undefined) await connectProcesses(nodes, processes);
       const ownerRole = processes?.role === 'owner' ? processes : undefined;
@@ -388,6 +424,10 @@ export class DatabaseNode {
       const incidents = new Incidents(data.clock);
       if (reserve !== undefined) await incidents.noteStart(env);
       endWhenReplicaFails(data.shards.values(), env, onReplicaFailed);
+      guard?.watch(env, (failure) => {
+        env.log.write('error', failure.message);
+        onReplicaFailed({ ...data.replica.status(), role: 'failed', failure: failure.message });
+      });
       watchdog?.start();
       const node = new DatabaseNode({
         config,
@@ -410,6 +450,7 @@ export class DatabaseNode {
         incidents,
         lostNodes,
         diskGauge,
+        guard,
         copy,
         external,
         testing,
@@ -534,7 +575,6 @@ export class DatabaseNode {
   /** Lets programs use the data folder with `open()`, for as long as this node trusts everyone on its machine. */
   async shareFolder(): Promise<void> {
     const { config, access, authenticator, database, env } = this.#services;
-    const { historyMs, changesMs } = config.store;
     const fronts = new LocalFronts(config, this, unrestricted);
     const owner = (this.#owner = new FolderOwner(config.data, {
       backend: localBackend(this.database, database.store, {
@@ -544,7 +584,7 @@ export class DatabaseNode {
       }),
       log: env.log,
       options: {
-        retention: { ...defaultRetention, historyMs, changesMs },
+        retention: { ...defaultRetention, ...serverRetention(config, true) },
         rootKeys: config.encryptionKeys || config.encryptionKeysCommand,
       },
       onError: (error) => {
@@ -617,13 +657,15 @@ export class DatabaseNode {
 
   /**
    * Closes connections whose certificates were revoked. If this node's own certificate was revoked, it
-   * can no longer reach its peers, so it stops serving and clients fail over at once.
+   * can no longer reach its peers, so it stops serving and clients fail over at once. A node without peers
+   * keeps serving, and loads its renewed certificate as usual.
    */
   #endRevoked(): void {
     if (this.certificates === undefined) return;
     this.certificates.endInvalid();
     const { isRevoked, current } = this.certificates;
-    if (isRevoked(current.serial))
+    const isListed = isRevoked(current.serial) && this.#cluster.nodes.hasOthers;
+    if (isListed || this.#ownRevocation?.serial === current.serial)
       this.#stopServing('the certificate of this node was revoked; start it again with a new one');
   }
 
@@ -662,6 +704,7 @@ export class DatabaseNode {
     const hasClosed = await this.#finishesWithin(this.database.close(), timeoutMs);
     await this.#sharedIds?.close();
     await this.#cluster.close();
+    this.#guard?.close();
     await this.#watchdog?.stop();
     await this.#services.tracer?.close();
     if (!hasClosed) throw notClosed(timeoutMs);
@@ -886,6 +929,10 @@ function makeServices(
   const { jobs, stateStore, keyChanges } = openJobs(database, cluster, bugs);
   const backups = new BackupService({
     env,
+    folderIdentity: () =>
+      given.guard === undefined || cluster.nodes.hasOthers
+        ? undefined
+        : lastingIdentityOf(config.data),
     openRepository:
       given.openBackups ??
       (config.backup.target === ''

@@ -2,10 +2,12 @@
 import type { Duplex } from 'node:stream';
 import type { Socket } from 'node:net';
 import { ByteWriter } from '@themisdb/base';
-import { sqlError } from '@themisdb/sql';
+import { sqlError, toSqlError } from '@themisdb/sql';
 import type { CopyData, RemoteConnection } from '@themisdb/sql-session';
 import type { Client, ClientConfig } from 'pg';
 import { guardEvents } from '../env/guard-events.ts';
+import { planConnection, type ConnectionPlan, type SessionKind } from './connection-string.ts';
+import { lacksSsl, mayAcceptOtherwise, sslAttemptsOf } from './ssl-modes.ts';
 
 /** Reading pauses while this much waits to be processed. */
 const bufferedBytesMax = 256 * 1024;
@@ -13,28 +15,7 @@ const bufferedBytesMax = 256 * 1024;
 const settings = `SET datestyle = ISO; SET intervalstyle = postgres; SET extra_float_digits = 3; SET timezone = 'UTC'; SET bytea_output = hex;
   SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; SELECT pg_catalog.set_config('search_path', '', false)`;
 
-/** Accepts both of libpq's forms: a URI, and pairs of keyword and value. An error does not quote the text, which may have a password. */
-function connectionUrl(text: string): URL {
-  if (/^postgres(ql)?:\/\//.test(text) && URL.canParse(text)) return new URL(text);
-  const url = new URL('postgres://localhost');
-  const rest = text
-    .slice(0, 10_000)
-    .replace(
-      /\s*(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:[^\s\\]|\\.)*)/gy,
-      (_, keyword: string, written: string) => {
-        const value = written.replace(/^'(.*)'$/s, '$1').replace(/\\(.)/g, '$1');
-        if (keyword === 'dbname') url.pathname = `/${encodeURI(value)}`;
-        else url.searchParams.set(keyword === 'hostaddr' ? 'host' : keyword, value);
-        return '';
-      },
-    );
-  if (rest.trim() === '' && text.trim() !== '') return url;
-  throw sqlError('42601', 'invalid connection string syntax', {
-    hint: 'Use postgres://user:password@host:port/database, or host=… port=… dbname=… user=… password=….',
-  });
-}
-
-function asSqlError(error: unknown, prefix = ''): Error {
+function asSqlError(error: unknown): Error {
   const {
     code = '',
     severity,
@@ -44,7 +25,7 @@ function asSqlError(error: unknown, prefix = ''): Error {
   } = error as Record<string, string | undefined>;
   return sqlError(
     severity === undefined || code.startsWith('XX') ? '08006' : code,
-    prefix + (message || code),
+    message || code,
     { detail, hint },
   );
 }
@@ -58,32 +39,113 @@ export async function connectToPostgres(
   signal: AbortSignal,
   isReplication: boolean = true,
 ): Promise<RemoteConnection> {
-  const url = connectionUrl(connection);
-  if (url.username === '' && !url.searchParams.has('user'))
-    url.searchParams.set('user', process.env['PGUSER'] ?? process.env['USER'] ?? 'postgres');
-  url.searchParams.set('uselibpqcompat', 'true');
+  const plan = planConnection(connection);
+  const { urls, sessionKind } = plan;
+  const kinds = sessionKind === 'prefer-standby' ? (['standby', 'any'] as const) : [sessionKind];
+  const failures: HostFailure[] = [];
+  for (const [kind, url] of kinds.flatMap((each) => urls.map((one) => [each, one] as const))) {
+    const outcome = await connectToHost(url, { ...plan, sessionKind: kind, signal, isReplication });
+    if (outcome instanceof Remote) return outcome;
+    failures.push(outcome);
+    if (outcome.isFinal) break;
+  }
+  const { sqlstate, message: _, ...facts } = toSqlError(asSqlError(failures.at(-1)!.error));
+  // A refused login there says nothing about the caller's login here.
+  throw sqlError(
+    sqlstate.startsWith('28') ? '08006' : sqlstate,
+    [...new Set(failures.map(({ message }) => message))].join('; '),
+    facts,
+  );
+}
+
+interface Attempt extends ConnectionPlan {
+  readonly signal: AbortSignal;
+  readonly isReplication: boolean;
+}
+
+interface HostFailure {
+  readonly error: unknown;
+  readonly message: string;
+  /** As in libpq, no further host is tried after one has refused the login. */
+  readonly isFinal: boolean;
+}
+
+async function connectToHost(url: URL, attempt: Attempt): Promise<Remote | HostFailure> {
+  const errors: unknown[] = [];
+  for (const each of sslAttemptsOf(url))
+    try {
+      return await connectOnce(each, attempt);
+    } catch (error) {
+      attempt.signal.throwIfAborted();
+      errors.push(error);
+      if (!mayAcceptOtherwise(error)) break;
+    }
+  // Like libpq, this gives the reason for each attempt.
+  const [last, first] = errors.toReversed();
+  const earlier = first === undefined || lacksSsl(first) ? '' : `${(first as Error).message}; `;
+  const host = url.searchParams.get('host') ?? url.host;
+  const { severity, code } = last as { severity?: string; code?: string };
+  return {
+    error: last,
+    message: `could not connect to ${host}: ${earlier}${asSqlError(last).message}`,
+    isFinal: severity !== undefined && code !== '57P03',
+  };
+}
+
+async function connectOnce(url: URL, attempt: Attempt): Promise<Remote> {
+  const { signal, isReplication, channelBinding, sessionKind } = attempt;
   const { default: pg } = await import('pg');
-  let remote: Remote | undefined;
+  signal.throwIfAborted();
+  const client = new pg.Client({
+    connectionString: url.href,
+    fallback_application_name: 'themisdb',
+    connectionTimeoutMillis: attempt.timeoutMs,
+    enableChannelBinding: channelBinding !== 'disable',
+    keepAlive: true,
+    keepAliveInitialDelayMillis: 30_000,
+    types: { getTypeParser: () => String },
+    ...(isReplication && { replication: 'database' }),
+  } as ClientConfig);
+  const remote = new Remote(client, signal);
+  if (channelBinding === 'require') requireChannelBinding(client);
   try {
-    signal.throwIfAborted();
-    const client = new pg.Client({
-      connectionString: url.href,
-      fallback_application_name: 'themisdb',
-      connectionTimeoutMillis: 10_000,
-      keepAlive: true,
-      keepAliveInitialDelayMillis: 30_000,
-      types: { getTypeParser: () => String },
-      ...(isReplication && { replication: 'database' }),
-    } as ClientConfig);
-    remote = new Remote(client, signal);
     await client.connect();
     await client.query(settings);
+    if (sessionKind !== 'any') await mustBeOfKind(client, sessionKind);
     return remote;
   } catch (error) {
-    remote?.close();
-    signal.throwIfAborted();
-    throw asSqlError(error, `could not connect to ${url.searchParams.get('host') ?? url.host}: `);
+    remote.close();
+    throw error;
   }
+}
+
+async function mustBeOfKind(client: Client, wanted: SessionKind): Promise<void> {
+  const { rows } = await client.query<{ standby: string; read_only: string }>(
+    "SELECT pg_is_in_recovery() AS standby, current_setting('transaction_read_only') AS read_only",
+  );
+  const kinds = [
+    rows[0]!.standby === 't' ? 'standby' : 'primary',
+    rows[0]!.read_only === 'on' ? 'read-only' : 'read-write',
+  ];
+  if (!kinds.includes(wanted))
+    throw new Error(`the server is ${kinds.join(' and ')}, but target_session_attrs is ${wanted}`);
+}
+
+/** `pg` only prefers channel binding. These listeners run before its own, so no password is sent without it. */
+function requireChannelBinding({ connection }: Client): void {
+  let isBound = false;
+  const must = (holds: boolean): void => {
+    if (!holds) throw new Error('channel binding is required, but the server does not offer it');
+  };
+  connection
+    .on('authenticationCleartextPassword', () => must(false))
+    .on('authenticationMD5Password', () => must(false))
+    .on('authenticationSASL', ({ mechanisms }: { mechanisms: string[] }) =>
+      must(mechanisms.includes('SCRAM-SHA-256-PLUS') && 'getPeerCertificate' in connection.stream),
+    )
+    .on('authenticationSASLFinal', () => (isBound = true))
+    .on('authenticationOk', () => must(isBound))
+    .on('readyForQuery', () => must(isBound));
 }
 
 /** The library throws in its socket handlers for some messages, such as a request for Kerberos. That must fail only the connection. */

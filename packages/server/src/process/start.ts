@@ -5,6 +5,8 @@ import type { ServerConfig } from '../config/server-config.ts';
 import { guardMemory } from '../env/memory-guard.ts';
 import { limitYoungGeneration, tuneGarbageCollector } from '../env/tune-gc.ts';
 import { withGrownCluster } from '../node/cluster/growth.ts';
+import { withCurrentNames } from '../node/storage/folder-migration.ts';
+import { FolderVersion } from '../node/storage/folder-version.ts';
 import { envOf } from '../node/storage/open.ts';
 import { DatabaseNode } from '../node/node.ts';
 import { processesFolder } from '../node/node-options.ts';
@@ -79,6 +81,7 @@ export async function startInThisProcess(
 /** Only its folder knows whether a standalone server has become a member of a cluster. */
 async function asStored(config: ServerConfig, options: StartOptions): Promise<ServerConfig> {
   if (config.engine === 'memory' || isRouter(config)) return config;
-  const { state } = await StateCopy.open(envOf(config.data, options).disk);
+  const { disk } = envOf(config.data, options);
+  const { state } = await StateCopy.open(withCurrentNames(disk, await FolderVersion.open(disk)));
   return withGrownCluster(config, state);
 }

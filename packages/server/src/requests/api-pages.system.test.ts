@@ -53,7 +53,7 @@ async function shell(script: string, files: Record<string, string> = {}): Promis
 
 test('the program of the page on live queries', async () => {
   const output = await shell(
-    `(cd '${root}' && FORCE_COLOR=0 '${process.execPath}' --input-type=module) < live.mjs`,
+    `(cd '${root}/examples' && FORCE_COLOR=0 '${process.execPath}' --input-type=module) < live.mjs`,
     { 'live.mjs': blocks('live-queries', 'js')[0]! },
   );
   expect(output).toBe(blocks('live-queries', 'text')[0]);

@@ -1,6 +1,6 @@
 // The sessions, statement statistics and sizes of the whole cluster, for the HTTP API and for SQL's system views.
 
-import { allNamespaces, denial } from '@themisdb/database';
+import { allNamespaces, denial, type AccessRequest } from '@themisdb/database';
 import {
   themisError,
   type CollectionSize,
@@ -38,21 +38,20 @@ export function monitorOf(request: ClientRequest): Monitor {
       return lent && { namespace: lent.namespace, holder: await beginOnLent(services, lent) };
     },
     async collect(kind) {
-      const { services, principal, namespace } = request;
+      const { services, namespace } = request;
       if (kind === 'sessions') return await sessionsOf(request, forSystemView);
       if (kind === 'locks') {
         const { found, unreachable } = await forSystemView(services, 'locks', { namespace });
         return { locks: found.flat(), unreachable };
       }
-      const observes = (each: string): boolean =>
-        services.isAllowed(principal, { permission: 'server:observe', namespace: each });
+      const sees = (each: string): boolean => observes(request, { namespace: each });
       if (kind === 'counters') {
-        if (!observes(namespace)) return { unreachable: [] };
+        if (!sees(namespace)) return { unreachable: [] };
         const { found, unreachable } = await forSystemView(services, 'counters');
-        return { counters: found.flat().filter((each) => observes(each.namespace)), unreachable };
+        return { counters: found.flat().filter((each) => sees(each.namespace)), unreachable };
       }
       if (kind === 'sizes') {
-        if (!observes(namespace)) return { unreachable: [] };
+        if (!sees(namespace)) return { unreachable: [] };
         const { collections, unreachable } = await sizesOf(request);
         return { sizes: collections, unreachable };
       }
@@ -156,6 +155,23 @@ export function observesAll({ services, principal }: ClientRequest): boolean {
   return services.isAllowed(principal, { permission: 'server:observe', namespace: allNamespaces });
 }
 
+/** Whether the caller may learn of a namespace, or of one of its collections. */
+export function observes(
+  request: ClientRequest,
+  subject: Pick<AccessRequest, 'namespace' | 'collection'>,
+): boolean {
+  const permission = subject.collection === undefined ? 'server:observe' : 'collection:read';
+  return (
+    observesAll(request) ||
+    request.services.isAllowed(request.principal, { ...subject, permission })
+  );
+}
+
+/** The message of a failure in the background can name any namespace, so only their observers get it. */
+export function problemFor(request: ClientRequest, message: string): string {
+  return observesAll(request) ? message : 'an observer of all namespaces can see the cause';
+}
+
 export async function sizesOf(request: ClientRequest): Promise<SizesBody> {
   const { services, principal } = request;
   const leaders = [...services.cluster.shards];
@@ -169,10 +185,8 @@ export async function sizesOf(request: ClientRequest): Promise<SizesBody> {
     for (const shard of report.shards)
       if (report.itemized.includes(shard.shard_id) || !shards.has(shard.shard_id))
         shards.set(shard.shard_id, shard);
-  const seesAll = observesAll(request);
   const isVisible = ({ namespace, name }: CollectionSize): boolean =>
-    seesAll ||
-    services.isAllowed(principal, { permission: 'collection:read', namespace, collection: name });
+    observes(request, { namespace, collection: name });
   const isConcealed = ({ namespace, name: collection }: CollectionSize): boolean => {
     const { store, privileges } = services.database;
     const table = store.catalog().find(namespace, collection);

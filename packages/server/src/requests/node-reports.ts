@@ -206,7 +206,8 @@ const reports: {
     live
       .costliest(namespace, 100)
       .map((query) => ({ node: cluster.nodes.ownerId, ...query.describe() })),
-  queries: ({ database }, { namespace }) => runningQueriesIn(database, namespace),
+  queries: ({ database, cluster }, { namespace }) =>
+    runningQueriesIn(database, namespace).map((each) => ({ ...each, node: cluster.nodes.ownerId })),
   killQuery({ database: { queries } }, { namespace, query: id }) {
     const found = queries.running().find((query) => query.id === id);
     if (found?.namespace === namespace) queries.kill(found.id);
@@ -346,7 +347,7 @@ export async function fromOwnProcesses<Name extends keyof Reports>(
   return responses.filter((response) => response !== undefined) as Reports[Name][];
 }
 
-/** Gathers the rows of a system view. Only another node can be missing from them, never a process of this one. */
+/** Gathers a list, such as the rows of a system view. Only another node can be missing from them, never a process of this one. */
 export async function forSystemView<Name extends keyof Reports>(
   services: Services,
   report: Name,

@@ -154,7 +154,7 @@ export async function audited<Result>(
   // Anonymous callers cannot change anything, and their attempts must not fill the disk.
   if (principal.type === 'anonymous') return run();
   const facts = factsOf(request);
-  await request.wait(
+  const entries = await request.wait(
     Promise.all(
       changes.map((change) => audit.record(event, { ...facts, ...(change && { change }) })),
     ),
@@ -165,7 +165,7 @@ export async function audited<Result>(
     return await run();
   } catch (error) {
     const code = isThemisError(error) ? error.code : 'INTERNAL';
-    await audit.record('REQUEST_FAILED', { request_id: requestId, code });
+    await audit.record('REQUEST_FAILED', { request_id: requestId, code, entries });
     throw error;
   }
 }

@@ -12,6 +12,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
 import { defaultRetention, type Retention as ShardRetention } from '@themisdb/storage';
+import type { ServerConfig } from '../config/server-config.ts';
 import { readOwnerFile, type PublishedOptions } from './owner-file.ts';
 
 type Retention = Partial<Omit<ShardRetention, 'historyBytesMax'>>;
@@ -35,10 +36,10 @@ export function retentionOf(folder: string, given: Retention = {}): Retention {
   try {
     kept = Object.entries(JSON.parse(readFileSync(path, 'utf8')) as PublishedOptions);
   } catch (cause) {
-    // Opening the engine explains a folder that cannot be read.
-    if (cause instanceof SyntaxError)
+    const { code = 'its content is damaged' } = cause as NodeJS.ErrnoException;
+    if (code !== 'ENOENT')
       throw themisError('DATA_CORRUPT', {
-        message: `${path} is damaged; remove it, and give open() the option retention again`,
+        message: `${path} cannot be read (${code}); mend that, or remove the file and set the retention again`,
         cause,
       });
   }
@@ -47,6 +48,17 @@ export function retentionOf(folder: string, given: Retention = {}): Retention {
     ...defaultRetention,
     ...Object.fromEntries(all.map(([key, text]) => [key, Number(text)])),
   };
+}
+
+/** Returns the retention in a server's settings. One that has its default does not shorten what the folder has kept. */
+export function serverRetention(
+  { data, engine, store }: ServerConfig,
+  hasFolder: boolean,
+): Retention {
+  const kept = hasFolder && engine !== 'memory' ? retentionOf(data) : {};
+  const chosen = (key: 'historyMs' | 'changesMs'): number =>
+    store[key] === defaultRetention[key] ? Math.max(store[key], kept[key] ?? 0) : store[key];
+  return { historyMs: chosen('historyMs'), changesMs: chosen('changesMs') };
 }
 
 /** Only the holder of the folder's lock may call this. It never throws, because a full disk must not prevent the start. */

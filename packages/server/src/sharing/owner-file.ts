@@ -1,8 +1,9 @@
 // The file `owner` in a data folder tells other processes how to reach the folder's owner. Only the holder of the folder's lock
 // writes it. It stays behind after a crash, so it proves nothing: a reader connects, and otherwise tries to get the lock.
-import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { themisError, version } from '@themisdb/protocol';
+import { identityOf } from '../env/folder-guard.ts';
 
 const name = 'owner';
 
@@ -26,12 +27,6 @@ export interface Invitation {
   readonly address: string;
   readonly guestSecret: string;
   readonly ownerSecret: string;
-}
-
-/** Tells a folder from a later one with the same path. Undefined if it does not exist. */
-export function identityOf(folder: string): string | undefined {
-  const stats = statSync(folder, { bigint: true, throwIfNoEntry: false });
-  return stats && `${stats.dev}:${stats.ino}`;
 }
 
 /** @throws CONFIG_INVALID if the folder belongs to another user. */

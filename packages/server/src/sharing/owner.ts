@@ -9,15 +9,10 @@ import { nodeTimers } from '../env/node-timers.ts';
 import { isSecret } from '../contract/local-clients.ts';
 import { keepRetention, publishedOptions, type FolderOptions } from './folder-options.ts';
 import { serveGuest, type GuestHost } from './guest-session.ts';
-import {
-  identityOf,
-  readOwnerFile,
-  removeOwnerFile,
-  writeOwnerFile,
-  type Invitation,
-} from './owner-file.ts';
+import { readOwnerFile, removeOwnerFile, writeOwnerFile, type Invitation } from './owner-file.ts';
 import { leaveMsMax, readLine, type Greeting } from './protocol.ts';
 import { within } from './within.ts';
+import { identityOf } from '../env/folder-guard.ts';
 
 /** macOS allows 104 bytes, and Linux 108. */
 const addressBytesMax = 100;

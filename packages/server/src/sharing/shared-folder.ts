@@ -24,8 +24,9 @@ import { nodeClock } from '../env/node-clock.ts';
 import { nodeTimers } from '../env/node-timers.ts';
 import { onlyReads, queryModifies, type Backend, type Operations } from './backend.ts';
 import { lostTransaction, OwnerConnection, OwnerLost, unknownOutcome } from './owner-connection.ts';
-import { identityOf, readOwnerFile, type OwnerFile, type PublishedOptions } from './owner-file.ts';
+import { readOwnerFile, type OwnerFile, type PublishedOptions } from './owner-file.ts';
 import { PostgresRelay } from './postgres-relay.ts';
+import { identityOf } from '../env/folder-guard.ts';
 
 export interface ClosableBackend extends Backend {
   close(): Promise<void>;

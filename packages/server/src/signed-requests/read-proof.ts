@@ -31,8 +31,17 @@ const memberChange = z.union([
 ]);
 const newShard = z.object({ shard_id: shardId.optional(), empty: z.boolean().optional() });
 const moves = z
-  .object({ from: shardId, to: shardId, first: token, last: token, dry_run: z.literal(false) })
+  .object({
+    from: shardId,
+    to: shardId,
+    first: token,
+    last: token,
+    namespace: z.string(),
+    shard_key: z.string(),
+    dry_run: z.literal(false),
+  })
   .partial();
+const tables = z.object({ namespace: z.string() });
 
 const verbs = new Map<string, 'rebalance' | 'split' | 'merge'>([
   ['/api/admin/rebalance', 'rebalance'],
@@ -94,6 +103,8 @@ export function verifySerializedRequest(proof: string, trust: Trust): SignedOper
       type: 'place',
       range: rangeOfSubject(policyOf(parsed(placementRequest, body)).subject),
     };
+  for (const type of ['divide', 'gather'] as const)
+    if (path === `/api/v1/reshard/${type}`) return { id, type, ...parsed(tables, body) };
   const verb = verbs.get(path);
   if (verb === undefined) throw unsupportedRequest();
   return { id, ...reshardingOf(verb, parsed(moves, body)) };
@@ -138,7 +149,9 @@ function unsupportedRequest(): Error {
  */
 export function reshardingOf(
   verb: 'rebalance' | 'split' | 'merge',
-  body: Partial<Record<'from' | 'to' | 'first' | 'last', string | undefined>>,
+  body: Partial<
+    Record<'from' | 'to' | 'first' | 'last' | 'namespace' | 'shard_key', string | undefined>
+  >,
 ): Resharding {
   const { from, to, first = '0', last = 'f' } = body;
   if (verb !== 'rebalance')
@@ -147,6 +160,21 @@ export function reshardingOf(
       from: shardOf(from ?? ''),
       to: to === undefined ? undefined : shardOf(to),
     };
+  const name = body.namespace ?? body.shard_key;
+  if (name !== undefined) {
+    const others = [from, body.first, body.last, body.namespace && body.shard_key];
+    if (to === undefined || others.some((each) => each !== undefined))
+      throw themisError('MOVE_REFUSED', {
+        message: 'a tenant moves by its name: give either namespace or shard_key, and to',
+      });
+    const type = body.namespace === undefined ? 'shard_key' : 'namespace';
+    return {
+      type: 'move',
+      from: undefined,
+      to: shardOf(to),
+      range: rangeOfSubject({ type, name }),
+    };
+  }
   if ((from ?? to ?? body.first ?? body.last) === undefined) return { type: 'rebalance' };
   if (from === undefined || to === undefined)
     throw themisError('MOVE_REFUSED', {

@@ -31,9 +31,9 @@ const send = (request: TestRequest, to = path): Promise<TestResponse> =>
   cluster.nodes[0]!.send('POST', to, request);
 
 test('a request that is unsigned, changed, expired or signed with the wrong key is not executed', async () => {
-  const json = { serial_number: 'AA' };
+  const json = { serial_number: 'AA'.repeat(16) };
   const good = sign(admin, path, json);
-  const other = sign(admin, path, { serial_number: 'BB' });
+  const other = sign(admin, path, { serial_number: 'BB'.repeat(16) });
   const withHeader = (name: string, value: string, from = good): TestRequest => ({
     ...from,
     headers: { ...from.headers, [name]: value },
@@ -107,7 +107,12 @@ test('a view-only operator sees no data, even through a browser', async () => {
 
 test('a signed request is executed once, across nodes and restarts', async () => {
   // The clock of this operator is a minute ahead.
-  const request = sign(admin, path, { serial_number: 'CC' }, { nowMs: Date.now() + 60_000 });
+  const request = sign(
+    admin,
+    path,
+    { serial_number: 'CC'.repeat(16) },
+    { nowMs: Date.now() + 60_000 },
+  );
   const responses = await Promise.all(
     cluster.nodes.map((node) => node.send('POST', path, request)),
   );

@@ -192,6 +192,6 @@ export function signatureOf({
   };
 }
 
-function planOf({ id, moves, order }: Job): string {
-  return JSON.stringify({ id, moves, order });
+function planOf({ id, moves, order, tables }: Job): string {
+  return JSON.stringify({ id, moves, order, tables });
 }

@@ -46,7 +46,7 @@ export function watchSizes(
         size[field],
       ]);
   const byIndex =
-    (field: Exclude<keyof IndexSize, 'name'>): Reader =>
+    (field: Exclude<keyof IndexSize, 'name' | 'sql_name'>): Reader =>
     () =>
       largest().flatMap(({ namespace, name, indexes }) =>
         indexes.map((index): [string[], string[], number] => [

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { QueryAdvice, StatementBody } from '@themisdb/protocol';
 import { hasIndexOn, isWorthwhile } from '@themisdb/planner';
-import type { Catalog } from '@themisdb/catalog';
+import { findNamed, type Catalog } from '@themisdb/catalog';
 import { z } from 'zod';
 
 const sums = [
@@ -99,6 +99,8 @@ export function bucketOf(ms: number): number {
 }
 
 function percentileMs({ histogram, calls, maxMs }: StatementTotals, fraction: number): number {
+  // The slowest call is known exactly.
+  if (fraction * calls > calls - 1) return maxMs;
   let seen = 0;
   // Integer keys are listed in ascending order.
   for (const [bucket, count] of Object.entries(histogram)) {
@@ -143,7 +145,7 @@ export function roundMs(ms: number): number {
 export function statementBody(totals: StatementTotals, catalog: Catalog): StatementBody {
   const { namespace, statement, calls, rowsRead, rowsDiscarded } = totals;
   const isOpen = ({ type, collection: name, fields }: QueryAdvice): boolean => {
-    const collection = catalog.find(namespace, name);
+    const collection = findNamed(name, (each) => catalog.find(namespace, each));
     return collection !== undefined && (type !== 'create-index' || !hasIndexOn(collection, fields));
   };
   return {

@@ -1,6 +1,7 @@
 import type { UnusedIndex } from '@themisdb/protocol';
-import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, type IndexInfo } from '@themisdb/catalog';
 import { shownField } from '@themisdb/planner';
+import { sqlIndexNameOf } from '@themisdb/storage';
 import type { StatementTotals } from './statement-totals.ts';
 
 /**
@@ -12,7 +13,8 @@ export function unusedIndexes(
   statements: readonly StatementTotals[],
 ): UnusedIndex[] {
   return collections.flatMap((collection) => {
-    const { namespace, name } = collection;
+    const { namespace } = collection;
+    const name = shownNameOf(collection);
     const candidates = collection.indexes.filter((index) => isOptional(index, collection));
     if (candidates.length === 0) return [];
     const relevant = statements.filter(
@@ -21,15 +23,15 @@ export function unusedIndexes(
     );
     // A plan that was too long to be kept completely ends with an ellipsis.
     return candidates
-      .filter(
-        (index) => !relevant.some(({ plan }) => plan.includes(index.name) || plan.endsWith('…')),
-      )
       .map((index) => ({
         namespace,
         collection: name,
-        index: index.name,
+        index: sqlIndexNameOf(collection, index.name),
         fields: index.fields.map((field) => shownField(field, collection)),
-      }));
+      }))
+      .filter(
+        ({ index }) => !relevant.some(({ plan }) => plan.includes(index) || plan.endsWith('…')),
+      );
   });
 }
 

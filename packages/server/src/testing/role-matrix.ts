@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { routes } from '../http/routes/index.ts';
-import type { TestClient } from './test-server.ts';
+import type { TestClient, TestResponse } from './test-server.ts';
 
 /** The permissions of each role, duplicated on purpose so that an accidental change fails a test. */
 const viewer = ['entity:read', 'query:run', 'collection:read', 'transaction:use', 'changes:read'];
@@ -28,6 +28,21 @@ export async function addUsersOfRoles(server: TestClient): Promise<void> {
   };
   expect((await add('root', 'admin', '*')).status).toBe(201);
   for (const role of builtInRoles) expect((await add(role, role, 'own')).status).toBe(201);
+}
+
+/** Sends a request, such as `GET /collections`, as a user who has the password of `addUsersOfRoles`. */
+export function sendAs(
+  server: TestClient,
+  { user, namespace }: { readonly user: string; readonly namespace: string },
+  route: string,
+  json?: object,
+): Promise<TestResponse> {
+  const [method, path] = route.split(' ') as [string, string];
+  const authorization = `Basic ${btoa(`${user}:correct horse`)}`;
+  return server.send(method, path, {
+    json,
+    headers: { authorization, 'x-themis-namespace': namespace },
+  });
 }
 
 /** Calls every route as the user with this role, both in its own namespace and in another. */

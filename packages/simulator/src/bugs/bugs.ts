@@ -1,6 +1,8 @@
 import { bug, only, type PlantedBug } from './planted-bug.ts';
 import { sessionBugs } from './session-bugs.ts';
 import { programBugs } from './program-bugs.ts';
+import { replicaBugs } from './replica-bugs.ts';
+import { wholeTableBugs } from './whole-table-bugs.ts';
 import { shardBugs } from './shard-bugs.ts';
 import { sqlBugs } from './sql-bugs.ts';
 import { copyBugs } from './copy-bugs.ts';
@@ -586,6 +588,8 @@ const groupBugs: readonly PlantedBug[] = [
 export const plantedBugs: readonly PlantedBug[] = [
   ...groupBugs,
   ...shardBugs,
+  ...replicaBugs,
+  ...wholeTableBugs,
   ...sqlBugs,
   ...sessionBugs,
   ...copyBugs,

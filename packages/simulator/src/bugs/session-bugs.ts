@@ -41,8 +41,8 @@ export const sessionBugs: readonly PlantedBug[] = [
   ]),
   sqlBug(cursors, 'an open cursor sees later statements of its transaction', [
     runner,
-    'materializing = this.materializeCursors()',
-    'materializing = undefined',
+    'undefined : this.materializeCursors()',
+    'undefined : undefined',
   ]),
   sqlBug(cursors, 'a statement sends rows before its snapshot is fixed', [
     runner,

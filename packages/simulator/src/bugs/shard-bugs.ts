@@ -73,7 +73,7 @@ export const shardBugs: readonly PlantedBug[] = [
   },
   shardBug(oldLeaders, 'a deposed leader reports its stale state as the latest', [
     leaderShard,
-    'return this.#confirmed(() => this.#participant.latest());',
+    'return this.#confirmed(() => this.#participant.latest(), proof);',
     'return this.#participant.latest();',
   ]),
   {

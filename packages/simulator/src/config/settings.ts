@@ -90,6 +90,8 @@ const described = {
     'SQL sessions whose functions and triggers stage their writes, beside writers of single rows',
   sqlBookings: 'SQL sessions that book periods under an exclusion constraint',
   sqlMigrations: 'SQL sessions that change the tables of the other SQL sessions',
+  sqlPlacements: 'SQL sessions that divide those tables and make them whole, if they begin whole',
+  wholeTables: '1 if the tables of the SQL sessions begin whole',
   slowSlicePercent: 'time slices of queries that run out, on complete servers',
 } as const;
 
@@ -119,6 +121,7 @@ export const canBeOff: readonly SettingName[] = [
   'migrations',
   'registers',
   'slowSlicePercent',
+  'wholeTables',
   ...settingNames.filter((name) => name.startsWith('sql')),
 ];
 
@@ -212,6 +215,8 @@ export function drawSettings(
     sqlPayrolls: Math.round(sometimes(0.25, 2, 3)),
     sqlBookings: Math.round(sometimes(0.25, 2, 3)),
     processes: 0,
+    wholeTables: prng.chance(0.6) ? 1 : 0,
+    sqlPlacements: prng.chance(0.6) ? 1 : 0,
   };
   const settings = { ...drawn, ...fixed };
   return hasWork(settings) ? settings : { ...settings, registers: 1 };

@@ -35,6 +35,7 @@ export class ServerRun {
       seed,
       nodes: Math.max(3, nodes),
       shards,
+      hasWholeTables: settings.wholeTables > 0,
       latencyMs: [0.05, Math.min(10, 2 * delayMs)],
       engineMs: Math.min(5, engineMs),
       replicaOptions: { limits: { transactionWritesMax } },

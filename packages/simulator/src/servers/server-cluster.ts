@@ -24,6 +24,8 @@ export interface ServerClusterOptions {
   readonly syncMs?: number;
   /** The longest duration of an engine write. Default 0. */
   readonly engineMs?: number;
+  /** Whether SQL tables are whole, as by default. Otherwise they are divided, so that their rows meet several shards. */
+  readonly hasWholeTables?: boolean;
   /** Further server settings. */
   readonly settings?: ConfigInput['flags'];
   readonly replicaOptions?: NodeOptions['replicaOptions'];
@@ -139,7 +141,7 @@ export class ServerCluster {
 
   /** Starts a server with these settings in addition to those of the cluster. */
   addServer(own: ConfigInput['flags'], role?: SimServerDeps['role']): SimServer {
-    const { settings, syncMs = 0, engineMs = 0 } = this.#options;
+    const { settings, syncMs = 0, engineMs = 0, hasWholeTables = false } = this.#options;
     const { scheduler: world, trace, network, violations } = this;
     const id = this.servers.length + 1;
     const prng = this.prng.fork();
@@ -156,7 +158,7 @@ export class ServerCluster {
           this.note(`n${id} ${message} ${JSON.stringify(fields, textOfBigInt)}`);
       },
     });
-    const all = { ...settings, ...own };
+    const all = { ...(!hasWholeTables && { 'cluster.wholeBytesMax': 0 }), ...settings, ...own };
     const server = new SimServer({
       ...this.#options.machine,
       id,

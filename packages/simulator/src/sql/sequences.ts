@@ -3,7 +3,8 @@ import type { SqlClient, SqlWorkload } from './client.ts';
 const insert = 'INSERT INTO tickets (n) SELECT generate_series(1, $1::int)';
 
 /**
- * Draws from two sequences while they are altered. `numbers` is never reset, and must not return a value twice.
+ * Draws from two sequences while they are altered. `numbers` is never reset, and must not return a value twice, or one below
+ * those of the statements that have ended.
  * The key of `tickets` restarts when that table is emptied, so a repeated value shows as a unique violation.
  */
 export class Sequences implements SqlWorkload {
@@ -11,6 +12,7 @@ export class Sequences implements SqlWorkload {
   readonly schema =
     'CREATE SEQUENCE IF NOT EXISTS numbers; CREATE TABLE tickets (id serial PRIMARY KEY, n int)';
   readonly #drawn = new Set<string>();
+  #highest = 0;
 
   async operate(client: SqlClient): Promise<void> {
     const { prng, cluster } = client;
@@ -44,6 +46,7 @@ export class Sequences implements SqlWorkload {
   }
 
   async #draw(client: SqlClient): Promise<void> {
+    const floor = this.#highest;
     const { rows } = await client.sql(
       "SELECT nextval('numbers') FROM generate_series(1, $1::int)",
       client.prng.between(1, 20),
@@ -54,7 +57,13 @@ export class Sequences implements SqlWorkload {
         'a sequence returns each value once',
         () => value,
       );
+      client.cluster.violations.check(
+        Number(value) > floor,
+        'the values of a sequence rise',
+        () => `${value} after ${floor}`,
+      );
       this.#drawn.add(value);
+      this.#highest = Math.max(this.#highest, Number(value));
     }
   }
 }

@@ -9,6 +9,7 @@ import { Migrations } from './migrations.ts';
 import { Payroll } from './payroll.ts';
 import { Queue } from './queue.ts';
 import { Sequences } from './sequences.ts';
+import { changePlacement } from './placements.ts';
 
 const settleMsMax = 60_000;
 
@@ -64,6 +65,15 @@ export class SqlClients {
       loops.push(
         this.#repeat(client, 5 * thinkMs, isRunning, () =>
           migrations.migrate(client.prng.pick(this.#tables)),
+        ),
+      );
+    }
+    const { sqlPlacements, wholeTables } = this.#settings;
+    for (let n = 0; n < sqlPlacements * wholeTables && this.#tables.length > 0; n++) {
+      const client = newClient();
+      loops.push(
+        this.#repeat(client, 20 * thinkMs, isRunning, () =>
+          changePlacement(client, client.prng.pick(this.#tables)),
         ),
       );
     }

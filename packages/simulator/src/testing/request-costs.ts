@@ -360,7 +360,9 @@ export function describeRequestCosts({ nodes, shards, stopped = [] }: Layout): v
     if (isWhole && shards < 100)
       test('an import is one log entry on each shard, and one for its idempotency key', async () => {
         const rows = 100;
-        await expectCost({ calls: 2 * shards + 3, entries: shards + 1, checks: 1, syncs: 2 }, (n) =>
+        // A follower on the node checks its leader, and then serves the reads of that shard.
+        const cost = { calls: 2 * shards + 3, entries: shards + 1, checks: shards + 1, syncs: 2 };
+        await expectCost(cost, (n) =>
           client.collection('notes').import(`{"n":${n}}\n`.repeat(rows)),
         );
       });

@@ -98,7 +98,7 @@ test('COPY collects the points of each series, and names the line of a refused o
       line(2, '1', 'x', '\\N'),
       line(1, '2', '\\N', 'x'),
       line(1, '3', 'x', '\\N'),
-      line(2, '4', 'x', '\\N'),
+      line(4, '4', 'x', '\\N'),
     ];
     const copy = 'COPY cpu (a, time, value, b) FROM STDIN';
     for (const [bad, sqlstate] of [
@@ -106,24 +106,27 @@ test('COPY collects the points of each series, and names the line of a refused o
       [line(3, 'NaN', 'x', '\\N'), '22000'],
       [line(3, '1', 'x', '\\N').replace('Z', '5Z'), '22000'],
       [line(3, 'one', 'x', '\\N'), '22P02'],
+      [line(2, '9', 'x', '\\N'), '23505'],
     ] as const) {
-      expect(await sql.query(copy, [...good, bad, ...good])).toBe(`ERROR ${sqlstate}`);
+      expect(await sql.query(copy, [...good, bad, line(5, '5', 'x', 'y')])).toBe(
+        `ERROR ${sqlstate}`,
+      );
       expect(sql.lastContext).toMatch(/^COPY cpu, line 5/);
     }
     expect(await sql.query(copy, good)).toBe('COPY 4');
     expect(
       await sql.must("SELECT string_agg(concat(tags, value), '' ORDER BY value) FROM cpu"),
-    ).toBe('{"b": "x"}2{"a": "x"}3{"a": "x"}4');
+    ).toBe('{"a": "x"}1{"b": "x"}2{"a": "x"}3{"a": "x"}4');
   }));
 
-test('the last line for a point wins, however its tags are written', () =>
+test('a second line for a point is refused, however its tags are written', () =>
   withDatabase({}, async ({ open }) => {
     const sql = new TestConnection(open);
     await sql.must('CREATE TABLE cpu () USING timeseries');
-    const tags = ['{"a":1,"b":2}', '{"b": 2, "a": 1, "c": null}', '{"a":1,"b":2}'];
+    const tags = ['{"a":1,"b":2}', '{"b": 2, "a": 1, "c": null}'];
     const lines = tags.map((text, value) => `2021-01-01\t${value}\t${text}\n`);
-    await sql.must('COPY cpu (time, value, tags) FROM STDIN', lines);
-    expect(await sql.must('SELECT value FROM cpu')).toBe('2');
+    expect(await sql.query('COPY cpu (time, value, tags) FROM STDIN', lines)).toBe('ERROR 23505');
+    expect(await sql.must('SELECT count(*) FROM cpu')).toBe('0');
   }));
 
 test('COPY needs the privilege INSERT on the columns that it lists', () =>

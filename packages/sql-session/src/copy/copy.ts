@@ -1,3 +1,4 @@
+import { copiedAttribute } from './copied-attribute.ts';
 // COPY TO STDOUT runs as a SELECT. For COPY FROM STDIN, see copy-from.ts.
 
 import { type CollectionInfo, sqlSchemaOf } from '@themisdb/catalog';
@@ -107,7 +108,7 @@ export async function copy(
             return {
               name,
               attribute: name,
-              type: types.text,
+              type: collection.model === 'timeseries' ? types.text : copiedAttribute,
               typmod: -1,
               isNotNull: false,
               isProperty: true,

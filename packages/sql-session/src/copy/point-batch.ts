@@ -23,7 +23,7 @@ export class PointBatch {
   readonly #timeAt: number;
   readonly #valueAt: number;
   readonly #parser: PointParser;
-  /** By their tags. Several texts can stand for the same tags, and the later of two points with one time must win. */
+  /** By their tags. Several texts can stand for the same tags, whose points must not share a time either. */
   readonly #series = new Map<string, CopiedSeries>();
   readonly #byTexts = new Map<string, CopiedSeries>();
   #points = 0;

@@ -5,6 +5,8 @@ import { isArray, type Value } from '@themisdb/base';
 import type { CollectionChange } from '@themisdb/database';
 import { sqlColumnType } from '@themisdb/models';
 import {
+  findNamed,
+  shownNameOf,
   sqlNameOf,
   sqlSchemaOf,
   type Catalog,
@@ -83,7 +85,7 @@ function alterColumn(
   const { name, notNull, unique, default: preset } = change;
   if (old === undefined)
     throw themisError('UNKNOWN_COLUMN', {
-      message: `${table.name} has no column ${JSON.stringify(name)}`,
+      message: `${shownNameOf(table)} has no column ${JSON.stringify(name)}`,
     });
   if (unique === false) throw refusal(table, 'unique: false', 'use ALTER TABLE … DROP CONSTRAINT');
   const isRetyped = [change.type, change.precision, change.scale].some(
@@ -126,7 +128,9 @@ function addForeignKey(
 ): string {
   if (includesShardKey)
     throw refusal(table, 'includesShardKey', 'name both columns in ALTER TABLE … ADD FOREIGN KEY');
-  const target = catalog.find(table.namespace, references.collection) ?? {
+  const target = findNamed(references.collection, (name) =>
+    catalog.find(table.namespace, name),
+  ) ?? {
     name: references.collection,
   };
   const key = references.column === undefined ? '' : ` (${columnName(references.column)})`;
@@ -153,9 +157,9 @@ function qualified(table: Pick<CollectionInfo, 'name' | 'sql'>): string {
   return `${quoted(sqlSchemaOf(table))}.${quoted(sqlNameOf(table))}`;
 }
 
-function refusal({ name }: CollectionInfo, field: string, alternative: string): Error {
+function refusal(collection: CollectionInfo, field: string, alternative: string): Error {
   return themisError('INVALID_FIELD', {
-    message: `${name} was defined in SQL, so this change cannot have ${field}; ${alternative}`,
-    details: { collection: name },
+    message: `${shownNameOf(collection)} was defined in SQL, so this change cannot have ${field}; ${alternative}`,
+    details: { collection: collection.name },
   });
 }

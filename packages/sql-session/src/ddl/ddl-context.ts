@@ -11,6 +11,7 @@ import {
   rolesNamedBy,
 } from '@themisdb/database';
 import {
+  isWholeByDefault,
   collectionNameOf,
   collectionNamesOf,
   isTemporary,
@@ -541,6 +542,8 @@ export class Ddl {
     return (
       await this.collections.create({
         ...spec,
+        isWhole:
+          spec.isWhole ?? (this.session.database.store.wholeBytesMax > 0 && isWholeByDefault(spec)),
         name,
         access,
         sql: isPlain ? undefined : definition,

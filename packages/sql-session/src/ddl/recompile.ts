@@ -8,7 +8,7 @@ import {
   storesRows,
   type CollectionInfo,
 } from '@themisdb/catalog';
-import { namesakeWarning } from '@themisdb/planner';
+import { mustHaveNoNamesake } from '@themisdb/planner';
 import { sqlTokens } from '@themisdb/sql';
 import { isInvalid } from '../system-catalog/names/bound-text.ts';
 import type { Ddl } from './ddl-context.ts';
@@ -82,17 +82,16 @@ function tablesContaining(objects: readonly CollectionInfo[], ddl: Ddl): Set<num
 }
 
 /** A new name in another schema leaves compiled bodies as they are, while PostgreSQL would let some writers find it. */
-function warnOfNamesake(object: CollectionInfo, ddl: Ddl): void {
+function refuseNamesake(object: CollectionInfo, ddl: Ddl): void {
   const kind = sqlKindOf(object);
   if (kind !== 'function' && kind !== 'type') return;
-  const { session, scope } = ddl;
+  const { session } = ddl;
   const catalog = session.visibleCatalog(session.schema.catalog());
   const name = object.sql!.routine?.name ?? sqlNameOf(object);
   for (const user of catalog.lookup(session.namespace, byIdentifierInBody, name)) {
     if (tablesContaining([user], ddl).size === 0) continue;
     if (!identifiersIn(user.sql!.routine!.body, 'unqualified').has(name)) continue;
-    const warning = namesakeWarning(kind, name, user, catalog);
-    if (warning !== undefined) return scope.context.warn?.(warning);
+    mustHaveNoNamesake(kind, name, user, catalog);
   }
 }
 
@@ -112,7 +111,7 @@ export async function recompileBodiesNaming(
   objects: readonly CollectionInfo[],
   ddl: Ddl,
 ): Promise<void> {
-  for (const object of objects) warnOfNamesake(object, ddl);
+  for (const object of objects) refuseNamesake(object, ddl);
   const bodies = objects.flatMap((each) => bodiesNaming(each, ddl));
   for (const oid of tablesContaining(bodies, ddl)) {
     await ddl.pause();

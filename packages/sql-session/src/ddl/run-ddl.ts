@@ -48,6 +48,7 @@ import {
 } from './types/type-statements.ts';
 import { subscriptionChangeOf } from './replication/subscription-statements.ts';
 import { createCollation, dropCollations } from './types/collation-statements.ts';
+import { alterPlacement, changesPlacement } from './tables/placement.ts';
 
 /** A schema change. `run` returns the command tag if it differs from `tag`. */
 export interface SchemaChange {
@@ -71,7 +72,9 @@ export function isImmediate(
       ? schemaChangeOf(tree)!.tag
       : index?.concurrent === true
         ? 'CREATE INDEX CONCURRENTLY'
-        : undefined;
+        : 'AlterTableStmt' in tree && changesPlacement(tree.AlterTableStmt)
+          ? 'ALTER TABLE … SET (placement)'
+          : undefined;
   if (words !== undefined && !isAlone)
     throw sqlError('25001', `${words} cannot run inside a transaction block`);
   if (index === undefined) return words !== undefined || 'CheckPointStmt' in tree;
@@ -130,7 +133,11 @@ export function schemaChangeOf(tree: pg.Node): SchemaChange | undefined {
   if ('AlterTableStmt' in tree)
     return {
       tag: `ALTER ${objectWord(tree.AlterTableStmt.objtype)}`,
-      run: (ddl) => alterTable(tree.AlterTableStmt, ddl),
+      run: (ddl) =>
+        (changesPlacement(tree.AlterTableStmt) ? alterPlacement : alterTable)(
+          tree.AlterTableStmt,
+          ddl,
+        ),
     };
   if ('CreateSchemaStmt' in tree)
     return { tag: 'CREATE SCHEMA', run: (ddl) => createSchema(tree.CreateSchemaStmt, ddl) };

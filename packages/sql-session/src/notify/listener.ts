@@ -77,7 +77,7 @@ export class Listener implements Subscriber {
     mustBeChannel(channel);
     if (this.#owner === undefined)
       throw sqlError('0A000', 'LISTEN needs a connection', { hint: 'Use GET /notifications.' });
-    mustBeAllowed(caller, 'changes:read', privileges.isAllowedUngranted);
+    mustBeAllowed(caller, 'entity:read', privileges.isAllowedUngranted);
     if (this.#channels.has(channel)) return;
     if (this.#channels.size >= channelsMax)
       throw sqlError('54000', `a session can listen on ${channelsMax} channels`);

@@ -36,6 +36,24 @@ test('a stored parameter that also reaches a condition can be null in a later ex
     ]);
   }));
 
+test('lists of composite keys share one plan, however often the sample has their values', () =>
+  withCountingSql(1, async ({ sql, measure }) => {
+    await sql.rows(
+      'CREATE TABLE stock (place int, item int, PRIMARY KEY (place, item))',
+      'INSERT INTO stock SELECT 1 + n % 20, n / 20 FROM generate_series(0, 9999) n',
+    );
+    const lines = Array.from({ length: 10 }, (_, line) => line);
+    const keys = lines.map((line) => `($1, $${line + 2})`);
+    const text = `SELECT * FROM stock WHERE (place, item) IN (${keys.join()})`;
+    let plans = 0;
+    for (let n = 1; n <= 20; n++)
+      if (
+        !(await measure(text, [n, ...lines.map((line) => 50 * line + n)].map(String))).isPlanCached
+      )
+        plans++;
+    expect(plans).toBe(1);
+  }));
+
 const partitioned = [
   'CREATE TABLE p (k int, v int) PARTITION BY RANGE (k)',
   ...Array.from(

@@ -349,6 +349,7 @@ test.each(shardCounts)(
         params: { geoJson: true },
       });
       await sql.rows(
+        'CREATE TABLE people () USING document',
         'CREATE TABLE knows () USING edge',
         'CREATE TABLE downloads () USING timeseries',
         `INSERT INTO papers (_key, text, year, embedding, location)

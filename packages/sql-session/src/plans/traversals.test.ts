@@ -387,7 +387,7 @@ test('a transaction sees a link whose null end it has set', () =>
     await sql.rows('COMMIT');
   }));
 
-test('unusual weights and depths give the right path, a warning or an error', () =>
+test('unusual weights and depths give the right path or an error', () =>
   withCountingSql(1, async ({ sql, open, env }) => {
     await sql.rows(
       ...graph(3),
@@ -400,12 +400,11 @@ test('unusual weights and depths give the right path, a warning or an error', ()
       client.query(
         `SELECT max(depth) FROM shortest_path('e', 'v/0', 'v/2', 'outbound', '${weight}')`,
       );
-    for (const weight of ['f', 'f', 'n', 'n', 'w']) {
-      expect(client.notices).toEqual([]);
+    for (const weight of ['f', 'f', 'n', 'n']) {
       expect(await depthBy(weight)).toBe('2');
       await env.timers.sleep(1000);
     }
-    expect(JSON.stringify(client.notices)).toContain('has no w');
+    expect(await depthBy('w')).toBe('ERROR 22004');
     expect(await depthBy('i')).toBe('ERROR 42804');
     expect(await depthBy('ww')).toBe('ERROR 42703');
     await sql.rows("UPDATE e SET f = '-Infinity'");

@@ -285,7 +285,7 @@ export class Decoder {
   /** The change log has no data keys, so they come from the present catalog. */
   #decrypted(info: CollectionInfo, record: StoredRecord): ValueObject {
     const { database, caller } = this.#session;
-    mustBeAllowed(caller, 'encrypted:read', database.isAllowed, info.name);
+    mustBeAllowed(caller, 'encrypted:read', database.isAllowed, info);
     const present = (database.store.catalog() as CatalogView).entry(info.id)?.info;
     return database.cipher.decrypt(
       present?.encryption ? present : info,

@@ -238,7 +238,7 @@ export class RoutineExecution {
     target: AssignmentTarget | undefined,
   ): CodeExpression | undefined {
     // The rules for live queries are applied to plans.
-    const isLive = this.session.access.caller.consistency?.isWatched === true;
+    const isLive = this.#transaction.onHiddenClock !== undefined;
     if (isLive && target?.part === undefined && sql !== firstParameter) return undefined;
     const { whole, variant, running, context } = this.#state;
     const { engine } = this.session;
@@ -360,11 +360,18 @@ export class RoutineExecution {
     })).value;
   }
 
-  #asStatement<Result>(work: () => Awaitable<Result>): Awaitable<Result> {
+  /** Validates what has been read so far, before the client is told of it. */
+  confirmReads(): Promise<void> | undefined {
+    return this.#state.running.transaction?.confirmReads();
+  }
+
+  #asStatement<Result>(work: () => Awaitable<Result>, isWrite = false): Awaitable<Result> {
     const { locks } = this.#transaction;
     const { session } = this;
     if (locks === undefined || this.options.isStable === true) return work();
-    const run = (): Awaitable<Result> => perform(runLocking(session, locks, work));
+    const { clientStatement: client } = session.block;
+    const hints = { reads: isWrite ? ('speculative' as const) : undefined, isNested: true, client };
+    const run = (): Awaitable<Result> => perform(runLocking(session, locks, work, hints));
     if (!session.block.isReadCommitted) return run();
     // The ids are noted before the new snapshot is taken, but after any wait of the enclosing statement.
     return andThen(locks.settle(), () =>
@@ -411,19 +418,25 @@ export class RoutineExecution {
         this.#mustBeAllowed(prepared, text);
         return perform(this.#collect(prepared, prepared.execute(params, options), rowsMax, into));
       };
+      const isWrite = 'InsertStmt' in tree || 'UpdateStmt' in tree || 'DeleteStmt' in tree;
+      const isQuery = isWrite || 'SelectStmt' in tree || 'MergeStmt' in tree;
+      // A shipped statement must leave commands and schema changes to the node of its connection, and even their preparation.
+      if (!isQuery || schemaChangeOf(tree) !== undefined) session.beforeCall?.(text);
       const command = session.prepareCommand(statement, declared, running.transaction!);
       if (command !== undefined) return yield* awaited(run(yield* awaited(command)));
       if (schemaChangeOf(tree) !== undefined) yield* this.#beginSchemaChange(sql.parsed);
       else if (this.options.isStable !== true && !this.#transaction.readOnly)
         yield* awaited(this.#transaction.code.makeRoom());
       return yield* awaited(
-        this.#asStatement(() =>
-          andThen(prepareStatement(session, statement, declared, running.transaction), run),
+        this.#asStatement(
+          () => andThen(prepareStatement(session, statement, declared, running.transaction), run),
+          isWrite,
         ),
       );
     } catch (error) {
       throw withContext(error, `SQL statement "${text.slice(0, 500)}"`);
     } finally {
+      session.sequences.endStatement();
       // A procedure can have committed.
       if (mayCommit && session.block.transaction !== undefined)
         this.#adopt(session.block.transaction);
@@ -530,6 +543,7 @@ export class RoutineExecution {
         `cannot ${kind === 'commit' ? kind : 'roll back'} while a subtransaction is active`,
       );
     const modes = isChained ? session.parameters.transactionModes() : [];
+    session.sequences.endStatement();
     yield* awaited(session[kind]());
     for (const [name, value] of modes) session.changeSetting(name, value, true);
     yield* awaited(session.runner.beginNextTransaction());

@@ -1,5 +1,5 @@
 import type { Task, Value } from '@themisdb/base';
-import type { sqlTree } from '@themisdb/planner';
+import { soleExpression, sqlTree } from '@themisdb/planner';
 import {
   recordType,
   sqlError,
@@ -98,8 +98,14 @@ export class Frame implements Slots {
   *compute(target: Target, sql: Sql): Task<void> {
     const type = this.typeOf(target);
     const datum = yield* this.execution.evaluate(sql, this, type);
-    if (type === undefined) yield* this.assign(target, datum);
-    else this.#put(target, datum.value);
+    if (type !== undefined) return this.#put(target, datum.value);
+    // The output parameters of a function have no modifiers, so nothing is unknown about its result.
+    const call = sqlTree.nodeAs(soleExpression(sql.parsed.tree), 'FuncCall');
+    const isKnown =
+      call !== undefined &&
+      datum.type.fields?.[0]?.name !== 'f1' &&
+      datum.type.composite === undefined;
+    yield* this.assign(target, datum, isKnown ? datum.type.fields?.slice() : undefined);
   }
 
   *assign(target: Target, datum: Datum, columns?: readonly RecordField[]): Task<void> {
@@ -151,27 +157,19 @@ export class Frame implements Slots {
   #put({ slot, field }: Target, value: Value): void {
     if (field === undefined) return this.#store(slot, value);
     const { type, position } = this.#field(slot, field);
-    if (type.applyModifier !== undefined) this.#checkModifierKnown(slot, field, position);
+    if (type.applyModifier !== undefined) this.#checkModifierKnown(slot, field);
     const row =
       (this.values[slot] as SqlRow | null) ?? this.types[slot]!.type.fields!.map(() => null);
     this.#store(slot, row.with(position, value));
   }
 
-  /**
-   * An anonymous row from an expression has lost the modifiers to which PostgreSQL fits an assigned value. A field with
-   * a name of its own only gets a warning, because it usually comes from a function's result, which has none. @throws 0A000
-   */
-  #checkModifierKnown(slot: number, field: string, position: number): void {
+  /** An anonymous row from an expression has lost the modifiers to which PostgreSQL fits an assigned value. @throws 0A000 */
+  #checkModifierKnown(slot: number, field: string): void {
     const { composite, fields } = this.types[slot]!.type;
     if (composite !== undefined || (this.recordFields[slot] ?? fields) !== fields) return;
-    const name = `"${this.variables[slot]!.name}.${field}"`;
-    if (field === `f${position + 1}`)
-      throw unsupported(
-        `assigning to ${name}, whose length or precision ROW(…) has not kept,`,
-        'Fill the record with SELECT … INTO, or declare it with a composite type.',
-      );
-    this.execution.context.warn?.(
-      `values assigned to ${name} are not fitted to a length or precision; if it has one, fill the record with SELECT … INTO`,
+    throw unsupported(
+      `assigning to "${this.variables[slot]!.name}.${field}", whose length or precision the record has not kept,`,
+      'Fill the record with SELECT … INTO, or declare it with a composite type.',
     );
   }
 

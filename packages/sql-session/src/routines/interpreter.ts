@@ -17,6 +17,7 @@ import {
   type SqlErrorFields,
   type SqlType,
   raisedError,
+  raisedFacts,
 } from '@themisdb/sql';
 import type { SqlRoutine } from '@themisdb/catalog';
 import { matchesCondition, sqlstateOfCondition } from '../plpgsql/conditions.ts';
@@ -541,10 +542,10 @@ export class Interpreter implements Place {
       ...rest
     } = given;
     const sqlstate = sqlstateOfCondition(errcode);
-    const facts = { ...rest, ...(dataType !== undefined && { dataType }) };
-    if (level !== 'exception')
-      return this.#execution.session.notice(level.toUpperCase(), sqlstate, message, facts);
-    throw raisedError({ ...facts, sqlstate, message });
+    const facts = { ...rest, ...raisedFacts, ...(dataType !== undefined && { dataType }) };
+    if (level === 'exception') throw raisedError({ ...facts, sqlstate, message });
+    yield* awaited(this.#execution.confirmReads());
+    this.#execution.session.notice(level.toUpperCase(), sqlstate, message, facts);
   }
 
   *#assert({ condition, message }: Of<'assert'>): Task<void> {

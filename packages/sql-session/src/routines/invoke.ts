@@ -1,5 +1,12 @@
 // Calls a function, procedure or aggregate in any language.
-import { awaited, perform, type Awaitable, type Task, type Value } from '@themisdb/base';
+import {
+  andFinally,
+  awaited,
+  perform,
+  type Awaitable,
+  type Task,
+  type Value,
+} from '@themisdb/base';
 import { isInput, isOutput, isPolymorphic, type RoutineCall } from '@themisdb/planner';
 import { describedRecord, types } from '@themisdb/sql';
 import type { CollectionInfo, SqlRoutine, StoredSql } from '@themisdb/catalog';
@@ -48,6 +55,7 @@ export function invokeRoutine(
     routine.parameters.some((each, i) => isInput(each) && args[i] === null)
   )
     return null;
+  if (routine.volatility === 'volatile') session.unrepeatableCalls++;
   const mayCommit =
     options.mayCommit === true &&
     routine.settings === undefined &&
@@ -60,9 +68,12 @@ export function invokeRoutine(
     snapshot: routine.volatility === 'volatile' ? undefined : options.snapshot,
   });
   const work = (): Awaitable<Value> => perform(run(invocation, execution));
-  return routine.isSecurityDefiner === true
-    ? session.roles.asOwnerOf(invocation.entry!, work)
-    : work();
+  const isDefiner = routine.isSecurityDefiner === true;
+  if (!isDefiner && invocation.isInOwnersView !== true) return work();
+  return andFinally(
+    isDefiner ? () => session.roles.asOwnerOf(invocation.entry!, work) : work,
+    session.parameters.hideBrowserValues(),
+  );
 }
 
 function* run(invocation: Invocation, execution: RoutineExecution): Task<Value> {

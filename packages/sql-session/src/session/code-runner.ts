@@ -62,9 +62,15 @@ export class SessionCodeRunner implements CodeRunner {
     const invocation = { ...call, routine: call.entry.sql!.routine!, args };
     const statement = (caller.session as StatementContext | undefined)?.catalog.statement;
     const check = watchFixedSettings(statement);
-    const calling = this.#inSession(caller, call.entry, (session) =>
-      invokeRoutine(session, this.#transaction, invocation, caller),
-    );
+    const calling = this.#inSession(caller, call.entry, (session) => {
+      const before = session.unrepeatableCalls;
+      const running = invokeRoutine(session, this.#transaction, invocation, caller);
+      if (caller.onVolatile === undefined) return running;
+      return andThen(running, (result) => {
+        if (session.unrepeatableCalls !== before) caller.onVolatile!();
+        return result;
+      });
+    });
     if (check === undefined) return calling;
     return andThen(calling, (result) => {
       check();

@@ -16,6 +16,7 @@ import {
   mustFitBudget,
   sqlError,
   types,
+  untyped,
   type SqlContext,
   type SqlType,
 } from '@themisdb/sql';
@@ -41,6 +42,30 @@ export function declaredTypesOf({ params = [], types: names }: Parameters): Decl
     });
   // The plan is then shared with the requests that declare nothing.
   return names.every(isOpen) ? [] : names.map(typeNamed);
+}
+
+/**
+ * An attribute of a document gives a parameter no type, so the parameter keeps that of its JSON value. Returns the types with
+ * which the statement has to be prepared again, if any.
+ */
+export function withJsonTypes(
+  { parameterTypes, typedLikeAttributes }: PreparedStatement,
+  declared: Declared,
+  { params = [] }: Parameters,
+): Declared | undefined {
+  const own = (type: SqlType, i: number): SqlType | undefined => {
+    const value = params[i] ?? null;
+    if (value === null || typeof value === 'string') return undefined;
+    if (type === untyped) return types.jsonb;
+    if (typedLikeAttributes?.has(i + 1) !== true) return undefined;
+    if (typeof value === 'boolean') return types.bool;
+    if (typeof value === 'bigint') return types.int8;
+    if (typeof value === 'number') return types.float8;
+    return keptDigitsOf(value) === undefined ? undefined : types.numeric;
+  };
+  return parameterTypes.some(own)
+    ? parameterTypes.map((type, i) => declared[i] ?? own(type, i))
+    : undefined;
 }
 
 /** Whether the statement decides the type. A parameter that is declared `binary` has the binary form of that type. */

@@ -15,7 +15,7 @@ import {
   type SqlRunner,
   type Written,
 } from '@themisdb/database';
-import { parseJson, themisError, type SqlResponse } from '@themisdb/protocol';
+import { parseTableName, parseJson, themisError, type SqlResponse } from '@themisdb/protocol';
 import { sqlError, sqlstateOf, unsupported, type ParsedStatement } from '@themisdb/sql';
 import { type CollectionInfo, collectionNameOf, sqlSchemaOf } from '@themisdb/catalog';
 import { schemaChangeOf } from '../ddl/run-ddl.ts';
@@ -79,13 +79,26 @@ export async function alterCollection(
   const table = given.catalog.find(given.namespace, name);
   if (table === undefined || !needsSql(table, change)) return await collections.alter(name, change);
   refuseTransaction(given);
-  const text = alterStatements(collections.get(name), change, given.catalog).join(';');
+  const renamed =
+    change.name === undefined || change.name === name
+      ? undefined
+      : nameInSchemaOf(table, change.name);
+  const { name: _name, ...others } = change;
+  const wanted = renamed === undefined ? others : { ...others, name: renamed };
+  const text = alterStatements(collections.get(name), wanted, given.catalog).join(';');
   const own = new RequestSession(engine, given.caller, { text }, []);
   await own
     .serve(given.caller, undefined, () => own.session.query(text, noResults))
     .finally(() => own.close());
-  const isRenamed = (change.name ?? name) !== name;
-  return collections.get(isRenamed ? collectionNameOf(change.name!, sqlSchemaOf(table)) : name);
+  return collections.get(
+    renamed === undefined ? name : collectionNameOf(renamed, sqlSchemaOf(table)),
+  );
+}
+
+/** The new name of a table may begin with its schema, as its present name is shown. */
+function nameInSchemaOf(table: CollectionInfo, shown: string): string {
+  const { schema, name } = parseTableName(shown);
+  return schema === sqlSchemaOf(table) ? name : shown;
 }
 
 const noResults: ResultSink = { rows() {}, complete() {} };

@@ -207,3 +207,20 @@ test('a policy that reads the clock is not tested with the time of the last run'
     );
     expect(board.latest.get(subscription)).toEqual([{ id: 1 }]);
   }));
+
+test.each(['now() < until', 'is_open(until)'])(
+  'a row leaves the result when its policy %s expires',
+  (policy) =>
+    withBoard(1, async (board) => {
+      await board.db.sql(`CREATE TABLE shares AS SELECT 1 AS id, now() + interval '2 s' AS until;
+      CREATE FUNCTION is_open(t timestamptz) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN now() < t; END';
+      ALTER TABLE shares ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON shares USING (${policy}); GRANT SELECT ON shares TO eve`);
+      const subscriptions = ['FOR s IN shares RETURN s.id', 'SELECT id FROM shares'].map(
+        (query) => ({ query, role: 'eve' }),
+      );
+      for (const each of subscriptions) board.follow(each);
+      await board.runsAfter('SELECT');
+      await board.env.timers.sleep(10_000);
+      for (const each of subscriptions) expect(board.latest.get(each), each.query).toEqual([]);
+    }),
+);

@@ -1,7 +1,13 @@
 import { merge, throwIfAborted, type Abortable, type Awaitable, type Value } from '@themisdb/base';
-import { onLeaders, type Caller, type Owner } from '@themisdb/database';
+import {
+  hasRestrictedToken,
+  onLeaders,
+  restrictedWarning,
+  type Caller,
+  type Owner,
+} from '@themisdb/database';
 import { themisError, type SqlNotation, type SqlResponse } from '@themisdb/protocol';
-import type { ParsedStatement, SqlContext } from '@themisdb/sql';
+import { isRaised, type ParsedStatement, type SqlContext } from '@themisdb/sql';
 import type { Portal } from '../statement/portal.ts';
 import type { RequestCommits } from './request-commits.ts';
 import type { SqlEngine } from './engine.ts';
@@ -89,8 +95,12 @@ export class RequestSession {
         return this.#request.audited?.(events, commit) ?? commit();
       },
       monitor: first.monitor,
-      onNotice: (severity, sqlstate, message) =>
-        void this.notices.push({ severity, sqlstate, message }),
+      onNotice: (severity, sqlstate, message, facts) => {
+        if (isRaised(facts) || !hasRestrictedToken(principal))
+          this.notices.push({ severity, sqlstate, message });
+        else if (!this.notices.some((each) => each.sqlstate === sqlstate))
+          this.notices.push({ severity, sqlstate, message: restrictedWarning });
+      },
     });
   }
 

@@ -2,14 +2,14 @@
 import { isThemisError, hasCode, type Value } from '@themisdb/base';
 import { actingAs, type Caller } from '@themisdb/database';
 import { valueBytes } from '@themisdb/expression';
-import { sqlError } from '@themisdb/sql';
+import { themisError } from '@themisdb/protocol';
+import type { Savepoint, TransactionImage } from '@themisdb/storage';
+import { Draws, type DrawnValue } from '../system-catalog/functions/draws.ts';
 import { Portal } from '../statement/portal.ts';
 import {
-  Draws,
   packValues,
   shippedBytesMax,
   unpackValues,
-  type DrawnValue,
   type ShippedResult,
   type ShippedStatement,
 } from '../statement/shipping.ts';
@@ -25,12 +25,19 @@ export async function runShipped(
   shipped: ShippedStatement,
 ): Promise<ShippedResult> {
   const { principal, namespace, signal } = caller;
-  const { text, typeOids, signature, user, databaseName } = shipped;
-  const [params, drawn] = unpackValues(shipped.values) as [Value[], DrawnValue[]];
-  // Stored code can catch the error, so it is also remembered.
+  const { text, typeOids, signature, user, databaseName, transactionStartMs, lockSession } =
+    shipped;
+  const [params, drawn, image = null] = unpackValues(shipped.values) as [
+    Value[],
+    DrawnValue[],
+    TransactionImage?,
+  ];
+  // No handler of stored code sees this error, because it is retryable.
   let refusal: Error | undefined;
   const decline = (): never => {
-    throw (refusal = sqlError('0A000', 'the statement needs the node of its connection'));
+    throw (refusal = themisError('NOT_LEADER', {
+      message: 'the statement needs the node of its connection',
+    }));
   };
   const mustFit = (bytes: number): void => void (bytes <= shippedBytesMax || decline());
   const session = new SqlSession(engine, {
@@ -38,6 +45,9 @@ export async function runShipped(
     namespace,
     user,
     databaseName,
+    transactionStartMs,
+    backendPid: shipped.backendPid,
+    lockSession,
     settings: [],
     request: caller,
     onNotice: decline,
@@ -57,16 +67,32 @@ export async function runShipped(
 
   const draws = new Draws(drawn);
   session.sequences.aroundDraw = draws.next;
-  const pack = (rows: readonly SqlRow[], reusable: readonly DrawnValue[] = []): Uint8Array => {
+  const { block } = session;
+  const pack = async (
+    rows: readonly SqlRow[],
+    reusable: readonly DrawnValue[] = [],
+  ): Promise<Uint8Array> => {
     const { byOid, lastOid = null } = session.sequences.drawn;
-    return packValues([rows, [...byOid], lastOid, reusable]);
+    const isOpen = start !== undefined && block.transaction?.state === 'open';
+    const newImage = isOpen ? await block.locks!.exportImage(true) : null;
+    return packValues([rows, [...byOid], lastOid, reusable, newImage]);
   };
+  /** Set once the session has continued the sender's transaction. */
+  let start: Savepoint | undefined;
   const run = async (): Promise<ShippedResult> => {
+    if (image !== null) {
+      block.makeExplicit();
+      await block.begin(true);
+      await block.locks!.adoptImage(image);
+      start = block.transaction!.savepoint();
+    }
     const statement = await session.preparer.prepareOnce(
       text,
       typeOids.map((oid) => session.catalog.typeByOid(oid)),
     );
-    if (statement.prepared.portableSignature !== signature) decline();
+    const { portableSignature, kind } = statement.prepared;
+    // The sender may repeat a statement that it takes for a read.
+    if (portableSignature !== signature || (!shipped.isWrite && kind !== 'read')) decline();
     const portal = new Portal(statement, params);
     const all: SqlRow[] = [];
     let bytes = 0;
@@ -78,8 +104,9 @@ export async function runShipped(
     try {
       const commandTag = (await session.execute(portal, Infinity, true, { rows }))!;
       if (refusal !== undefined) throw refusal;
-      await session.finish();
-      return { commandTag, values: pack(all) };
+      if (image === null) await session.finish();
+      else if (!block.fitsImage || session.portals.hasNamed) decline();
+      return { commandTag, values: await pack(all) };
     } finally {
       portal.close();
     }
@@ -91,9 +118,12 @@ export async function runShipped(
     return await session.work(run);
   } catch (error) {
     if (!isThemisError(error) || hasCode(error, 'UNKNOWN_OUTCOME')) throw error;
-    if (refusal !== undefined || isRepeatedBySender(error))
-      return { values: pack([], draws.values) };
-    return { error, values: pack([]) };
+    const isIntact = start !== undefined && block.transaction?.state === 'open';
+    if (isIntact) start!.rollback();
+    const mayRepeat = image === null || isIntact;
+    if (mayRepeat && (refusal !== undefined || isRepeatedBySender(error)))
+      return { values: await pack([], draws.values) };
+    return { error, values: await pack([]) };
   } finally {
     signal.removeEventListener('abort', cancel);
     session.close();

@@ -27,7 +27,7 @@ import { assignedText, constantText, unknownSetting } from '../settings/setting-
 export interface CommandTarget
   extends
     CopyTarget,
-    Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener' | 'monitor'> {
+    Pick<SqlScope, 'notice' | 'advisoryLocks' | 'roles' | 'listener' | 'monitor' | 'sequences'> {
   readonly catalog: SessionCatalog;
   readonly parameters: SqlSettings;
   readonly block: TransactionBlock;
@@ -256,6 +256,7 @@ async function discard(target: CommandTarget, what: string): Promise<string> {
     target.advisoryLocks.releaseSessionLocks();
     target.parameters.resetAll(false);
   }
+  if (what === 'ALL' || what === 'SEQUENCES') target.sequences.discard();
   if (what === 'ALL' || what === 'TEMP') await target.discardTemporary();
   return `DISCARD ${what}`;
 }

@@ -32,7 +32,11 @@ export interface SqlSessionOptions extends Owner {
   /** The name under which the client has logged in. */
   readonly user: string;
   /** For a session that joins a transaction: the value of `now()`. */
-  readonly transactionStartMs?: number;
+  readonly transactionStartMs?: number | undefined;
+  /** For a session that runs a statement of another: the name under which that one holds its locks. */
+  readonly lockSession?: string | undefined;
+  /** For such a session: the process ID of the other. */
+  readonly backendPid?: number | undefined;
   /** The name under which the client knows the database, if it is an alias. */
   readonly databaseName?: string;
   /** The settings with which the session starts. */

@@ -1,5 +1,5 @@
 import type { Value } from '@themisdb/base';
-import { sqlError } from '@themisdb/sql';
+import { sqlError, types, untyped } from '@themisdb/sql';
 import type { SessionMemory } from '../settings/session-memory.ts';
 import { statementBytes, type SessionStatement } from '../statement/portal.ts';
 
@@ -20,6 +20,17 @@ export class StatementRegistry {
 
   add(name: string, statement: SessionStatement): void {
     if (name === '') this.close(name);
+    // A driver sends 36 and "36" alike, and an attribute could be either.
+    const { parameterTypes, typedLikeAttributes } = statement.prepared;
+    const open =
+      parameterTypes.findIndex(
+        (type, i) =>
+          type === untyped || (type === types.text && typedLikeAttributes?.get(i + 1) === 'stored'),
+      ) + 1;
+    if (open > 0)
+      throw sqlError('42P18', `could not determine data type of parameter $${open}`, {
+        hint: `An attribute of a document has no fixed type. Cast the parameter, as in $${open}::text, $${open}::integer or $${open}::jsonb.`,
+      });
     if (this.#statements.has(name))
       throw sqlError('42P05', `prepared statement "${name}" already exists`);
     this.#memory.charge(statementBytes(statement) + 2 * name.length, 'prepared statements');

@@ -16,15 +16,18 @@ export interface CommonSettings {
   readonly shardKey: string | undefined;
   readonly searchPath: string;
   readonly timeZone: string;
+  /** The time zone that a browser has replaced, if it has. */
+  readonly trustedTimeZone: string | undefined;
   /** Undefined if all formats are the defaults. */
   readonly formats: OutputFormats | undefined;
-  /** Identifies the values of `boundSettings`. It is empty for the defaults. */
+  /** Identifies `trustedTimeZone` and the values of `boundSettings`. It is empty for the defaults. */
   readonly boundKey: string;
 }
 
 type Lookup = (name: string) => string | undefined;
 
-export function commonSettingsOf(get: Lookup): CommonSettings {
+export function commonSettingsOf(get: Lookup, trusted: Lookup): CommonSettings {
+  const trustedTimeZone = trusted('timezone') === get('timezone') ? undefined : trusted('timezone');
   const timeoutMs = (name: string): number | undefined => {
     const text = get(name)!;
     return text === '0' ? undefined : amountOf(text, 'ms');
@@ -41,7 +44,8 @@ export function commonSettingsOf(get: Lookup): CommonSettings {
     searchPath: get('search_path')!,
     timeZone: get('timezone')!,
     formats: formatsOf(get),
-    boundKey: boundKeyOf(get),
+    trustedTimeZone,
+    boundKey: boundKeyOf(get) + (trustedTimeZone === undefined ? '' : `\0${trustedTimeZone}`),
   };
 }
 

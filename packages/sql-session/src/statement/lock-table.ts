@@ -41,11 +41,11 @@ export async function lockTables(
       // Readers take no lock, but pg_dump relies on this check.
       const { principal, namespace } = caller;
       if (!isAllowed(principal, { permission: 'entity:write', namespace, collection: table.name }))
-        mustBeAllowed(caller, 'entity:read', isAllowed, table.name);
+        mustBeAllowed(caller, 'entity:read', isAllowed, table);
       continue;
     }
     if (table.sql?.view !== undefined) throw unsupported('LOCK on a view', 'Lock its tables.');
-    mustBeAllowed(caller, 'entity:write', isAllowed, table.name);
+    mustBeAllowed(caller, 'entity:write', isAllowed, table);
     if (mode !== 'intent' && !privileges.mayLock(caller.principal, table))
       throw sqlError('42501', `permission denied for table ${sqlNameOf(table)}`, {
         hint: 'This lock mode needs UPDATE, DELETE or TRUNCATE.',

@@ -10,13 +10,33 @@ export async function* runPolicy(
   scope: StatementScope,
   query: PolicyQuery,
 ): ReturnType<PolicyRunner> {
-  const { table, name, condition, rows, paths, asFilter, onPlan, transaction } = query;
-  const { principal } = query.caller;
   if (scope.setting('row_security') === 'off')
     throw sqlError(
       '42501',
-      `query would be affected by row-level security policy for table "${name}"`,
+      `query would be affected by row-level security policy for table "${query.name}"`,
     );
+  const batches = matchingRows(scope, query)[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      // The query that reads the table goes on between these steps.
+      const [before, showAgain] = [scope.unrepeatableCalls, scope.parameters.hideBrowserValues()];
+      scope.runningPolicies++;
+      const next = await batches.next().finally(() => {
+        scope.runningPolicies--;
+        showAgain();
+      });
+      if (scope.unrepeatableCalls !== before) query.onVolatile?.();
+      if (next.done === true) return;
+      yield next.value;
+    }
+  } finally {
+    await batches.return?.();
+  }
+}
+
+async function* matchingRows(scope: StatementScope, query: PolicyQuery): ReturnType<PolicyRunner> {
+  const { table, name, condition, rows, paths, asFilter, onPlan, transaction } = query;
+  const { principal } = query.caller;
   const { database, caller, namespace } = scope.access;
   const signal = caller.cancellation;
   const running = { scope, parser: scope.engine.cache.parser, transaction, signal, principal };

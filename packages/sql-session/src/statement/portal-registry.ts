@@ -39,6 +39,10 @@ export class PortalRegistry {
     return undefined;
   }
 
+  get hasNamed(): boolean {
+    return this.#portals.size > 0;
+  }
+
   /** Whether the commit has to compute the remaining rows of a cursor `WITH HOLD`. */
   get mustHold(): boolean {
     return this.findLive(wantsHold) !== undefined;

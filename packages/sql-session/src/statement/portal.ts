@@ -64,7 +64,9 @@ export class Portal {
   /** Whether the rows come from the session's transaction, instead of a snapshot of their own. */
   usesTransaction = false;
   /** Set while the statement can still be shipped to another node. */
-  beforeFirstRead: ((shard: number) => void) | undefined;
+  beforeFirstRead: ((shard: number, isOfTenant: boolean) => void) | undefined;
+  /** Whether the statement has sent a notice, or has used state of its session that shipping leaves behind. */
+  needsSession = false;
   #source: StatementResult | undefined;
   #hasStarted = false;
   /** Once the statement has committed, it is too late to cancel it. */
@@ -124,6 +126,7 @@ export class Portal {
 
   preventShipping(): void {
     this.beforeFirstRead = undefined;
+    this.needsSession = true;
   }
 
   /** Charges the parameters of a portal that outlives its message. */

@@ -1,6 +1,6 @@
 import { awaited, type Awaitable, type Task } from '@themisdb/base';
 import type { SessionMark } from '@themisdb/query';
-import type { LockWait, TransactionLocks } from '@themisdb/storage';
+import type { LockWait, StatementHints, TransactionLocks } from '@themisdb/storage';
 
 interface Session {
   lockWait(): LockWait;
@@ -12,7 +12,7 @@ export function* runLocking<Result>(
   session: Session,
   locks: TransactionLocks,
   work: () => Awaitable<Result>,
-  isRevealing?: boolean,
+  hints?: StatementHints,
 ): Task<Result> {
   const mark = session.markStatement();
   const attempt = (): Awaitable<Result> => {
@@ -20,7 +20,7 @@ export function* runLocking<Result>(
     return work();
   };
   try {
-    const running = locks.runStatement(attempt, session.lockWait(), isRevealing);
+    const running = locks.runStatement(attempt, session.lockWait(), hints);
     return running instanceof Promise ? yield* awaited(running) : running;
   } finally {
     mark.end();

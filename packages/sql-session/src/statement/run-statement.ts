@@ -38,6 +38,7 @@ import {
   awaited,
   backOff,
   hasCode,
+  noItems,
   perform,
   throwIfAborted,
   type Awaitable,
@@ -50,6 +51,7 @@ import type { QueryWrite } from '@themisdb/query';
 import { sqlError, sqlstateOf, type ParsedStatement, type pg } from '@themisdb/sql';
 import { formatTimestamp, type Transaction } from '@themisdb/storage';
 import { isImmediate } from '../ddl/run-ddl.ts';
+import { Draws } from '../system-catalog/functions/draws.ts';
 import type { Portal, SessionStatement, SqlColumns, Preparer } from './portal.ts';
 import { wantsHold } from './portal-registry.ts';
 import { mayBeOutdatedDefinition } from './repeatable-errors.ts';
@@ -148,7 +150,7 @@ export class StatementRunner {
     } finally {
       // Step 6.
       mark.end();
-      owner.portals.running = undefined;
+      owner.portals.running = block.clientStatement = undefined;
       owner.endStatement(portal.statement);
     }
 
@@ -180,18 +182,37 @@ export class StatementRunner {
 
     switch (transactionModeOf(prepared, owner, this.#isLast)) {
       case 'snapshot':
-        if (!this.#mayShip(portal)) return startIn(undefined, portal);
-        return startNearData(owner, portal, this.#ship!, () => this.#readFirstRows(portal));
+        if (!this.#mayShipToData(portal)) return startIn(undefined, portal);
+        return this.#startNearData(portal, () => this.#readFirstRows(portal));
       case 'optimistic':
         // The lender commits its transaction.
         if (block.isBorrowed) return perform(this.#startInBlock(portal));
-        if (!this.#mayShip(portal)) return perform(this.#autocommit(portal));
-        return startNearData(owner, portal, this.#ship!, () => perform(this.#autocommit(portal)));
+        if (!this.#mayShipToData(portal)) return perform(this.#autocommit(portal));
+        return this.#startNearData(portal, () => perform(this.#autocommit(portal)));
       case 'locking':
-        block.escalate();
-        if (prepared.kind === 'ddl') return this.#changeSchema(portal);
-        return perform(this.#startInBlock(portal));
+        return this.#startLocking(portal);
     }
+  }
+
+  #startLocking(portal: Portal): Awaitable<void> {
+    const { isAlone } = this;
+    this.#owner.block.escalate();
+    if (portal.statement.prepared.kind === 'ddl') return this.#changeSchema(portal);
+    if (!this.#mayShipLocking(portal, isAlone)) return perform(this.#startInBlock(portal));
+    return this.#startNearData(
+      portal,
+      () => perform(this.#startInBlock(portal, isAlone)),
+      isAlone ? undefined : () => perform(this.#enterBlock(portal, false)),
+    );
+  }
+
+  #startNearData(
+    portal: Portal,
+    startHere: () => Awaitable<void>,
+    enterBlock?: () => Awaitable<void>,
+  ): Promise<void> {
+    const [owner, ship, { isAlone }] = [this.#owner, this.#ship!, this];
+    return startNearData({ owner, portal, ship, isAlone, startHere, enterBlock });
   }
 
   #observe(kind: PreparedKind, text: string): Promise<void> | undefined {
@@ -227,7 +248,9 @@ export class StatementRunner {
     const preparing = commits?.beforeEffects('optimistic');
     if (preparing !== undefined) yield preparing;
     const { cancellation: signal, beforeFirstRead } = portal;
+    const isSpeculative = prepared.replicaReads === 'speculative';
     const query = access.database.queries.beginWrite({ signal, onLockWait: activity.setBlockers });
+    this.#reuseDraws(portal);
     const mark = this.#owner.markStatement();
     const attempt = (transaction: Transaction): Awaitable<ResultForRev<void>> => {
       mark.beginAttempt();
@@ -240,7 +263,7 @@ export class StatementRunner {
           key: commits?.uncheckedKey,
           beforeCommit:
             commits && (({ writes }) => (writes > 0 ? commits.beforeCommit(portal) : undefined)),
-          transaction: beforeFirstRead && { beforeFirstRead },
+          transaction: { beforeFirstRead, isSpeculative, scope: prepared.tableScope },
         }),
       );
       commits?.committed(commit!, isLeadershipConfirmed);
@@ -250,8 +273,16 @@ export class StatementRunner {
       mark.beginAttempt();
       yield* this.#startInBlock(portal, true);
     } finally {
+      this.#owner.sequences.reusable = undefined;
       mark.end();
     }
+  }
+
+  /** A speculative write is repeated whenever its replica was behind, which needs no concurrent statement. */
+  #reuseDraws({ statement: { prepared } }: Portal): void {
+    const { sequences, access } = this.#owner;
+    if (prepared.replicaReads === 'speculative' && access.database.store.hasRemoteLeader)
+      sequences.reusable = new Draws();
   }
 
   *#write(transaction: Transaction, portal: Portal, write: QueryWrite): Task<ResultForRev<void>> {
@@ -263,35 +294,51 @@ export class StatementRunner {
 
   /** A write takes its full effect, however few of its rows the client fetches. */
   *#runToEnd(transaction: Transaction, portal: Portal, write?: QueryWrite): Task<void> {
+    const { writes } = transaction;
     const starting = startIn(transaction, portal, write);
     if (starting instanceof Promise) yield starting;
     yield* portal.materialize(this.#owner.lease);
+    // A write leaves the check of its definitions to the locks or the commit of its rows, so without any it has to ask.
+    if (transaction.writes === writes && portal.statement.prepared.kind === 'write')
+      transaction.useDefinitions(noItems, true);
   }
 
   /** The mode `locking`, and any mode in a borrowed transaction. */
   *#startInBlock(portal: Portal, isForOneStatement: boolean = this.isAlone): Task<void> {
-    const owner = this.#owner;
-    const { block, commits } = owner;
-    const { kind, isProcedural } = portal.statement.prepared;
-    const preparing = kind === 'read' ? undefined : commits?.beforeEffects('locking');
-    if (preparing !== undefined) yield preparing;
-    if (!block.hasBegun) {
-      owner.arrive(false);
-      yield* awaited(block.begin(isForOneStatement));
-    }
+    const { block } = this.#owner;
+    const { kind, isProcedural, tableScope } = portal.statement.prepared;
+    yield* this.#enterBlock(portal, isForOneStatement);
     portal.usesTransaction = true;
+    const scope = isProcedural === true ? block.tableScope : tableScope;
+    block.clientStatement = { isCaughtUp: false, beforeFirstRead: portal.beforeFirstRead, scope };
     if (kind === 'read' && !block.isReadCommitted)
       return yield* awaited(block.use((transaction) => startIn(transaction, portal)));
-
-    // Open cursors must see neither the writes nor the snapshot of this statement.
-    const materializing = this.materializeCursors();
-    if (materializing !== undefined) yield materializing;
     if (isProcedural === true) return yield* this.#runProcedural(portal);
     const attempt = (transaction: Transaction): Awaitable<void> =>
       perform(
         kind === 'read' ? startPinned(transaction, portal) : this.#runToEnd(transaction, portal),
       );
-    yield* block.runClientStatement(attempt, kind);
+    this.#reuseDraws(portal);
+    try {
+      yield* block.runClientStatement(attempt, portal.statement.prepared);
+    } finally {
+      this.#owner.sequences.reusable = undefined;
+    }
+  }
+
+  *#enterBlock(portal: Portal, isForOneStatement: boolean): Task<void> {
+    const owner = this.#owner;
+    const { block, commits } = owner;
+    const isRead = portal.statement.prepared.kind === 'read';
+    const preparing = isRead ? undefined : commits?.beforeEffects('locking');
+    if (preparing !== undefined) yield preparing;
+    if (!block.hasBegun) {
+      owner.arrive(false);
+      yield* awaited(block.begin(isForOneStatement));
+    }
+    // Open cursors must see neither the writes nor the snapshot of this statement.
+    const materializing = isRead && !block.isReadCommitted ? undefined : this.materializeCursors();
+    if (materializing !== undefined) yield materializing;
   }
 
   /** DO and CALL are not statements of the transaction themselves, so that their code can commit. */
@@ -319,12 +366,38 @@ export class StatementRunner {
     else portal.start(result);
   }
 
+  /** For a statement that needs no transaction of the session. */
+  #mayShipToData(portal: Portal): boolean {
+    const { store } = this.#owner.access.database;
+    return (store.placement !== undefined || this.#lacksData(portal)) && this.#mayShip(portal);
+  }
+
+  /** Every node has the whole tables. */
+  #lacksData({ statement }: Portal): boolean {
+    const { store } = this.#owner.access.database;
+    return store.lacksShard() && !store.isOnFirstShard(statement.prepared.tableScope);
+  }
+
+  #mayShipLocking(portal: Portal, isAlone: boolean): boolean {
+    const { access, block, portals, advisoryLocks } = this.#owner;
+    const { store } = access.database;
+    const { lastRun, isProcedural } = portal.statement.prepared;
+    const mayPay = lastRun === undefined ? this.#lacksData(portal) : store.hasRemoteLeader;
+    // Stored code can fetch from a cursor, and the advisory locks must be presented at the commit.
+    return (
+      mayPay &&
+      this.#mayShip(portal) &&
+      isProcedural !== true &&
+      (lastRun === undefined || !portals.hasNamed) &&
+      (isAlone ? advisoryLocks.isEmpty : block.fitsImage)
+    );
+  }
+
   #mayShip(portal: Portal): boolean {
     const { access, portals, catalog } = this.#owner;
     return (
-      access.database.store.placement !== undefined &&
       this.#ship !== undefined &&
-      this.isAlone &&
+      portal.statement.prepared.kind !== 'utility' &&
       portals.running === portal &&
       portal.statement.prepared.portableSignature !== undefined &&
       (access.caller.consistency?.maxLagMs ?? 0) === 0 &&

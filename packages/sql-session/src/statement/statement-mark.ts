@@ -14,12 +14,13 @@ interface Session extends BlockOwner {
  * so that neither the statement nor its stored code can tell that an earlier attempt has run.
  *
  * The mark has all that a savepoint restores in the session, and also `currval`, the prepared statements and the counts of advisory locks. Only notices
- * and the values of sequences are not taken back. Nor can an older cursor be rewound, so an attempt that has used one is the last.
+ * and the values of sequences are not taken back, except for `SessionSequences.reusable`. Nor can an older cursor be rewound, so an attempt that has used one is the last.
  */
 export class StatementMark implements SessionMark {
   readonly #session: Session;
   readonly #restoreSettings: () => void;
   readonly #drawn: DrawnValues;
+  readonly #drawCount: number;
   readonly #lastAdvisoryCall: object;
   readonly #restoreBlock: () => void;
   readonly #restorePrepared: () => void;
@@ -32,6 +33,7 @@ export class StatementMark implements SessionMark {
     this.#session = session;
     this.#restoreSettings = session.parameters.mark();
     this.#drawn = session.sequences.markDrawn();
+    this.#drawCount = session.sequences.reusable?.values.length ?? 0;
     this.#lastAdvisoryCall = session.advisoryLocks.lastCall;
     this.#restoreBlock = session.block.markWithoutLocks();
     this.#restorePrepared = session.statements.mark();
@@ -56,6 +58,7 @@ export class StatementMark implements SessionMark {
     this.#restoreSettings();
     this.#restorePrepared();
     sequences.restoreDrawn(this.#drawn);
+    sequences.reusable?.rewind(this.#drawCount);
     this.#releases = [...this.#releases, advisoryLocks.undoCalls(this.#lastAdvisoryCall)];
   }
 

@@ -20,14 +20,16 @@ import { isTemporary } from '@themisdb/catalog';
 import { prefixOfValue, ringRangeOfPrefix } from '@themisdb/sharding';
 import { sqlError, type pg, unsupported, sqlstateOf } from '@themisdb/sql';
 import {
-  type ConstraintModes,
+  type TableScope,
   formatTimestamp,
+  validatedError,
+  type ConstraintModes,
   type Savepoint,
   type TableConstraint,
   type Timestamp,
   type Transaction,
   type TransactionOptions,
-  validatedError,
+  type StatementHints,
 } from '@themisdb/storage';
 import type { SessionMemory } from '../settings/session-memory.ts';
 import type { SettingValues, SqlSettings } from '../settings/settings.ts';
@@ -120,6 +122,8 @@ export interface BlockOwner extends SqlScope {
  * the same limits as one opened over HTTP.
  */
 export class TransactionBlock implements ConstraintModes {
+  /** Set while a statement of the client runs. See `StatementHints`. */
+  clientStatement: StatementHints['client'];
   /**
    * Set while the tables of the last transaction are being unlocked, or other processes are told that its id has ended.
    * The client's response and the next statement wait for it.
@@ -207,6 +211,13 @@ export class TransactionBlock implements ConstraintModes {
       (this.#begun?.transaction.writes ?? 0) === 0 &&
       this.#owner.access.schemaTransaction === undefined;
     return isUnchanged && this.isReadCommitted;
+  }
+
+  /** Whether another node could run the next statement, given the image of the transaction. */
+  get fitsImage(): boolean {
+    const isPlain =
+      this.#overrides === noOverrides && this.#owner.access.schemaTransaction === undefined;
+    return isPlain && this.isReadCommitted && !this.isBorrowed && this.locks?.fitsImage !== false;
   }
 
   get tokenLimits(): TokenLimits | undefined {
@@ -379,6 +390,11 @@ export class TransactionBlock implements ConstraintModes {
       : begun.deadlineMs;
   }
 
+  /** The scope of statements that are not known yet. */
+  get tableScope(): TableScope {
+    return { namespace: this.#owner.access.namespace, isWhole: false };
+  }
+
   /** @param isForOneStatement Whether the transaction ends with its first statement, and so needs no permission. */
   begin(isForOneStatement: boolean): Awaitable<void> {
     return perform(this.#begin(isForOneStatement));
@@ -400,6 +416,7 @@ export class TransactionBlock implements ConstraintModes {
       isolation,
       readOnly,
       namespace,
+      scope: isReadCommitted ? undefined : this.tableScope,
       ringRange: prefix === undefined ? undefined : ringRangeOfPrefix(prefix),
       arrivedMs: caller.consistency?.arrivedMs,
       after: caller.consistency?.after,
@@ -417,10 +434,12 @@ export class TransactionBlock implements ConstraintModes {
     const needsCatalog = isSerializable && !store.catalog().isColocated(namespace);
     // The reads of these transactions must never conflict, so they pin their snapshot at once.
     const needsSnapshot = !isReadCommitted && (readOnly || !isSerializable);
-    if (needsCatalog && !needsSnapshot) yield* awaited(syncDefinitions(this.#owner.catalog));
+    const syncsCatalog = needsCatalog && !needsSnapshot;
+    const isCaughtUp = syncsCatalog && (yield* awaited(store.catchUp(options.scope)));
+    if (syncsCatalog && !isCaughtUp) yield* awaited(syncDefinitions(this.#owner.catalog));
     const transaction = needsSnapshot
       ? yield* awaited(store.beginSnapshot(options))
-      : store.begin(options);
+      : store.begin(isCaughtUp ? { ...options, isCaughtUp } : options);
     this.#adopt(transaction, isReadCommitted);
     if (isSerializable && !needsCatalog) yield* awaited(transaction.pin());
   }
@@ -513,19 +532,20 @@ export class TransactionBlock implements ConstraintModes {
   /** Like `run`, for a statement of the client. */
   runClientStatement(
     work: (transaction: Transaction) => Awaitable<void>,
-    kind: PreparedStatement['kind'],
+    { kind, replicaReads: reads }: PreparedStatement,
   ): Task<void> {
     const { locks } = this;
     if (kind === 'ddl' && locks !== undefined)
       this.#owner.access.schemaTransaction = this.#begun!.transaction;
-    return this.#validated(work, locks, kind === 'read' || kind === 'lock');
+    const isRevealing = kind === 'read' || kind === 'lock';
+    return this.#validated(work, locks, { isRevealing, reads, client: this.clientStatement });
   }
 
   /** The reads of `work` are validated before its result or its error is returned. With `locks`, it is a statement. */
   *#validated<Result>(
     work: (transaction: Transaction) => Awaitable<Result>,
     locks: Transaction['locks'],
-    isRevealing?: boolean,
+    hints?: StatementHints,
   ): Task<Result> {
     this.mustNotBeAborted();
     const owner = this.#owner;
@@ -541,7 +561,7 @@ export class TransactionBlock implements ConstraintModes {
     try {
       const result = yield* locks === undefined
         ? awaited(attempt())
-        : runLocking(owner, locks, attempt, isRevealing);
+        : runLocking(owner, locks, attempt, hints);
       this.mustNotBeAborted();
       const bytes = lockBytes * (transaction.locks?.lockCount ?? 0);
       owner.memory.charge(bytes - begun.lockBytes, 'row locks');
@@ -651,6 +671,11 @@ export class TransactionBlock implements ConstraintModes {
     await this.#send(transaction, isRevocation);
     await change?.apply();
     await fence?.enforce();
+  }
+
+  /** Drops the transaction of a lone statement that has been interrupted, so that it can start again. */
+  discardTransaction(): void {
+    if (this.hasBegun) this.#end();
   }
 
   rollback(): void {

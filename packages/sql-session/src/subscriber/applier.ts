@@ -221,7 +221,7 @@ export class Applier {
       await this.#execute(target, updateText(target, values, where), declared, params);
   }
 
-  async truncate(tables: readonly RelationMessage[]): Promise<void> {
+  async truncate(tables: readonly RelationMessage[], restartsIdentity: boolean): Promise<void> {
     await this.flush();
     // A table with pending checks cannot be truncated. Those of other tables may have to wait for the commit.
     const deferred = tables
@@ -237,7 +237,7 @@ export class Applier {
         `SET CONSTRAINTS ${deferred} IMMEDIATE; SET CONSTRAINTS ${deferred} DEFERRED`,
       );
     const names = tables.map(({ name, schema }) => qualifiedName(name, schema));
-    await this.query(`TRUNCATE ${names.join(', ')}`);
+    await this.query(`TRUNCATE ${names.join(', ')}${restartsIdentity ? ' RESTART IDENTITY' : ''}`);
     this.#targets.clear();
     this.#locals.clear();
   }

@@ -65,6 +65,7 @@ export function subscriptionJobs(engine: SqlEngine): JobType<Request> {
     isConcurrent: true,
     whyUncancellable: 'use ALTER SUBSCRIPTION … DISABLE or DROP SUBSCRIPTION',
     describe: ({ namespace, name }) => `follow the subscription ${name} of ${namespace}`,
+    subjectsOf: ({ namespace }) => [{ namespace }],
     pending() {
       const catalog = engine.database.store.catalog();
       if (clusterRoleOf(catalog) !== 'primary') return [];
@@ -271,9 +272,16 @@ class Subscriber {
     ).map(([json]) => JSON.parse(json!) as { attnames?: string[]; rowfilter?: string });
     if (listings.length === 0)
       throw sqlError('55000', `table ${name} is not in the publication`, { hint: refreshHint });
+    if (new Set(listings.map(({ attnames }) => JSON.stringify(attnames))).size > 1)
+      throw sqlError(
+        '0A000',
+        `cannot use different column lists for table ${name} in different publications`,
+      );
+    // Generated columns can be published from PostgreSQL 18 on. Version 15 lists them, but does not send them.
+    const isSent = `(attgenerated = '' OR pg_catalog.current_setting('server_version_num')::int >= 180000)`;
     const columns = (
       await publisher.query(
-        `SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = ${quoteLiteral(name)}::regclass AND attnum > 0 AND NOT attisdropped AND attgenerated = '' ORDER BY attnum`,
+        `SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = ${quoteLiteral(name)}::regclass AND attnum > 0 AND NOT attisdropped AND ${isSent} ORDER BY attnum`,
       )
     )
       .filter(([column]) => listings[0]?.attnames?.includes(column!) !== false)
@@ -343,7 +351,7 @@ class Subscriber {
         if (tables.length === 0) return;
         this.#rows++;
         if (message.type !== 'truncate') return await applier.apply(tables[0]!, message);
-        await applier.truncate(tables);
+        await applier.truncate(tables, message.restartsIdentity === true);
       }
     }
   }

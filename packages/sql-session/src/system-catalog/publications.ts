@@ -232,14 +232,19 @@ export function defineReplicationFunctions(): void {
     const table = relations.relation(oid)?.collection;
     return table !== undefined && isPublishable(table);
   });
-  define<[string]>(
-    'pg_get_publication_tables',
-    '(text) → setof (relid oid, attrs int2vector, qual pg_node_tree)',
-    ([name], catalog) =>
-      tablesOf(
-        mustPublication(catalog.session.schema.catalog(), catalog.session.namespace, name),
-        catalog,
-      ).map(({ oid }) => [oid, null, null]),
+  const published = 'setof (relid oid, attrs int2vector, qual pg_node_tree)';
+  const publishedTables = (names: readonly string[], catalog: Parameters<typeof tablesOf>[1]) => {
+    const { schema, namespace } = catalog.session;
+    return names
+      .flatMap((name) => tablesOf(mustPublication(schema.catalog(), namespace, name), catalog))
+      .map(({ oid }) => [oid, null, null]);
+  };
+  define<string[]>('pg_get_publication_tables', `(variadic text) → ${published}`, publishedTables);
+  // Subscribers pass an array with VARIADIC to a publisher of version 16 or later.
+  define<[string[]]>(
+    'pg_get_publication_tables_variadic',
+    `(text[]) → ${published}`,
+    ([names], catalog) => publishedTables(names, catalog),
   );
   for (const name of [
     'pg_current_wal_lsn',
@@ -263,7 +268,7 @@ export function defineReplicationFunctions(): void {
           }),
         );
       },
-      { needs: 'session' },
+      { needs: 'session', isLasting: true },
     );
   define('pg_last_wal_receive_lsn pg_last_wal_replay_lsn', '() → text', () => null);
   define<[string]>('pg_lsn', '(text) → text', ([text]) => formatLsn(parseLsn(text)));
@@ -282,14 +287,20 @@ export function defineReplicationFunctions(): void {
       await createSlot(session, name, lsn);
       return `(${name},${formatLsn(lsn)})`;
     },
+    { isLasting: true },
   );
-  defineAwaited<[string]>('pg_drop_replication_slot', '(name) → void', async ([name], catalog) => {
-    catalog.roles.mustRunTrustedCode();
-    mustReplicate(catalog.session);
-    await beforeChangingSlot(catalog);
-    await changeSlot(catalog.session, name, scopeOf(catalog).backendPid, () => undefined);
-    return '';
-  });
+  defineAwaited<[string]>(
+    'pg_drop_replication_slot',
+    '(name) → void',
+    async ([name], catalog) => {
+      catalog.roles.mustRunTrustedCode();
+      mustReplicate(catalog.session);
+      await beforeChangingSlot(catalog);
+      await changeSlot(catalog.session, name, scopeOf(catalog).backendPid, () => undefined);
+      return '';
+    },
+    { isLasting: true },
+  );
   defineAwaited<[string]>('subscription_status', '(name) → jsonb', ([name], catalog) =>
     subscriptionStatus(name, catalog),
   );

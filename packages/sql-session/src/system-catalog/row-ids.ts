@@ -1,7 +1,8 @@
-import { hashOfText } from '@themisdb/sharding';
+import { uuidOfKey, hashOfText } from '@themisdb/sharding';
 import { unsupported } from '@themisdb/sql';
 import { formatTimestamp, type Transaction } from '@themisdb/storage';
 import type { SessionMemory } from '../settings/session-memory.ts';
+import { oidOfCollection, type CollectionInfo } from '@themisdb/catalog';
 
 /** As in PostgreSQL, offsets start at 1. Clients such as DuckDB read the offset and the block as signed integers. */
 const offsetsPerBlock = 2 ** 15 - 1;
@@ -58,12 +59,13 @@ export class RowIds {
   }
 
   /** Whether the row may have changed under the same `ctid`, because all writes of a transaction have one `_rev`. */
-  mayBeStale(ctid: number, transaction: Transaction): boolean {
+  mayBeStale(ctid: number, table: CollectionInfo, transaction: Transaction): boolean {
     const row = this.#rows.get(ctid);
+    if (row?.tableOid !== oidOfCollection(table) || row.writes === transaction.writes) return false;
+    const revision = formatTimestamp(transaction.provisionalVersion);
     return (
-      row !== undefined &&
-      row.writes !== transaction.writes &&
-      row.version.startsWith(formatTimestamp(transaction.provisionalVersion))
+      row.version.startsWith(revision) &&
+      transaction.mayHaveRewritten(table, uuidOfKey(table, row.version.slice(revision.length)))
     );
   }
 

@@ -1,6 +1,6 @@
 import type { Value } from '@themisdb/base';
 import type { SqlContext, SqlErrorFacts, SqlParser } from '@themisdb/sql';
-import type { Transaction } from '@themisdb/storage';
+import type { StatementHints, Transaction } from '@themisdb/storage';
 import type { Listener } from '../notify/listener.ts';
 import type { SqlSettings } from '../settings/settings.ts';
 import type { ConnectToPublisher } from '../replication/publisher.ts';
@@ -56,6 +56,10 @@ export interface SqlScope extends SequenceUser {
   beforeCall?: ((name: string) => void) | undefined;
   /** Counts the calls of volatile functions of the session, such as `nextval`, whose effects can outlast a rollback. */
   volatileCalls: number;
+  /** Counts those calls, the calls of volatile stored code, and every use of chance or of the running clock. */
+  unrepeatableCalls: number;
+  /** The number of policies that are being tested. Statements that begin meanwhile are those of their functions. */
+  runningPolicies: number;
   /** Call this before an effect that no rollback undoes, so that a repeated request does not have it twice. */
   beforeLastingEffect(): Promise<void> | undefined;
   readonly engine: SharedState;
@@ -63,7 +67,10 @@ export interface SqlScope extends SequenceUser {
   readonly isConnection: boolean;
   setting(name: string): string | undefined;
   changeSetting(name: string, value: string | undefined, isLocal: boolean): void;
-  readonly parameters: Pick<SqlSettings, 'override' | 'common' | 'all' | 'changed' | 'values'>;
+  readonly parameters: Pick<
+    SqlSettings,
+    'override' | 'common' | 'all' | 'changed' | 'values' | 'hideBrowserValues'
+  >;
   readonly databaseName: string;
   readonly backendPid: number;
   readonly clientAddress: string | undefined;
@@ -80,11 +87,13 @@ export interface SqlScope extends SequenceUser {
   readonly activity: {
     readonly query: string;
     readonly queryMs: number;
+    readonly transactionStartMs: number | undefined;
     readonly setBlockers: (sessions: readonly string[]) => void;
     readonly onProgress: (progress: string) => void;
   };
   readonly sequences: SessionSequences;
   readonly block: {
+    readonly clientStatement: StatementHints['client'];
     readonly locks: Transaction['locks'];
     readonly isExplicit: boolean;
     readonly rowIds: RowIds;

@@ -215,10 +215,18 @@ export class SessionRoles implements SettingsGuard {
 
   /** An administrator who has logged in with a password may choose claims, to try a policy. */
   get #hasFixedClaims(): boolean {
-    const caller = { principal: this.#login, namespace: this.#namespace };
-    return (
-      personOf(this.#login)?.claims !== undefined || this.#host.access.database.isBrowser(caller)
-    );
+    return personOf(this.#login)?.claims !== undefined || this.#isBrowser;
+  }
+
+  get #isBrowser(): boolean {
+    return this.#host.access.database.isBrowser({
+      principal: this.#login,
+      namespace: this.#namespace,
+    });
+  }
+
+  get isBrowserActing(): boolean {
+    return this.routines.length === 0 && this.#isBrowser;
   }
 
   follow(settings: SqlSettings): void {

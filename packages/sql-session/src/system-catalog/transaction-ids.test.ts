@@ -88,13 +88,17 @@ test('concurrent writers never commit below a position that a reader has passed'
     expect(count).toBe(40);
   }));
 
-test('after a restart, ids go on growing although the clock has gone back', () =>
+test('after restarts, ids go on growing although the clock has gone back', () =>
   withAccounts({ shards: 3 }, async ({ a, env, store }) => {
     await a.must(outbox);
     await env.timers.sleep(10);
     const stored = BigInt(await a.must('INSERT INTO outbox VALUES (1) RETURNING tx'));
     const clock = { nowMs: () => env.clock.nowMs() - 60_000, monotonicMs: () => 0 };
-    expect(new TransactionIds({ ...env, clock }, store, 1).assign()).toBeGreaterThan(stored);
+    const restart = (): bigint => new TransactionIds({ ...env, clock }, store, 1).assign();
+    const second = restart();
+    expect(second).toBeGreaterThan(stored);
+    await a.must(`INSERT INTO outbox VALUES (2, '${second}')`);
+    expect(restart()).toBeGreaterThan(second);
   }));
 
 test('an imported snapshot and a cluster have no snapshot of ids', () =>

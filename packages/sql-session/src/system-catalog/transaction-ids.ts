@@ -9,7 +9,7 @@
 import type { Env, TimerHandle } from '@themisdb/base';
 import { failShared } from '@themisdb/base/shared-state';
 import { unsupported, type IdSnapshot } from '@themisdb/sql';
-import { msOfTimestamp, type Store, type Transaction } from '@themisdb/storage';
+import { msOfTimestamp, timestampOfMs, type Store, type Transaction } from '@themisdb/storage';
 
 type Work = Pick<Transaction, 'state'>;
 
@@ -22,9 +22,10 @@ export interface OpenIds {
 
 /** An id has the milliseconds, a counter of 10 bits, and 10 bits of the id of its node or process. */
 export const idStep = 1024n;
+const msShift = 20n;
 
 export function firstIdAt(ms: number): bigint {
-  return BigInt(Math.floor(ms)) << 20n;
+  return BigInt(Math.floor(ms)) << msShift;
 }
 
 /** Knows which ids of a node are open. */
@@ -89,8 +90,10 @@ export class TransactionIds {
     this.#forgetEnded();
     // The ids of an earlier run are no later than their commits, and the clock may have gone back since.
     const floorMs = this.#hasAssigned ? 0 : msOfTimestamp(this.#store.lastStoredCommit()) + 1;
-    const first = firstIdAt(Math.max(this.#env.clock.nowMs(), floorMs));
-    const id = this.#registry.open(first + this.#node);
+    const nowMs = this.#env.clock.nowMs();
+    const id = this.#registry.open(firstIdAt(Math.max(nowMs, floorMs)) + this.#node);
+    const idMs = Number(id >> msShift);
+    if (idMs > nowMs) this.#store.commitAfter(timestampOfMs(idMs));
     this.#hasAssigned = true;
     return id;
   }

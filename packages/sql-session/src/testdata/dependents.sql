@@ -165,9 +165,9 @@ INSERT INTO late VALUES ('b', 'b');
 -- The search path of a later schema change does not capture those names.
 CREATE FUNCTION folded(text) RETURNS text IMMUTABLE RETURN lower($1);
 --> CREATE FUNCTION
-CREATE FUNCTION in_sql(x text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT folded(x)';
+CREATE FUNCTION in_sql(x text) RETURNS text IMMUTABLE LANGUAGE sql AS 'SELECT public.folded(x)';
 --> CREATE FUNCTION
-CREATE FUNCTION in_code(x text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN folded(x); END';
+CREATE FUNCTION in_code(x text) RETURNS text IMMUTABLE LANGUAGE plpgsql SET search_path = public AS 'BEGIN RETURN folded(x); END';
 --> CREATE FUNCTION
 CREATE TABLE guarded (a text CHECK (in_sql(a) <> 'x'), b text);
 --> CREATE TABLE

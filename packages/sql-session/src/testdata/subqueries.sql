@@ -815,3 +815,43 @@ SELECT * FROM r;
 --> ["7","2",null,"1.5"]
 --> ["8","3","x2","2.5"]
 --> ["9",null,"x0","0.5"]
+-- AND and OR keep a subquery or a function from the rows that they have decided.
+CREATE TABLE links (kind text, ref text, n int);
+--> CREATE TABLE
+CREATE TABLE linked (id int PRIMARY KEY);
+--> CREATE TABLE
+INSERT INTO links VALUES ('word', 'x', 0), ('number', '1', 1), ('number', '2', 2);
+--> INSERT 0 3
+INSERT INTO linked VALUES (1), (3);
+--> INSERT 0 2
+CREATE FUNCTION is_linked(t text) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN t::int IN (TABLE linked); END';
+--> CREATE FUNCTION
+SELECT count(*) FROM links WHERE kind = 'word' OR EXISTS (SELECT FROM linked WHERE id = ref::int);
+--> SELECT 1 (count 20)
+--> ["2"]
+SELECT count(*) FROM links l WHERE kind = 'word' OR NOT EXISTS (SELECT FROM linked WHERE id = 1 / l.n);
+--> SELECT 1 (count 20)
+--> ["2"]
+SELECT count(*) FROM links WHERE kind = 'word' OR is_linked(ref);
+--> SELECT 1 (count 20)
+--> ["2"]
+SELECT count(*) FROM links WHERE kind = 'word' OR ref::int IN (SELECT id FROM linked);
+--> SELECT 1 (count 20)
+--> ["2"]
+SELECT count(*) FROM links WHERE n = 0 OR (SELECT id FROM linked WHERE id > n) = 3;
+--> SELECT 1 (count 20)
+--> ["3"]
+SELECT count(*) FROM links WHERE n = 9 OR (kind = 'number' AND is_linked(ref));
+--> SELECT 1 (count 20)
+--> ["1"]
+SELECT count(*) FROM links WHERE kind = 'number' AND EXISTS (SELECT FROM linked WHERE id = ref::int);
+--> SELECT 1 (count 20)
+--> ["1"]
+SELECT kind = 'word' OR EXISTS (SELECT FROM linked WHERE id = ref::int) FROM links ORDER BY n;
+--> SELECT 3 (?column? 16)
+--> ["t"]
+--> ["t"]
+--> ["f"]
+SELECT count(*) FROM links JOIN linked o ON kind = 'word' OR EXISTS (SELECT FROM linked WHERE id = ref::int + o.id);
+--> SELECT 1 (count 20)
+--> ["3"]

@@ -17,7 +17,8 @@ import { embeddedSql, runJsonStatement } from '../session/json-statement.ts';
 import type { SqlRequest } from '../session/request-session.ts';
 import { runShipped } from '../session/run-shipped.ts';
 import type { SqlSession } from '../session/session.ts';
-import { Draws, packValues, unpackValues, type DrawnValue } from '../statement/shipping.ts';
+import { Draws, type DrawnValue } from '../system-catalog/functions/draws.ts';
+import { packValues, unpackValues } from '../statement/shipping.ts';
 import { transactionModeOf } from '../statement/transaction-mode.ts';
 
 /**

@@ -49,6 +49,7 @@ export function encodeEntry({
   if (info.access) stored['access'] = plain(info.access);
   if (info.sql) stored['sql'] = plain(info.sql);
   if (info.colocatedIn !== undefined) stored['colocated'] = true;
+  if (info.home !== undefined) stored['home'] = info.home;
   return sealValue(objectFrom(stored));
 }
 
@@ -69,6 +70,7 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
     name,
     model: stored['model'] as Model,
     ...placement,
+    home: stored['home'] as number | undefined,
     schema: stored['schema'] as unknown as SchemaSpec | undefined,
     columns,
     foreignKeys: stored['foreignKeys'] as unknown as readonly ForeignKeySpec[] | undefined,
@@ -105,12 +107,17 @@ export function decodeEntry(id: number, bytes: Uint8Array): CatalogEntry {
   };
 }
 
-export function encodeColocated(namespaces: ReadonlySet<string>): Uint8Array {
-  return sealValue([...namespaces]);
+export function encodeColocated(namespaces: ReadonlyMap<string, number>): Uint8Array {
+  return sealValue(
+    [...namespaces].map(([name, sinceMs]) => (sinceMs === 0 ? name : [name, sinceMs])),
+  );
 }
 
-export function decodeColocated(bytes: Uint8Array): ReadonlySet<string> {
-  return new Set(openValue(bytes, 'the co-located namespaces') as readonly string[]);
+export function decodeColocated(bytes: Uint8Array): ReadonlyMap<string, number> {
+  const stored = openValue(bytes, 'the co-located namespaces') as readonly (
+    string | [string, number]
+  )[];
+  return new Map(stored.map((each) => (typeof each === 'string' ? [each, 0] : each)));
 }
 
 function indexToValue(index: IndexInfo): Value {

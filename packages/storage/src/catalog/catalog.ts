@@ -18,6 +18,7 @@ import type { Timestamp } from '../contract/transaction.ts';
 import { EntrySet } from './entry-set.ts';
 import { withDeclaredGraphs } from './graphs.ts';
 import { placedDataOf, type Forgotten, type PlacedData, type ForgottenPage } from './forgotten.ts';
+import { collectionOfKey } from './key-placement.ts';
 
 /** The stored record of a collection. It outlives a drop for as long as the change log may refer to it. */
 export interface CatalogEntry {
@@ -54,13 +55,14 @@ export interface NamedEntries {
   readonly graphs: readonly GraphInfo[];
   readonly analyzers: readonly AnalyzerInfo[];
   /**
-   * Only shard 1 keeps this set current. Other shards learn of co-location from each collection's
+   * Each has the time at which it was co-located if it had data by then, and otherwise 0.
+   * Only shard 1 keeps this current. Other shards learn of co-location from each collection's
    * definition.
    */
-  readonly colocated: ReadonlySet<string>;
+  readonly colocated: ReadonlyMap<string, number>;
 }
 
-const nothingNamed: NamedEntries = { graphs: [], analyzers: [], colocated: new Set() };
+const nothingNamed: NamedEntries = { graphs: [], analyzers: [], colocated: new Map() };
 
 /** Versions with the same graphs return the same objects. */
 const mergedGraphs = new WeakMap<
@@ -109,7 +111,7 @@ export class CatalogView implements Catalog {
     const names = [...graphs, ...analyzers].map(({ namespace }) => namespace);
     const stored = this.#entries.stored.groups(byNamespace).keys() as string[];
     return this.#noted(
-      [...new Set([...stored, ...names, ...colocated, defaultNamespace])].sort(),
+      [...new Set([...stored, ...names, ...colocated.keys(), defaultNamespace])].sort(),
       'namespaces',
     );
   }
@@ -220,6 +222,12 @@ export class CatalogView implements Catalog {
 
   indexById(id: number): IndexInfo | undefined {
     return this.lookupStored(byIndexId, id)[0]?.indexes.find((index) => index.id === id);
+  }
+
+  /** Returns the collection to which a record, an old version, a point or an index entry belongs. */
+  collectionOf(key: Uint8Array): CollectionInfo | undefined {
+    const id = collectionOfKey(this, key);
+    return id === undefined ? undefined : this.entry(id)?.info;
   }
 
   /** Like `byId`, but includes dropped collections. */

@@ -34,7 +34,7 @@ import { type OidSource, takeOids } from './oid-assignment.ts';
 
 /** Validates the declaration of a collection and fills in the defaults. */
 export async function defineCollection(
-  { namespace, colocatedIn }: Pick<CollectionInfo, 'namespace' | 'colocatedIn'>,
+  { namespace, colocatedIn, home }: Pick<CollectionInfo, 'namespace' | 'colocatedIn' | 'home'>,
   spec: CollectionSpec,
   deps: OidSource & { readonly indexKinds: IndexKinds },
 ): Promise<CollectionInfo> {
@@ -79,6 +79,7 @@ export async function defineCollection(
     access: spec.access,
     layout: firstLayout(spec),
     colocatedIn,
+    home,
     indexes: indexes.map((index, i) => ({
       ...defineIndex(
         kinds,
@@ -257,12 +258,22 @@ function mustBeGlobal(
   { type }: IndexSpec,
   { colocatedIn }: IndexedCollection,
 ): void {
-  if (global === true && colocatedIn === undefined) return;
-  const why =
-    global === true
-      ? `namespace "${colocatedIn}" is co-located, so a lookup reads one shard anyway`
-      : `a ${type} index cannot be global`;
-  throw themisError('INVALID_INDEX', { message: `${why}; leave out "global"` });
+  if (global !== true)
+    throw themisError('INVALID_INDEX', {
+      message: `a ${type} index cannot be global; leave out "global"`,
+    });
+  if (colocatedIn !== undefined) throw needlessGlobalIndex(colocatedIn);
+}
+
+export function needlessGlobalIndex(namespace: string): Error {
+  return themisError('INVALID_INDEX', {
+    message: `namespace "${namespace}" is co-located, so a lookup reads one shard anyway; leave out "global"`,
+  });
+}
+
+/** The name under which SQL has declared an index, or else its own. */
+export function sqlIndexNameOf({ sql }: CollectionInfo, index: string): string {
+  return sql?.indexes?.find((each) => indexOfSql(each).name === index)?.name ?? index;
 }
 
 const indexesMax = 128;

@@ -1,5 +1,6 @@
 import { crc32c, utf8Encode } from '@themisdb/base';
 import type { CollectionInfo } from '@themisdb/catalog';
+import { transitHome, wholeHome } from '@themisdb/sharding';
 import { PersistentMap } from './persistent-map.ts';
 
 /** A part of the bitmap, which is stored under its number. */
@@ -16,8 +17,14 @@ const filterBits = 2 ** 16;
 /** The data that placement policies ask about: that of a co-located namespace, or that with a shard key. */
 export type PlacedData = `colocated ${string}` | `sharded ${string}` | 'sharded';
 
-export function placedDataOf({ namespace, colocatedIn, shardKey }: CollectionInfo): PlacedData[] {
-  if (colocatedIn !== undefined) return [`colocated ${colocatedIn}`];
+export function placedDataOf({
+  namespace,
+  colocatedIn,
+  home,
+  shardKey,
+}: CollectionInfo): PlacedData[] {
+  const isGathered = home !== undefined && home !== wholeHome && home !== transitHome;
+  if (colocatedIn !== undefined || isGathered) return [`colocated ${namespace}`];
   return shardKey === undefined ? [] : ['sharded', `sharded ${namespace}`];
 }
 

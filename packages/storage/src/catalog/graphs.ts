@@ -1,13 +1,14 @@
 import { equalValues, objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import { mustName, themisError } from '@themisdb/protocol';
-import type {
-  Catalog,
-  CollectionInfo,
-  CollectionSpec,
-  EdgeDefinition,
-  GraphInfo,
-  GraphOptions,
-  GraphSpec,
+import {
+  shownNameIn,
+  type Catalog,
+  type CollectionInfo,
+  type CollectionSpec,
+  type EdgeDefinition,
+  type GraphInfo,
+  type GraphOptions,
+  type GraphSpec,
 } from '@themisdb/catalog';
 import { openValue, sealValue } from '../format/sealed-value.ts';
 
@@ -24,12 +25,16 @@ export function defineGraph(
   if (isRestored === true) return { ...spec, namespace, orphanCollections };
   const names = edgeDefinitions.map(({ collection }) => collection);
   const twice = names.find((name, i) => names.indexOf(name) !== i);
-  if (twice !== undefined) refuse(spec, `it defines the edges of ${twice} twice`);
+  const shown = (name: string): string => shownNameIn(catalog, namespace, name);
+  if (twice !== undefined) refuse(spec, `it defines the edges of ${shown(twice)} twice`);
   for (const { collection, from, to } of edgeDefinitions) {
     if (from.length === 0 || to.length === 0)
-      refuse(spec, `from and to of ${collection} each name at least one collection`);
+      refuse(spec, `from and to of ${shown(collection)} each name at least one collection`);
     if (!mayHoldEdges(mustExist(namespace, collection, spec, catalog)))
-      refuse(spec, `${collection} is not an edge collection, or a table with two foreign keys`);
+      refuse(
+        spec,
+        `${shown(collection)} is not an edge collection, or a table with two foreign keys`,
+      );
   }
   const vertices = edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
   for (const name of [...vertices, ...orphanCollections]) mustExist(namespace, name, spec, catalog);

@@ -17,3 +17,5 @@ export {
   entriesOfStep,
   type SchemaStep,
 } from './schema-step.ts';
+export { collectionOfKey, homeOfKey, ringTokenOfKey } from './key-placement.ts';
+export { needlessGlobalIndex } from './definition.ts';

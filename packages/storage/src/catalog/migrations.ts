@@ -21,6 +21,8 @@
 
 import { themisError, retryError } from '@themisdb/protocol';
 import {
+  shownNameIn,
+  shownNameOf,
   type CollectionInfo,
   type ForeignKeySpec,
   type IndexInfo,
@@ -231,11 +233,11 @@ export class Migrations {
       }
       if (isTaken)
         throw themisError('INDEX_EXISTS', {
-          message: `collection "${collection.name}" has an index "${index.name}" with another definition; drop it first`,
+          message: `collection "${shownNameOf(collection)}" has an index "${index.name}" with another definition; drop it first`,
         });
       indexes.push(index);
     }
-    checkIndexCount(collection.name, indexes);
+    checkIndexCount(shownNameOf(collection), indexes);
     return indexes.sort((a, b) => a.id - b.id);
   }
 
@@ -264,7 +266,10 @@ export class Migrations {
         .map(({ references }) => references)
         .find((name) => changedColumns.has(name));
       if (column !== undefined)
-        throw dependency(reference, `depends on the values of the column ${old.name}.${column}`);
+        throw dependency(
+          reference,
+          `depends on the values of the column ${shownNameOf(old)}.${column}`,
+        );
       const foreignKeys = from.foreignKeys!.map((each) =>
         withRenamedTarget(each, old.name, target.name, keptColumns),
       );
@@ -415,7 +420,7 @@ function mustBeRenamable(
     ]);
     if (!names.includes(name) && !graph.orphanCollections.includes(name)) continue;
     throw themisError('INVALID_GRAPH', {
-      message: `collection "${name}" cannot be renamed while it belongs to graph "${graph.name}": drop the graph, rename the collection, update _from and _to of its edges, and create the graph again`,
+      message: `collection "${shownNameIn(catalog, namespace, name)}" cannot be renamed while it belongs to graph "${graph.name}": drop the graph, rename the collection, update _from and _to of its edges, and create the graph again`,
     });
   }
 }
@@ -428,11 +433,11 @@ export function mustNotBeMigrating(collection: CollectionInfo | undefined): void
   if (collection?.state !== undefined) throw beingChanged(collection);
 }
 
-export function beingChanged({ name }: CollectionInfo): Error {
+export function beingChanged(collection: CollectionInfo): Error {
   return retryError(
     'migration',
-    `the definition of collection "${name}" is being changed; try again when that has finished`,
-    { collection: name },
+    `the definition of collection "${shownNameOf(collection)}" is being changed; try again when that has finished`,
+    { collection: collection.name },
   );
 }
 

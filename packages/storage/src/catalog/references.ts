@@ -1,5 +1,7 @@
 import { themisError } from '@themisdb/protocol';
 import {
+  shownNameIn,
+  shownNameOf,
   partitionTree,
   type Catalog,
   type CollectionInfo,
@@ -62,17 +64,16 @@ export function mustHaveTargets(
     .find((each) => !hasTarget(catalog, each));
   if (broken === undefined) return;
   const { collection, column } = broken.key.references;
+  const target = shownNameIn(before, broken.from.namespace, collection);
   const needed =
-    column === undefined
-      ? `the collection ${collection}`
-      : `a unique index on ${collection}.${column}`;
+    column === undefined ? `the collection ${target}` : `a unique index on ${target}.${column}`;
   throw dependency(broken, `needs ${needed}`);
 }
 
 /** The error for a change that a foreign key forbids. */
 export function dependency({ from, key }: Reference, why: string, way = ''): Error {
   return themisError('FOREIGN_KEY_VIOLATION', {
-    message: `the foreign key ${from.name}.${key.column} ${why}: ${way}remove it from the foreignKeys of ${from.name} first`,
+    message: `the foreign key ${shownNameOf(from)}.${key.column} ${why}: ${way}remove it from the foreignKeys of ${shownNameOf(from)} first`,
     details: { collection: from.name, column: key.column, references: key.references },
   });
 }
@@ -81,10 +82,11 @@ export function dependency({ from, key }: Reference, why: string, way = ''): Err
 export function mustBeTruncatable(catalog: Catalog, collection: CollectionInfo): void {
   const [reference] = referencesTo(catalog, collection);
   if (reference === undefined) return;
-  const { name } = collection;
+  const name = shownNameOf(collection);
+  const source = /^[A-Za-z_]\w*$/.test(name) ? name : `\`${name}\``;
   throw dependency(
     reference,
     `forbids truncating ${name}`,
-    `run FOR row IN ${name} REMOVE row IN ${name} instead, or `,
+    `run FOR row IN ${source} REMOVE row IN ${source} instead, or `,
   );
 }

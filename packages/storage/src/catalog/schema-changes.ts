@@ -1,6 +1,10 @@
 import { hasCode, isThemisError, type Env, type ValueObject } from '@themisdb/base';
 import { mustName, themisError, systemNamespace } from '@themisdb/protocol';
 import {
+  homeForWholeTable,
+  liesWithNamespace,
+  mustHaveNoGlobalIndex,
+  shownNameOf,
   type AlterableSpec,
   type AnalyzerInfo,
   type CollectionInfo,
@@ -16,6 +20,7 @@ import {
   databaseEntryName,
   withUnfinishedIndexes,
 } from '@themisdb/catalog';
+import type { Home } from '@themisdb/sharding';
 import type { IdSource } from '../contract/id-source.ts';
 import { defineAnalyzer, isSameAnalyzer } from './analyzers.ts';
 import type { CatalogEntry, CatalogView } from './catalog.ts';
@@ -150,10 +155,12 @@ export class SchemaChanges {
       spec.oid === undefined ? undefined : this.#catalog.lookup(namespace, byOwnedOid, spec.oid)[0];
     if (rival !== undefined && rival.name !== databaseEntryName && namespace !== systemNamespace)
       throw themisError('COLLECTION_EXISTS', {
-        message: `"${spec.name}" has the same oid as "${rival.name}"; restore it into an empty namespace`,
+        message: `"${shownNameOf(spec)}" has the same oid as "${shownNameOf(rival)}"; restore it into an empty namespace`,
       });
     const colocatedIn = this.#catalog.isColocated(namespace) ? namespace : undefined;
-    return await defineCollection({ namespace, colocatedIn }, spec, this.#deps);
+    const isWhole = spec.isWhole === true && (colocatedIn ?? spec.shardKey) === undefined;
+    const home = isWhole ? homeForWholeTable(this.#catalog, namespace) : undefined;
+    return await defineCollection({ namespace, colocatedIn, home }, spec, this.#deps);
   }
 
   /** See `TransactionSchema.takeOids`. */
@@ -169,7 +176,7 @@ export class SchemaChanges {
       // Reject a keyring that was built from an outdated collection definition. Storing it could overwrite an
       // encryption key that was added in the meantime.
       if (change.encryption !== undefined && info.schemaVersion !== collection.schemaVersion) {
-        const message = `the collection ${info.name} was changed while its keys were; try again`;
+        const message = `the collection ${shownNameOf(info)} was changed while its keys were; try again`;
         throw themisError('WRITE_CONFLICT', { message });
       }
       const next = { ...info, ...change };
@@ -182,7 +189,7 @@ export class SchemaChanges {
   /** See `TransactionSchema.replayDefinition`. */
   replayDefinition(
     id: number,
-    { vector: _, ...spec }: CollectionSpec,
+    { vector: _, isWhole: _isWhole, ...spec }: CollectionSpec,
     layout: CollectionInfo['layout'],
     indexes: readonly IndexInfo[],
   ): Promise<CollectionInfo> {
@@ -223,38 +230,56 @@ export class SchemaChanges {
         related: this.#related(namespace, names).map((entry) => ({ ...entry, isDropped: true })),
         graphs: catalog.named.graphs.filter(remains),
         analyzers: catalog.named.analyzers.filter(remains),
-        colocated: this.#colocatedWith(namespace, false),
+        colocated: this.#colocatedWith(namespace, undefined),
       });
     });
   }
 
-  setColocated(namespace: string, isColocated: boolean): Promise<void> {
+  /** @param sinceMs See `NamedEntries.colocated`. */
+  setColocated(namespace: string, isColocated: boolean, sinceMs = 0): Promise<void> {
     return this.#exclusive(async () => {
       mustName(namespace, 'namespace');
       if (this.#catalog.isColocated(namespace) === isColocated) return;
-      // The entry of an SQL database has no rows.
-      if (
-        this.#catalog
-          .all()
-          .some(
-            (info) =>
-              info.namespace === namespace && (!isColocated || info.sql?.database === undefined),
-          )
-      )
+      const isInTheWay = (info: CollectionInfo): boolean =>
+        info.namespace === namespace && !(isColocated && liesWithNamespace(info));
+      if (this.#catalog.all().some(isInTheWay))
         throw themisError('COLLECTION_EXISTS', {
-          message: `namespace "${namespace}" has collections, so its placement cannot change; set "colocated" on a new namespace, and copy the data into it`,
+          message: isColocated
+            ? `namespace "${namespace}" has gained a collection while it was being co-located; try again`
+            : `namespace "${namespace}" has collections, so it stays co-located; copy the data into a new namespace`,
           details: { namespace },
         });
+      mustHaveNoGlobalIndex(this.#catalog.collections(namespace));
       await this.#commit({
         type: 'colocated',
-        colocated: this.#colocatedWith(namespace, isColocated),
+        colocated: this.#colocatedWith(namespace, isColocated ? sinceMs : undefined),
       });
     });
   }
 
-  #colocatedWith(namespace: string, isColocated: boolean): ReadonlySet<string> {
-    const names = new Set(this.#catalog.named.colocated).add(namespace);
-    if (!isColocated) names.delete(namespace);
+  /**
+   * Gives collections another home, in one step. It moves no data, so each shard must own the same rows in both homes.
+   * @throws MOVE_REFUSED if one does not or a namespace is co-located, or WRITE_CONFLICT while a collection is being changed.
+   */
+  setHome(collections: readonly CollectionInfo[], home: Home): Promise<void> {
+    return this.#exclusive(async () => {
+      const [entry, ...related] = collections.map(({ id }): CatalogEntry => {
+        const { info, ...rest } = this.#mustFind(id);
+        if (info.indexes.some(({ state }) => state === 'building')) throw beingChanged(info);
+        if (this.#catalog.isColocated(info.namespace))
+          throw themisError('MOVE_REFUSED', {
+            message: `namespace "${info.namespace}" is co-located, so its tables stay together`,
+          });
+        return { ...rest, info: { ...info, home, ...afterInternalStep(info) } };
+      });
+      await this.#commit({ type: 'collection', entry: entry!, related });
+    });
+  }
+
+  #colocatedWith(namespace: string, sinceMs: number | undefined): ReadonlyMap<string, number> {
+    const names = new Map(this.#catalog.named.colocated);
+    if (sinceMs === undefined) names.delete(namespace);
+    else names.set(namespace, sinceMs);
     return names;
   }
 
@@ -353,7 +378,7 @@ export class SchemaChanges {
   async dropIndex(collection: CollectionInfo, index: IndexInfo): Promise<void> {
     if (belongsToCollection(collection, index))
       throw themisError('INVALID_INDEX', {
-        message: `index "${index.name}" belongs to collection "${collection.name}" and cannot be dropped`,
+        message: `index "${index.name}" belongs to collection "${shownNameOf(collection)}" and cannot be dropped`,
       });
     await this.removeIndex(index);
   }
@@ -368,7 +393,7 @@ export class SchemaChanges {
       if (same !== undefined) return same;
       if (spec.name !== undefined && indexes.some(({ name }) => name === spec.name))
         throw themisError('INDEX_EXISTS', {
-          message: `collection "${collection.name}" has an index "${spec.name}" with another definition`,
+          message: `collection "${shownNameOf(collection)}" has an index "${spec.name}" with another definition`,
         });
       const id = await this.#deps.ids.take('index', 1);
       const identity = { id, collectionId: collection.id };
@@ -376,7 +401,7 @@ export class SchemaChanges {
       let name = spec.name ?? `idx_${id}`;
       while (indexes.some((other) => other.name === name)) name += '_';
       const index = defineIndex(this.#deps.indexKinds, { ...spec, name }, identity, entry.info);
-      checkIndexCount(collection.name, [...indexes, index]);
+      checkIndexCount(shownNameOf(collection), [...indexes, index]);
       await this.#put(withIndexes(entry, [...indexes, index]));
       return index;
     });
@@ -415,7 +440,7 @@ export class SchemaChanges {
         );
         if (declared !== undefined)
           throw themisError('INVALID_INDEX', {
-            message: `index "${index.name}" was declared in SQL as "${declared.name}"; drop it with DROP INDEX or ALTER TABLE … DROP CONSTRAINT`,
+            message: `index "${declared.name}" was declared in SQL; drop it with DROP INDEX or ALTER TABLE … DROP CONSTRAINT`,
           });
         const implied = columnIndexes(entry.info).find(
           (spec) => spec.unique && isSameIndex(this.#deps.indexKinds, index, spec),
@@ -514,7 +539,7 @@ export class SchemaChanges {
     const entry = this.#catalog.entry(id);
     if (entry !== undefined && !entry.isDropped) return entry;
     throw themisError('COLLECTION_NOT_FOUND', {
-      message: `collection ${JSON.stringify(entry?.info.name ?? `#${id}`)} does not exist`,
+      message: `collection ${JSON.stringify(entry ? shownNameOf(entry.info) : `#${id}`)} does not exist`,
     });
   }
 
@@ -590,7 +615,7 @@ function withIndexes(entry: CatalogEntry, indexes: readonly IndexInfo[]): Catalo
 function mustHave({ info }: CatalogEntry, index: IndexInfo): void {
   if (info.indexes.some(({ id }) => id === index.id)) return;
   throw themisError('INDEX_NOT_FOUND', {
-    message: `collection "${info.name}" has no index "${index.name}"`,
+    message: `collection "${shownNameOf(info)}" has no index "${index.name}"`,
   });
 }
 

@@ -36,7 +36,7 @@ export type SchemaStep =
     }
   | {
       readonly type: 'colocated';
-      readonly colocated: ReadonlySet<string>;
+      readonly colocated: NamedEntries['colocated'];
       readonly related?: undefined;
     }
   /** Tells the target of a range move which collections its source has forgotten. */
@@ -240,7 +240,7 @@ export function definitionsOf(detail: Uint8Array, timestamp: Timestamp): Definit
     collections: entries.filter(({ isDropped }) => !isDropped).map(({ info }) => info),
     ...('graphs' in step && { graphs: step.graphs }),
     ...('analyzers' in step && { analyzers: step.analyzers }),
-    ...('colocated' in step && { colocated: [...step.colocated] }),
+    ...('colocated' in step && { colocated: [...step.colocated.keys()] }),
   };
 }
 

@@ -4,7 +4,7 @@
 // first left to backups and standbys for some minutes. The work is idempotent, and is simply repeated after a crash.
 import { retentionNowMs } from '@themisdb/base';
 import type { KvEntry } from '@themisdb/kv';
-import { tokenOf, type TokenRange } from '@themisdb/sharding';
+import { ringTokenOf, tokenOf, type TokenRange } from '@themisdb/sharding';
 import {
   decodeChanges,
   encodeChanges,
@@ -39,7 +39,7 @@ export async function eraseMovedChanges(
     const collection = catalog.entry(collectionId)?.info;
     // No reader gets the changes of a collection without a definition.
     if (collection === undefined) return true;
-    const token = tokenOf(collection, uuid);
+    const token = ringTokenOf(collection.home, tokenOf(collection, uuid));
     return (
       !hasToken(owned, token) && ranges.some(({ start, end }) => start <= token && token < end)
     );

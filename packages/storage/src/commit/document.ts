@@ -10,7 +10,13 @@ import {
   ByteWriter,
 } from '@themisdb/base';
 import { isName, keyBytesMax, splitEntityId, themisError } from '@themisdb/protocol';
-import { type CollectionInfo, checkEnds, mustHavePrefix, mustPrefix } from '@themisdb/catalog';
+import {
+  shownNameOf,
+  type CollectionInfo,
+  checkEnds,
+  mustHavePrefix,
+  mustPrefix,
+} from '@themisdb/catalog';
 import {
   beginDocument,
   encodeAttribute,
@@ -38,10 +44,10 @@ export function keyOfNew(
   return { key: isMade ? `${prefix}:${key}` : mustHavePrefix(collection, key, prefix), isMade };
 }
 
-export function keyExists({ name }: CollectionInfo, key: string): Error {
+export function keyExists(collection: CollectionInfo, key: string): Error {
   return themisError('KEY_EXISTS', {
-    message: `collection "${name}" has an entity with the key ${JSON.stringify(key)} already`,
-    details: { collection: name, key },
+    message: `collection "${shownNameOf(collection)}" has an entity with the key ${JSON.stringify(key)} already`,
+    details: { collection: collection.name, key },
   });
 }
 

@@ -1,5 +1,5 @@
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import { idempotencyPeriod, idempotencySuffix } from '../changes/idempotency-records.ts';
 import type { IdempotencyRecord } from '../contract/transaction.ts';
 import { keyText, type KeyText, type TextRange } from '../format/keys.ts';
@@ -139,8 +139,8 @@ export class Validation {
   }
 }
 
-function changedEntity({ name }: CollectionInfo): string {
-  return `an entity of collection "${name}" it wrote was changed`;
+function changedEntity(collection: CollectionInfo): string {
+  return `an entity of collection "${shownNameOf(collection)}" it wrote was changed`;
 }
 
 /** The keys and ranges that a schema change or range move writes. */

@@ -2,7 +2,7 @@
 import type { ValueObject } from '@themisdb/base';
 import { themisError, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import type { WriteOptions } from '../contract/transaction.ts';
 import type { AnyRecord } from '../format/record.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
@@ -23,12 +23,12 @@ export function mustMatch(
 ): asserts record is AnyRecord {
   if (record === undefined)
     throw themisError('ENTITY_NOT_FOUND', {
-      message: `collection "${collection.name}" has no entity with the ${nameOf(uuid, key)}`,
+      message: `collection "${shownNameOf(collection)}" has no entity with the ${nameOf(uuid, key)}`,
       details: { collection: collection.name, uuid },
     });
   if (ifVersion === undefined || record.version === ifVersion) return;
   throw themisError('PRECONDITION_FAILED', {
-    message: `the entity of collection "${collection.name}" with the ${nameOf(uuid, record.key)} has version ${formatTimestamp(record.version)}, not ${formatTimestamp(ifVersion)}`,
+    message: `the entity of collection "${shownNameOf(collection)}" with the ${nameOf(uuid, record.key)} has version ${formatTimestamp(record.version)}, not ${formatTimestamp(ifVersion)}`,
     details: { uuid, version: formatTimestamp(record.version) },
   });
 }

@@ -9,6 +9,7 @@ import type {
   Migration,
   RowLayout,
 } from '@themisdb/catalog';
+import { type TableScope } from './transaction.ts';
 
 /**
  * The first four are PostgreSQL's row-level lock modes. `remove` is `update` for a row that is being deleted, and
@@ -36,6 +37,35 @@ export interface LockWait {
   readonly onWait?: LockWaitListener | undefined;
 }
 
+/** What is known of a statement before it runs. Hints save waits and round trips. */
+export interface StatementHints {
+  /** Set if the statement is sure to call `mustSeeCommitted`. It then waits before its first attempt. */
+  readonly isRevealing?: boolean | undefined;
+  /**
+   * How a statement at READ COMMITTED uses this node's replica in a cluster. Default: a follower catches up at the first read.
+   *
+   * - `current`: the replica catches up before the statement.
+   * - `speculative`: the statement reads the replica as it is, and its request for locks also validates those reads.
+   */
+  readonly reads?: 'current' | 'speculative' | undefined;
+  /** Set for a statement of stored code. */
+  readonly isNested?: boolean | undefined;
+  /** Shared by a statement of the client and all that are nested in it, so that a leader confirms its leadership once. */
+  readonly client?: ClientStatement | undefined;
+}
+
+export interface ClientStatement {
+  isCaughtUp: boolean;
+  readonly scope?: TableScope | undefined;
+  /** Takes the place of `isCaughtUp` on several shards, from the first nested statement on. See `TransactionOptions`. */
+  confirmedShards?: Set<number>;
+  /** See `TransactionOptions.beforeFirstRead`. It is also called before a row is locked and read in one step. */
+  readonly beforeFirstRead?: ((shard: number, isOfTenant: boolean) => void) | undefined;
+}
+
+/** The buffered writes and the locks of a transaction, in a form that can be sent to another node. */
+export type TransactionImage = string;
+
 /**
  * The pessimistic side of a transaction that was begun with `TransactionOptions.lockSession`. All its writes must
  * be made inside `runStatement`. Locks are released when the transaction ends, or returns to an earlier savepoint.
@@ -49,13 +79,11 @@ export interface TransactionLocks {
    * if it fails. If one of them has changed since the statement's snapshot, `read committed` undoes the statement and
    * runs it again on a new snapshot, and the other levels throw WRITE_CONFLICT. After an error, the statement has no effect.
    * `work` can run further statements, each of which has its own snapshot and its locks when it returns.
-   *
-   * @param isRevealing Set if `work` is sure to call `mustSeeCommitted`. The statement then waits before its first attempt.
    */
   runStatement<Result>(
     work: () => Awaitable<Result>,
     wait: LockWait,
-    isRevealing?: boolean,
+    hints?: StatementHints,
   ): Awaitable<Result>;
   /** Locks the work of the running statement so far. Call it before taking a savepoint within a statement. */
   settle(): Awaitable<void>;
@@ -69,6 +97,16 @@ export interface TransactionLocks {
   readonly awaitsRow: boolean;
   /** The number of locks that the transaction has requested. */
   readonly lockCount: number;
+  /** Whether an image would hold all of the transaction: it is small, at READ COMMITTED, and has only written rows. */
+  readonly fitsImage: boolean;
+  /**
+   * Lets a transaction of another node go on with this one's work, between two statements. This transaction must not be used
+   * until it has adopted the other's image in turn.
+   * @param isLast Set to give up the locks for good, without releasing them.
+   */
+  exportImage(isLast?: boolean): Promise<TransactionImage>;
+  /** Takes over the work of an image. A rollback to an earlier savepoint undoes it. @throws WRITE_CONFLICT if a table is gone. */
+  adoptImage(image: TransactionImage): Promise<void>;
 }
 
 /** The advisory locks of one session. The leader of shard 1 keeps them. */

@@ -18,3 +18,10 @@ export interface Placement {
   /** @throws INVALID_FIELD if an index of the collection would store confined values elsewhere. */
   mustAdmitIndexes(collection: CollectionInfo): void;
 }
+
+export interface TableMoveOptions {
+  /** If it aborts, the tables return to where they were. */
+  readonly signal?: AbortSignal | undefined;
+  /** For an operator's request, which only starts the manager's job: the options of that job. */
+  readonly job?: object | undefined;
+}

@@ -14,6 +14,8 @@ export const ruleKinds = [
   'session defaults',
   /** Defaults that are the next value of a sequence. */
   'sequences',
+  /** Turns the names of SQL in `_from` and `_to` into those of the collections. */
+  'edge ends',
   /** The declared columns, with their stored types and all other defaults. */
   'columns',
   /** The limits of SQL's types, such as the length of a `varchar`. */
@@ -179,6 +181,7 @@ export function hasOnly(
 /** The rules that neither read nor write other rows. */
 export const rowRuleKinds: readonly RuleKind[] = [
   'sequences',
+  'edge ends',
   'columns',
   'types',
   'generated columns',
@@ -195,6 +198,7 @@ export const rowRuleKinds: readonly RuleKind[] = [
 export const partialRuleKinds: readonly RuleKind[] = [
   'session defaults',
   'sequences',
+  'edge ends',
   'columns',
   'types',
   'domains',
@@ -246,6 +250,7 @@ export function allowsLoads(rules: CollectionRules | undefined, hasDefaults = fa
 const changeKinds: readonly RuleKind[] = [
   'session defaults',
   'sequences',
+  'edge ends',
   'columns',
   'types',
   'generated columns',

@@ -22,6 +22,10 @@ export interface SeriesWrite {
    * period, their times must be in ascending order, and the value NaN removes a point.
    */
   readonly isVerbatim?: boolean | undefined;
+  /** Whether `merged` is to report every point that replaces another. */
+  readonly reportsReplacements?: boolean | undefined;
+  /** Thrown before any point is written, if `merged` would report one of this series. */
+  readonly mergeError?: Error | undefined;
 }
 
 export interface SeriesWritten {

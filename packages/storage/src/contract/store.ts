@@ -1,4 +1,4 @@
-import { type Value, type ValueObject } from '@themisdb/base';
+import type { Value, ValueObject, Awaitable } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
 import type {
   AlterableSpec,
@@ -17,23 +17,24 @@ import type {
 import type { AdvisoryLocks } from './locks.ts';
 import type { FragmentRunner } from './shard.ts';
 import type { StoredCodeHost } from './stored-code.ts';
-import type {
-  IdempotencyRecord,
-  PriorityLock,
-  RowEncoder,
-  RowEncoderOptions,
-  RowPart,
-  Rows,
-  StoredRecord,
-  Timestamp,
-  Transaction,
-  TransactionOptions,
+import {
+  type TableScope,
+  type IdempotencyRecord,
+  type PriorityLock,
+  type RowEncoder,
+  type RowEncoderOptions,
+  type RowPart,
+  type Rows,
+  type StoredRecord,
+  type Timestamp,
+  type Transaction,
+  type TransactionOptions,
 } from './transaction.ts';
 import type { Points } from './series.ts';
 import type { Sequences } from './sequences.ts';
 import type { Watches } from './watch.ts';
 import type { ShardMap } from '@themisdb/sharding';
-import type { Placement } from './placement.ts';
+import type { Placement, TableMoveOptions } from './placement.ts';
 
 /**
  * A transactional store: catalog, entities, indexes and change log. `Coordinator` implements it
@@ -53,6 +54,21 @@ export interface Store {
    * @throws NO_LEADER if shard 1 is unavailable.
    */
   syncCatalog(): Promise<void> | undefined;
+  /**
+   * If one shard has all data, or all that `scope` needs, waits until this node's replica has all commits that were acknowledged before the call. The
+   * result is the option `isCaughtUp`. It is false at once where that option would not help, as on a lone node.
+   */
+  catchUp(scope?: TableScope): Awaitable<boolean>;
+  /** Whether shard 1 has all data, or all that `scope` needs. */
+  isOnFirstShard(scope: TableScope | undefined): boolean;
+  /** The size that the whole tables may have together. If it is 0, SQL divides new tables. */
+  readonly wholeBytesMax: number;
+  /** Whether this node has no replica of the given shard. Default: of some shard. */
+  lacksShard(shard?: number): boolean;
+  /** Whether another node leads some shard. */
+  readonly hasRemoteLeader: boolean;
+  /** Returns the leader of a shard, or of the shard that has all data of a namespace, if that is another node. */
+  remoteLeader(data: number | string): number | undefined;
   /**
    * Opens the advisory locks of a session.
    * @param onLost Called if the locks are gone, for example after a change of leader.
@@ -125,10 +141,17 @@ export interface Store {
    */
   dropNamespace(namespace: string): Promise<void>;
   /**
-   * Sets whether a namespace is co-located. Does nothing if the namespace already has that setting.
-   * @throws INVALID_NAME, or COLLECTION_EXISTS if the namespace has collections.
+   * Sets whether a namespace is co-located, and moves its collections to its range. Does nothing if it already has that setting.
+   * @throws INVALID_NAME, MOVE_REFUSED, or COLLECTION_EXISTS if a namespace with collections should no longer be co-located.
    */
-  setColocated(namespace: string, isColocated: boolean): Promise<void>;
+  setColocated(namespace: string, isColocated: boolean, how?: TableMoveOptions): Promise<void>;
+  /** Whether a namespace may still have idempotency records from before it was co-located, which have not moved with its data. */
+  isNewlyColocated(namespace: string): boolean;
+  /**
+   * Divides a table with its partitions, or makes it whole, while it is served. Resolves when the rows have arrived.
+   * @throws MOVE_REFUSED
+   */
+  setWhole(table: CollectionInfo, isWhole: boolean, how?: TableMoveOptions): Promise<void>;
   /**
    * Replaces a collection by an empty one, which has another id.
    * @throws FOREIGN_KEY_VIOLATION if another collection has a foreign key to this one.
@@ -165,13 +188,8 @@ export interface Store {
     change: (
       schema: Pick<
         Store,
-        | 'setColocated'
-        | 'createIndex'
-        | 'createGraph'
-        | 'dropGraph'
-        | 'createAnalyzer'
-        | 'dropAnalyzer'
-      >,
+        'createIndex' | 'createGraph' | 'dropGraph' | 'createAnalyzer' | 'dropAnalyzer'
+      > & { setColocated(namespace: string, isColocated: boolean): Promise<void> },
     ) => Promise<Result>,
   ): Promise<Result>;
 
@@ -199,6 +217,8 @@ export interface Store {
   readonly lastCommit: Timestamp;
   /** The newest version in this node's replicas. Unlike `lastCommit`, it covers all of them after a restart. */
   lastStoredCommit(): Timestamp;
+  /** Gives all further commits of this process a higher version, even if the clock is behind. */
+  commitAfter(timestamp: Timestamp): void;
   stats(): StoreStats;
   readonly lockCounts: Readonly<LockCounts>;
   /** See `DiskAdmission.isThreatened`. */

@@ -15,6 +15,8 @@ import type { WrittenRow } from './rules.ts';
 
 /** The query on whose behalf stored code runs. */
 export interface CodeCaller {
+  /** Called before a function returns if it has run anything volatile, at any depth, and whatever it is declared to be. */
+  readonly onVolatile?: (() => void) | undefined;
   /** The context of an SQL statement. Other callers get a session of their own. */
   readonly session?: StatementClock | undefined;
   /** Throws once the query has been killed or has timed out. */

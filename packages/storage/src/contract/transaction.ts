@@ -1,6 +1,6 @@
 import type { Awaitable, ByteWriter, Lease, Value, ValueObject } from '@themisdb/base';
 import type { Uuid } from '@themisdb/protocol';
-import type { TokenRange } from '@themisdb/sharding';
+import { type TokenRange } from '@themisdb/sharding';
 import type {
   AttributePath,
   Catalog,
@@ -98,11 +98,18 @@ interface CommonOptions extends Consistency {
   readonly locksOnlyWrittenRows?: boolean | undefined;
 }
 
+/** The tables that a statement or a transaction is going to use. If all are whole, it reads shard 1 as if that were the only shard. */
+export interface TableScope {
+  readonly namespace: string;
+  /** Whether a statement's plan has only whole tables. It is cleared if a run uses another one, as a trigger may. */
+  isWhole: boolean;
+}
+
 /** The consistency that a request demands. */
 export interface Consistency {
   /**
-   * Allows a follower to serve a read-only transaction that touches one shard. The value is the tolerated
-   * staleness in milliseconds: 0 for `strong`, Infinity for `eventual`. Default: only leaders are read.
+   * The staleness in milliseconds that a read-only transaction tolerates: 0 for `strong`, which is the default, and
+   * Infinity for `eventual`.
    */
   readonly maxLagMs?: number | undefined;
   /**
@@ -120,18 +127,25 @@ export interface Consistency {
    * reused.
    */
   readonly arrivedMs?: number | undefined;
+  /** Set if `Store.catchUp` has succeeded since the request arrived. The transaction then reads as on a lone node. */
+  readonly isCaughtUp?: boolean | undefined;
+  readonly scope?: TableScope | undefined;
+  /** The shards whose leadership this node has confirmed since the request arrived, and since it last used another shard. The transaction updates them. */
+  readonly confirmedShards?: Set<number> | undefined;
   /** Whether a read-only transaction records its reads for `Store.watches`. Its queries must be deterministic. */
   readonly isWatched?: boolean | undefined;
   /** Lets the queries of a watched transaction read the clock, because they also run again at an interval. */
   readonly mayReadClock?: boolean | undefined;
+  /** See `Transaction.onHiddenClock`. */
+  readonly onHiddenClock?: (() => void) | undefined;
   /**
    * Called before the first read if the transaction is likely to use only one shard, and this node has no
    * replica of that shard. The callback may throw, so that the whole request is forwarded instead of
    * costing one RPC per read.
    */
   readonly beforeRemoteRead?: ((shard: number) => void) | undefined;
-  /** Like `beforeRemoteRead`, but called for whichever single shard is read first. */
-  readonly beforeFirstRead?: ((shard: number) => void) | undefined;
+  /** Like `beforeRemoteRead`, but called for whichever single shard is read first. `isOfTenant` tells whether it is likely to be the only one. */
+  readonly beforeFirstRead?: ((shard: number, isOfTenant: boolean) => void) | undefined;
 }
 
 /** For a transaction that only reads, from a snapshot that is chosen for it. */
@@ -175,11 +189,10 @@ interface OptimisticOptions {
    */
   readonly assumesUnique?: boolean | undefined;
   /**
-   * Asked at the first read. If it returns true, the first attempt of a write by key may read a follower on this node,
-   * because the commit validates that read.
-   * If the attempt ends without a commit, it fails with WRITE_CONFLICT.
+   * Lets the first attempt read this node's follower as it is, because the commit validates those reads. If the attempt ends
+   * without a commit, the leader validates them then.
    */
-  readonly isSpeculative?: (() => boolean) | undefined;
+  readonly isSpeculative?: boolean | undefined;
 }
 
 /** For a transaction that locks its rows. */
@@ -346,9 +359,10 @@ export interface InsertOptions {
   readonly check?: WriteCheck | undefined;
   /**
    * Inspects the new document in its stored form, before the transaction can see it. Rejects to refuse the write.
-   * `movedTo` is set if an update moves the row to another partition.
+   * `partition` is set if the row is routed to one.
    */
-  readonly admit?: ((document: ValueObject, movedTo?: CollectionInfo) => Promise<void>) | undefined;
+  readonly admit?:
+    ((document: ValueObject, partition?: CollectionInfo) => Promise<void>) | undefined;
 }
 
 export interface WriteResult {
@@ -426,7 +440,7 @@ export interface Transaction extends TransactionControl {
    */
   limitRows?(limits: RowLimits): void;
   /** Names the user whom defaults and checks see as the writer. Wrappers of a transaction omit this method. */
-  writeAs?(writer: Writer, scheduler?: WriterScheduler): void;
+  writeAs?(writer: Writer, scheduler?: WriterScheduler, sight?: WriterSight): void;
 }
 
 /** A table or another collection, as a transaction has opened it. */
@@ -657,6 +671,10 @@ export interface TransactionControl {
   readonly readOnly: boolean;
   /** Set as long as `TableReader.filteredBy` has an effect, which it has only in a watched transaction. */
   readonly readFilters: ReadFilters | undefined;
+  /** Set in a watched transaction. Call it if a read depends on the clock although its query does not say so, as under a policy. */
+  readonly onHiddenClock: (() => void) | undefined;
+  /** Whether the transaction may have written a row more than once. */
+  mayHaveRewritten(table: CollectionInfo, uuid: Uuid): boolean;
   /** False for `asOf` transactions, because indexes have no history. Use `scan` instead. */
   readonly indexesReadable: boolean;
   readonly state: 'open' | 'committed' | 'rolled-back';
@@ -683,6 +701,8 @@ export interface TransactionControl {
    * @throws WRITE_CONFLICT, NO_LEADER
    */
   validate(): Promise<void> | undefined;
+  /** Like `validate`, in the middle of a statement, before something that it has read leaves or has a lasting effect. */
+  confirmReads(): Promise<void> | undefined;
   /**
    * Fixes the state that later reads see, so that they neither conflict nor need validation. Call it before
    * streaming results. It takes a snapshot of all shards, unless one shard owns all of `ringRanges`.
@@ -737,10 +757,17 @@ export interface WriterScheduler {
   awaitTurn(): Promise<void> | undefined;
 }
 
+/** Limits the names that a rule resolves to those that the writer may know. */
+export interface WriterSight {
+  visibleCatalog(catalog: Catalog): Catalog;
+}
+
 /** The circumstances of a write on which a default or a check may depend. */
 export interface WriteOrigin {
   /** Default: the server itself. */
   writer?: Writer | undefined;
+  /** Default: the whole catalog. */
+  sight?: WriterSight | undefined;
   /** Default: UTC and `startMs`. */
   clock?: StatementClock | undefined;
   /** The value of `now()` outside SQL. Its first use sets it, so that all rows and triggers of a transaction agree. */
@@ -882,6 +909,8 @@ export interface AccessGuard {
 }
 
 export interface BatchOptions extends Pick<InsertOptions, 'admit'> {
+  /** For a time series: what becomes of a point whose series has one of the same time. Default: `replace`. */
+  readonly existingPoints?: 'refuse' | 'skip' | 'replace' | undefined;
   /** Whether `admit` would accept all these documents. It saves the single calls where no row can affect the next. */
   readonly admitsAll?: ((documents: readonly ValueObject[]) => Promise<boolean>) | undefined;
 }

@@ -6,7 +6,7 @@ import { getU32, getU53, getU64, setU32, setU53, setU64 } from './codec/integers
 import type { Timestamp } from '../contract/transaction.ts';
 
 /**
- * The key layout of data format 10. Every key starts with `[shard u32][space u8]`. Integers are
+ * The key layout of data format 11. Every key starts with `[shard u32][space u8]`. Integers are
  * big-endian, so byte order equals numeric order. "Token" means ring token.
  *
  * | Space | Key after the prefix | Value |
@@ -38,7 +38,7 @@ import type { Timestamp } from '../contract/transaction.ts';
  * - The token of an idempotency record is the hash of the idempotency key.
  *
  * If a collection has a shard key, its value determines the upper half of an entity's token. The same holds
- * for a claim whose values include the shard key.
+ * for a claim whose values include the shard key. If a collection has a `Home`, the tokens in its keys are scaled into it.
  *
  * The spaces text, vector and digest are reserved. Shard numbers from 2^31 on hold data that is local to a replica
  * (`index/segments/local-keys.ts`).
@@ -122,6 +122,9 @@ export const metaName = {
   /** `e` + collection u32: a virtual key, served from memory (`mvcc/collection-versions.ts`). */
   collectionVersion: 'e',
 } as const;
+
+/** The first shard number of data that is local to a replica. */
+export const localShards: number = 2 ** 31;
 
 const prefixBytes = 5;
 export const tokenBytes = 8;

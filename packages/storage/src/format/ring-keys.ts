@@ -1,5 +1,5 @@
 import { compareBytes, prefixEnd } from '@themisdb/base';
-import { tokensEnd, type TokenRange } from '@themisdb/sharding';
+import { keyTokensIn, type Home, tokensEnd, type TokenRange } from '@themisdb/sharding';
 import { getU32, getU64, setU32, setU64 } from './codec/integers.ts';
 import { ownerBytes, ownerOf, rangeOf, space, spaceOf, type KeyText } from './keys.ts';
 
@@ -13,8 +13,8 @@ export const virtualShard = 1;
 const prefixBytes = 5;
 
 /**
- * Returns the ring token that determines a key's shard (see `keys.ts`), or undefined for per-shard data
- * such as the catalog and counts.
+ * Returns the token in a key (see `keys.ts`), or undefined for per-shard data such as the catalog and counts. It is
+ * a key token: `ringTokenOfKey` also takes the home of the key's collection into account.
  */
 export function tokenOfKey(key: Uint8Array): bigint | undefined {
   switch (spaceOf(key)) {
@@ -64,12 +64,13 @@ export interface ShardRange {
  */
 export function partsOfRange(
   map: { readonly ranges: readonly (TokenRange & { readonly shard: number })[] },
+  home: Home,
   gte: Uint8Array,
   lt: Uint8Array,
 ): ShardRange[] {
   const out: ShardRange[] = [];
   const owner = gte.subarray(0, ownerEnd);
-  for (const { start, end, shard } of map.ranges) {
+  for (const { start, end, shard } of keyTokensIn(home, map.ranges)) {
     const first = later(gte, withToken(owner, start));
     const last = earlier(lt, end === tokensEnd ? prefixEnd(owner)! : withToken(owner, end));
     if (compareBytes(first, last) >= 0) continue;
@@ -96,10 +97,10 @@ function earlier(a: Uint8Array, b: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the ring tokens that a key range in record, history, series or placed space spans, or undefined for
+ * Returns the key tokens that a key range in record, history, series or placed space spans, or undefined for
  * the other spaces. The range must begin inside one collection.
  */
-export function ringRangeOf(gte: Uint8Array, lt: Uint8Array): TokenRange | undefined {
+export function keyTokensOf(gte: Uint8Array, lt: Uint8Array): TokenRange | undefined {
   const where = spaceOf(gte);
   if (!orderedByToken.has(where)) return undefined;
   const tokenEnd = ownerEnd + 8;
@@ -116,7 +117,7 @@ const orderedByToken: ReadonlySet<number> = new Set([
   space.placed,
 ]);
 
-/** Returns the range of the keys that consist of `prefix`, a ring token in the given range, and any suffix. */
+/** Returns the range of the keys that consist of `prefix`, a key token in the given range, and any suffix. */
 export function keysInRingRange(
   prefix: Uint8Array,
   { start, end }: TokenRange,

@@ -8,7 +8,7 @@ import { allOf, doc, idOf, openTestStore, plain, write } from '../testing/test-s
 import { verify } from '../verify.ts';
 import { KeySpace, metaName } from './keys.ts';
 import { sealValue } from './sealed-value.ts';
-import { checkFormatVersion, formatVersion } from './versions.ts';
+import { formatVersion, oldestFormatVersion, readFormat } from './versions.ts';
 import { loggedChanges } from '../testing/logged-changes.ts';
 import { openStore, type OneShard } from '../testing/one-shard.ts';
 
@@ -138,8 +138,12 @@ async function contents(
 
 const fromHex = (text: string): Uint8Array => tryFromHex(text)!;
 
-test('a store of the current format opens and has its data', async () => {
-  const version = formatVersion;
+const formats = Array.from(
+  { length: formatVersion - oldestFormatVersion + 1 },
+  (_, n) => oldestFormatVersion + n,
+);
+
+test.each(formats)('a store of format %i opens, has its data, and is migrated', async (version) => {
   if (process.env['THEMIS_WRITE_FIXTURES'] !== undefined && !existsSync(fixtureFile(version)))
     await writeFixture(version);
   const fixture = JSON.parse(readFileSync(fixtureFile(version), 'utf8')) as Fixture;
@@ -171,16 +175,17 @@ test('a store of the current format opens and has its data', async () => {
     const changes = await loggedChanges(store);
     expect(changes.length).toBe(expected.changes);
     expect((await verify(store)).faults).toEqual([]);
+    await env.timers.sleep(1);
+    expect(await readFormat(engine, store.context.keys)).toBe(formatVersion);
   });
 });
 
-test.each([-1, 1])('a format that differs by %i is refused', async (difference) => {
-  expect(() => checkFormatVersion(formatVersion)).not.toThrow();
+test.each([oldestFormatVersion - 1, formatVersion + 1])('format %i is refused', async (version) => {
   const env = makeSimEnv(1);
   await env.run(async () => {
     const engine = makeMemoryEngine();
     const key = new KeySpace(1).meta(metaName.format);
-    await engine.write([{ type: 'put', key, value: sealValue(formatVersion + difference) }]);
+    await engine.write([{ type: 'put', key, value: sealValue(version) }]);
     await expect(openTestStore(env, engine)).rejects.toMatchObject({ code: 'FORMAT_UNKNOWN' });
   });
 });

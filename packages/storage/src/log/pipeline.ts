@@ -151,6 +151,10 @@ export class CommitPipeline implements Proposer {
     return this.#isLeading;
   }
 
+  get isServing(): boolean {
+    return !this.#isPaused && this.#refusal() === undefined;
+  }
+
   get isWaitingForEngine(): boolean {
     return this.#isWriting && this.#applyStalled === undefined;
   }

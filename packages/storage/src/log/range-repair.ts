@@ -11,6 +11,7 @@ import {
   type KvBlock,
   type KvPiece,
 } from '@themisdb/kv';
+import { shownNameOf } from '@themisdb/catalog';
 import type { RangeCopy, RangeRepair, RegionOwner } from '../contract/command-log.ts';
 import { metaName, ownedPrefixBytes, ownerOf, space, spaceOf } from '../format/keys.ts';
 import { regions, sentFileBytes } from '../format/regions.ts';
@@ -64,7 +65,7 @@ export class ShardRepair implements RangeRepair {
         : '';
     const kind = info.columns === undefined ? 'collection' : 'table';
     return {
-      name: `${part}${isDropped ? 'the dropped ' : ''}${kind} "${info.name}"`,
+      name: `${part}${isDropped ? 'the dropped ' : ''}${kind} "${shownNameOf(info)}"`,
       namespace: info.namespace,
       isDropped,
     };

@@ -9,8 +9,8 @@ import { Counters, decodeCount } from '../format/counters.ts';
 import { idAtEnd, metaName, rangeOf, space, transactionOf, type KeySpace } from '../format/keys.ts';
 import { decodeOwnership } from '../format/owned-ranges.ts';
 import { decodeRetained, type Retained } from '../format/retained.ts';
-import { openValue, sealValue } from '../format/sealed-value.ts';
-import { checkFormatVersion, formatVersion } from '../format/versions.ts';
+import { sealValue } from '../format/sealed-value.ts';
+import { formatVersion, readFormat } from '../format/versions.ts';
 import { IndexStatisticsCache } from '../index/statistics.ts';
 import type { PreparedTransactions } from '../participant/prepared-transactions.ts';
 import { decodeDecision, decodePrepared } from '../participant/proposals.ts';
@@ -20,6 +20,7 @@ import type { ForgottenPage } from '../catalog/forgotten.ts';
 
 /** Everything that a store reads from the engine when it opens. */
 export interface Recovered {
+  readonly format: number;
   readonly applied: Applied;
   readonly catalog: CatalogView;
   readonly counters: Counters;
@@ -39,9 +40,10 @@ export interface Recovered {
  * @throws FORMAT_UNKNOWN, DATA_CORRUPT
  */
 export async function recover(engine: KvEngine, keys: KeySpace): Promise<Recovered> {
-  await checkFormat(engine, keys);
+  const format = (await readFormat(engine, keys)) ?? (await recordFormat(engine, keys));
   const catalog = await readCatalog(engine, keys);
   return {
+    format,
     applied: await readApplied(engine, keys),
     membership: await engine.get(keys.meta(metaName.membership)),
     readLimit: decodeReadLimit(await engine.get(keys.meta(metaName.readLimit))),
@@ -108,7 +110,7 @@ async function readCatalog(
       {
         graphs: graphs === undefined ? [] : decodeGraphs(graphs),
         analyzers: analyzers === undefined ? [] : decodeAnalyzers(analyzers),
-        colocated: colocated === undefined ? new Set() : decodeColocated(colocated),
+        colocated: colocated === undefined ? new Map() : decodeColocated(colocated),
       },
       owned && decodeOwnership(owned).owned,
     ).without([], pages),
@@ -120,11 +122,9 @@ async function readCatalog(
   };
 }
 
-/** Checks the data format of an existing store, or records it in a new one. */
-async function checkFormat(engine: KvEngine, keys: KeySpace): Promise<void> {
+/** Records the data format in a new store. */
+async function recordFormat(engine: KvEngine, keys: KeySpace): Promise<number> {
   const key = keys.meta(metaName.format);
-  const stored = await engine.get(key);
-  if (stored === undefined)
-    await engine.write([{ type: 'put', key, value: sealValue(formatVersion) }]);
-  else checkFormatVersion(openValue(stored, 'the format version') as number);
+  await engine.write([{ type: 'put', key, value: sealValue(formatVersion) }]);
+  return formatVersion;
 }

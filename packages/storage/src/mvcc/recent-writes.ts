@@ -72,6 +72,8 @@ export class RecentWrites {
   /** Commits up to this log index have been reduced to their keys, to save memory; see `#strip`. */
   #strippedIndex = 0;
   #keptUntilMs = 0;
+  /** The time until which each request of `keepAfter` holds, by its log index. */
+  readonly #keptAfter = new Map<number, number>();
 
   /** @param budget May be shared with the other shards of the node. */
   constructor(budget: MemoryBudget = new MemoryBudget(2_000_000 * writtenKeyBytes)) {
@@ -178,10 +180,21 @@ export class RecentWrites {
     this.#keptUntilMs = monotonicMs;
   }
 
-  /** The index up to which `keepUntil` lets commits be forgotten. */
+  /** Asks for the commits after `index` to be kept for some time, because a view of another replica needs them. */
+  keepAfter(index: number, monotonicMs: number): void {
+    if (!this.isForgotten(index)) this.#keptAfter.set(index, monotonicMs);
+  }
+
+  /** The index up to which `keepUntil` and `keepAfter` let commits be forgotten. */
   keptIndex(clock: Pick<Env['clock'], 'monotonicMs'>): number {
     if (this.#keptUntilMs > 0 && this.#keptUntilMs < clock.monotonicMs()) this.#keptUntilMs = 0;
-    return this.#keptUntilMs > 0 ? this.#floor : Infinity;
+    let kept = this.#keptUntilMs > 0 ? this.#floor : Infinity;
+    if (this.#keptAfter.size === 0) return kept;
+    const nowMs = clock.monotonicMs();
+    for (const [index, untilMs] of this.#keptAfter)
+      if (untilMs < nowMs) this.#keptAfter.delete(index);
+      else kept = Math.min(kept, index);
+    return kept;
   }
 
   /** Drops the commits up to `index`. Transactions with an older snapshot can no longer be validated. */

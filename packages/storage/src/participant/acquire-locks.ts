@@ -196,15 +196,20 @@ class Acquisition {
     if (index >= recent.lastIndex) return false;
     for (const { key } of this.#request.locks)
       if (recent.changedSince(key, index) && this.#skipped?.includes(key) !== true) return true;
-    for (const range of this.#request.ranges)
-      if (recent.rangeChangedSince(range, index)) return true;
-    return false;
+    // A single key is found without sorting the recent writes.
+    return this.#request.ranges.some((range) =>
+      range.lt === `${range.gte}\0`
+        ? recent.changedSince(range.gte, index)
+        : recent.rangeChangedSince(range, index),
+    );
   }
 
   #mustOwnKeys(): void {
-    const owned = ownedIn(this.#context, this.#context.pipeline.catalog);
-    if (!isWholeRing(owned))
-      for (const { key } of this.#request.locks) mustOwnKey(owned, keyBytes(key));
+    const { catalog } = this.#context.pipeline;
+    const owned = ownedIn(this.#context, catalog);
+    if (isWholeRing(owned)) return;
+    const owner = { owned, catalog, schema: this.#request.schema };
+    for (const { key } of this.#request.locks) mustOwnKey(owner, keyBytes(key));
   }
 }
 
@@ -221,7 +226,8 @@ function preparedInTheWay(
   const removed = locks.filter(({ modes }) => (modes & lockModes.remove) !== 0);
   return prepared.all.filter((entry) => {
     if (affects(context, entry, { keys }, schema)) return true;
-    const { written, touched } = prepared.locksOf(entry);
+    const { written, touched, appended } = prepared.locksOf(entry);
+    if (appended.overlaps(scanned)) return true;
     return written.overlaps(scanned) || removed.some(({ key }) => touched.has(key));
   });
 }

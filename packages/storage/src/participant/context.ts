@@ -25,6 +25,8 @@ export interface ParticipantContext extends ShardContext {
 
 /** The commit pipeline, as a planned change of leader uses it. See `CommitPipeline`. */
 interface PausableProposer extends Proposer {
+  /** Whether this replica leads, and has not paused. */
+  readonly isServing: boolean;
   readonly applied: CommitPosition;
   received: Uint8Array | undefined;
   pause(): void;

@@ -1,12 +1,10 @@
 import { hasCode } from '@themisdb/base';
 import { entriesOfBlock, filterBlock, scanBlocks, type KvBlock, type KvEntry } from '@themisdb/kv';
-import type { OwnedRanges } from '../contract/shard.ts';
-import { metaName, ownerBytes, ownerOf, rangeOf, space, spaceOf } from '../format/keys.ts';
-import { hasToken } from '../format/owned-ranges.ts';
-import { RingFinder, tokenOfKey } from '../format/ring-keys.ts';
+import { metaName, ownerOf, rangeOf, space, spaceOf } from '../format/keys.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import type { ShardContext } from '../commit/context.ts';
 import { isUnreadable } from '../contract/errors.ts';
+import { KeysInRanges } from '../catalog/key-placement.ts';
 
 const retryMs = 1000;
 
@@ -46,8 +44,9 @@ export class DisownedEntries {
   ): ((entry: KvEntry) => boolean) | undefined {
     if (view.index > this.#lastIndex || key === undefined || spaceOf(key) !== space.index)
       return undefined;
-    const { owned } = view.catalog;
-    return owned && ((entry) => isOwned(owned, entry));
+    const { catalog } = view;
+    const owned = catalog.owned && new KeysInRanges(catalog, catalog.owned);
+    return owned && ((entry) => owned.has(entry.key));
   }
 
   /** Starts the deletion. The current view must include the split. */
@@ -85,11 +84,11 @@ export class DisownedEntries {
   async #deleteAll(): Promise<boolean> {
     const { engine, keys, views, statistics } = this.#context;
     const { catalog } = views.current;
-    const ring = new RingFinder(catalog.owned!);
+    const owned = new KeysInRanges(catalog, catalog.owned!);
     const select = (block: KvBlock, isKept: boolean): KvBlock =>
       filterBlock(
         block,
-        (places, at) => ring.find(block.bytes, places[at + 1]! - ownerBytes) >= 0 === isKept,
+        (places, at) => owned.has(block.bytes, places[at], places[at + 1]) === isKept,
       );
     for (const { id } of catalog.all().flatMap(({ indexes }) => indexes)) {
       const pruning = engine.prune?.(keys.owned(space.index, id), (block) => {
@@ -110,8 +109,4 @@ export class DisownedEntries {
     await engine.write([{ type: 'delete', key: keys.meta(metaName.disowned) }]);
     return true;
   }
-}
-
-function isOwned(owned: OwnedRanges, { key }: KvEntry): boolean {
-  return hasToken(owned, tokenOfKey(key)!);
 }

@@ -27,3 +27,20 @@ test.each([
     else await touching;
   });
 });
+
+test('a leader pins nothing during its handover, which would count as the confirmation', async () => {
+  const env = makeSimEnv(1);
+  await env.run(async () => {
+    const { store, machine } = (await ShardGroup.open(env, 1, 2)).replicas[0]!;
+    const canPin = (): boolean => {
+      const state = store.participant.pinCurrent(new Map(), () => undefined);
+      state?.release();
+      return state !== undefined;
+    };
+    expect(canPin()).toBe(true);
+    await machine.handOver();
+    expect(canPin()).toBe(false);
+    await machine.resume();
+    expect(canPin()).toBe(true);
+  });
+});

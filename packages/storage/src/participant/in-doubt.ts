@@ -3,10 +3,10 @@ import { assert } from '@themisdb/base/shared-state';
 import type { KvRange } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import type { TokenRange } from '@themisdb/sharding';
+import type { CatalogView } from '../catalog/catalog.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { idAtEnd, isMeta, keyText, metaName, ownerOf, space, spaceOf } from '../format/keys.ts';
 import { hasToken } from '../format/owned-ranges.ts';
-import { tokenOfKey } from '../format/ring-keys.ts';
 import type { ParticipantContext } from './context.ts';
 import { mustMatchSchema } from './preconditions.ts';
 import type { HeldLocks, Prepared } from './prepared-transactions.ts';
@@ -14,6 +14,7 @@ import { addToState, isPatchable, type StateAt } from './recent-states.ts';
 import type { SchemaVersions } from './shard.ts';
 import { headOfTransfer } from './transfer.ts';
 import type { ShardWriteSet } from './write-set.ts';
+import { ringTokenOfKey } from '../catalog/key-placement.ts';
 
 /** Describes the data that a read touches. */
 export type ReadTarget =
@@ -24,16 +25,19 @@ export type ReadTarget =
 
 /** Whether a prepared write set changes the result of a read, or a definition that the read relies on. */
 export function affects(
-  { prepared, keys }: Pick<ParticipantContext, 'prepared' | 'keys'>,
+  { prepared, keys, views }: Pick<ParticipantContext, 'prepared' | 'keys' | 'views'>,
   entry: Prepared,
   target: ReadTarget,
   schema: SchemaVersions,
 ): boolean {
   const { transfer, schemaStep } = entry.writeSet;
+  const { catalog } = views.current;
   if (transfer !== undefined) {
     if (!('keys' in target)) return true;
     const moving = [headOfTransfer(transfer).range];
-    return target.keys.some((key) => hasToken(moving, tokenOfKey(key) ?? moving[0]!.start));
+    return target.keys.some((key) =>
+      hasToken(moving, ringTokenOfKey(catalog, key) ?? moving[0]!.start),
+    );
   }
   // The decision of a primary shard writes its records of shared commits.
   if ('range' in target && target.range.gte && isMeta(target.range.gte, metaName.sharedCommit))
@@ -52,7 +56,9 @@ export function affects(
   if ('keys' in target) return target.keys.some((key) => writesKey(locks, key));
   if ('range' in target) return writesRange(locks, target.range);
   if ('collection' in target) return locks.collections.has(target.collection);
-  return entry.writeSet.staged !== undefined || writesRing(entry.writeSet, target.ringRanges);
+  return (
+    entry.writeSet.staged !== undefined || writesRing(catalog, entry.writeSet, target.ringRanges)
+  );
 }
 
 function mayWrite(
@@ -84,10 +90,12 @@ function writesRange({ written, collections }: HeldLocks, { gte, lt }: KvRange):
 }
 
 function writesRing(
+  catalog: CatalogView,
   { records, entries, points }: ShardWriteSet,
   ringRanges: readonly TokenRange[],
 ): boolean {
-  const isInside = (key: Uint8Array): boolean => hasToken(ringRanges, tokenOfKey(key)!);
+  const isInside = (key: Uint8Array): boolean =>
+    hasToken(ringRanges, ringTokenOfKey(catalog, key)!);
   return (
     records.some(({ key }) => isInside(key)) ||
     entries.some(({ key }) => isInside(key)) ||

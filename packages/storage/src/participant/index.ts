@@ -17,9 +17,12 @@ export {
   writeSetOfTransfer,
 } from './transfer.ts';
 export {
+  effectsOf,
   type EntryWrite,
   indexOfEntry,
   type RecordWrite,
   sinceWithoutReads,
   writesAnything,
 } from './write-set.ts';
+export { keptWritesMs } from './participant.ts';
+export { noCollection } from './preconditions.ts';

@@ -357,6 +357,12 @@ export class LockTable {
     // A pessimistic transaction has its intent lock on one shard only, and must be able to commit on the others.
     if (locking?.isPessimistic !== true)
       for (const id of tables) check(tableKey(this.#keys, id), optimisticTableConflicts);
+    // An open insert has found its points absent, and its commit would replace these.
+    if (locking?.isPessimistic !== true)
+      points?.forEachLockKey(
+        (series) => this.isHeldByOther(series, ~0, own?.session),
+        (key) => check(key, conflictsOf(lockModes['key share'])),
+      );
     // Readers are never blocked. A writer must not rely on a row that is being deleted, because the deleting transaction
     // has already looked for dependent rows. The target of a foreign key is a guard, which FOR UPDATE keeps away too.
     if (locking === undefined && tables.size === 0 && points === undefined) return;

@@ -1,3 +1,5 @@
+import { notLeading } from '../contract/errors.ts';
+import type { SequenceRequest, SequenceResponse } from '../contract/sequences.ts';
 import {
   andFinally,
   andThen,
@@ -14,7 +16,7 @@ import type { OwnedRanges, OwnershipChange } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { CommandWriter } from '../format/command.ts';
 import type { KeyText } from '../format/keys.ts';
-import { isWholeRing, wholeRing } from '../format/owned-ranges.ts';
+import { isWholeRing } from '../format/owned-ranges.ts';
 import { formatTimestamp } from '../format/timestamp.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { sampleShard } from './sample.ts';
@@ -67,6 +69,7 @@ import { headOfTransfer, rangeGivenBy, rangeSplitOffBy } from './transfer.ts';
 import { sinceWithoutReads, writesAnything, type ShardWriteSet } from './write-set.ts';
 import { ShardWatches } from '../watch/shard-watches.ts';
 import type { IdCounter } from '../contract/id-source.ts';
+import { type OwnedBytes } from './splits.ts';
 
 /** The longest time that a schema change, or a refused one-phase commit, waits for locks. */
 const lockWaitMsMax = 1000;
@@ -86,6 +89,7 @@ export class Participant implements Shard {
   readonly handover: Handover;
   #fragments: FragmentHost | undefined;
   #askLeader: (() => void) | undefined;
+  #sequences: Shard['useSequence'] | undefined;
   #checkTransfer: ((change: OwnershipChange) => void) | undefined;
   readonly #context: ParticipantContext;
   readonly #changes: ChangeLog;
@@ -128,6 +132,11 @@ export class Participant implements Shard {
     this.#fragments = host;
   }
 
+  /** Registers the holder of this node's blocks of sequence values. */
+  serveSequences(serve: Shard['useSequence']): void {
+    this.#sequences = serve;
+  }
+
   /** Registers a check that throws to refuse a change of the ring ranges that this shard owns. */
   guardTransfers(check: (change: OwnershipChange) => void): void {
     this.#checkTransfer = check;
@@ -155,7 +164,7 @@ export class Participant implements Shard {
   }
 
   /** See `ShardSplits.ownedBytes`. */
-  ownedBytes(): Promise<number> {
+  ownedBytes(): Promise<OwnedBytes> {
     return this.#context.splits.ownedBytes();
   }
 
@@ -200,7 +209,8 @@ export class Participant implements Shard {
     const context = this.#context;
     const { owned } = this;
     if (!isWholeRing(owned)) {
-      for (const key of keys) mustOwnKey(owned, key);
+      const owner = { owned, catalog: context.views.current.catalog, schema };
+      for (const key of keys) mustOwnKey(owner, key);
       mustOwnRanges(owned, ringRanges);
     }
     const current = currentState(context.views);
@@ -230,6 +240,28 @@ export class Participant implements Shard {
     return new StateReader(context, pinUndisputed(context), schema, this.#fragments);
   }
 
+  /**
+   * Pins the current state, unless a transaction is prepared.
+   * @param confirm Given by a leader. One that has paused for a handover pins nothing, because the handover confirms all pins of its term.
+   */
+  pinCurrent(
+    schema: SchemaVersions,
+    confirm?: ShardSnapshot['confirm'],
+  ): ShardSnapshot | undefined {
+    const context = this.#context;
+    const { prepared, pipeline, views } = context;
+    pipeline.mustBeAlive();
+    if (!prepared.isEmpty) return undefined;
+    if (confirm !== undefined && !pipeline.isServing) return undefined;
+    const pinned = new PinnedState(context, currentState(views), 0n, never, confirm);
+    return new StateReader(context, pinned, schema, this.#fragments);
+  }
+
+  /** Makes a leader keep the writes against which it validates what was read from its followers. */
+  expectFollowerReads(): void {
+    this.#context.pipeline.hasRemoteWriters = true;
+  }
+
   validate(reads: ShardWriteSet): Awaitable<void> {
     assert(!writesAnything(reads), 'only a read-only participant is validated without a log entry');
     this.#mustLead();
@@ -242,6 +274,8 @@ export class Participant implements Shard {
 
   async keepWrites(since: number): Promise<void> {
     this.#mustLead();
+    const { recent, env } = this.#context;
+    recent.keepAfter(since, env.clock.monotonicMs() + keptWritesMs);
     return await Promise.resolve(this.handover.keepWrites(since));
   }
 
@@ -350,13 +384,13 @@ export class Participant implements Shard {
    */
   commitInPlace(
     effects: Effects,
-    { schema, after }: Pick<ShardWriteSet, 'schema' | 'after'>,
+    { schema, after, ringRanges }: Pick<ShardWriteSet, 'schema' | 'after' | 'ringRanges'>,
   ): Promise<Timestamp> {
     const context = this.#context;
     const { pipeline, clock } = context;
     const proposal = new TransactionProposal(context, effects);
     const build = (timestamp: Timestamp): BuiltCommand => {
-      mustOwnRanges(ownedIn(context, pipeline.catalog), wholeRing);
+      mustOwnRanges(ownedIn(context, pipeline.catalog), ringRanges);
       mustMatchSchema(pipeline.catalog, schema);
       return context.locks.releaseWith(proposal.build(timestamp), effects, timestamp);
     };
@@ -497,6 +531,12 @@ export class Participant implements Shard {
     return await this.#context.ids.take(of, count);
   }
 
+  async useSequence(request: SequenceRequest): Promise<SequenceResponse> {
+    this.#mustLead();
+    if (this.#sequences === undefined) throw notLeading(undefined);
+    return await this.#sequences(request);
+  }
+
   async sample(request: SampleRequest): Promise<ShardSample> {
     this.#mustLead();
     return await sampleShard(this.#context, request);
@@ -588,6 +628,9 @@ export class Participant implements Shard {
     this.#context.pipeline.mustLead();
   }
 }
+
+/** A leader keeps the recent writes for this long after `keepWrites`. */
+export const keptWritesMs = 8000;
 
 const noSchema: SchemaVersions = new Map();
 

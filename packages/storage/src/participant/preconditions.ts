@@ -1,16 +1,29 @@
-import { retryError } from '@themisdb/protocol';
-import { catalogShardId, type TokenRange } from '@themisdb/sharding';
+import { themisError, retryError } from '@themisdb/protocol';
+import {
+  giveSameRows,
+  keyTokensIn,
+  ringRangesOf,
+  catalogShardId,
+  type TokenRange,
+} from '@themisdb/sharding';
+import { liesWithNamespace } from '@themisdb/catalog';
 import type { CatalogView } from '../catalog/catalog.ts';
-import { entriesOfStep, type SchemaStep } from '../catalog/schema-step.ts';
+import {
+  catalogAfter,
+  decodeStep,
+  entriesOfStep,
+  type SchemaStep,
+} from '../catalog/schema-step.ts';
 import { idempotencyToken } from '../changes/idempotency-records.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
-import { keyBytes } from '../format/keys.ts';
+import { ownerOf, space, spaceOf, keyBytes } from '../format/keys.ts';
 import { coversRanges, hasToken, isWholeRing } from '../format/owned-ranges.ts';
-import { ringRangeOf, tokenOfKey } from '../format/ring-keys.ts';
+import { keyTokensOf } from '../format/ring-keys.ts';
 import { tokenOfRow } from '../commit/packed-rows.ts';
 import type { ParticipantContext } from './context.ts';
 import type { SchemaVersions } from './shard.ts';
 import type { ShardWriteSet } from './write-set.ts';
+import { homeOfKey, ringTokenOfKey } from '../catalog/key-placement.ts';
 
 // The checks that every read and every write set must pass: the shard owns the data, and the caller
 // planned with the current definitions.
@@ -23,11 +36,37 @@ export function ownedIn(
   return catalog.owned ?? initialRanges;
 }
 
-/** @throws WRITE_CONFLICT unless the shard owns the ring token of `key`, if the key has one. */
-export function mustOwnKey(owned: OwnedRanges, key: Uint8Array): void {
-  const token = tokenOfKey(key);
-  if (token !== undefined && !hasToken(owned, token)) throw moved();
+/** A shard's ring ranges, and the definitions by which it and its caller place keys in them. */
+export interface KeyOwner {
+  readonly owned: OwnedRanges;
+  readonly catalog: CatalogView;
+  readonly schema: SchemaVersions;
 }
+
+/** @throws WRITE_CONFLICT unless the shard owns the ring token of `key`, if the key has one. */
+export function mustOwnKey(owner: KeyOwner, key: Uint8Array): void {
+  const token = ringTokenOfKey(owner.catalog, key);
+  if (token !== undefined && !hasToken(owner.owned, token)) refuseKey(owner, key);
+}
+
+/** Accepts only the key of a table or index that the caller has not committed, which no shard has data of. */
+function refuseKey({ owned, catalog, schema }: KeyOwner, key: Uint8Array): void {
+  const where = spaceOf(key);
+  if (where !== space.dedup && catalog.collectionOf(key) === undefined) {
+    const isUnknown = (id: number): boolean => catalog.entry(id) === undefined;
+    const isCommitted =
+      where === space.index || where === space.placed
+        ? [...schema.keys()].some(isUnknown)
+        : ownerOf(key) === noCollection || schema.has(ownerOf(key));
+    if (!isCommitted) return;
+  }
+  // The caller may have chosen this shard by an earlier home of the table.
+  if (owned.length > 0) mustMatchSchema(catalog, schema);
+  throw moved();
+}
+
+/** The id in a key that only stands for its ring token. */
+export const noCollection = 0;
 
 /** @throws WRITE_CONFLICT unless the shard owns all of `ranges`. */
 export function mustOwnRanges(owned: OwnedRanges, ranges: readonly TokenRange[]): void {
@@ -35,20 +74,52 @@ export function mustOwnRanges(owned: OwnedRanges, ranges: readonly TokenRange[])
 }
 
 /** @throws WRITE_CONFLICT unless the shard owns everything that the write set reads or writes. */
-export function mustOwnWriteSet(owned: OwnedRanges, writeSet: ShardWriteSet): void {
+export function mustOwnWriteSet(
+  owned: OwnedRanges,
+  before: CatalogView,
+  writeSet: ShardWriteSet,
+): void {
   if (isWholeRing(owned) || writeSet.transfer !== undefined) return;
-  const { records, entries, points, idempotencyRecords, reads, ringRanges, rows } = writeSet;
-  if (rows?.accepted.some((row) => !hasToken(owned, tokenOfRow(rows.keys, row)))) throw moved();
-  for (const { key } of records) mustOwnKey(owned, key);
-  for (const { key } of entries) mustOwnKey(owned, key);
-  for (const { recordKey } of points) mustOwnKey(owned, recordKey);
+  const { records, entries, points, idempotencyRecords, reads, rows, schema, schemaStep } =
+    writeSet;
+  const step = schemaStep && decodeStep(schemaStep);
+  const catalog = step === undefined ? before : catalogAfter(before, step);
+  if (step !== undefined && owned.length > 0) mustMatchSchema(before, schema);
+  // The step gives its collections other versions than the caller has used.
+  const versions = step && [...schema].filter(([id]) => catalog.entry(id) === undefined);
+  const owner = { owned, catalog, schema: versions === undefined ? schema : new Map(versions) };
+  if (rows !== undefined) {
+    const tokens = keyTokensIn(catalog.entry(rows.collectionId)?.info.home, owned);
+    if (rows.accepted.some((row) => !hasToken(tokens, tokenOfRow(rows.keys, row)))) throw moved();
+  }
+  for (const { key } of records) mustOwnKey(owner, key);
+  for (const { key } of entries) mustOwnKey(owner, key);
+  for (const { recordKey } of points) mustOwnKey(owner, recordKey);
   for (const [key] of idempotencyRecords)
     if (!hasToken(owned, idempotencyToken(key))) throw moved();
-  for (const text of reads?.keys ?? []) mustOwnKey(owned, keyBytes(text));
-  const read = reads?.ranges.flatMap(
-    ({ gte, lt }) => ringRangeOf(keyBytes(gte), keyBytes(lt)) ?? [],
-  );
-  mustOwnRanges(owned, [...ringRanges, ...(read ?? [])]);
+  for (const text of reads?.keys ?? []) mustOwnKey(owner, keyBytes(text));
+  for (const { gte, lt } of reads?.ranges ?? []) {
+    const from = keyBytes(gte);
+    const tokens = keyTokensOf(from, keyBytes(lt));
+    if (
+      tokens !== undefined &&
+      !coversRanges(owned, ringRangesOf(homeOfKey(catalog, from), tokens))
+    )
+      refuseKey(owner, from);
+  }
+  mustOwnRanges(owned, writeSet.ringRanges);
+}
+
+/** @throws MOVE_REFUSED if a step gives a table a home in which this shard would own other rows of it. */
+export function mustKeepRows(owned: OwnedRanges, catalog: CatalogView, step: SchemaStep): void {
+  for (const { info } of entriesOfStep(step)) {
+    const known = catalog.entry(info.id)?.info;
+    if (known === undefined || known.home === info.home) continue;
+    if (!giveSameRows(known.home, info.home, owned))
+      throw themisError('MOVE_REFUSED', {
+        message: `the rows of "${info.name}" have not arrived at their shards yet`,
+      });
+  }
 }
 
 /**
@@ -81,6 +152,11 @@ function hasVersion(catalog: CatalogView, id: number, version: number): boolean 
  * from any node. Only shard 1 has all definitions.
  */
 export function followsCatalog(catalog: CatalogView, step: SchemaStep, shard = 1): boolean {
+  if (step.type === 'colocated')
+    return [...step.colocated.keys()].every(
+      (namespace) =>
+        catalog.isColocated(namespace) || catalog.collections(namespace).every(liesWithNamespace),
+    );
   const entries = entriesOfStep(step);
   return entries.every(({ info, isDropped }) => {
     const { id, namespace, name, schemaVersion, colocatedIn, state } = info;
@@ -90,7 +166,7 @@ export function followsCatalog(catalog: CatalogView, step: SchemaStep, shard = 1
     const isOvertaken =
       known === undefined
         ? catalog.forgotten.has(id) ||
-          catalog.isColocated(namespace) !== (colocatedIn !== undefined)
+          (catalog.isColocated(namespace) ? !liesWithNamespace(info) : colocatedIn !== undefined)
         : known.schemaVersion >= schemaVersion;
     return !isTaken && (shard !== catalogShardId || !isOvertaken);
   });

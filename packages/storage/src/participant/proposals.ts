@@ -15,7 +15,6 @@ import { getU64 } from '../format/codec/integers.ts';
 import { CommandWriter } from '../format/command.ts';
 import { keyBytes, textRangeOf, type TextRange, metaName } from '../format/keys.ts';
 import { hasToken, ownsStill, withoutRange } from '../format/owned-ranges.ts';
-import { tokenOfKey } from '../format/ring-keys.ts';
 import type { BuiltCommand, CommitPosition, Proposal } from '../mvcc/shard-state.ts';
 import { TransactionProposal } from '../commit/proposal.ts';
 import { EffectsWriter, type CommitTimestamps } from '../commit/effects-writer.ts';
@@ -23,6 +22,7 @@ import { Validation, type Effects, type Locks } from '../commit/validation.ts';
 import { kindOfWriteSet } from './commit-kind.ts';
 import type { ParticipantContext } from './context.ts';
 import {
+  mustKeepRows,
   followsCatalog,
   mustMatchSchema,
   mustOwnWriteSet,
@@ -51,6 +51,7 @@ import {
 import { isEntitySpace } from '../format/regions.ts';
 import { recordSharedCommit } from './shared-commits.ts';
 import { timestampBytes } from '../format/timestamp.ts';
+import { ringTokenOfKey } from '../catalog/key-placement.ts';
 
 // The log commands of one-phase and two-phase commit.
 
@@ -83,15 +84,16 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   }
   for (const { id } of writeSet.staged ?? []) context.staging.mustHave(id);
   const leaving = prepared.near([]).flatMap((entry) => rangeGivenBy(entry.writeSet) ?? []);
-  mustOwnWriteSet(leaving.reduce(withoutRange, owned), writeSet);
   const missing = missingDefinitions(pipeline.catalog, writeSet);
   const catalog = catalogAfterAll(pipeline.catalog, missing);
+  mustOwnWriteSet(leaving.reduce(withoutRange, owned), catalog, writeSet);
   // A shard that owns no range hears of no schema change. It takes part only to confirm a table lock.
   if (owned.length > 0 || keys.shard === catalogShardId || writeSet.transfer !== undefined)
     mustMatchSchema(catalog, writeSet.schema);
   const { rows, schemaStep } = writeSet;
   const step = schemaStep && decodeStep(schemaStep);
   if (step !== undefined && !followsCatalog(catalog, step, keys.shard)) throw schemaChanged();
+  if (step !== undefined) mustKeepRows(owned, catalog, step);
   if (step?.type === 'transaction' && step.empty.some((id) => context.counters.get(id) > 0))
     throw themisError('WRITE_CONFLICT', {
       message:
@@ -106,7 +108,7 @@ export function validateWriteSet(context: ParticipantContext, writeSet: ShardWri
   // Locks do not move with their rows.
   const given = rangeGivenBy(writeSet);
   if (given !== undefined)
-    context.locks.revoke((key) => hasToken([given], tokenOfKey(keyBytes(key)) ?? -1n));
+    context.locks.revoke((key) => hasToken([given], ringTokenOfKey(catalog, keyBytes(key)) ?? -1n));
   return { effects, missing };
 }
 

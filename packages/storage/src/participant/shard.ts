@@ -1,3 +1,4 @@
+import type { SequenceRequest, SequenceResponse } from '../contract/sequences.ts';
 import type { Awaitable, Value } from '@themisdb/base';
 import type {
   KvBlock,
@@ -50,6 +51,8 @@ export interface Shard extends Stager {
   readonly isAlone?: boolean | undefined;
   /** True if this node has no replica of the shard. */
   readonly isRemote?: boolean | undefined;
+  /** The leader, if that is another node. */
+  readonly remoteLeader?: number | undefined;
   /** The NO_LEADER error of the last call. It is cleared once a leader is known again. */
   readonly outage?: Error | undefined;
   /** Pins the state of any replica that is fresh enough, without a leader. Returns undefined if there is none. */
@@ -66,15 +69,26 @@ export interface Shard extends Stager {
    */
   tryPin?(schema: SchemaVersions): ShardSnapshot | undefined;
   /**
+   * Waits until this node's replica has every commit that was acknowledged before the call, which takes one round trip.
+   * Returns false if there is no such replica or no leader, or if it lags. Never rejects with an operational error.
+   */
+  catchUp?(): Awaitable<boolean>;
+  /**
+   * Pins this node's replica as it is, unless it lags or a transaction is prepared. The caller must release the snapshot.
+   * @param isCaughtUp Whether `catchUp` has succeeded. If not, the leader's snapshot needs `confirm`, and the reads of a
+   * follower's need `validate`.
+   */
+  pinOwn?(schema: SchemaVersions, isCaughtUp: boolean): ShardSnapshot | undefined;
+  /**
    * Checks that a read set is unchanged and unlocked, promises that no later commit gets a version at or
    * below `reads.after`, and confirms leadership. Writes no log entry of its own.
    * @throws WRITE_CONFLICT
    */
-  validate(reads: ShardWriteSet): Awaitable<void>;
-  /** Tells a leader that a transaction which has read its predecessor at this log index is still open. */
+  validate(reads: ShardWriteSet, proof?: LeadershipProof): Awaitable<void>;
+  /** Tells a leader that a transaction which has read another replica at this log index is still open. */
   keepWrites(since: number): Promise<void>;
   /** The first round of a snapshot: confirms leadership and returns the applied timestamp. */
-  latest(): Promise<Timestamp>;
+  latest(proof?: LeadershipProof): Promise<Timestamp>;
   /**
    * The second round of a snapshot: pins the state at `readTimestamp`.
    * @param absent The shards that took no part in the first round.
@@ -135,8 +149,22 @@ export interface Shard extends Stager {
   reportWait(report: WaitReport): Promise<boolean>;
   /** On shard 1: returns the first of `count` unused ids. Only this leader knows that they are taken. */
   takeIds(of: IdCounter, count: number): Promise<number>;
+  /** Serves a call for a sequence whose state this shard stores. A repeated draw only leaves a gap. */
+  useSequence(request: SequenceRequest, proof?: LeadershipProof): Promise<SequenceResponse>;
   /** Reads a random sample of a collection with a shard key, outside any snapshot. */
   sample(request: SampleRequest): Promise<ShardSample>;
+}
+
+/**
+ * Spares a leader its check of leadership for a follower's call. If the leader has this term, and the two are a majority, then
+ * no later leader had been elected when the call was sent, because it would have had the vote of one of them.
+ */
+export interface LeadershipProof {
+  readonly node: number;
+  /** The term of that node's replica. */
+  readonly term: number;
+  /** Set if the two are no majority, and the sender confirms that term at the same time. */
+  readonly isCheckedBySender: boolean;
 }
 
 export interface SampleRequest {
@@ -178,6 +206,7 @@ export interface LockRequest {
   readonly schema: SchemaVersions;
   /** Whether the leader confirms its leadership, which matters for a lock that no commit checks. */
   readonly isConfirmed: boolean;
+  readonly proof?: LeadershipProof | undefined;
   /** A record among the holder's locks, whose newest version is returned. If it does not exist, its lock is skipped. */
   readonly read: Uint8Array | undefined;
   /**
@@ -212,6 +241,7 @@ export interface WaitReport {
 }
 
 export interface ReadRequest {
+  readonly proof?: LeadershipProof | undefined;
   readonly keys: readonly Uint8Array[];
   /** The ring ranges that the caller is about to scan. The shard must own them. */
   readonly ringRanges: readonly TokenRange[];
@@ -247,6 +277,8 @@ export interface Freshness {
 }
 
 export interface ReadResult {
+  /** Set if the state needs no `confirm`, although the request has no `freshness`. */
+  readonly isConfirmed?: boolean | undefined;
   readonly state: ShardSnapshot;
   /** In the order of the requested keys. */
   readonly values: (Uint8Array | undefined)[];

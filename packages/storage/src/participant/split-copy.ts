@@ -16,13 +16,13 @@ import {
   type KvSnapshot,
 } from '@themisdb/kv';
 import { sizeOf, type TokenRange } from '@themisdb/sharding';
+import type { CatalogView } from '../catalog/catalog.ts';
 import { expiryEntryOf } from '../changes/idempotency-records.ts';
 import {
   idempotencyTag,
   keyBytes,
   keyText,
   ownedPrefixBytes,
-  ownerBytes,
   ownerOf,
   rangeOf,
   space,
@@ -31,7 +31,7 @@ import {
   type KeyText,
   type TextRange,
 } from '../format/keys.ts';
-import { onShard, RingFinder, tokenOfKey } from '../format/ring-keys.ts';
+import { keyTokensOf, onShard, tokenOfKey } from '../format/ring-keys.ts';
 import { inheritedHistoryKey } from '../mvcc/moved-history.ts';
 import { mergeOverlapping } from '../commit/read-set.ts';
 import type { ShardContext } from '../commit/context.ts';
@@ -39,6 +39,7 @@ import { textRangesOf } from './transfer.ts';
 import type { ReadView } from '../mvcc/read-views.ts';
 import { isEntitySpace, regions, sentFileBytes, writesOfRun } from '../format/regions.ts';
 import { getU32 } from '../format/codec/integers.ts';
+import { KeysInRanges, ringTokenOfKey } from '../catalog/key-placement.ts';
 
 /** The number of keys per engine call, which takes the event loop a millisecond or two. */
 const batchEntries = 256;
@@ -84,7 +85,7 @@ export interface CopiedBatch {
  * Records and claims that lie in run files are not written again: both shards use the same files, until merges replace them.
  * They are read once, for the counts and the checksum. Index entries are ordered by value, so they are filtered into new files.
  *
- * Invariant: after a round, the copy equals the ring range in the view of that round.
+ * Invariant: after a round, the copy equals the ring range in the view of that round, unless it `isOutdated`.
  */
 export class SplitCopy {
   readonly range: TokenRange;
@@ -97,6 +98,9 @@ export class SplitCopy {
   readonly #owned: readonly TokenRange[];
   readonly #target: Pick<ShardContext, 'keys' | 'statistics'>;
   readonly #pacer: Pacer;
+  /** The definitions when the latest round began. */
+  #catalog: CatalogView;
+  #isOutdated = false;
   #unreported = { bytes: 0, entities: 0 };
   #sinceRest = { bytes: 0, keys: 0 };
   #writtenKeys = new Set<KeyText>();
@@ -125,12 +129,18 @@ export class SplitCopy {
     this.#target = target;
     this.#pacer = new Pacer(source.env);
     const { keys, views } = source;
+    this.#catalog = views.current.catalog;
     // Index entries are ordered by value, so all of them have to be read to find those of the range.
     const { gte, lt } = rangeOf(keys.whole(space.index));
     this.#writtenRanges = [
       ...textRangesOf(keys, views.current.catalog, range),
       { gte: keyText(gte), lt: keyText(lt) },
     ];
+  }
+
+  /** Whether a table has changed its home, so that other rows belong to the range than those that were copied. */
+  get isOutdated(): boolean {
+    return this.#isOutdated;
   }
 
   /** The number of keys that the next round has to copy. Infinity if it has to scan, or a round is running. */
@@ -157,7 +167,13 @@ export class SplitCopy {
         this.#writtenRanges.push(textRangeOf(write.region));
     for (const operation of eachOperation(batch)) {
       if (operation.type !== 'deleteRange') {
-        if (this.#includes(operation.key)) this.#writtenKeys.add(keyText(operation.key));
+        const { key } = operation;
+        // The home of a new collection is known only in the next round.
+        const isNew =
+          copiedSpaces.has(spaceOf(key)) &&
+          spaceOf(key) !== space.dedup &&
+          this.#catalog.collectionOf(key) === undefined;
+        if (isNew || this.#includes(key, this.#catalog)) this.#writtenKeys.add(keyText(key));
       } else if (copiedSpaces.has(spaceOf(operation.gte)))
         this.#writtenRanges.push({ gte: keyText(operation.gte), lt: keyText(operation.lt) });
     }
@@ -193,17 +209,27 @@ export class SplitCopy {
     const { engine, views } = this.#source;
     const previous = this.#previous?.snapshot();
     const snapshot = (this.#current = views.hold()).snapshot();
+    const [earlier, { catalog }] = [this.#catalog, this.#current];
+    this.#catalog = catalog;
+    this.#isOutdated ||= catalog
+      .changesSince(earlier)
+      .some(
+        ({ before }) => before && before.home !== (catalog.entry(before.id)?.info ?? before).home,
+      );
     const ranges = mergeOverlapping(this.#writtenRanges);
+    const isIncluded = (key: Uint8Array): boolean =>
+      this.#includes(key, catalog.collectionOf(key) === undefined ? earlier : catalog);
     const texts = [...this.#writtenKeys].filter(
-      (text) => !ranges.some(({ gte, lt }) => gte <= text && text < lt),
+      (text) =>
+        !ranges.some(({ gte, lt }) => gte <= text && text < lt) && isIncluded(keyBytes(text)),
     );
     [this.#writtenKeys, this.#writtenRanges] = [new Set(), []];
     if (previous === undefined) this.#cost.expected = await this.#estimateCost(ranges, snapshot);
     for (const range of ranges) {
-      if (previous !== undefined) yield* this.#scan(range, previous, 'before');
+      if (previous !== undefined) yield* this.#scan(range, previous, 'before', earlier);
       yield* isEntitySpace(spaceOf(keyBytes(range.gte)))
         ? this.#copyRuns(range, snapshot, bytesMax)
-        : this.#scan(range, snapshot, 'after');
+        : this.#scan(range, snapshot, 'after', catalog);
     }
     for (let start = 0; start < texts.length; start += batchEntries) {
       const keys = texts.slice(start, start + batchEntries).map(keyBytes);
@@ -240,8 +266,10 @@ export class SplitCopy {
       const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
       if (spaceOf(range.gte) === space.index) continue;
       const sample = await sampleOf(range);
-      const reached = sample.length < batchEntries ? end : tokenOfKey(sample.at(-1)!.key)! + 1n;
-      cost += (costOf(sample) * Number(end - start)) / Number(reached - start);
+      const tokens = keyTokensOf(range.gte, range.lt) ?? this.range;
+      const reached =
+        sample.length < batchEntries ? tokens.end : tokenOfKey(sample.at(-1)!.key)! + 1n;
+      cost += (costOf(sample) * Number(tokens.end - tokens.start)) / Number(reached - tokens.start);
     }
     return cost;
   }
@@ -296,7 +324,7 @@ export class SplitCopy {
 
   /** Yields the entries of the ring range, and adds them to the counts and the checksum. */
   async *#blocksOf({ gte, lt }: TextRange, snapshot: KvSnapshot): AsyncGenerator<KvBlock, void> {
-    const ring = new RingFinder([this.range]);
+    const included = new KeysInRanges(this.#catalog, [this.range]);
     const isIndex = spaceOf(keyBytes(gte)) === space.index;
     for await (const block of scanBlocks(
       this.#source.engine,
@@ -309,8 +337,7 @@ export class SplitCopy {
         const start = places[at]!;
         const end = places[at + 1]!;
         this.#cost.spent++;
-        if (ring.find(bytes, isIndex ? end - ownerBytes : start + ownedPrefixBytes) < 0)
-          return false;
+        if (!included.has(bytes, start, end)) return false;
         const size = end - start + places[at + 3]! - places[at + 2]!;
         this.#cost.spent += size / bytesPerKeyCost;
         this.#unreported.bytes += size;
@@ -339,13 +366,14 @@ export class SplitCopy {
     { gte, lt }: TextRange,
     snapshot: KvSnapshot,
     side: 'before' | 'after',
+    catalog: CatalogView,
   ): AsyncGenerator<readonly Difference[], void> {
     const range = { gte: keyBytes(gte), lt: keyBytes(lt) };
     for await (const batch of this.#source.engine.scan(range, { snapshot, batchEntries })) {
       await this.#giveWay(singleKeyCost * batch.length, sizeOfEntries(batch));
       this.#cost.spent += costOf(batch);
       yield batch
-        .filter(({ key }) => this.#includes(key))
+        .filter(({ key }) => this.#includes(key, catalog))
         .map(({ key, value }) =>
           side === 'before'
             ? { key, before: value, after: undefined }
@@ -365,9 +393,9 @@ export class SplitCopy {
     await this.#pacer.next();
   }
 
-  #includes(key: Uint8Array): boolean {
+  #includes(key: Uint8Array, catalog: CatalogView): boolean {
     if (spaceOf(key) === space.dedup && key[5] === idempotencyTag.expiry) return false;
-    const token = tokenOfKey(key);
+    const token = ringTokenOfKey(catalog, key);
     return token !== undefined && this.range.start <= token && token < this.range.end;
   }
 

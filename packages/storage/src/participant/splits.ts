@@ -2,6 +2,7 @@ import { objectFrom, Serial, type TimerHandle, type ValueObject } from '@themisd
 import { prepareFiles, type KvBatch, type KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
 import { sizeOf, type TokenRange } from '@themisdb/sharding';
+import { type CollectionInfo } from '@themisdb/catalog';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
 import { metaName, ownerOf, rangeOf, space, spaceOf, type Space } from '../format/keys.ts';
@@ -143,12 +144,18 @@ export class ShardSplits {
    * Estimates the bytes that the owned ring ranges take on disk, without local index entries. The whole shard cannot
    * be measured instead, because data that it gave away counts until the engine has compacted it.
    */
-  async ownedBytes(): Promise<number> {
+  async ownedBytes(): Promise<OwnedBytes> {
     const { engine, keys, views } = this.#context;
-    const ranges = this.#owned.flatMap((range) => keyRangesOf(keys, views.current.catalog, range));
-    let bytes = 0;
-    for (const range of ranges) bytes += await engine.approximateSize(range);
-    return bytes;
+    const { catalog } = views.current;
+    const byTable = new Map<CollectionInfo, number>();
+    let total = 0;
+    for (const range of this.#owned.flatMap((each) => keyRangesOf(keys, catalog, each))) {
+      const bytes = await engine.approximateSize(range);
+      const table = catalog.collectionOf(range.gte);
+      total += bytes;
+      if (table?.home !== undefined) byTable.set(table, (byTable.get(table) ?? 0) + bytes);
+    }
+    return { total, byTable };
   }
 
   /** Records a batch that the pipeline has written to the engine. */
@@ -237,7 +244,8 @@ export class ShardSplits {
     if (this.disowned.pending !== undefined)
       throw notNow('this replica is still cleaning up after its last split');
     const known = this.#staging;
-    if (known?.target === target && isSame(known.copy.range, range)) return known;
+    if (known?.target === target && isSame(known.copy.range, range) && !known.copy.isOutdated)
+      return known;
     if (sealFor !== undefined) throw notNow('this node has lost its copy');
     this.#cancel();
     target.#cancel();
@@ -277,6 +285,7 @@ export class ShardSplits {
       if (copy.backlog === Infinity) await this.#copyRound(staging, Infinity);
       await this.#copyRound(staging, Infinity);
       if (prepared.get(id) === undefined) throw notNow('the attempt was aborted');
+      if (copy.isOutdated) throw notNow('a table has changed its home');
       const { checksum, range } = copy;
       const seal = { transaction: id, checksum, source: keys.shard, range };
       staging.sealedFor = id;
@@ -398,4 +407,10 @@ function notNow(why: string): Error {
   return themisError('WRITE_CONFLICT', {
     message: `the split cannot continue now, because ${why}`,
   });
+}
+
+export interface OwnedBytes {
+  readonly total: number;
+  /** The share of each collection that has a home, also of a dropped one. */
+  readonly byTable: ReadonlyMap<CollectionInfo, number>;
 }

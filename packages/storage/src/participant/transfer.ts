@@ -1,7 +1,14 @@
 import { ByteReader, ByteWriter, emptyBytes } from '@themisdb/base';
 import { firstKeyOf, type KvOperation } from '@themisdb/kv';
 import { themisError } from '@themisdb/protocol';
-import { isWithinTenant, sizeOf, type TokenRange } from '@themisdb/sharding';
+import {
+  homeAt,
+  keyTokensIn,
+  transitHome,
+  isWithinTenant,
+  sizeOf,
+  type TokenRange,
+} from '@themisdb/sharding';
 import type { CatalogView } from '../catalog/catalog.ts';
 import type { OwnedRanges } from '../contract/shard.ts';
 import type { Timestamp } from '../contract/transaction.ts';
@@ -181,12 +188,14 @@ export function keyRangesOf(
   const out = [idempotencyTag.record, ...slotTags].map((tag) =>
     tokensBehind(keys.idempotencyRecord(Uint8Array.of(tag)), range),
   );
-  for (const { indexes } of catalog.all())
+  for (const { indexes, home } of catalog.all())
     for (const { id } of indexes.filter(hasPlacedEntries))
-      out.push(tokensBehind(keys.owned(space.placed, id), range));
+      for (const tokens of keyTokensIn(home, [range]))
+        out.push(tokensBehind(keys.owned(space.placed, id), tokens));
   for (const { info } of catalog.content.entries)
-    for (const of of [space.record, space.history, space.series])
-      out.push(tokensBehind(keys.owned(of, info.id), range));
+    for (const tokens of keyTokensIn(info.home, [range]))
+      for (const of of [space.record, space.history, space.series])
+        out.push(tokensBehind(keys.owned(of, info.id), tokens));
   return out;
 }
 
@@ -285,7 +294,9 @@ export function buildTransfer(
     encodeOwnership({ owned: after, moved: range, addsOwner, split }),
   );
   if (source !== undefined) {
-    const name = isWithinTenant(range) ? metaName.lastTenantTransfer : metaName.lastTransfer;
+    // A table that was whole may be divided by now.
+    const isOfTenant = isWithinTenant(range) && homeAt(range) > transitHome + 1;
+    const name = isOfTenant ? metaName.lastTenantTransfer : metaName.lastTransfer;
     command.put(keys.meta(name, source), timestampBytes(version));
   }
   return {

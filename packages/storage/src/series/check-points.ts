@@ -14,7 +14,7 @@ import {
   tryParseDate,
   uuidOfPlainKey,
 } from '@themisdb/protocol';
-import { type CollectionInfo, mustPrefix } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo, mustPrefix } from '@themisdb/catalog';
 import type { Points, SeriesWrite } from '../contract/series.ts';
 
 /** Converts a point's time to milliseconds since 1970. @throws INVALID_POINT */
@@ -149,7 +149,7 @@ function invalid(message: string, details?: { readonly point: number }): Error {
 export function mustHoldSeries(collection: CollectionInfo): CollectionInfo {
   if (collection.model === 'timeseries') return collection;
   throw themisError('MODEL_MISMATCH', {
-    message: `collection "${collection.name}" has model ${collection.model}; points need a collection of model timeseries`,
+    message: `collection "${shownNameOf(collection)}" has model ${collection.model}; points need a collection of model timeseries`,
   });
 }
 
@@ -157,6 +157,6 @@ export function mustHoldSeries(collection: CollectionInfo): CollectionInfo {
 export function mustNotHoldSeries(collection: CollectionInfo): CollectionInfo {
   if (collection.model !== 'timeseries') return collection;
   throw themisError('MODEL_MISMATCH', {
-    message: `collection "${collection.name}" holds time series, whose points are inserted and removed, not changed: insert a point at the same time to replace it`,
+    message: `collection "${shownNameOf(collection)}" holds time series, whose points are inserted and removed, not changed: insert a point at the same time to replace it`,
   });
 }

@@ -12,8 +12,8 @@ import {
   type TextRange,
 } from '../format/keys.ts';
 import type { Written } from '../mvcc/recent-writes.ts';
-import { encodeBlock, pointsIn } from './block.ts';
-import { dayOf, endOfDay, freshBlockKey, freshKey, seriesPrefix } from './keys.ts';
+import { decodeBlock, encodeBlock, pointsIn } from './block.ts';
+import { chunkKey, dayOf, endOfDay, freshBlockKey, freshKey, seriesPrefix } from './keys.ts';
 import { mergeAll, positionOf, slice } from './points.ts';
 import type { Sealer } from './sealer.ts';
 import type { ChangeRecord } from '../format/change-codec.ts';
@@ -136,6 +136,17 @@ export class PendingPoints {
       if (first === undefined || last === undefined) continue;
       const gte = keyText(freshKey(recordKey, first));
       visit({ gte, lt: keyText(freshKey(recordKey, last + 1)) });
+    }
+  }
+
+  /** Visits the keys under which SQL locks these points and their series, for each series that `isLocked`. Requires a prior call to `encode`. */
+  forEachLockKey(isLocked: (series: KeyText) => boolean, visit: (key: KeyText) => void): void {
+    for (const { recordKey, blocks } of this.#series.values()) {
+      const series = keyText(seriesPrefix(recordKey));
+      if (!isLocked(series)) continue;
+      visit(series);
+      for (const { bytes } of blocks)
+        for (const time of decodeBlock(bytes).times) visit(keyText(chunkKey(recordKey, time)));
     }
   }
 

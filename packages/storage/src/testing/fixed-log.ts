@@ -1,9 +1,9 @@
 import type { Wal, WalRecord } from '@themisdb/wal';
 
-/** Returns a read-only log that holds `records`. */
+/** Returns a log that always holds `records`. It discards what is appended, such as the command of a migration. */
 export function logOf(records: readonly WalRecord[]): Wal {
   return {
-    append: () => Promise.reject(new Error('the fixture is read only')),
+    append: () => Promise.resolve(),
     reserve: () => undefined,
     async *replay(_group, from = 0) {
       const rest = records.filter(({ index }) => index >= from);

@@ -89,7 +89,15 @@ function FilterForm({ collection, isSql, onAdd }: FilterFormProps): ReactElement
   const add = (event: FormEvent): void => {
     event.preventDefault();
     const parsed = valueOf(typed)?.value ?? null;
-    const value = isSql && parsed !== null ? typed : parsed;
+    // A key such as 1 is a string, and so is a postcode in a field that has only strings.
+    const holdsText =
+      field.trim() === '_key' ||
+      fields.some(
+        ({ name, type, others }) =>
+          name === field.trim() && type === 'string' && others.every((each) => each === 'null'),
+      );
+    const keepsText = isSql || (holdsText && typeof parsed !== 'string');
+    const value = keepsText && parsed !== null ? typed : parsed;
     if (field.trim() !== '') onAdd({ field: field.trim(), operator, value });
   };
   return (

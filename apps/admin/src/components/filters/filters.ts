@@ -32,15 +32,21 @@ export function readFilters(text: string | null): readonly Filter[] {
   }
 }
 
+export interface Sort {
+  readonly field: string;
+  readonly isDescending: boolean;
+}
+
 export interface Selection {
   readonly collection: string;
   readonly filters: readonly Filter[];
+  readonly sort?: Sort | undefined;
   readonly offset: number;
   readonly count: number;
 }
 
 /** Returns the query for one page of documents, with its values as bind parameters. */
-export function selectionQuery({ collection, filters, offset, count }: Selection): {
+export function selectionQuery({ collection, filters, sort, offset, count }: Selection): {
   readonly text: string;
   readonly params: Readonly<Record<string, unknown>>;
 } {
@@ -50,17 +56,23 @@ export function selectionQuery({ collection, filters, offset, count }: Selection
     return `  FILTER ${conditionOf(filter, `@value${i}`)}\n`;
   });
   return {
-    text: `FOR d IN @@collection\n${conditions.join('')}  LIMIT @offset, @count\n  RETURN d`,
+    text: `FOR d IN @@collection\n${conditions.join('')}${sortClause(sort)}  LIMIT @offset, @count\n  RETURN d`,
     params,
   };
 }
 
 /** Returns the same query with its values inlined, for display and editing. */
-export function selectionText({ collection, filters, count }: Selection): string {
+export function selectionText({ collection, filters, sort, count }: Selection): string {
   const conditions = filters.map(
     (filter) => `  FILTER ${conditionOf(filter, stringifyJson(filter.value))}\n`,
   );
-  return `FOR d IN \`${collection}\`\n${conditions.join('')}  LIMIT ${count}\n  RETURN d`;
+  return `FOR d IN \`${collection}\`\n${conditions.join('')}${sortClause(sort)}  LIMIT ${count}\n  RETURN d`;
+}
+
+/** The key breaks ties, so that no document is on two pages. */
+function sortClause(sort: Sort | undefined): string {
+  if (sort === undefined) return '';
+  return `  SORT ${attributeOf(sort.field)}${sort.isDescending ? ' DESC' : ''}, d._key\n`;
 }
 
 function attributeOf(field: string): string {

@@ -1,8 +1,8 @@
 import { stringifyJson } from '@themisdb/client';
-import type { CollectionBody } from '@themisdb/protocol';
+import { quoteIdentifier, type CollectionBody } from '@themisdb/protocol';
 import { quotedColumn, sqlLiteral, tableName } from '../../lib/tables.ts';
 import { valueOf } from '../../lib/typed-value.ts';
-import type { Filter, Operator } from './filters.ts';
+import { type Filter, type Operator, type Sort } from './filters.ts';
 
 /** The operators that SQL spells differently. */
 const spellings: Partial<Record<Operator, string>> = { '==': '=', '!=': '<>', like: 'ILIKE' };
@@ -11,18 +11,25 @@ export function sqlOperator(operator: Operator): string {
   return spellings[operator] ?? operator;
 }
 
-/** Returns the query for the matching rows of a table, in the order of its primary key. */
+/** Returns the query for the matching rows of a table, in the given order and then in that of its primary key. */
 export function sqlSelection(
   table: CollectionBody,
   filters: readonly Filter[],
   outputs = '*',
+  sort?: Sort,
 ): string {
   const conditions = filters.map((filter) => sqlCondition(table, filter));
   const order = (table.sql?.primaryKey ?? []).map((name) => quotedColumn(table, name));
+  if (sort !== undefined) order.unshift(sortKey(table, sort));
   const lines = [`SELECT ${outputs} FROM ${tableName(table)}`];
   if (conditions.length > 0) lines.push(`WHERE ${conditions.join('\n  AND ')}`);
   if (order.length > 0) lines.push(`ORDER BY ${order.join(', ')}`);
   return lines.join('\n');
+}
+
+function sortKey({ columns = [] }: CollectionBody, { field, isDescending }: Sort): string {
+  const cast = columns.find(({ name }) => name === field)?.sql?.type === 'json' ? '::jsonb' : '';
+  return `${quoteIdentifier(field)}${cast}${isDescending ? ' DESC' : ''}`;
 }
 
 /** Numbers are quoted too, so that each value takes the type of its column. */

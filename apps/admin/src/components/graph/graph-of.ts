@@ -87,11 +87,15 @@ export interface Neighbour {
   readonly weight: number;
 }
 
-/** Returns a vertex's outgoing neighbours, heaviest edge first. */
-export function neighboursOf({ edges }: ResultGraph, id: string): readonly Neighbour[] {
+/** Returns the vertices at one end of a vertex's edges, heaviest edge first. */
+export function neighboursOf(
+  { edges }: ResultGraph,
+  id: string,
+  end: 'from' | 'to' = 'to',
+): readonly Neighbour[] {
   return edges
-    .filter(({ from }) => from === id)
-    .map(({ to, weight }) => ({ id: to, weight }))
+    .filter((edge) => edge[end === 'to' ? 'from' : 'to'] === id)
+    .map((edge) => ({ id: edge[end], weight: edge.weight }))
     .sort((a, b) => b.weight - a.weight);
 }
 

@@ -1,4 +1,4 @@
-import { useMemo, type ReactElement, type ReactNode } from 'react';
+import { Fragment, useMemo, type ReactElement, type ReactNode } from 'react';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useFormat } from '../../i18n/format.ts';
@@ -10,25 +10,28 @@ const words = {
     graphSize: (vertices: string, edges: string) => `${vertices} vertices, ${edges} edges`,
     openDocument: 'Open',
     allVertices: 'All vertices',
-    leadsTo: 'Outgoing edges',
-    leadsNowhere: 'No outgoing edges in this graph',
+    to: 'Outgoing edges',
+    from: 'Incoming edges',
   },
   de: {
     graphSize: (vertices: string, edges: string) => `${vertices} Knoten, ${edges} Kanten`,
     openDocument: 'Öffnen',
     allVertices: 'Alle Knoten',
-    leadsTo: 'Ausgehende Kanten',
-    leadsNowhere: 'Keine ausgehenden Kanten in diesem Graphen',
+    to: 'Ausgehende Kanten',
+    from: 'Eingehende Kanten',
   },
 };
 
-const listedMax = 12;
+const busiestMax = 12;
+const listedMax = 1000;
 
 interface VertexPaneProps {
   readonly graph: ResultGraph;
   readonly namespace: string;
   readonly chosen: string | undefined;
   readonly onChoose: (id: string | undefined) => void;
+  /** Whether `graph` does not have the edges of the selected vertex yet. */
+  readonly isLoading?: boolean;
   /** Additional actions for the selected vertex. */
   readonly children?: ReactNode;
 }
@@ -55,7 +58,9 @@ function Busiest({ graph, onChoose }: VertexPaneProps): ReactElement {
         {text.graphSize(format.number(graph.vertices.size), format.number(graph.edges.length))}
       </h2>
       <Bars
-        entries={all.map(({ id, label, count }) => ({ id, label, value: count }))}
+        entries={all
+          .slice(0, busiestMax)
+          .map(({ id, label, count }) => ({ id, label, value: count }))}
         onChoose={onChoose}
       />
     </section>
@@ -66,14 +71,14 @@ function Vertex({
   graph,
   namespace,
   chosen: id,
+  isLoading = false,
   onChoose,
   children,
 }: VertexPaneProps & { readonly chosen: string }): ReactElement {
   const text = useWords(words);
   const slash = id.indexOf('/');
   const [collection, key] = [id.slice(0, slash), id.slice(slash + 1)];
-  const neighbours = neighboursOf(graph, id);
-  const labelOf = (other: string): string => graph.vertices.get(other)!.label;
+  const labelOf = (other: string): string => graph.vertices.get(other)?.label ?? other;
   return (
     <section className="sect">
       <h2>
@@ -89,15 +94,22 @@ function Vertex({
           {text.allVertices}
         </button>
       </div>
-      <h3>{neighbours.length === 0 ? text.leadsNowhere : text.leadsTo}</h3>
-      <Bars
-        entries={neighbours.map(({ id: to, weight }) => ({
-          id: to,
-          label: labelOf(to),
-          value: weight,
-        }))}
-        onChoose={onChoose}
-      />
+      {!isLoading &&
+        (['to', 'from'] as const).map((end) => {
+          const entries = neighboursOf(graph, id, end).map((each) => ({
+            id: each.id,
+            label: labelOf(each.id),
+            value: each.weight,
+          }));
+          return (
+            <Fragment key={end}>
+              <h3>
+                {text[end]}: {entries.length}
+              </h3>
+              <Bars entries={entries} onChoose={onChoose} />
+            </Fragment>
+          );
+        })}
     </section>
   );
 }

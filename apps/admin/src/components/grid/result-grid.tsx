@@ -31,6 +31,7 @@ import { preview } from '../../lib/preview.ts';
 import './grid.css';
 import { compareValues } from '../../lib/value-type.ts';
 import { Link } from '../../routing/link.tsx';
+import type { Sort } from '../filters/filters.ts';
 
 const features = tableFeatures({
   columnSizingFeature,
@@ -62,6 +63,11 @@ interface ResultGridProps {
   readonly declared?: SqlResponse['columns'] | undefined;
   /** Returns the address to which a cell links, if any. */
   readonly linkOf?: (row: unknown, column: string) => string | undefined;
+  /** Set if the rows are one page of many, which the owner must sort. */
+  readonly sorting?: {
+    readonly sort: Sort | undefined;
+    readonly onSort: (sort: Sort | undefined) => void;
+  };
 }
 
 const rowPx = 28;
@@ -78,16 +84,14 @@ export function ResultGrid({
   hidden,
   declared,
   linkOf,
+  sorting,
 }: ResultGridProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  // The first rows determine the columns. Later rows may arrive while the user scrolls.
-  const head = rows.length < 200 ? rows : rows[0];
-  const found = useMemo(() => columnsOf(rows, hidden, declared), [head, hidden, declared]);
+  const found = useMemo(() => columnsOf(rows, hidden, declared), [rows, hidden, declared]);
   const bars = useMemo(() => (hasBars ? barsOf(rows, found) : undefined), [hasBars, rows, found]);
   const columns = useMemo(
-    () =>
-      found.map((column, at) => definitionOf(column, at, column.name === bars?.name ? barPx : 0)),
+    () => found.map((column) => definitionOf(column, column.name === bars?.name ? barPx : 0)),
     [found, bars?.name],
   );
   // A row can be any value, because the table only passes it to `accessorFn`.
@@ -179,7 +183,9 @@ export function ResultGrid({
           {seenColumns.map(({ index, start, size }) => {
             const header = headers[index]!;
             const { name, type, sqlType } = found[index]!;
-            const direction = header.column.getIsSorted();
+            const direction = sorting
+              ? directionOf(sorting.sort, name)
+              : header.column.getIsSorted();
             return (
               <span
                 key={header.id}
@@ -194,7 +200,16 @@ export function ResultGrid({
                 <button
                   tabIndex={-1}
                   title={`${text.sort} ${name ?? text.value}`}
-                  onClick={header.column.getToggleSortingHandler()}
+                  onClick={
+                    sorting === undefined
+                      ? header.column.getToggleSortingHandler()
+                      : () =>
+                          sorting.onSort(
+                            direction === 'desc'
+                              ? undefined
+                              : { field: name!, isDescending: direction === 'asc' },
+                          )
+                  }
                 >
                   <bdi className="cut">{name ?? text.value}</bdi>
                   <span className="ty">{sqlType ?? type}</span>
@@ -260,14 +275,18 @@ export function ResultGrid({
   );
 }
 
-function definitionOf(column: ResultColumn, at: number, extraPx: number): Column {
+function directionOf(sort: Sort | undefined, name: string | undefined): 'asc' | 'desc' | false {
+  return sort !== undefined && sort.field === name && (sort.isDescending ? 'desc' : 'asc');
+}
+
+function definitionOf(column: ResultColumn, extraPx: number): Column {
   const isNumeric = isNumberType(column.sqlType);
   const sortKey = (row: unknown): unknown => {
     const value = cellOf(row, column.name);
     return isNumeric && typeof value === 'string' ? numberOf(value) : value;
   };
   return {
-    id: String(at),
+    id: JSON.stringify(column.name ?? null),
     accessorFn: (row) => cellOf(row, column.name),
     size: column.width + extraPx,
     minSize: 48,
@@ -313,7 +332,7 @@ const GridCell = memo(function GridCell({
   // The numbers of SQL are shown as psql shows them, because many are years and ids.
   const shown =
     kind === 'number' && sqlType === undefined
-      ? format.number(value as number | bigint, 20)
+      ? format.exact(value as number | bigint)
       : value === undefined
         ? ''
         : preview(value);

@@ -9,6 +9,7 @@ import { useWords } from '../../i18n/language.ts';
 import { Grants } from './grants.tsx';
 import { usePermissionNames, userPath, type WithUsers } from './records.ts';
 import { words } from './texts.ts';
+import { shownName } from '@themisdb/protocol';
 
 /** Asks the server whether a user has a permission in a namespace or collection. */
 export function PermissionCheck({ users }: WithUsers): ReactElement {
@@ -55,7 +56,10 @@ export function PermissionCheck({ users }: WithUsers): ReactElement {
         <Select
           label={text.collection}
           options={['', ...collections.map(({ name }) => name)]}
-          names={{ '': text.any }}
+          names={{
+            '': text.any,
+            ...Object.fromEntries(collections.map((each) => [each.name, shownName(each)])),
+          }}
           value={asked.collection}
           onChange={(collection) => set({ collection })}
         />

@@ -136,7 +136,7 @@ export function NewUser({ onClose }: { readonly onClose: () => void }): ReactEle
       <SecretDialog title={text.passwordOf(name)} secret={random} note={note} onClose={onClose} />
     );
   return (
-    <FormDialog title={text.addUser} isReady={grants.length > 0} onClose={onClose} onSubmit={add}>
+    <FormDialog title={text.addUser} onClose={onClose} onSubmit={add}>
       {isFirst && <p className="dim">{text.openWhy}</p>}
       <TextInput label={text.name} required autoFocus value={name} onChange={setName} />
       <TextInput label={text.password} {...passwordInput} value={password} onChange={setPassword} />
@@ -153,11 +153,12 @@ function EditUser({
   readonly onClose: () => void;
 }): ReactElement {
   const text = useWords(words);
-  const [grants, setGrants] = useState<readonly TypedGrant[]>(user.grants.map(typedGrant));
+  const [stored] = useState<readonly TypedGrant[]>(user.grants.map(typedGrant));
+  const [grants, setGrants] = useState(stored);
   const [password, setPassword] = useState('');
   const save = async (): Promise<void> => {
     await change('PATCH', userPath(user.name), {
-      grants: grants.map(grantOf),
+      ...(grants !== stored && { grants: grants.map(grantOf) }),
       ...(password !== '' && { password }),
     });
     onClose();
@@ -167,7 +168,6 @@ function EditUser({
     <FormDialog
       title={text.changeNamed(user.name)}
       action={text.save}
-      isReady={grants.length > 0}
       onClose={onClose}
       onSubmit={save}
     >

@@ -15,6 +15,7 @@ import { Followers } from './followers.tsx';
 import { Sessions } from './sessions.tsx';
 import { Jobs } from './jobs.tsx';
 import { LiveQueries } from './live-queries.tsx';
+import { MissingNodes } from '../../components/missing-nodes.tsx';
 
 const words = {
   en: {
@@ -25,6 +26,7 @@ const words = {
     noneWhy: 'Long-running queries appear here, where you can stop them.',
     query: 'Query',
     namespace: 'Namespace',
+    node: 'Node',
     since: 'Duration',
     rows: 'Rows',
     memory: 'Memory',
@@ -44,6 +46,7 @@ const words = {
     noneWhy: 'Länger laufende Abfragen erscheinen hier und lassen sich abbrechen.',
     query: 'Abfrage',
     namespace: 'Namespace',
+    node: 'Knoten',
     since: 'Seit',
     rows: 'Zeilen',
     memory: 'Speicher',
@@ -59,7 +62,9 @@ const words = {
 
 export function ActivityPage(): ReactElement {
   const text = useWords(words);
-  const { data, error, refetch } = useRunningQueries();
+  const { data: found, error, refetch } = useRunningQueries();
+  // After a failed refresh, the previous list says nothing about the present.
+  const data = error === null ? found?.queries : undefined;
   const [chosen, setChosen] = useState(0);
   const count = data?.length ?? 0;
   const stop = async (query: RunningQueryBody | undefined): Promise<void> => {
@@ -85,6 +90,7 @@ export function ActivityPage(): ReactElement {
       ]}
     >
       <Sessions />
+      {data !== undefined && <MissingNodes nodes={found!.unreachable} />}
       {data === undefined &&
         (error === null ? <Loading /> : <Failure error={error} onRetry={refetch} />)}
       {data !== undefined && count === 0 && <Empty title={text.none} why={text.noneWhy} />}
@@ -100,6 +106,7 @@ export function ActivityPage(): ReactElement {
                 <tr>
                   <th>{text.query}</th>
                   <th>{text.namespace}</th>
+                  <th className="r">{text.node}</th>
                   <th className="r">{text.since}</th>
                   <th className="r">{text.rows}</th>
                   <th className="r">{text.memory}</th>
@@ -157,6 +164,7 @@ function QueryRow({ query, isChosen, onStop }: QueryRowProps): ReactElement {
         )}
       </td>
       <td>{namespace}</td>
+      <td className="r">{query.node}</td>
       <td className="r">{format.duration(runtime_ms)}</td>
       <td className="r">{progress ?? format.number(rows)}</td>
       <td className="r">{format.bytes(memory_bytes)}</td>

@@ -14,6 +14,7 @@ import { Link } from '../../routing/link.tsx';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
+import { cellOf } from '../../lib/columns.ts';
 
 const words = {
   en: {
@@ -27,6 +28,7 @@ const words = {
     event: 'Event',
     who: 'User',
     what: 'Request',
+    failed: 'failed',
     all: 'All events',
     search: 'Search',
     searchHint: 'Name or path',
@@ -46,6 +48,7 @@ const words = {
     event: 'Ereignis',
     who: 'Wer',
     what: 'Anfrage',
+    failed: 'gescheitert',
     all: 'Alle Ereignisse',
     search: 'Suchen',
     searchHint: 'Name oder Pfad',
@@ -91,7 +94,14 @@ export function AuditPage(): ReactElement {
                   <OtherNodes />
                 </>
               }
-              actions={<Search log={log} filters={filters} onAgain={() => void audit.refetch()} />}
+              actions={
+                <Search
+                  key={filters.text}
+                  log={log}
+                  filters={filters}
+                  onAgain={() => void audit.refetch()}
+                />
+              }
             />
             <Entries log={log} filters={filters} />
           </>
@@ -143,6 +153,14 @@ function Search({
   );
 }
 
+/** The request, and whom or what it concerns if its path does not say so. */
+function subjectOf({ request, change, serial_number }: AuditEntry): string {
+  const named = ['name', 'user', 'collection', 'serial_number'].map((name) => cellOf(change, name));
+  return (
+    [request, ...named, serial_number].filter((each) => typeof each === 'string').join(' · ') || '–'
+  );
+}
+
 function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
@@ -181,9 +199,16 @@ function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElemen
             },
             {
               title: text.event,
-              cell: ({ event }) => (
-                <Status state={/DENIED|FAILED/.test(event) ? 'attention' : 'fine'}>
+              cell: ({ event, failure }) => (
+                <Status
+                  state={
+                    failure !== undefined || /DENIED|FAILED|REFUSED|LIMITED/.test(event)
+                      ? 'attention'
+                      : 'fine'
+                  }
+                >
                   <code>{event}</code>
+                  {failure !== undefined && ` ${text.failed}`}
                 </Status>
               ),
             },
@@ -194,7 +219,7 @@ function Entries({ log: { entries, has_more }, filters }: LogProps): ReactElemen
             {
               title: text.what,
               className: 'wide dim hide-s',
-              cell: ({ request }) => preview(request ?? '–', 100),
+              cell: (entry) => <span className="long-text">{preview(subjectOf(entry), 100)}</span>,
             },
           ]}
         />

@@ -199,6 +199,7 @@ function Commands(): ReactElement {
           <TextInput
             label={text.pointInTime}
             type="datetime-local"
+            step={1}
             value={pointInTime}
             onChange={setPointInTime}
           />

@@ -1,3 +1,4 @@
+import { useMutation } from '@tanstack/react-query';
 import type { BackupJob, BackupStatus } from '@themisdb/protocol';
 import { useEffect, useState, type ReactElement } from 'react';
 import { FormDialog } from '../../components/form-dialog.tsx';
@@ -5,12 +6,11 @@ import { GuardedButton } from '../../components/guarded-button.tsx';
 import { TextInput } from '../../components/inputs.tsx';
 import { Headline, Loaded, Pane } from '../../components/pane.tsx';
 import { Table } from '../../components/table.tsx';
-import { showToast } from '../../components/toast.tsx';
-import { factsOf } from '../../i18n/errors.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { change, useResponse } from '../../server/api.ts';
 import { currentNamespace } from '../../server/namespaces.ts';
+import { showErrorToast } from '../../components/toast.tsx';
 
 const words = {
   en: {
@@ -79,6 +79,12 @@ type Chain = Readonly<Record<'from_ms' | 'to_ms' | 'backups' | 'bytes', number>>
   readonly source: string;
 };
 
+interface Target {
+  readonly target: string;
+  readonly source: string;
+  readonly chains: readonly Chain[];
+}
+
 const path = '/api/admin/backups';
 
 /** The backups in the cluster's target, which are the same on every node. */
@@ -90,10 +96,10 @@ export function ClusterBackups({ status }: { readonly status: BackupStatus }): R
     everyMs: 3_000,
   });
   const [isRestoring, setRestoring] = useState(false);
-  const backUp = (): void =>
-    void change('POST', path, { full: false }).catch((error: unknown) =>
-      showToast(factsOf(error).message),
-    );
+  const { mutate, isPending } = useMutation({
+    mutationFn: () => change('POST', path, { full: false }),
+    onError: showErrorToast,
+  });
   return (
     <>
       <Headline
@@ -109,7 +115,11 @@ export function ClusterBackups({ status }: { readonly status: BackupStatus }): R
           .join(' ')}
         actions={
           <>
-            <GuardedButton needs="server:backup" className="btn" onClick={backUp}>
+            <GuardedButton
+              needs="server:backup"
+              className="btn"
+              onClick={() => isPending || mutate()}
+            >
               {text.now}
             </GuardedButton>
             <GuardedButton needs="server:backup" className="btn" onClick={() => setRestoring(true)}>
@@ -135,8 +145,11 @@ export function ClusterBackups({ status }: { readonly status: BackupStatus }): R
                 },
                 {
                   title: text.outcome,
-                  cell: ({ state, error, warnings = [] }) =>
-                    [text.states[state], error?.message, ...warnings].filter(Boolean).join(': '),
+                  cell: ({ state, error, warnings = [] }) => (
+                    <span className="long-text">
+                      {[text.states[state], error?.message, ...warnings].filter(Boolean).join(': ')}
+                    </span>
+                  ),
                 },
               ]}
             />
@@ -151,11 +164,7 @@ export function ClusterBackups({ status }: { readonly status: BackupStatus }): R
 function Periods({ lastMs }: { readonly lastMs: number | undefined }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const list = useResponse<{
-    readonly target: string;
-    readonly source: string;
-    readonly chains: readonly Chain[];
-  }>(path);
+  const list = useResponse<Target>(path);
   const { refetch } = list;
   // Listing the target can be expensive, so it is repeated only after a new backup.
   useEffect(() => void refetch(), [lastMs, refetch]);
@@ -169,8 +178,8 @@ function Periods({ lastMs }: { readonly lastMs: number | undefined }): ReactElem
             keyOf={({ name }) => name}
             empty={text.none}
             columns={[
-              { title: text.from, cell: ({ from_ms }) => format.dateTime(new Date(from_ms)) },
-              { title: text.to, cell: ({ to_ms }) => format.dateTime(new Date(to_ms)) },
+              { title: text.from, cell: ({ from_ms }) => format.dateTime(new Date(from_ms), true) },
+              { title: text.to, cell: ({ to_ms }) => format.dateTime(new Date(to_ms), true) },
               {
                 title: text.backups,
                 className: 'r',
@@ -185,6 +194,12 @@ function Periods({ lastMs }: { readonly lastMs: number | undefined }): ReactElem
   );
 }
 
+/** The page shows whole seconds. A second in which a period ends or begins stands for that exact time. */
+function meantTime(typedMs: number, periods: readonly Chain[]): number {
+  const bounds = periods.flatMap(({ from_ms, to_ms }) => [from_ms, to_ms]);
+  return Math.max(typedMs, ...bounds.filter((ms) => ms < typedMs + 1000));
+}
+
 function RestoreDialog({ onClose }: { readonly onClose: () => void }): ReactElement {
   const text = useWords(words);
   const [form, setForm] = useState({
@@ -194,12 +209,14 @@ function RestoreDialog({ onClose }: { readonly onClose: () => void }): ReactElem
     time: '',
   });
   const { namespace, collection, as, time } = form;
+  const target = useResponse<Target>(path).data;
+  const periods = target?.chains.filter(({ source }) => source === target.source) ?? [];
   const submit = async (): Promise<void> => {
     await change('POST', `${path}/restore`, {
       namespace,
       collection,
       ...(as && { as }),
-      ...(time && { to_ms: Date.parse(time) }),
+      ...(time && { to_ms: meantTime(Date.parse(time), periods) }),
     });
     onClose();
   };
@@ -215,7 +232,7 @@ function RestoreDialog({ onClose }: { readonly onClose: () => void }): ReactElem
         <TextInput
           key={name}
           label={text[name]}
-          {...(name === 'time' && { type: 'datetime-local' })}
+          {...(name === 'time' && { type: 'datetime-local', step: 1 })}
           value={form[name]}
           onChange={(value) => setForm({ ...form, [name]: value })}
         />

@@ -37,9 +37,12 @@ export function BrowsePage(): ReactElement {
   const by = query.has('urn') ? 'urn' : 'key';
   const shown = query.get(by) ?? undefined;
   const isNew = query.has('new') && collection !== undefined && isWritable(collection);
-  const show = (change: Readonly<Record<string, string | undefined>>): void => {
-    const kept = { filter: query.get('filter') ?? undefined, page: query.get('page') ?? undefined };
-    go(pathTo(['browse', namespace, name!], { ...kept, ...change }), { replace: true });
+  const show = (change: Readonly<Record<string, string | undefined>>, isSafe = false): void => {
+    const kept = [...query].filter(([each]) => !['key', 'urn', 'new'].includes(each));
+    go(pathTo(['browse', namespace, name!], { ...Object.fromEntries(kept), ...change }), {
+      replace: true,
+      isSafe,
+    });
   };
   const onDrop = (event: DragEvent): void => {
     const [dropped] = event.dataTransfer.files;
@@ -96,7 +99,8 @@ export function BrowsePage(): ReactElement {
                 collections={data!}
                 by={by}
                 value={isNew ? undefined : shown}
-                onShow={(key) => show({ key })}
+                onClose={() => show({})}
+                onWritten={(key) => show({ key }, true)}
               />
             )}
             {file !== undefined && (
@@ -119,31 +123,40 @@ interface PanelProps {
   readonly by: 'key' | 'urn';
   /** The key or URN. Without one, the panel creates a row or document. */
   readonly value: string | undefined;
-  readonly onShow: (key: string | undefined) => void;
+  readonly onClose: () => void;
+  readonly onWritten: (key: string | undefined) => void;
 }
 
-function Panel({ collection, collections, by, value, onShow }: PanelProps): ReactElement {
-  const close = (): void => onShow(undefined);
+function Panel({
+  collection,
+  collections,
+  by,
+  value,
+  onClose,
+  onWritten,
+}: PanelProps): ReactElement {
   if (isTable(collection))
     return value === undefined ? (
-      <NewRow table={collection} onShow={onShow} />
+      <NewRow table={collection} onClose={onClose} onWritten={onWritten} />
     ) : (
       <RowPanel
         table={collection}
         by={by}
         value={value}
         collections={collections}
-        onShow={onShow}
+        onClose={onClose}
+        onWritten={onWritten}
       />
     );
   return value === undefined ? (
-    <NewDocument collection={collection} onClose={close} onCreated={onShow} />
+    <NewDocument collection={collection} onClose={onClose} onCreated={onWritten} />
   ) : (
     <DocumentPanel
       collection={collection}
       reference={by === 'urn' ? value : `${collection.name}/${value}`}
       collections={collections}
-      onClose={close}
+      onClose={onClose}
+      onDeleted={() => onWritten(undefined)}
     />
   );
 }

@@ -1,8 +1,8 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { CollectionCount } from '../../components/collection-count.tsx';
 import { Icon } from '../../theme/icon.tsx';
-import { collectionIcon, shownName } from '../../server/collections.ts';
+import { collectionIcon } from '../../server/collections.ts';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useWords } from '../../i18n/language.ts';

@@ -1,7 +1,7 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { FormDialog } from '../../components/form-dialog.tsx';
-import { showErrorToast, showToast } from '../../components/toast.tsx';
+import { showToast } from '../../components/toast.tsx';
 import { clientOf } from '../../server/client.ts';
 import { DrawerButton } from './drawer.tsx';
 import { dependentsOf, triggersOf } from './references.ts';
@@ -38,7 +38,7 @@ export function DeleteButton(props: DeleteButtonProps): ReactElement {
     if (found.length > 0) return setWarning(text.cascades(found.join(', ')));
     const triggers = await triggersOf(collection, collections);
     if (triggers.length > 0) setWarning(text.hasTriggers(triggers.join(', ')));
-    else await removeWith({ label: text.undo, run: () => void undo().catch(showErrorToast) });
+    else await removeWith({ label: text.undo, run: undo });
   };
   return (
     <>

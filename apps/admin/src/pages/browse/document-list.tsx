@@ -14,6 +14,7 @@ import {
   selectionText,
   writeFilters,
   type Filter,
+  type Sort,
 } from '../../components/filters/filters.ts';
 import { useBrowseWords } from './texts.ts';
 import { isWritable } from '../../server/collections.ts';
@@ -44,7 +45,10 @@ export function DocumentList({
   const { query } = useAddress();
   const filters = readFilters(query.get('filter'));
   const page = Math.max(0, Number(query.get('page')) || 0);
-  const response = usePage(collection, filters, page);
+  const sortedBy = query.get('sort');
+  const sort =
+    sortedBy === null ? undefined : { field: sortedBy, isDescending: query.has('descending') };
+  const response = usePage(collection, { filters, sort }, page);
   const { rows = [], keys = [], columns } = response.data ?? {};
   const shown = rows.slice(0, pageRows);
   const open = (at: number): void => {
@@ -52,13 +56,21 @@ export function DocumentList({
     if (typeof key === 'string') onShow(key);
   };
   const selected = keys.findIndex((key) => key !== null && key === query.get('key'));
-  const goTo = (change: { readonly filters?: readonly Filter[]; readonly page?: number }): void =>
+  const goTo = (change: {
+    readonly filters?: readonly Filter[];
+    readonly sort?: Sort | undefined;
+    readonly page?: number;
+  }): void => {
+    const next = { filters, sort, page: 0, ...change };
     go(
       pathTo(['browse', namespace, name], {
-        filter: writeFilters(change.filters ?? filters),
-        page: change.page ? String(change.page) : undefined,
+        filter: writeFilters(next.filters),
+        sort: next.sort?.field,
+        descending: next.sort?.isDescending === true ? '1' : undefined,
+        page: next.page === 0 ? undefined : String(next.page),
       }),
     );
+  };
   const step = (by: number): void => {
     const next = Math.min(shown.length - 1, Math.max(0, selected + by));
     open(next);
@@ -67,8 +79,8 @@ export function DocumentList({
   useKeys({ j: () => step(1), k: () => step(-1), n: onNew, 'Ctrl+s': () => {} });
 
   const queryText = isTable(collection)
-    ? `${sqlSelection(collection, filters)}\nLIMIT 100`
-    : selectionText({ collection: name, filters, offset: 0, count: 100 });
+    ? `${sqlSelection(collection, filters, '*', sort)}\nLIMIT 100`
+    : selectionText({ collection: name, filters, sort, offset: 0, count: 100 });
   const linkOf = (row: unknown, column: string): string | undefined =>
     referencePath(collection, sqlColumnName(collection, column), (attribute) =>
       cellOf(row, sqlColumnName(collection, attribute)),
@@ -108,7 +120,14 @@ export function DocumentList({
       <div className="lst-body">
         {response.error !== null && <Failure error={response.error} onRetry={response.refetch} />}
         {response.error === null && response.isPending && <Loading rows={12} />}
-        {response.isSuccess && shown.length === 0 && (
+        {response.isSuccess && shown.length === 0 && page > 0 && (
+          <Empty title={text.pastEnd} why="">
+            <button className="btn" onClick={() => goTo({})}>
+              {text.firstPage}
+            </button>
+          </Empty>
+        )}
+        {response.isSuccess && shown.length === 0 && page === 0 && (
           <Empty
             title={filters.length === 0 ? text.nothing : text.nothingFits}
             why={filters.length === 0 ? emptyWhy : text.nothingFitsWhy}
@@ -124,6 +143,7 @@ export function DocumentList({
             firstNumber={first + 1}
             selected={selected}
             onSelect={open}
+            sorting={{ sort, onSort: (next) => goTo({ sort: next }) }}
           />
         )}
       </div>

@@ -1,24 +1,24 @@
 import { useQuery } from '@tanstack/react-query';
 import { hasCode, stringifyJson, type Entity } from '@themisdb/client';
-import type { CollectionBody } from '@themisdb/protocol';
-import { useState, type ReactElement } from 'react';
+import { themisError, type CollectionBody } from '@themisdb/protocol';
+import { useState, type ReactElement, type ReactNode } from 'react';
 import { copy } from '../../components/copy.ts';
-import { Empty, Failure, FailureBar, Loading } from '../../components/states.tsx';
-import { showToast } from '../../components/toast.tsx';
-import { clientOf, queryClient } from '../../server/client.ts';
+import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { clientOf } from '../../server/client.ts';
 import { useFormat } from '../../i18n/format.ts';
-import { Conflict } from './conflict.tsx';
+import { EditNotices } from './edit-notices.tsx';
 import { DeleteButton } from './delete-button.tsx';
 import { Drawer, DrawerButton } from './drawer.tsx';
-import { contentOf, differences, editMax, titleOf } from './edit.ts';
+import { contentOf, editMax, parseDocument, titleOf } from './edit.ts';
 import { FieldsEditor } from './fields-editor.tsx';
-import { JsonEditor } from './json-editor.tsx';
+import { JsonField } from './json-field.tsx';
 import { Names, Place } from './place.tsx';
 import { TooLarge } from './too-large.tsx';
 import { useBrowseWords } from './texts.ts';
-import { dataChanged } from './use-page.ts';
-
-type Content = Readonly<Record<string, unknown>>;
+import { contentOfDraft, type DocumentDraft } from './document-draft.ts';
+import { isSame, type Content } from './merge.ts';
+import { Changes, SaveBar } from './save-bar.tsx';
+import { useEdit, type Edit, type Rebase } from './use-edit.ts';
 
 interface DocumentPanelProps {
   readonly collection: CollectionBody;
@@ -26,60 +26,52 @@ interface DocumentPanelProps {
   readonly reference: string;
   readonly collections: readonly CollectionBody[];
   readonly onClose: () => void;
+  readonly onDeleted: () => void;
 }
+
+/** A draft is a whole document, so it must not hide what someone else has stored. */
+const rebase: Rebase<Entity, DocumentDraft> = ({ base, draft: saved }, typed, stored) => ({
+  base: isSame(contentOf(stored), contentOfDraft(saved)) ? stored : base,
+  draft:
+    typed ??
+    ('json' in saved
+      ? { json: stringifyJson(contentOf(base), '  ') }
+      : { content: contentOf(base), typed: new Map() }),
+});
 
 export function DocumentPanel({
   collection,
   reference,
   collections,
   onClose,
+  onDeleted,
 }: DocumentPanelProps): ReactElement {
   const text = useBrowseWords();
   const { namespace } = collection;
   const client = clientOf(namespace);
-  const queryKey = ['document', namespace, reference];
-  const { data, error, isPending, refetch } = useQuery({
-    queryKey,
+  const query = useQuery({
+    queryKey: ['document', namespace, reference],
     queryFn: async () => (await client.get(reference)) ?? null,
-    // Do not replace the document while the user is editing it.
-    refetchOnWindowFocus: false,
+    gcTime: 0,
   });
-  const [tab, setTab] = useState<'fields' | 'json'>('fields');
-  const [conflict, setConflict] = useState<{ readonly mine: Content; readonly theirs: Entity }>();
-  const [refused, setRefused] = useState<unknown>();
-  /** Changing this key resets the editors to the saved document. */
-  const [editorKey, setEditorKey] = useState(0);
-
-  const changed = async (): Promise<void> => {
-    setEditorKey((before) => before + 1);
-    await dataChanged(namespace);
-  };
-  const save = async (content: Content, rev: string): Promise<void> => {
-    setRefused(undefined);
-    try {
-      const written = await client.put(reference, content, { ifMatch: rev });
-      queryClient.setQueryData(queryKey, { ...content, ...metaOf(written) });
-      // Types, generated columns and triggers can have changed the values.
-      await refetch();
-      setConflict(undefined);
-      showToast(text.saved);
-      await changed();
-    } catch (reason) {
-      const theirs = hasCode(reason, 'PRECONDITION_FAILED')
-        ? await client.get(reference)
-        : undefined;
-      if (theirs === undefined) setRefused(reason);
-      else setConflict({ mine: content, theirs });
-    }
-  };
-  const takeTheirs = async (theirs: Entity): Promise<void> => {
-    queryClient.setQueryData(queryKey, theirs);
-    setConflict(undefined);
-    await changed();
-  };
+  const { error, isPending, refetch } = query;
+  const edit = useEdit(namespace, query, rebase);
+  const { base: data } = edit;
+  const save = (content: Content, { _rev }: Entity): Promise<void> =>
+    edit.save(async () => {
+      try {
+        await client.put(reference, content, { ifMatch: _rev });
+        return undefined;
+      } catch (reason) {
+        if (!hasCode(reason, 'PRECONDITION_FAILED')) throw reason;
+        const theirs = await client.get(reference);
+        if (!theirs) throw themisError('BAD_REQUEST', { message: `${text.gone}. ${text.goneWhy}` });
+        return theirs;
+      }
+    });
   const remove = async ({ _rev }: Entity): Promise<void> => {
     await client.delete(reference, { ifMatch: _rev });
-    onClose();
+    onDeleted();
   };
 
   const title = data ? titleOf(data._key, (name) => data[name]) : reference;
@@ -92,7 +84,7 @@ export function DocumentPanel({
         title={data._key}
         remove={() => remove(data)}
         restore={() => client.put(data._id, contentOf(data), { ifNoneMatch: '*' })}
-        onError={setRefused}
+        onError={edit.setRefused}
       />
     </>
   );
@@ -102,50 +94,84 @@ export function DocumentPanel({
       {isPending && <Loading />}
       {data === null && <Empty title={text.gone} why={text.goneWhy} />}
       {data && (
-        <>
-          <Tabs tab={tab} onChange={setTab} />
-          <div className="scroll" tabIndex={-1}>
-            {refused !== undefined && <FailureBar error={refused} />}
-            {conflict !== undefined && (
-              <Conflict
-                differences={differences(conflict.mine, conflict.theirs)}
-                rev={conflict.theirs._rev}
-                onKeep={() => void save(conflict.mine, conflict.theirs._rev)}
-                onTake={() => void takeTheirs(conflict.theirs)}
-              />
-            )}
-            <Editor
-              key={editorKey}
-              tab={tab}
-              document={data}
-              collections={collections}
-              onSave={save}
-            />
-            <Place urn={data._urn} namespace={namespace} />
-            <Names document={data} />
-          </div>
-        </>
+        <Editor edit={edit} document={data} collections={collections} onSave={save}>
+          <Place urn={data._urn} namespace={namespace} />
+          <Names document={data} />
+        </Editor>
       )}
     </Drawer>
   );
 }
 
 interface EditorProps {
-  readonly tab: 'fields' | 'json';
+  readonly edit: Edit<Entity, DocumentDraft>;
   readonly document: Entity;
   readonly collections: readonly CollectionBody[];
-  readonly onSave: (content: Content, rev: string) => Promise<void>;
+  readonly onSave: (content: Content, replaced: Entity) => Promise<void>;
+  readonly children: ReactNode;
 }
 
-function Editor({ tab, document, collections, onSave }: EditorProps): ReactElement {
+/** Edits a document by its fields or as JSON. Both tabs show the same draft. */
+function Editor({ edit, document, collections, onSave, children }: EditorProps): ReactElement {
+  const text = useBrowseWords();
   const format = useFormat();
+  const [tab, setTab] = useState<Tab>('fields');
   const size = sizeOf(document);
-  if (size > editMax) return <TooLarge document={document} size={format.bytes(size)} />;
-  const save = (content: Content): Promise<void> => onSave(content, document._rev);
-  return tab === 'fields' ? (
-    <FieldsEditor document={document} collections={collections} onSave={save} />
-  ) : (
-    <JsonEditor content={contentOf(document)} onSave={save} />
+  const base = contentOf(document);
+  const draftOf = (content: Content, of: Tab): DocumentDraft =>
+    of === 'json' ? { json: stringifyJson(content, '  ') } : { content, typed: new Map() };
+  const draft = edit.draft ?? draftOf(size > editMax ? {} : base, tab);
+  const mine = contentOfDraft(draft);
+  const change = (next: DocumentDraft): void => {
+    const isUnchanged =
+      'json' in next
+        ? next.json === stringifyJson(base, '  ')
+        : next.typed.size === 0 && isSame(next.content, base);
+    edit.change(isUnchanged ? undefined : next);
+  };
+  const changeTab = (next: Tab): void => {
+    if (edit.draft !== undefined && next !== tab) change(draftOf(mine!, next));
+    setTab(next);
+  };
+  const parsed = 'json' in draft ? parseDocument(draft.json) : undefined;
+  return (
+    <>
+      <Tabs tab={tab} isFixed={mine === undefined} onChange={changeTab} />
+      <div className="scroll" tabIndex={-1}>
+        <EditNotices
+          edit={edit}
+          base={base}
+          mine={mine}
+          versionOf={(stored) => ({ theirs: contentOf(stored), rev: stored._rev })}
+          onSave={onSave}
+        />
+        {size > editMax ? (
+          <TooLarge document={document} size={format.bytes(size)} />
+        ) : (
+          <section className="sect" aria-label={text[tab]}>
+            {'json' in draft ? (
+              <JsonField typed={draft.json} onChange={(json) => change({ json })} />
+            ) : (
+              <FieldsEditor draft={draft} collections={collections} onChange={change} />
+            )}
+            {edit.draft !== undefined && (
+              <SaveBar
+                needs="entity:write"
+                isFaulty={mine === undefined}
+                onSave={() => onSave(mine!, document)}
+                onDiscard={edit.discard}
+              >
+                {parsed !== undefined && 'fault' in parsed && (
+                  <span className="bad">{parsed.fault}</span>
+                )}
+                {mine !== undefined && <Changes base={base} mine={mine} />}
+              </SaveBar>
+            )}
+          </section>
+        )}
+        {children}
+      </div>
+    </>
   );
 }
 
@@ -156,12 +182,16 @@ function sizeOf(document: Entity): number {
   return size;
 }
 
+type Tab = 'fields' | 'json';
+
 interface TabsProps {
-  readonly tab: 'fields' | 'json';
-  readonly onChange: (tab: 'fields' | 'json') => void;
+  readonly tab: Tab;
+  /** Whether the input is invalid, so that the other tab cannot show it. */
+  readonly isFixed: boolean;
+  readonly onChange: (tab: Tab) => void;
 }
 
-function Tabs({ tab, onChange }: TabsProps): ReactElement {
+function Tabs({ tab, isFixed, onChange }: TabsProps): ReactElement {
   const text = useBrowseWords();
   return (
     <div className="tabs">
@@ -169,6 +199,7 @@ function Tabs({ tab, onChange }: TabsProps): ReactElement {
         <button
           key={name}
           aria-current={tab === name ? 'true' : undefined}
+          disabled={isFixed && tab !== name}
           onClick={() => onChange(name)}
         >
           {text[name]}
@@ -176,13 +207,4 @@ function Tabs({ tab, onChange }: TabsProps): ReactElement {
       ))}
     </div>
   );
-}
-
-function metaOf({
-  _key,
-  _id,
-  _rev,
-  _urn,
-}: Omit<Entity, string> & Pick<Entity, '_key' | '_id' | '_rev' | '_urn'>): object {
-  return { _key, _id, _rev, _urn };
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { contentOf, differences, parsedAs, parseDocument, writtenAt } from './edit.ts';
+import { contentOf, parsedAs, parseDocument, writtenAt } from './edit.ts';
 
 test('strings stay strings, and other values are parsed as JSON', () => {
   expect(parsedAs('1815', 'Ada')).toEqual({ value: '1815' });
@@ -16,13 +16,8 @@ test('a document is an object', () => {
   expect(parseDocument('{a: 1}')).toHaveProperty('fault');
 });
 
-test('differences between versions ignore system attributes', () => {
+test('the content of a document has no system attributes', () => {
   const mine = { _key: 'a', _rev: '1', city: 'London', born: 1815 };
-  const theirs = { _key: 'a', _rev: '2', city: 'Paris', born: 1815, email: 'ada@example.org' };
-  expect(differences(mine, theirs)).toEqual([
-    { name: 'city', mine: 'London', theirs: 'Paris' },
-    { name: 'email', mine: undefined, theirs: 'ada@example.org' },
-  ]);
   expect(contentOf(mine)).toEqual({ city: 'London', born: 1815 });
 });
 

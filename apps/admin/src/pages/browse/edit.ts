@@ -48,23 +48,6 @@ export function parseDocument(typed: string): Parsed {
   return { fault: 'a document is an object: { … }' };
 }
 
-export interface Difference {
-  readonly name: string;
-  readonly mine: unknown;
-  readonly theirs: unknown;
-}
-
-/** Lists the attributes that differ between two versions. A missing attribute has the value undefined. */
-export function differences(
-  mine: Readonly<Record<string, unknown>>,
-  theirs: Readonly<Record<string, unknown>>,
-): readonly Difference[] {
-  const names = new Set([...Object.keys(contentOf(mine)), ...Object.keys(contentOf(theirs))]);
-  return [...names]
-    .map((name) => ({ name, mine: mine[name], theirs: theirs[name] }))
-    .filter((entry) => stringifyJson(entry.mine) !== stringifyJson(entry.theirs));
-}
-
 /** Returns the time of a revision: the first 48 bits of `_rev` are milliseconds since the Unix epoch. */
 export function writtenAt(rev: string): Date {
   return new Date(Number.parseInt(rev.slice(0, 12), 16));

@@ -1,14 +1,15 @@
 import Dialog from '@mui/material/Dialog';
+import { questionIn } from '@themisdb/files';
 import type { CollectionBody, ImportResponse } from '@themisdb/protocol';
 import { useEffect, useState, type ReactElement } from 'react';
 import { preview } from '../../lib/preview.ts';
-import { isTable } from '../../lib/tables.ts';
 import { Segments } from '../../components/segments.tsx';
 import { FailureBar } from '../../components/states.tsx';
 import { clientOf } from '../../server/client.ts';
 import { useFormat } from '../../i18n/format.ts';
+import { ImportOptions } from './import-options.tsx';
 import { importRows, type OnDuplicate } from './import-rows.ts';
-import { decodeFile, readRows, type FileContent } from './read-file.ts';
+import { readFile, type FileContent, type ImportAnswers } from './read-file.ts';
 import { useBrowseWords } from './texts.ts';
 import { dataChanged } from './use-page.ts';
 
@@ -23,6 +24,7 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
   const text = useBrowseWords();
   const { namespace, name } = collection;
   const [file, setFile] = useState(given);
+  const [answers, setAnswers] = useState<ImportAnswers>({});
   const [content, setContent] = useState<FileContent>();
   const [onDuplicate, setOnDuplicate] = useState<OnDuplicate>('error');
   const [response, setResponse] = useState<ImportResponse>();
@@ -30,14 +32,17 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
   const [isRunning, setRunning] = useState(false);
 
   useEffect(() => {
-    if (file === undefined) return;
     setContent(undefined);
     setError(undefined);
-    file
-      .arrayBuffer()
-      .then((bytes) => setContent(readRows(file.name, decodeFile(bytes), isTable(collection))))
-      .catch(setError);
-  }, [file]);
+    if (file === undefined) return;
+    let isCurrent = true;
+    readFile(file, answers, collection).then(
+      (read) => isCurrent && setContent(read),
+      (reason: unknown) => isCurrent && setError(reason),
+    );
+    return () => void (isCurrent = false);
+  }, [file, answers]);
+  const question = questionIn(error);
 
   const run = async (): Promise<void> => {
     setRunning(true);
@@ -60,16 +65,22 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
     <Dialog open onClose={isRunning ? undefined : onClose} aria-labelledby="import-title">
       <div className="ask import">
         <h2 id="import-title">{text.importTitle(name)}</h2>
-        {error !== undefined && <FailureBar error={error} />}
+        {error !== undefined && question === undefined && <FailureBar error={error} />}
         {response === undefined ? (
           <>
             <p className="dim">{text.drop}</p>
             <input
               type="file"
               aria-label={text.file}
-              accept=".jsonl,.ndjson,.json,.csv,.tsv,.txt"
-              onChange={(event) => setFile(event.target.files?.[0])}
+              accept=".jsonl,.ndjson,.json,.csv,.tsv,.txt,.xlsx"
+              onChange={(event) => {
+                setFile(event.target.files?.[0]);
+                setAnswers({});
+              }}
             />
+            {file !== undefined && (
+              <ImportOptions answers={answers} question={question} onChange={setAnswers} />
+            )}
             {content !== undefined && <Preview content={content} />}
             <h3>{text.duplicates}</h3>
             <Segments
@@ -111,13 +122,22 @@ export function ImportDialog({ collection, given, onClose }: ImportDialogProps):
   );
 }
 
-function Preview({ content: { rows, first } }: { readonly content: FileContent }): ReactElement {
+function Preview({
+  content: { rows, first, notes },
+}: {
+  readonly content: FileContent;
+}): ReactElement {
   const text = useBrowseWords();
   const format = useFormat();
   return (
     <>
       <p>{text.found(format.number(rows))}</p>
       <pre className="snip import-first">{first.map((row) => preview(row, 120)).join('\n')}</pre>
+      {notes.map((note) => (
+        <p key={note} className="dim">
+          {note}
+        </p>
+      ))}
     </>
   );
 }

@@ -8,7 +8,7 @@ export type OnDuplicate = 'error' | 'ignore' | 'replace';
 /** The number of parameters of one INSERT. */
 const cellsMax = 5_000;
 
-/** Inserts the records of a CSV file as COPY would: each cell is read by the type of its column, and an error rolls back all. */
+/** Inserts the rows of a CSV file or a workbook as COPY would: each cell is read by the type of its column, and an error rolls back all. */
 export function importRows(
   table: CollectionBody,
   records: readonly Readonly<Record<string, Cell>>[],

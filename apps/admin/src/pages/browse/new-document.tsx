@@ -1,13 +1,14 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
-import { FailureBar } from '../../components/states.tsx';
 import { clientOf } from '../../server/client.ts';
 import { Drawer } from './drawer.tsx';
 import { parseDocument } from './edit.ts';
-import { JsonField } from './json-editor.tsx';
+import { JsonField } from './json-field.tsx';
 import { SaveBar } from './save-bar.tsx';
 import { useBrowseWords } from './texts.ts';
 import { dataChanged } from './use-page.ts';
+import { useUnsaved } from '../../routing/unsaved.ts';
+import { Notices } from './notices.tsx';
 
 interface NewDocumentProps {
   readonly collection: CollectionBody;
@@ -19,13 +20,13 @@ export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps
   const text = useBrowseWords();
   const { namespace, name } = collection;
   const [key, setKey] = useState('');
-  const [typed, setTyped] = useState(() =>
-    JSON.stringify(
-      collection.type === 'edge' ? { _from: '', _to: '' } : { name: '' },
-      undefined,
-      2,
-    ),
+  const blank = JSON.stringify(
+    collection.type === 'edge' ? { _from: '', _to: '' } : { name: '' },
+    undefined,
+    2,
   );
+  const [typed, setTyped] = useState(blank);
+  useUnsaved(key !== '' || typed !== blank);
   const [error, setError] = useState<unknown>();
   const parsed = parseDocument(typed);
   const create = async (): Promise<void> => {
@@ -43,7 +44,7 @@ export function NewDocument({ collection, onClose, onCreated }: NewDocumentProps
   return (
     <Drawer title={text.newDocument} onClose={onClose}>
       <div className="scroll">
-        {error !== undefined && <FailureBar error={error} />}
+        <Notices refused={error} />
         <section className="sect">
           <label className="l">
             {text.key} <span className="dim">{text.keyHint}</span>

@@ -1,42 +1,48 @@
 import { expect, test } from 'vitest';
-import { decodeFile, readRows } from './read-file.ts';
+import { questionIn } from '@themisdb/files';
+import type { CollectionBody } from '@themisdb/protocol';
+import { readFile, type FileContent, type ImportAnswers } from './read-file.ts';
 
-const rowsOf = (name: string, text: string): unknown[] =>
-  readRows(name, text)
-    .lines.split('\n')
-    .map((line): unknown => JSON.parse(line));
+const documents = { name: 'd', model: 'document' } as CollectionBody;
+const table = {
+  name: 't',
+  model: 'relational',
+  columns: [
+    { name: 'a', type: 'string' },
+    { name: 'day', type: 'date' },
+  ],
+} as unknown as CollectionBody;
 
-test('CSV cells stay text if conversion would lose their formatting', () => {
-  const text = '\uFEFFid;name;zip;on\r\n1;"Köln; ""Mitte""";007;true\r\n2;;50667;false\r\n';
-  expect(rowsOf('a.csv', text)).toEqual([
-    { id: 1, name: 'Köln; "Mitte"', zip: '007', on: true },
-    { id: 2, name: null, zip: 50667, on: false },
+const read = (
+  name: string,
+  text: string,
+  target = documents,
+  answers: ImportAnswers = {},
+): Promise<FileContent> => readFile(new File([text], name), answers, target);
+
+test('each record for a collection stays in its line, so that errors name it', async () => {
+  const { lines, rows } = await read('a.csv', '\uFEFFid;zip\r\n1;007\r\n\r\n2;\r\n');
+  expect([lines, rows]).toEqual(['\n{"id":1,"zip":"007"}\n\n{"id":2,"zip":null}', 2]);
+  expect((await read('a.json', '[{"a": 1}, {"a": 2}]')).lines).toBe('{"a": 1}\n{"a": 2}');
+});
+
+test('an empty line is a null in a table if the file has one column', async () => {
+  expect((await read('a.csv', 'a\n\n""\n', table)).records).toEqual([{ a: null }, { a: '' }]);
+});
+
+test('an ambiguous file is read once its question is answered', async () => {
+  const text = 'A,Day\nx,04/03/2024\n';
+  expect(await read('a.csv', text, table).catch(questionIn)).toMatchObject({ option: 'dateOrder' });
+  expect((await read('a.csv', text, table, { dateOrder: 'dmy' })).records).toEqual([
+    { a: 'x', day: '2024-03-04' },
   ]);
 });
 
-test('each line of a CSV file can have its own ending', () => {
-  const rows = [{ a: 'x' }, { a: 'y' }, { a: 'z\r\n' }];
-  expect(rowsOf('a.csv', 'a\nx\r\ny\n"z\r\n"\r\n')).toEqual(rows);
-  expect(rowsOf('a.csv', 'a\r\nx\ny\r"z\r\n"')).toEqual(rows);
+test('a date whose order is not decided never reaches SQL, which would take the month first', async () => {
+  await expect(read('a.csv', 'a,day\nx,Mon 04/03/2024', table)).rejects.toThrow(/^line 2: write/);
 });
 
-test('an empty line is a null in a table if the file has one column', () => {
-  expect(readRows('a.csv', 'a\n\n""\n', true).records).toEqual([{ a: null }, { a: '' }]);
-  expect(readRows('a.csv', '\na;b\n\n;""\n\n', true).records).toEqual([{ a: null, b: '' }]);
-});
-
-test('a file in another encoding is refused', () => {
-  expect(decodeFile(Buffer.from('Köln'))).toBe('Köln');
-  expect(() => decodeFile(Buffer.from('Köln', 'latin1'))).toThrow('not in UTF-8');
-});
-
-test('JSON comes as a list or as lines', () => {
-  expect(rowsOf('a.json', '[{"a": 1},\n {"a": 2}]')).toEqual([{ a: 1 }, { a: 2 }]);
-  expect(rowsOf('a.jsonl', '{"a": 1}\n\n{"a": 2}\n')).toEqual([{ a: 1 }, { a: 2 }]);
-});
-
-test('a file that cannot be read says why', () => {
-  expect(() => readRows('a.json', '[1, 2]')).toThrow('a list of objects');
-  expect(() => readRows('a.jsonl', 'hello')).toThrow('JSON');
-  expect(() => readRows('a.csv', 'a,b,a\n1,2,3')).toThrow('two columns named "a"');
+test('a file that cannot be read says why', async () => {
+  await expect(read('a.jsonl', 'hello')).rejects.toThrow('JSON');
+  await expect(read('a.csv', 'a,day\nx\n', table)).rejects.toThrow(/^line 2: .* header 2$/);
 });

@@ -1,101 +1,102 @@
-import { parse } from 'csv-parse/browser/esm/sync';
-import { parseJson, stringifyJson } from '@themisdb/client';
-import { isRecord } from '../../lib/columns.ts';
+import { parseJson } from '@themisdb/client';
+import {
+  hasUndecidedDate,
+  openJson,
+  openSheet,
+  sheetRecords,
+  textFormatOf,
+  type FileOptions,
+  type InputFile,
+  type RecordFile,
+  type Sheet,
+} from '@themisdb/files';
+import { columnOfAttribute, type CollectionBody } from '@themisdb/protocol';
+import { isTable } from '../../lib/tables.ts';
 import type { Cell } from './rows.ts';
 
 /** A user's file, converted for the import endpoint. */
 export interface FileContent {
-  /** Newline-delimited JSON. */
+  /** Newline-delimited JSON, in which each record is in the line in which it starts in the file. */
   readonly lines: string;
-  /** Replaces `lines` for a CSV file that goes into a table. */
+  /** Replaces `lines` for a CSV file or a workbook that goes into a table. */
   readonly records?: readonly Readonly<Record<string, Cell>>[];
   readonly rows: number;
   readonly first: readonly unknown[];
+  readonly notes: readonly string[];
 }
+
+export type ImportAnswers = Omit<FileOptions, 'format'>;
 
 const firstMax = 3;
-
-/** Decodes a file. `File.text()` would silently replace the accented letters of another encoding. */
-export function decodeFile(bytes: ArrayBuffer | Uint8Array): string {
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch (cause) {
-    throw new Error('the file is not in UTF-8: save it in that encoding first', { cause });
-  }
-}
+const pieceBytes = 1 << 20;
 
 /**
- * Parses a JSONL, JSON or CSV file.
+ * Reads a file as `themisdb import` does, but refuses it if a row is malformed.
  *
- * @param isForTable Leaves the cells of a CSV file as text, which the types of the columns will interpret.
- * @throws Error that describes what is wrong with the file.
+ * @throws Error that describes what is wrong with the file. `questionIn` tells whether an answer would help.
  */
-export function readRows(name: string, text: string, isForTable = false): FileContent {
-  const content = text.replace(/^\uFEFF/, '');
-  if (/\.(csv|tsv|txt)$/i.test(name)) {
-    if (!isForTable) return ofRows(readCsv(content, cellValue));
-    const records = readCsv<Cell>(content, (cell) => (cell === '' ? null : cell), true);
-    return { lines: '', records, rows: records.length, first: records.slice(0, firstMax) };
-  }
-  if (/^\s*\[/.test(content)) {
-    const rows: unknown = parseJson(content);
-    if (!Array.isArray(rows) || !rows.every(isRecord)) {
-      throw new Error('a JSON file to import is a list of objects: [{ … }, { … }]');
-    }
-    return ofRows(rows);
-  }
-  // The server parses each line separately and reports the invalid ones.
-  const lines = content.split('\n').filter((line) => line.trim() !== '');
-  const first = lines.slice(0, firstMax).map((line): unknown => parseJson(line));
-  return { lines: lines.join('\n'), rows: lines.length, first };
+export async function readFile(
+  file: File,
+  answers: ImportAnswers,
+  collection: CollectionBody,
+): Promise<FileContent> {
+  const input: InputFile = {
+    name: file.name,
+    async *bytes() {
+      for (let at = 0; at < file.size; at += pieceBytes)
+        yield new Uint8Array(await file.slice(at, at + pieceBytes).arrayBuffer());
+    },
+  };
+  const options = { ...answers, format: textFormatOf(file.name) ?? 'json' };
+  if (options.format === 'json' || options.format === 'jsonl')
+    return asLines(await openJson(input, options, collection.columns));
+  const sheet = await openSheet(input, options, collection);
+  return isTable(collection)
+    ? asCells(sheet, collection)
+    : asLines(sheetRecords(sheet, options, collection));
 }
 
-function ofRows(rows: readonly unknown[]): FileContent {
+/** The dialog has fields instead of the flags that a message advises. */
+const withoutFlags = (message: string): string => message.replace(/; [^;]*--[a-z][^;]*$/, '');
+
+async function asLines(file: RecordFile): Promise<FileContent> {
+  const lines: string[] = [];
+  const first: unknown[] = [];
+  let rows = 0;
+  for await (const records of file.read())
+    for (const { line, json, error } of records) {
+      if (error !== undefined) throw new Error(`line ${line}: ${withoutFlags(error.message)}`);
+      while (lines.length < line - 1) lines.push('');
+      lines.push(json);
+      if (rows++ < firstMax) first.push(parseJson(json));
+    }
   return {
-    lines: rows.map((row) => stringifyJson(row)).join('\n'),
-    rows: rows.length,
-    first: rows.slice(0, firstMax),
+    lines: lines.join('\n'),
+    rows,
+    first,
+    notes: [...file.notes, ...file.warnings()].map(withoutFlags),
   };
 }
 
-/** @param isLikeCopy Reads an empty line as a row if the file has only one column. */
-function readCsv<T>(
-  text: string,
-  unquoted: (cell: string) => T,
-  isLikeCopy = false,
-): readonly Readonly<Record<string, T | string>>[] {
-  const [head = ''] = /[^\r\n]+/.exec(text) ?? [];
-  const delimiter = [',', ';', '\t'].reduce((best, next) =>
-    head.split(next).length > head.split(best).length ? next : best,
+/** Leaves the cells as text, which the types of the columns will interpret. */
+async function asCells(sheet: Sheet, { columns }: CollectionBody): Promise<FileContent> {
+  const names = sheet.columns.map(({ name, attribute }) =>
+    attribute === name ? name : columnOfAttribute(attribute),
   );
-  return parse(text, {
-    columns: distinctNames,
-    delimiter,
-    // By default, only the first line's ending counts, and other endings become part of a cell.
-    record_delimiter: ['\r\n', '\n', '\r'],
-    skip_empty_lines: !isLikeCopy || head.includes(delimiter),
-    relax_quotes: true,
-    cast: (cell, { quoting, header }) => (quoting || header ? cell : unquoted(cell)),
-  });
-}
-
-/** Spreadsheets add columns without a name, so only those may repeat. */
-function distinctNames(names: string[]): string[] {
-  const repeated = names.find((name, at) => name !== '' && names.indexOf(name) < at);
-  if (repeated !== undefined)
-    throw new Error(`the file has two columns named "${repeated}": rename or remove one`);
-  return names;
-}
-
-/**
- * Converts a CSV cell as `themisdb import` does. An empty cell has no value, and `true` and `false` become
- * booleans. A cell becomes a number only if that number prints as the same text, so `007` and `3.10` stay
- * text.
- */
-function cellValue(cell: string): unknown {
-  if (cell === '') return null;
-  if (cell === 'true' || cell === 'false') return cell === 'true';
-  const number = Number(cell);
-  const isExact = String(number) === cell && Number.isFinite(number);
-  return isExact && (!Number.isInteger(number) || Number.isSafeInteger(number)) ? number : cell;
+  const declared = sheet.columns.map(({ attribute }) =>
+    columns?.find(({ name }) => name === attribute),
+  );
+  const records: Record<string, Cell>[] = [];
+  for await (const rows of sheet.rows())
+    for (const { line, cells, problem } of rows) {
+      if (problem !== undefined) throw new Error(`line ${line}: ${withoutFlags(problem)}`);
+      const date = cells.find(
+        (cell, i) => declared[i] && hasUndecidedDate(declared[i], cell ?? ''),
+      );
+      if (date !== undefined)
+        throw new Error(`line ${line}: write the date in "${date}" in the form 2026-01-31`);
+      records.push(Object.fromEntries(names.map((name, i) => [name, cells[i]!])));
+    }
+  const first = records.slice(0, firstMax);
+  return { lines: '', records, rows: records.length, first, notes: sheet.notes.map(withoutFlags) };
 }

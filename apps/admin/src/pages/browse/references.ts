@@ -1,9 +1,8 @@
-import type { CollectionBody, GraphBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody, type GraphBody } from '@themisdb/protocol';
 import { writeFilters, type Filter } from '../../components/filters/filters.ts';
 import { columnPairs, isTable, tableName } from '../../lib/tables.ts';
 import { pathTo } from '../../routing/address.ts';
 import { clientOf } from '../../server/client.ts';
-import { shownName } from '../../server/collections.ts';
 
 /** Returns the address of the row that a column references. A key that contains a null references nothing. */
 export function referencePath(

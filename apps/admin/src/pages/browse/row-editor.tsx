@@ -6,7 +6,7 @@ import { isWritable } from '../../server/collections.ts';
 import { editMax } from './edit.ts';
 import { FieldRow } from './field-row.tsx';
 import { referencePath } from './references.ts';
-import type { Cell, Cells } from './rows.ts';
+import { isComputed, type Cell, type Cells } from './rows.ts';
 import { useBrowseWords } from './texts.ts';
 
 interface RowEditorProps {
@@ -77,10 +77,6 @@ export function RowEditor({ table, stored, edits, onChange }: RowEditorProps): R
       })}
     </div>
   );
-}
-
-function isComputed({ generated, sql }: ColumnBody): boolean {
-  return generated !== undefined || sql?.identity === 'always';
 }
 
 function hasDefault({ default: preset, defaultExpression, generated, sql }: ColumnBody): boolean {

@@ -1,8 +1,14 @@
 // Rows are read and written with SQL, and each value travels as the text that PostgreSQL gives it. A detour through
 // JavaScript's values would change `1.10` in jsonb, the microseconds of a time, or the spacing of json.
-import { quoteIdentifier, type CollectionBody, type SqlResponse } from '@themisdb/protocol';
+import {
+  quoteIdentifier,
+  type CollectionBody,
+  type ColumnBody,
+  type SqlResponse,
+} from '@themisdb/protocol';
 import { keyColumn, quotedColumn, sqlColumnName, tableName } from '../../lib/tables.ts';
 import { clientOf } from '../../server/client.ts';
+import type { Content } from './merge.ts';
 
 export type Cell = string | null;
 /** Values by the names of their columns in SQL. */
@@ -49,6 +55,20 @@ export async function readRow(
   const [key, rev, urn, ...values] = rows[0]!;
   const cells = new Map(columns.slice(3).map(({ name }, at) => [name, values[at] ?? null]));
   return { key: key!, rev: rev!, urn: urn!, cells };
+}
+
+export function isComputed({ generated, sql }: ColumnBody): boolean {
+  return generated !== undefined || sql?.identity === 'always';
+}
+
+/** Returns the cells to write so that a row has this content. */
+export function changedCells(table: CollectionBody, row: Row, content: Content): Cells {
+  const computed = table.columns!.filter(isComputed).map(({ name }) => sqlColumnName(table, name));
+  return new Map(
+    (Object.entries(content) as [string, Cell][]).filter(
+      ([name, cell]) => cell !== row.cells.get(name) && !computed.includes(name),
+    ),
+  );
 }
 
 /**

@@ -2,7 +2,9 @@ import { useRef, type ReactElement, type ReactNode } from 'react';
 import { GuardedButton } from '../../components/guarded-button.tsx';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
 import { useWords } from '../../i18n/language.ts';
-import { words } from './texts.ts';
+import { useBrowseWords, words } from './texts.ts';
+import { preview } from '../../lib/preview.ts';
+import { isSame, type Versions } from './merge.ts';
 
 interface SaveBarProps {
   /** The text of the button. Default: Save. */
@@ -48,5 +50,19 @@ export function SaveBar(props: SaveBarProps): ReactElement {
       )}
       {needs === undefined ? <button {...button} /> : <GuardedButton needs={needs} {...button} />}
     </div>
+  );
+}
+
+/** Counts the attributes that an edit has changed, and shows their old values. */
+export function Changes({ base, mine }: Omit<Versions, 'theirs'>): ReactElement {
+  const { changed } = useBrowseWords();
+  const names = Object.keys({ ...base, ...mine }).filter((name) => !isSame(base[name], mine[name]));
+  return (
+    <>
+      {changed(names.length)}:{' '}
+      {names.map((name) => (
+        <del key={name}>{base[name] === undefined ? '–' : preview(base[name], 30)}</del>
+      ))}
+    </>
   );
 }

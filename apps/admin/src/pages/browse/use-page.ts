@@ -1,7 +1,7 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from '@tanstack/react-query';
 import type { Entity } from '@themisdb/client';
 import { sqlObjects, type CollectionBody, type SqlResponse } from '@themisdb/protocol';
-import { selectionQuery, type Filter } from '../../components/filters/filters.ts';
+import { selectionQuery, type Selection } from '../../components/filters/filters.ts';
 import { sqlSelection } from '../../components/filters/sql-selection.ts';
 import { isTable, keyColumn } from '../../lib/tables.ts';
 import { clientOf, queryClient } from '../../server/client.ts';
@@ -9,6 +9,8 @@ import { collectionsChanged } from '../../server/collections.ts';
 import { runAsText } from './rows.ts';
 
 export const pageRows = 500;
+
+type Choice = Pick<Selection, 'filters' | 'sort'>;
 
 interface Page {
   /** One row more than `pageRows` means that there is a next page. */
@@ -21,14 +23,14 @@ interface Page {
 /** Fetches a page of rows with SQL, or of documents with AQL. */
 export function usePage(
   collection: CollectionBody,
-  filters: readonly Filter[],
+  { filters, sort }: Choice,
   page: number,
 ): UseQueryResult<Page> {
   const read = isTable(collection) ? readRows : readDocuments;
   return useQuery({
-    queryKey: ['documents', collection.namespace, collection.name, filters, page],
+    queryKey: ['documents', collection.namespace, collection.name, filters, sort, page],
     placeholderData: keepPreviousData,
-    queryFn: ({ signal }) => read(collection, filters, page * pageRows, signal),
+    queryFn: ({ signal }) => read(collection, { filters, sort }, page * pageRows, signal),
   });
 }
 
@@ -42,12 +44,12 @@ export async function dataChanged(namespace: string): Promise<void> {
 
 async function readRows(
   table: CollectionBody,
-  filters: readonly Filter[],
+  { filters, sort }: Choice,
   offset: number,
   signal: AbortSignal,
 ): Promise<Page> {
   const isView = table.sql?.kind === 'view';
-  const selection = sqlSelection(table, filters, `${isView ? 'NULL' : keyColumn(table)}, *`);
+  const selection = sqlSelection(table, filters, `${isView ? 'NULL' : keyColumn(table)}, *`, sort);
   const response = await runAsText(
     table,
     `${selection}\nLIMIT $1 OFFSET $2`,
@@ -63,17 +65,27 @@ async function readRows(
 }
 
 async function readDocuments(
-  { namespace, name }: CollectionBody,
-  filters: readonly Filter[],
+  { namespace, name, model }: CollectionBody,
+  { filters, sort }: Choice,
   offset: number,
   signal: AbortSignal,
 ): Promise<Page> {
   const { text, params } = selectionQuery({
     collection: name,
     filters,
+    sort,
     offset,
     count: pageRows + 1,
   });
   const rows = await clientOf(namespace).query<Entity>(text, params, { signal }).all();
-  return { rows, keys: rows.map(({ _key }) => _key) };
+  return {
+    rows: model === 'timeseries' ? rows.map(withIsoTime) : rows,
+    keys: rows.map(({ _key }) => _key),
+  };
+}
+
+/** The time of a point is stored in milliseconds since 1970. */
+function withIsoTime(point: Entity): object {
+  const { time } = point;
+  return typeof time === 'number' ? { ...point, time: new Date(time).toJSON() ?? time } : point;
 }

@@ -17,7 +17,6 @@ import {
   type WithCertificates,
 } from '../../server/certificates.ts';
 import { shellWord } from '../../server/requests.ts';
-import { useTopology } from '../../server/topology.ts';
 import { pathTo, useAddress } from '../../routing/address.ts';
 import { useRowKeys } from '../../shell/keys.ts';
 import { Link } from '../../routing/link.tsx';
@@ -120,8 +119,8 @@ function Validity({ certificate }: { readonly certificate: Certificate }): React
 function Details({ certificate }: { readonly certificate: Certificate }): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const cluster = useTopology().data?.cluster_id ?? 'themis';
-  const { kind, name, pem, capabilities } = certificate;
+  // `themisdb secure` names its folder after the cluster.
+  const { cluster = 'themis', kind, name, pem, capabilities } = certificate;
   const holder = holderOf(certificate);
   const isIssuer = kind === 'root' || kind === 'authority';
   const limits =

@@ -10,6 +10,7 @@ import { shellWord } from '../../server/requests.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { words } from './texts.ts';
+import { useTopology } from '../../server/topology.ts';
 
 interface Revocation {
   readonly serial_number: string;
@@ -62,6 +63,7 @@ export function RevokeButton({
 }): ReactElement {
   const text = useWords(words);
   const [form, setForm] = useState<{ readonly typed: string; readonly reason: string }>();
+  const isAlone = useTopology().data?.nodes.length === 1;
   const name = certificate && holderOf(certificate);
   const title = name === undefined ? text.revokeOne : text.revokeNamed(name);
   const revoke = async (serial_number: string, reason: string): Promise<void> => {
@@ -84,7 +86,7 @@ export function RevokeButton({
           onSubmit={() => revoke(certificate?.serial_number ?? form.typed, form.reason)}
         >
           <p>
-            {text.loss} {certificate?.kind === 'node' && text.nodeLoss}
+            {text.loss} {certificate?.kind === 'node' && (isAlone ? text.onlyNode : text.nodeLoss)}
           </p>
           <TextInput
             label={name === undefined ? text.serialInput : text.typeName(name)}

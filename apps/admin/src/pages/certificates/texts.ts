@@ -41,7 +41,8 @@ export const words = {
     serialInput: 'Serial number (hexadecimal)',
     loss: 'Within a second, all nodes close the connections and sessions that use this certificate. This cannot be undone.',
     nodeLoss:
-      'The node stops serving. Its shards have one replica fewer until it gets a new certificate.',
+      'The node stops serving. Its shards have one replica fewer until you restart it with a new certificate.',
+    onlyNode: 'This is the only node, so it keeps serving. Renew its certificate right afterwards.',
     revocations: 'Revoked',
     noRevocations: 'No certificates have been revoked.',
     when: 'When',
@@ -88,7 +89,9 @@ export const words = {
     serialInput: 'Seriennummer, hexadezimal',
     loss: 'Jeder Knoten beendet binnen einer Sekunde die Verbindungen und Sitzungen damit. Das ist endgültig.',
     nodeLoss:
-      'Der Knoten stellt die Arbeit ein. Seine Shards haben eine Kopie weniger, bis er mit einem neuen Zertifikat läuft.',
+      'Der Knoten stellt die Arbeit ein. Seine Shards haben eine Kopie weniger, bis er mit einem neuen Zertifikat neu gestartet wird.',
+    onlyNode:
+      'Das ist der einzige Knoten, daher arbeitet er weiter. Sein Zertifikat gleich danach erneuern.',
     revocations: 'Widerrufen',
     noRevocations: 'Kein Zertifikat wurde widerrufen.',
     when: 'Wann',

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState, type ReactElement } from 'react';
-import type { CollectionBody } from '@themisdb/protocol';
+import { themisError, type CollectionBody } from '@themisdb/protocol';
 import { useQuery } from '@tanstack/react-query';
 import { CollectionBreadcrumb } from '../../components/collection-menu.tsx';
 import { GraphCanvas } from '../../components/graph/graph-canvas.tsx';
@@ -7,7 +7,7 @@ import { VertexPane } from '../../components/graph/vertex-pane.tsx';
 import { ResultGrid } from '../../components/grid/result-grid.tsx';
 import { MenuButton } from '../../components/menu-button.tsx';
 import { Segments } from '../../components/segments.tsx';
-import { Empty, Failure, Loading } from '../../components/states.tsx';
+import { Empty, Failure, FailureBar, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
 import { useCollections } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
@@ -18,8 +18,8 @@ import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { PathPane, type PathEnds } from './path-pane.tsx';
-import { linkedFrom, shortestPath } from './queries.ts';
-import { useGraph } from './use-graph.ts';
+import { linkedFrom, neighboursMax, shortestPath, verticesNamed } from './queries.ts';
+import { graphAround, useGraph } from './use-graph.ts';
 import { words } from './texts.ts';
 import './graph-page.css';
 
@@ -86,15 +86,30 @@ function Edges({ collection }: { readonly collection: CollectionBody }): ReactEl
   const found = useQuery({
     queryKey: ['path', namespace, name, ends],
     enabled: ends.from !== '' && ends.to !== '',
-    queryFn: () => shortestPath(collection, ends.from, ends.to),
+    async queryFn() {
+      const idOf = async (typed: string): Promise<string> => {
+        const [id, other] = await verticesNamed(collection, typed);
+        if (id !== undefined && other === undefined) return id;
+        const message = id === undefined ? text.noVertex(typed) : text.ambiguous(typed, id);
+        throw themisError('INVALID_FIELD', { message });
+      };
+      const [from, to] = await Promise.all([idOf(ends.from), idOf(ends.to)]);
+      return { ids: { from, to }, path: await shortestPath(collection, from, to) };
+    },
   });
-  const path = found.data;
+  const path = found.data?.path;
   const shown = useGraph(collection, { max, path });
   const { graph, edges, places, dots, weight } = shown;
   const given = query.get('view') as View | null;
   const view = given === 'places' && places === undefined ? 'links' : (given ?? bestView());
   const vertex = query.get('vertex');
-  const chosen = vertex !== null && graph.vertices.has(vertex) ? vertex : undefined;
+  const chosen = vertex ?? undefined;
+  // The drawing has only some edges, so those of the chosen vertex are fetched.
+  const around = useQuery({
+    queryKey: ['neighbours', namespace, name, weight, chosen],
+    enabled: chosen !== undefined,
+    queryFn: () => graphAround(collection, weight, chosen!),
+  });
   const set = (change: Readonly<Record<string, string | undefined>>): void =>
     go(pathTo(['graph', namespace, name], { ...Object.fromEntries(query), ...change }), {
       replace: true,
@@ -145,7 +160,7 @@ function Edges({ collection }: { readonly collection: CollectionBody }): ReactEl
             key={view}
             graph={graph}
             label={text.canvas}
-            chosen={chosen}
+            chosen={graph.vertices.has(chosen ?? '') ? chosen : undefined}
             onChoose={(id) => set({ vertex: id })}
             places={view === 'places' ? places : undefined}
             dots={view === 'places' ? dots : undefined}
@@ -158,6 +173,7 @@ function Edges({ collection }: { readonly collection: CollectionBody }): ReactEl
               key={`${ends.from} ${ends.to}`}
               edges={collection}
               ends={ends}
+              ids={found.data?.ids ?? ends}
               onEnds={({ from, to }) => set({ from, to })}
               path={path}
               error={found.error}
@@ -165,8 +181,13 @@ function Edges({ collection }: { readonly collection: CollectionBody }): ReactEl
               labelOf={(id) => graph.vertices.get(id)?.label ?? id}
               fromField={fromField}
             />
+            {around.error !== null && <FailureBar error={around.error} />}
+            {around.data?.edges.length === neighboursMax && (
+              <p className="note-bar">{howMany(neighboursMax)}</p>
+            )}
             <VertexPane
-              graph={graph}
+              graph={around.data ?? graph}
+              isLoading={chosen !== undefined && around.data === undefined}
               namespace={namespace}
               chosen={chosen}
               onChoose={(id) => set({ vertex: id })}

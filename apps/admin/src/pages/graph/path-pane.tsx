@@ -15,6 +15,8 @@ export interface PathEnds {
 interface PathPaneProps {
   readonly edges: CollectionBody;
   readonly ends: PathEnds;
+  /** The vertices that `ends` names. */
+  readonly ids: PathEnds;
   readonly onEnds: (ends: PathEnds) => void;
   readonly path: readonly PathStep[] | undefined;
   readonly error: unknown;
@@ -26,7 +28,7 @@ interface PathPaneProps {
 
 export function PathPane(props: PathPaneProps): ReactElement {
   const text = useWords(words);
-  const { edges, ends, onEnds, path, error, example, labelOf, fromField } = props;
+  const { edges, ends, ids, onEnds, path, error, example, labelOf, fromField } = props;
   const [typed, setTyped] = useState(ends);
   const submit = (event: FormEvent): void => {
     event.preventDefault();
@@ -42,7 +44,7 @@ export function PathPane(props: PathPaneProps): ReactElement {
             <input
               ref={end === 'from' ? fromField : null}
               className="field mono"
-              placeholder={example}
+              placeholder={labelOf(example)}
               autoComplete="off"
               spellCheck={false}
               value={typed[end]}
@@ -73,7 +75,7 @@ export function PathPane(props: PathPaneProps): ReactElement {
           <EquivalentRequest
             text={pathText(edges)}
             namespace={edges.namespace}
-            typed={isTable(edges) ? { $1: ends.from, $2: ends.to } : ends}
+            typed={isTable(edges) ? { $1: ids.from, $2: ids.to } : ids}
           />
         </section>
       )}

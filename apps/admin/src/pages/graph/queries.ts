@@ -2,13 +2,13 @@ import type { CollectionBody } from '@themisdb/protocol';
 import { aqlName } from '../../lib/aql-name.ts';
 import { isTable, sqlLiteral } from '../../lib/tables.ts';
 import { placeAttributes } from '../../components/graph/places.ts';
-import { labelNames } from '../../components/graph/graph-of.ts';
+import { graphOf, labelNames } from '../../components/graph/graph-of.ts';
 import { clientOf } from '../../server/client.ts';
 import type { Field } from '../../server/fields-of.ts';
 
 /** The maximum number of edges to sort without an index. Sorting more is noticeably slow. */
 const sortedMax = 200_000;
-const neighboursMax = 100;
+export const neighboursMax = 1000;
 const dotsMax = 5_000;
 
 /**
@@ -63,6 +63,24 @@ export function edgesOf(
 ): Promise<unknown[]> {
   const text = `FOR v, e IN 1..1 ANY @id @@edges ${byWeight(weight)}LIMIT @max RETURN e`;
   return all(namespace, text, { '@edges': name, id, max: neighboursMax });
+}
+
+/** Returns the ids of up to two vertices that the user may mean by an id, a key or a label. */
+export async function verticesNamed(edges: CollectionBody, typed: string): Promise<string[]> {
+  const { namespace } = edges;
+  const sample = graphOf(await strongestEdges(edges, undefined, 200));
+  const collections = new Set([...sample.vertices.keys()].map((id) => id.split('/')[0]!));
+  const ids = [
+    ...(typed.includes('/') ? [typed] : []),
+    ...[...collections].map((name) => `${name}/${typed}`),
+  ];
+  const found = await vertices(namespace, ids);
+  // Naming the attributes would fail for a table that lacks one of them.
+  const text =
+    'FOR d IN @@collection FILTER @typed IN VALUES(KEEP(d, @labelNames)) LIMIT 2 RETURN { _id: d._id }';
+  for (const name of found.length === 0 ? collections : [])
+    found.push(...(await all(namespace, text, { '@collection': name, typed, labelNames })));
+  return found.map((vertex) => (vertex as { _id: string })._id);
 }
 
 /** Fetches only the label and location attributes of vertices, because documents can be large. */

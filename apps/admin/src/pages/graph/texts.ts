@@ -20,6 +20,9 @@ export const words = {
     from: 'From',
     to: 'To',
     find: 'Find',
+    noVertex: (name: string) => `There is no vertex ${name}.`,
+    ambiguous: (name: string, id: string) =>
+      `Several vertices are called ${name}. Give an id, such as ${id}.`,
     noPath: 'There is no path between these vertices.',
     steps: (count: number) => (count === 1 ? '1 step' : `${count} steps`),
     fromHere: 'From here',
@@ -50,6 +53,9 @@ export const words = {
     from: 'Von',
     to: 'Nach',
     find: 'Suchen',
+    noVertex: (name: string) => `Den Knoten ${name} gibt es nicht.`,
+    ambiguous: (name: string, id: string) =>
+      `Mehrere Knoten heißen ${name}. Eine ID angeben, etwa ${id}.`,
     noPath: 'Zwischen diesen Knoten gibt es keinen Pfad.',
     steps: (count: number) => (count === 1 ? '1 Schritt' : `${count} Schritte`),
     fromHere: 'Von hier',

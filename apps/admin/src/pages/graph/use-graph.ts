@@ -80,6 +80,19 @@ export function useGraph(
   };
 }
 
+/** Loads a vertex with its edges and neighbours. */
+export async function graphAround(
+  collection: CollectionBody,
+  weight: string | undefined,
+  id: string,
+): Promise<ResultGraph> {
+  const { edges, documents } = await withVertices(
+    collection.namespace,
+    await edgesOf(collection, weight, id),
+  );
+  return graphOf([...edges, ...documents]);
+}
+
 async function withVertices(namespace: string, edges: readonly unknown[]): Promise<Part> {
   const ids = [...graphOf(edges).vertices.keys()];
   return { edges, documents: await vertices(namespace, ids) };

@@ -48,7 +48,7 @@ export function MovesPage(): ReactElement {
   );
 }
 
-function Current({ state, job: last, ranges, problem }: Balance): ReactElement {
+function Current({ state, job: last, ranges, replicas, problem }: Balance): ReactElement {
   const text = useWords(words);
   if (state === 'balanced')
     return (
@@ -59,8 +59,16 @@ function Current({ state, job: last, ranges, problem }: Balance): ReactElement {
       />
     );
   const job = last?.ended === undefined ? last : undefined;
+  if (state === 'stuck' && job === undefined && replicas.length === 0)
+    return <Headline sentence={text.impossible} detail={problem} />;
   const range = ranges[0] ?? job?.ranges[0];
-  const moving = range === undefined ? text.replicasMoving : text.moving(range.from, range.to);
+  const tables = job?.tables?.join(', ');
+  const moving =
+    tables !== undefined
+      ? text.tablesMoving(tables)
+      : range === undefined
+        ? text.replicasMoving
+        : text.moving(range.from, range.to);
   const actions = (
     <>
       <PauseButton isPaused={state === 'paused'} />
@@ -100,14 +108,18 @@ function Upcoming({ replicas, suggestions }: Balance): ReactElement {
       )}
       {suggestions.length > 0 && (
         <Pane isFlush title={text.suggestions}>
-          {suggestions.map(({ type, from, to, reason }) => (
+          {suggestions.map(({ type, from, to, reason, command }) => (
             <div key={type + from} className="sect row">
               <span className="grow" lang="en">
                 {reason}
               </span>
-              <Link className="btn sm" href={pathTo(['moves'], { plan: type, from, to })}>
-                {text.types[type]} …
-              </Link>
+              {type === 'split' || type === 'merge' ? (
+                <Link className="btn sm" href={pathTo(['moves'], { plan: type, from, to })}>
+                  {text.types[type]} …
+                </Link>
+              ) : (
+                <code>{command}</code>
+              )}
             </div>
           ))}
         </Pane>

@@ -46,7 +46,7 @@ export function PlanDialog(): ReactElement {
   }>();
   const ranges = dryRun?.plan === plan ? dryRun.ranges : undefined;
   const set = (part: Partial<Plan>): void => setPlan({ ...plan, ...part });
-  const close = (): void => go(pathTo(['moves']), { replace: true });
+  const close = (): void => go(pathTo(['moves']), { replace: true, isSafe: true });
   const submit = async (): Promise<void> => {
     const request = { ...requestOf(plan), title: text.start };
     if (ranges === undefined) {

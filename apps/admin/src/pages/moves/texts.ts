@@ -4,9 +4,11 @@ export const words = {
     idle: 'Nothing is moving.',
     idleWhy: 'A move transfers data from one shard to another while reads and writes continue.',
     moving: (from: string, to: string) => `Part of ${from} is moving to ${to}`,
+    tablesMoving: (tables: string) => `The rows of ${tables} are moving between shards`,
     replicasMoving: 'Replicas are moving between nodes',
     paused: 'The move is paused',
     stuck: 'The move is blocked for now',
+    impossible: 'No data can be moved now',
     safe: 'Reads and writes continue. Each step is one transaction, so a crash never leaves a step half done.',
     verbs: { pause: 'Pause', resume: 'Resume', cancel: 'Abort', undo: 'Undo', add: 'Add a shard' },
     space: 'Space',
@@ -49,6 +51,8 @@ export const words = {
       move: 'move a range',
       split: 'split',
       merge: 'merge',
+      divide: 'divide a table',
+      gather: 'gather tables',
       undo: 'undo',
     },
     states: {
@@ -90,9 +94,11 @@ export const words = {
     idleWhy:
       'Eine Verschiebung überträgt Daten im laufenden Betrieb von einem Shard auf einen anderen.',
     moving: (from: string, to: string) => `Ein Teil von ${from} wird nach ${to} verschoben`,
+    tablesMoving: (tables: string) => `Die Zeilen von ${tables} werden zwischen Shards verschoben`,
     replicasMoving: 'Replikate werden zwischen Knoten verschoben',
     paused: 'Die Verschiebung ist angehalten',
     stuck: 'Die Verschiebung ist blockiert',
+    impossible: 'Zurzeit lassen sich keine Daten verschieben',
     safe: 'Lesen und Schreiben bleiben möglich. Jeder Schritt ist eine Transaktion und übersteht einen Absturz.',
     verbs: {
       pause: 'Anhalten',
@@ -145,6 +151,8 @@ export const words = {
       move: 'Bereich verlegen',
       split: 'teilen',
       merge: 'zusammenführen',
+      divide: 'Tabelle aufteilen',
+      gather: 'Tabellen zusammenlegen',
       undo: 'zurücknehmen',
     },
     states: {

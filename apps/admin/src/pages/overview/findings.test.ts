@@ -1,6 +1,7 @@
+import { followerFindings } from '@themisdb/protocol';
 import { expect, test } from 'vitest';
 import type { TopologyBody } from '../../server/topology.ts';
-import { findingsOf, followerFindings, verdictOf } from './findings.ts';
+import { findingsOf, verdictOf } from './findings.ts';
 
 /** Five nodes of which the first `up` respond. Node 1 believes that it leads. */
 function cluster(up: number): TopologyBody {
@@ -25,11 +26,11 @@ test.each([
   [2, 'broken'],
   [1, 'broken'],
 ])('with %i of 5 nodes up, the headline is %s', (up, verdict) => {
-  expect(verdictOf(cluster(up), findingsOf(cluster(up)))).toBe(verdict);
+  expect(verdictOf(true, findingsOf(cluster(up)))).toBe(verdict);
 });
 
 test('without a topology, the headline does not claim that all is well', () => {
-  expect(verdictOf(undefined, [])).toBe('unknown');
+  expect(verdictOf(false, [])).toBe('unknown');
 });
 
 test('a finding has both languages', () => {
@@ -40,10 +41,16 @@ test('a finding has both languages', () => {
 
 test('a stuck subscription needs attention, and an inactive slot does not', () => {
   expect(
-    followerFindings([
-      { kind: 'slot', name: 'a', state: 'inactive' },
-      { kind: 'subscription', name: 'b', state: 'stuck', problem: 'a column is missing' },
-    ]),
+    findingsOf(
+      cluster(5),
+      followerFindings({
+        role: 'primary',
+        followers: [
+          { kind: 'slot', name: 'a', state: 'inactive' },
+          { kind: 'subscription', name: 'b', state: 'stuck', problem: 'a column is missing' },
+        ],
+      }),
+    ),
   ).toMatchObject([
     { title: { en: 'The subscription b is stuck' }, meaning: { en: 'a column is missing' } },
   ]);

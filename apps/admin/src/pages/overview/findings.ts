@@ -1,32 +1,67 @@
 import {
-  checkHealth,
+  topologyFindings,
+  type Finding as Reported,
   type HealthCheck,
   type HealthFinding,
-  type ReplicationBody,
 } from '@themisdb/protocol';
 import type { TopologyBody } from '../../server/topology.ts';
 import type { Words } from '../../i18n/language.ts';
 
 /** A health issue and its consequences. */
 export interface Finding {
-  readonly check: HealthCheck | 'FollowerStopped';
+  readonly check: string;
   readonly state: 'attention' | 'broken';
   readonly title: Words<string>;
   readonly meaning: Words<string>;
 }
 
-/** Returns the cluster's health issues, most severe first. The checks are those of `themisdb doctor`. */
-export function findingsOf(topology: TopologyBody): readonly Finding[] {
-  return checkHealth(topology).map((finding) => {
-    const [title, meaning] = german[finding.check](finding);
-    return {
-      check: finding.check,
-      state: finding.severity === 'critical' ? 'broken' : 'attention',
-      title: { en: finding.title, de: title },
-      meaning: { en: finding.advice, de: meaning },
-    };
-  });
+/** Translates the findings of `themisdb doctor`, given those that need more than the topology. The most severe come first. */
+export function findingsOf(
+  topology: TopologyBody,
+  reported: readonly Reported[] = [],
+): readonly Finding[] {
+  return [
+    ...topologyFindings(topology, reported).map((each) =>
+      translated(each, german[each.check](each)),
+    ),
+    ...reported.map((each) =>
+      translated(each, [germanTopics[each.check] ?? each.check, `${each.title}. ${each.advice}`]),
+    ),
+  ].toSorted((a, b) => Number(b.state === 'broken') - Number(a.state === 'broken'));
 }
+
+function translated(
+  { check, severity, title, advice }: Reported,
+  inGerman: readonly [string, string],
+): Finding {
+  return {
+    check,
+    state: severity === 'critical' ? 'broken' : 'attention',
+    title: { en: title, de: inGerman[0] },
+    meaning: { en: advice, de: inGerman[1] },
+  };
+}
+
+/** The details of these findings come from the server, in English. */
+const germanTopics: Readonly<Record<string, string>> = {
+  AuditLogNotSent: 'Audit-Einträge sind nicht zugestellt',
+  BackupFailing: 'Die Sicherungen haben ein Problem',
+  BackupTooOld: 'Eine Sicherung ist überfällig',
+  CertificateRevoked: 'Ein Zertifikat wurde widerrufen',
+  CertificatesRefused: 'Viele Zertifikate wurden abgelehnt',
+  DataDamaged: 'Eine Datei ist beschädigt',
+  EmptyShard: 'Ein Shard hat keine Daten',
+  FollowerBroken: 'Eine Replikation hat ein Problem',
+  FollowerLagging: 'Eine Replikation hängt zurück',
+  HotShard: 'Ein Shard ist überlastet',
+  KeysDestroyed: 'Schlüssel wurden vernichtet',
+  MoveStuck: 'Daten können nicht umziehen',
+  NodeRestarting: 'Ein Knoten startet immer wieder neu',
+  PasswordsGuessed: 'Viele Anmeldungen sind gescheitert',
+  PlacementUnmet: 'Eine Platzierungsregel ist nicht erfüllt',
+  ServerErrors: 'Anfragen scheitern',
+  SignedRequestRejected: 'Eine signierte Anfrage wurde abgelehnt',
+};
 
 const german: Readonly<
   Record<HealthCheck, (finding: HealthFinding) => [title: string, meaning: string]>
@@ -93,14 +128,14 @@ const german: Readonly<
   ],
 };
 
-/** The state that the headline shows. Without a topology, nothing is known to be fine. */
+/** The state that the headline shows. Nothing is fine until all checks have current results. */
 export function verdictOf(
-  topology: TopologyBody | undefined,
+  isKnown: boolean,
   findings: readonly Finding[],
 ): Finding['state'] | 'fine' | 'unknown' {
   if (findings.some(({ state }) => state === 'broken')) return 'broken';
   if (findings.length > 0) return 'attention';
-  return topology === undefined ? 'unknown' : 'fine';
+  return isKnown ? 'fine' : 'unknown';
 }
 
 export function expiryFinding(holder: string, daysLeft: number): Finding {
@@ -123,16 +158,4 @@ export function expiryFinding(holder: string, daysLeft: number): Finding {
       de: 'Der Befehl zum Erneuern steht unter Zertifikate.',
     },
   };
-}
-
-/** The standbys, subscriptions and slots that need an operator. */
-export function followerFindings(followers: ReplicationBody['followers']): readonly Finding[] {
-  return followers
-    .filter(({ state }) => state === 'stuck' || state === 'lost')
-    .map(({ kind, name, state, problem }) => ({
-      check: 'FollowerStopped',
-      state: 'attention',
-      title: { en: `The ${kind} ${name} is ${state}`, de: `Die Replikation ${name} steht still` },
-      meaning: { en: problem ?? 'See Activity.', de: problem ?? 'Siehe Aktivität.' },
-    }));
 }

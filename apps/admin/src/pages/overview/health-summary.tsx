@@ -1,58 +1,32 @@
 import type { CollectionBody } from '@themisdb/protocol';
 import { lazy, Suspense, type ReactElement } from 'react';
 import { Icon } from '../../theme/icon.tsx';
-import { useHasPermission } from '../../components/guarded-button.tsx';
 import { useStore } from '../../lib/store.ts';
-import {
-  byExpiry,
-  daysLeft,
-  holderOf,
-  soonDays,
-  useCertificates,
-} from '../../server/certificates.ts';
 import { isOnline } from '../../server/requests.ts';
 import { soleLeaderOf } from '../../server/leaders.ts';
-import { useTopology } from '../../server/topology.ts';
 import { Page } from '../../shell/page.tsx';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
 import { Figures } from './figures.tsx';
 import { Demo, UnfinishedDemo } from './demo-pane.tsx';
-import {
-  expiryFinding,
-  findingsOf,
-  followerFindings,
-  verdictOf,
-  type Finding,
-} from './findings.ts';
+import { verdictOf } from './findings.ts';
 import { Attention, Collections, Nodes, Running } from './panes.tsx';
 import { words } from './texts.ts';
-import { useReplication } from '../../server/moves.ts';
 import { isTable } from '../../lib/tables.ts';
+import type { Health } from './use-health.ts';
 
 const LoadChart = lazy(async () => ({ default: (await import('./load-chart.tsx')).LoadChart }));
 
 interface HealthSummaryProps {
   /** Undefined if the server has not listed them. */
   readonly collections: readonly CollectionBody[] | undefined;
+  readonly health: Health;
 }
 
 /** Summarizes the cluster's health in one sentence, with supporting metrics and suggested actions. */
-export function HealthSummary({ collections }: HealthSummaryProps): ReactElement {
+export function HealthSummary({ collections, health }: HealthSummaryProps): ReactElement {
   const text = useWords(words);
-  const { data: topology } = useTopology();
-  const certificates =
-    useCertificates(useHasPermission('server:manage') === true).data?.certificates ?? [];
-  const expiring = byExpiry(certificates).filter((one) => daysLeft(one) < soonDays);
-  const followers = useReplication().data?.followers ?? [];
-  const findings = [
-    // The list of certificates, which only operators may read, includes those of the nodes.
-    ...(topology === undefined ? [] : findingsOf(topology)).filter(
-      ({ check }) => check !== 'CertificateExpiringSoon' || expiring.length === 0,
-    ),
-    ...expiring.map((one) => expiryFinding(holderOf(one), daysLeft(one))),
-    ...followerFindings(followers),
-  ];
+  const { topology, findings, isKnown } = health;
   return (
     <Page
       title={text.title}
@@ -61,11 +35,11 @@ export function HealthSummary({ collections }: HealthSummaryProps): ReactElement
         ['?', useWords({ en: 'all shortcuts', de: 'alle Tasten' })],
       ]}
     >
-      <Verdict findings={findings} collections={collections} />
+      <Verdict health={health} collections={collections} />
       {collections && <UnfinishedDemo collections={collections} />}
       <Figures topology={topology} />
       <div className="panes pair">
-        <Attention findings={findings} isKnown={topology !== undefined} />
+        <Attention findings={findings} isKnown={isKnown} />
         <Nodes topology={topology} />
         <Suspense fallback={<div />}>
           <LoadChart />
@@ -87,14 +61,12 @@ const looks = {
 
 function Verdict({
   collections,
-  findings,
-}: HealthSummaryProps & { readonly findings: readonly Finding[] }): ReactElement {
+  health: { topology: data, findings, isKnown },
+}: HealthSummaryProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
-  const { data, isError } = useTopology();
   const hasResponse = useStore(isOnline);
-  // A failed refresh leaves the previous topology, which no longer proves anything.
-  const verdict = hasResponse ? verdictOf(isError ? undefined : data, findings) : 'broken';
+  const verdict = hasResponse ? verdictOf(isKnown, findings) : 'broken';
   const facts: string[] = [];
   const counted = (count: number, [one, many]: readonly string[]): string =>
     `${format.number(count)} ${count === 1 ? one : many}`;

@@ -1,4 +1,4 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import type { ReactElement, ReactNode } from 'react';
 import { CollectionCount } from '../../components/collection-count.tsx';
 import { AqlText } from '../../components/aql-text.tsx';
@@ -6,7 +6,7 @@ import { Icon } from '../../theme/icon.tsx';
 import { errorDetail } from '../../i18n/errors.ts';
 import { Ring } from '../../components/ring/ring.tsx';
 import { Status } from '../../components/status.tsx';
-import { collectionIcon, shownName } from '../../server/collections.ts';
+import { collectionIcon } from '../../server/collections.ts';
 import { useRunningQueries } from '../../server/running-queries.ts';
 import type { NodeBody, TopologyBody } from '../../server/topology.ts';
 import { go, pathTo } from '../../routing/address.ts';
@@ -16,6 +16,7 @@ import { useLanguage, useWords } from '../../i18n/language.ts';
 import type { Finding } from './findings.ts';
 import { words } from './texts.ts';
 import { useListTitle } from '../../i18n/list-title.ts';
+import { MissingNodes } from '../../components/missing-nodes.tsx';
 
 const shownMax = 8;
 
@@ -54,7 +55,12 @@ export function Attention({
   const language = useLanguage();
   return (
     <ListPane title={text.attention} count={findings.length}>
-      {isKnown && findings.length === 0 && <Status state="fine">{text.nothing}</Status>}
+      {findings.length === 0 &&
+        (isKnown ? (
+          <Status state="fine">{text.nothing}</Status>
+        ) : (
+          <p className="dim">{text.unknown}</p>
+        ))}
       <ul className="need">
         {findings.map(({ state, title, meaning }) => (
           <li key={title.en}>
@@ -64,7 +70,7 @@ export function Attention({
             />
             <div className="grow">
               <div className="m">{title[language]}</div>
-              <div className="cap">{meaning[language]}</div>
+              <div className="cap wrapped">{meaning[language]}</div>
             </div>
           </li>
         ))}
@@ -145,14 +151,16 @@ export function Running(): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const language = useLanguage();
-  const { data = [], error } = useRunningQueries();
+  const { data: found, error } = useRunningQueries();
+  const data = error === null ? (found?.queries ?? []) : [];
   return (
     <ListPane
       title={text.running}
       count={data.length}
       more={{ label: text.activity, page: 'activity' }}
     >
-      {data.length === 0 && (
+      <MissingNodes nodes={found?.unreachable ?? []} />
+      {data.length === 0 && (found ?? error) !== null && (
         <p className="dim">{error === null ? text.noneRunning : errorDetail(error)[language]}</p>
       )}
       <ul className="plain">

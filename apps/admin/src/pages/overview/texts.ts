@@ -42,9 +42,9 @@ export const words = {
     unknown: 'The health of the cluster is not known.',
     needs: (count: number) =>
       count === 1 ? 'One issue needs attention.' : `${count} issues need attention.`,
-    broken: 'Some data is unavailable.',
+    broken: 'There is a critical problem.',
     offline: 'This node is not responding.',
-    offlineWhy: 'Showing the last known state. Retrying every few seconds.',
+    offlineWhy: 'Any figures below are out of date. Retrying every few seconds.',
     nodesUp: (up: number, all: number) => `${up} of ${all} ${all === 1 ? 'node' : 'nodes'} up`,
     tables: ['table', 'tables'],
     rows: ['row', 'rows'],
@@ -124,7 +124,7 @@ export const words = {
       count === 1
         ? 'Ein Problem erfordert Aufmerksamkeit.'
         : `${count} Probleme erfordern Aufmerksamkeit.`,
-    broken: 'Nicht alles läuft.',
+    broken: 'Es gibt ein kritisches Problem.',
     offline: 'Dieser Knoten antwortet nicht.',
     offlineWhy: 'Zu sehen ist sein letzter Stand. Alle paar Sekunden folgt ein neuer Versuch.',
     nodesUp: (up: number, all: number) => `${up} von ${all} Knoten erreichbar`,

@@ -1,4 +1,6 @@
-import { columnsOf, type ResultColumn } from '../../lib/columns.ts';
+import { columnsOf, isRecord, type ResultColumn } from '../../lib/columns.ts';
+import { uniqueColumnNames, type SqlResponse } from '@themisdb/protocol';
+import { isNumberType } from '../../lib/tables.ts';
 
 /** The charting options for a query result. */
 export interface ChartOptions {
@@ -36,4 +38,19 @@ export function chartOptionsOf(rows: readonly unknown[]): ChartOptions | undefin
     series: (others.length === 0 ? numbers : others).slice(0, 1),
     isLine: ordered.test(axis.name) || isNumber(axis),
   };
+}
+
+/** Converts the numbers that SQL sends as text, and bigints. A chart does not need all their digits. */
+export function withNumbers(
+  rows: readonly unknown[],
+  declared: SqlResponse['columns'] = [],
+): unknown[] {
+  const numeric = uniqueColumnNames(declared).filter((_, at) => isNumberType(declared[at]!.type));
+  const convert = ([name, value]: [string, unknown]): [string, unknown] => [
+    name,
+    typeof value === 'bigint' || (value !== null && numeric.includes(name)) ? Number(value) : value,
+  ];
+  return rows.map((row) =>
+    isRecord(row) ? Object.fromEntries(Object.entries(row).map(convert)) : row,
+  );
 }

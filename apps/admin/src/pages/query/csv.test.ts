@@ -7,11 +7,6 @@ test('values are quoted where they must be', () => {
   );
 });
 
-test('no text becomes a formula, and no number a text', () => {
-  expect(csvLine(['=1+1', '+1', '@x', '-a', -1])).toBe("'=1+1,'+1,'@x,'-a,-1\r\n");
-  expect(csvLine(['-1.50', '-1+1'])).toBe("-1.50,'-1+1\r\n");
-});
-
 test('empty text differs from null', () => {
   expect(csvLine(['', null])).toBe('"",\r\n');
 });

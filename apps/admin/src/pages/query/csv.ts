@@ -16,21 +16,13 @@ export function namesOf(rows: readonly unknown[]): CsvColumns {
   return [...names];
 }
 
-/**
- * Formats an RFC 4180 record. Text that a spreadsheet would evaluate as a formula is prefixed with an
- * apostrophe (OWASP, "CSV Injection"), because database content is untrusted. Empty text is quoted, so that it
- * differs from null.
- */
+/** Formats an RFC 4180 record. Empty text is quoted, so that it differs from null. */
 export function csvLine(values: readonly unknown[]): string {
   return `${values.map(csvValue).join(',')}\r\n`;
 }
 
 function csvValue(value: unknown): string {
   if (value === null || value === undefined) return '';
-  if (typeof value !== 'string' && typeof value !== 'object') return stringifyJson(value);
   const text = typeof value === 'string' ? value : stringifyJson(value);
-  // A value of the type numeric arrives as text.
-  const isFormula = /^[=+\-@\t\r]/.test(text) && !/^-\d+(\.\d+)?$/.test(text);
-  const safe = isFormula ? `'${text}` : text;
-  return /^$|[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+  return /^$|[",;\t\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -1,8 +1,7 @@
 import type { Words } from '../../i18n/language.ts';
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import { sqlSelection } from '../../components/filters/sql-selection.ts';
 import { isTable } from '../../lib/tables.ts';
-import { shownName } from '../../server/collections.ts';
 
 export interface ExampleQuery {
   readonly title: Words<string>;

@@ -46,3 +46,13 @@ test('CSV has the columns of SQL in their order, and JSON strings with their quo
   const { file } = await exportRows({ state: 'done', startedAt: 0, ms: 0, columns, rows }, 'csv');
   expect(await file.text()).toBe('j,2024\r\n"""1""",1\r\n');
 });
+
+test('no text becomes a formula, unless the user asks for that', async () => {
+  const { exportRows } = await load();
+  const rows = [{ '=a': '@x', b: "'+1", c: -1, d: '-1.50' }];
+  const result = { state: 'done', startedAt: 0, ms: 0, rows } as const;
+  const { file, guarded } = await exportRows(result, 'csv');
+  expect([await file.text(), guarded]).toEqual(["'=a,b,c,d\r\n'@x,''+1,-1,-1.50\r\n", 3]);
+  const plain = await exportRows(result, 'csv', false);
+  expect(await plain.file.text()).toBe("=a,b,c,d\r\n@x,'+1,-1,-1.50\r\n");
+});

@@ -1,4 +1,5 @@
 import { stringifyJson } from '@themisdb/client';
+import { guardFormula } from '@themisdb/files';
 import { uniqueColumnNames } from '@themisdb/protocol';
 import { clientOf } from '../../server/client.ts';
 import { csvLine, namesOf } from './csv.ts';
@@ -13,11 +14,14 @@ const types: Readonly<Record<ExportFormat, string>> = {
 
 /**
  * Downloads all rows of a result. If the displayed result was truncated, its query is run again in full, unless it writes.
+ *
+ * @returns In `guarded`, the number of cells that got an apostrophe because a spreadsheet would evaluate them.
  */
 export async function exportRows(
   result: Result,
   format: ExportFormat,
-): Promise<{ readonly file: Blob; readonly rows: number }> {
+  guardsFormulas = true,
+): Promise<{ readonly file: Blob; readonly rows: number; readonly guarded: number }> {
   const pages: (readonly unknown[])[] = [];
   const query = result.repeatable;
   if (query === undefined) pages.push(result.rows);
@@ -25,9 +29,18 @@ export async function exportRows(
     for await (const page of clientOf(query.namespace).query(query.text, query.params).pages())
       pages.push(page);
   const rows = pages.flat();
+  let guarded = 0;
+  const guard = (value: unknown): unknown => {
+    if (!guardsFormulas || typeof value !== 'string') return value;
+    const safe = guardFormula(value);
+    if (safe !== value) guarded++;
+    return safe;
+  };
   const lines =
-    format === 'csv' ? csvLines(rows, result) : rows.map((row) => `${stringifyJson(row)}\n`);
-  return { file: new Blob(chunksOf(lines), { type: types[format] }), rows: rows.length };
+    format === 'csv'
+      ? csvRows(rows, result).map((row) => csvLine(row.map(guard)))
+      : rows.map((row) => `${stringifyJson(row)}\n`);
+  return { file: new Blob(chunksOf(lines), { type: types[format] }), rows: rows.length, guarded };
 }
 
 /** Joins lines in groups, because a Blob of many parts is slow, and one string has a maximum length. */
@@ -38,7 +51,7 @@ function chunksOf(lines: readonly string[]): string[] {
   );
 }
 
-function csvLines(rows: readonly unknown[], { columns }: Result): string[] {
+function csvRows(rows: readonly unknown[], { columns }: Result): unknown[][] {
   // An object lists names such as `2024` first, so SQL's columns give the order.
   const names = columns === undefined ? namesOf(rows) : uniqueColumnNames(columns);
   const valuesOf = (row: unknown): unknown[] =>
@@ -48,10 +61,7 @@ function csvLines(rows: readonly unknown[], { columns }: Result): string[] {
       const isJsonString = typeof value === 'string' && /^jsonb?$/.test(columns?.[at]?.type ?? '');
       return isJsonString ? stringifyJson(value) : value;
     });
-  return [
-    csvLine(names.map((name) => name ?? 'value')),
-    ...rows.map((row) => csvLine(valuesOf(row))),
-  ];
+  return [names.map((name) => name ?? 'value'), ...rows.map(valuesOf)];
 }
 
 function valueIn(row: unknown, name: string | undefined): unknown {

@@ -4,6 +4,7 @@ import { looksLikeSql } from '@themisdb/protocol';
 import { valueOf } from '../../lib/typed-value.ts';
 import { typeOf } from '../../lib/value-type.ts';
 import { looksLikeGraphql } from './graphql.ts';
+import { placeholdersOf } from './script.ts';
 
 /** A bind parameter, found in the text of a query. */
 export interface Parameter {
@@ -17,7 +18,7 @@ export function parametersOf(text: string): readonly Parameter[] {
   const names = looksLikeGraphql(text)
     ? (text.replace(/"[^"]*"|#.*/g, '').match(/\$\w+/g) ?? [])
     : looksLikeSql(text)
-      ? (text.replace(/'[^']*'|--.*/g, '').match(/\$[1-9]\d{0,2}\b/g) ?? [])
+      ? placeholdersOf(text)
       : highlight(text)
           .filter((token) => token.class === 'parameter')
           .map(({ start, end }) => text.slice(start + 1, end));
@@ -25,8 +26,8 @@ export function parametersOf(text: string): readonly Parameter[] {
 }
 
 /**
- * Returns the bind values for a request. Empty fields are omitted, so the server reports them as
- * missing.
+ * Returns the bind values for a request. Empty fields are omitted, so the query fails instead of
+ * using null.
  */
 export function valuesOf(
   parameters: readonly Parameter[],

@@ -6,7 +6,7 @@ import { NamespaceMenu } from '../../components/namespace-menu.tsx';
 import { useStore } from '../../lib/store.ts';
 import { collectionsChanged } from '../../server/collections.ts';
 import { currentNamespace, rememberNamespace } from '../../server/namespaces.ts';
-import { useAddress } from '../../routing/address.ts';
+import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { keyLabel, useKeys } from '../../shell/keys.ts';
 import { Page } from '../../shell/page.tsx';
 import { builderShown } from '../../shell/preferences.ts';
@@ -36,18 +36,18 @@ export function QueryPage(): ReactElement {
   const text = useWords(words);
   const { open, current } = useStore(tabs);
   const tab = open.find(({ id }) => id === current) ?? open[0]!;
-  const namespace = useStore(currentNamespace);
+  const namespace = useQueryFromUrl();
   const runner = runnerOf(tab.id);
   const result = useStore(runner.result);
   const [view, setView] = useState<ResultTab>('table');
   const hasBuilder = useStore(builderShown);
   const change = (next: Partial<QueryTab>): void =>
     tabs.set((before) => withChange(before, tab.id, next));
-  useQueryFromUrl();
   useKnowledge(namespace, tab.text);
 
   const isGraphql = looksLikeGraphql(tab.text);
   const role = tab.role?.trim() || undefined;
+  useEffect(() => runner.followAs({ role, namespace }), [runner, role, namespace]);
   const parameters = parametersOf(tab.text);
   const toRun = (part?: string): QueryToRun => {
     const asked = part ?? tab.text;
@@ -85,7 +85,7 @@ export function QueryPage(): ReactElement {
     <Page
       title={text.title}
       isFixed
-      place={<NamespaceMenu namespace={namespace} onChange={rememberNamespace} />}
+      place={<NamespaceMenu namespace={namespace} onChange={showNamespace} />}
       keys={[
         [keyLabel('Ctrl Shift ⏎'), text.explainKey],
         ['Ctrl M', text.leaveKey],
@@ -124,7 +124,7 @@ export function QueryPage(): ReactElement {
             </button>
             <button
               className="btn hide-s"
-              disabled={(isGraphql || role !== undefined) && result.isLive !== true}
+              disabled={isGraphql && result.isLive !== true}
               title={text.liveHint}
               aria-pressed={result.isLive === true}
               onClick={toggleLive}
@@ -194,14 +194,22 @@ function heightFor(text: string, parameters: number): number {
   return Math.max(20 + 21 * lines, fields);
 }
 
-/** Opens the query in the `?text=` URL parameter, which other pages and shared links use. */
-function useQueryFromUrl(): void {
+function showNamespace(namespace: string): void {
+  go(pathTo(['query'], { namespace }), { replace: true, isSafe: true });
+}
+
+/**
+ * Opens the query in the `?text=` URL parameter, which other pages and shared links use, and returns the namespace. Only
+ * that stays in the URL, so a reload keeps it and does not open the query again.
+ */
+function useQueryFromUrl(): string {
   const { query } = useAddress();
   const given = query.get('text');
-  const namespace = query.get('namespace');
+  const namespace = query.get('namespace') ?? currentNamespace.get();
   const typed = query.get('typed');
   useEffect(() => {
-    if (namespace !== null) rememberNamespace(namespace);
+    rememberNamespace(namespace);
+    showNamespace(namespace);
     if (given === null) return;
     const { open } = tabs.get();
     const same = open.find(({ text }) => text === given);
@@ -210,7 +218,8 @@ function useQueryFromUrl(): void {
         ? withTab(before, newTab(given, { typed: readTyped(typed) }))
         : { ...before, current: same.id },
     );
-  }, [given, namespace, typed]);
+  }, [query]);
+  return namespace;
 }
 
 /** Parses bind values from JSON in the URL. The URL is untrusted, so invalid entries are dropped. */

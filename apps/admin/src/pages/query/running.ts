@@ -2,16 +2,16 @@ import {
   looksLikeSql,
   quoteIdentifier,
   sqlObjects,
+  themisError,
   type QueryStatsBody,
   type QueryWarningBody,
   type SqlResponse,
 } from '@themisdb/protocol';
-import type { Scope } from '@themisdb/client';
+import { hasCode, type Scope } from '@themisdb/client';
 import { makeStore, type Store } from '../../lib/store.ts';
-import { clientOf } from '../../server/client.ts';
+import { clientAs, clientOf } from '../../server/client.ts';
 import type { Explanation, Profile, SqlPlan } from './plan.ts';
-import { statementsOf, type ScriptPart } from './script.ts';
-import { parametersOf } from './parameters.ts';
+import { placeholdersOf, statementsOf, type ScriptPart } from './script.ts';
 import { looksLikeGraphql, rowsOfGraphql, type GraphqlResponse } from './graphql.ts';
 
 /** The state of a tab's most recent run. */
@@ -26,6 +26,10 @@ export interface Result {
   readonly repeatable?: QueryToRun | undefined;
   /** Whether the rows follow the commits. */
   readonly isLive?: boolean;
+  /** Whether a live query has lost its connection. */
+  readonly isStale?: boolean;
+  /** Whether the statements ran in a transaction that was not committed. */
+  readonly isRolledBack?: boolean;
   readonly stats?: QueryStatsBody | undefined;
   readonly warnings?: readonly QueryWarningBody[];
   readonly profile?: Profile | undefined;
@@ -53,26 +57,36 @@ export interface QueryToRun {
   readonly params: Readonly<Record<string, unknown>>;
 }
 
+/** How the transaction around a run ends, if it needs one. */
+interface Ending {
+  readonly ending?: 'commit' | 'rollback' | undefined;
+}
+
 const nothing: Result = { state: 'idle', rows: [], startedAt: 0, ms: 0 };
 
 /** The maximum number of rows kept for display. An export contains all rows. */
 export const rowsMax = 100_000;
 const pageRows = 5_000;
+const typingPauseMs = 400;
 const queryTimeoutMs = 3_600_000;
 
 /** Runs the queries of one tab, one at a time. */
 export class Runner {
   readonly result: Store<Result> = makeStore(nothing);
   #abort: AbortController | undefined;
+  /** The live query, also after it has failed. */
+  #followed: QueryToRun | undefined;
 
   /** Resolves when the query ends, whether it succeeded, failed or was stopped. */
   async run(query: QueryToRun, options: { readonly isProfiled: boolean }): Promise<Result> {
     if (looksLikeGraphql(query.text)) return this.#graphql(query);
     if (looksLikeSql(query.text))
       return options.isProfiled
-        ? this.#sqlPlan(query, 'ANALYZE, FORMAT JSON')
+        ? this.#sqlPlan({ ...query, ending: 'rollback' }, 'ANALYZE, FORMAT JSON')
         : this.#script(query);
-    return this.#workAs(query, async (signal, scope) => {
+    // A transaction holds all rows at once, so a query that only reads gets none.
+    const ending = options.isProfiled && aqlWrite.test(query.text) ? 'rollback' : undefined;
+    return this.#workAs({ ...query, ending }, async (signal, scope) => {
       const cursor = scope.query(query.text, query.params, {
         batchSize: pageRows,
         profile: options.isProfiled,
@@ -99,16 +113,45 @@ export class Runner {
   }
 
   /** Shows the current result of a query until it is stopped. */
-  follow({ namespace, text, params }: QueryToRun): Promise<Result> {
-    return this.#work(async (signal) => {
-      const values = looksLikeSql(text) ? positional(text, params) : params;
+  follow(query: QueryToRun, delayMs = 0): Promise<Result> {
+    const { namespace, role, text, params } = query;
+    const ended = this.#work(async (signal) => {
+      const isSql = looksLikeSql(text);
+      const values = isSql ? positional(text, params) : params;
       this.#set({ isLive: true });
-      for await (const rows of clientOf(namespace).live(text, values, { signal })) {
-        const { ms, startedAt } = this.result.get();
-        this.#set({ rows, namespace, state: 'done', ms: ms || Date.now() - startedAt });
+      await new Promise((resolve) => setTimeout(resolve, delayMs));
+      signal.throwIfAborted();
+      const own = role === undefined ? undefined : await clientAs(namespace, role);
+      const onReconnect = (): void => this.#set({ isStale: true });
+      try {
+        for await (const rows of (own ?? clientOf(namespace)).live(text, values, {
+          notation: isSql ? 'sql' : undefined,
+          signal,
+          onReconnect,
+        })) {
+          const { ms, startedAt } = this.result.get();
+          this.#set({
+            rows,
+            namespace,
+            state: 'done',
+            isStale: false,
+            ms: ms || Date.now() - startedAt,
+          });
+        }
+      } finally {
+        await own?.close();
       }
       return { ms: this.result.get().ms };
     });
+    this.#followed = query;
+    return ended;
+  }
+
+  /** Starts a live query again if its role or namespace has changed. It waits briefly, because the role is being typed. */
+  followAs({ role, namespace }: Pick<QueryToRun, 'role' | 'namespace'>): void {
+    const query = this.#followed;
+    if (query !== undefined && (query.role !== role || query.namespace !== namespace))
+      void this.follow({ ...query, role, namespace }, typingPauseMs);
   }
 
   #graphql({ namespace, text, params }: QueryToRun): Promise<Result> {
@@ -139,27 +182,30 @@ export class Runner {
   }
 
   #statements(query: QueryToRun, parts: readonly ScriptPart[]): Promise<Result> {
-    return this.#workAs({ ...query, isAtomic: parts.length > 1 }, async (signal, scope) => {
-      const statements: NonNullable<Result['statements']>[number][] = [];
-      for (const part of parts) {
-        const response = await this.#sql(scope, query, part, signal);
-        const warnings = response.notices.map(({ sqlstate, message }) => ({
-          code: sqlstate,
-          message,
-        }));
-        statements.push({
-          rows: sqlObjects(response),
-          columns: response.columns,
-          commandTag: response.command_tag,
-          warnings,
-        });
-        this.#set({ statements: [...statements] });
-      }
-      return { ...statements.at(-1), namespace: query.namespace };
-    });
+    return this.#workAs(
+      { ...query, ending: parts.length > 1 ? 'commit' : undefined },
+      async (signal, scope) => {
+        const statements: NonNullable<Result['statements']>[number][] = [];
+        for (const part of parts) {
+          const response = await this.#sql(scope, query, part, signal);
+          const warnings = response.notices.map(({ sqlstate, message }) => ({
+            code: sqlstate,
+            message,
+          }));
+          statements.push({
+            rows: sqlObjects(response),
+            columns: response.columns,
+            commandTag: response.command_tag,
+            warnings,
+          });
+          this.#set({ statements: [...statements] });
+        }
+        return { ...statements.at(-1), namespace: query.namespace };
+      },
+    );
   }
 
-  #sqlPlan(query: QueryToRun, options: string): Promise<Result> {
+  #sqlPlan(query: QueryToRun & Ending, options: string): Promise<Result> {
     const prefix = `EXPLAIN (${options}) `;
     // EXPLAIN covers only the first statement of a script. The others would be executed.
     const [{ text, offset } = { text: query.text, offset: 0 }] = statementsOf(query.text);
@@ -200,23 +246,39 @@ export class Runner {
 
   /** Aborts the request. The server cancels a query when its client disconnects. */
   stop(): void {
+    this.#followed = undefined;
     this.#abort?.abort();
   }
 
   /** A role needs a transaction, for whose duration it is set. */
   #workAs(
-    { namespace, role, isAtomic = false }: QueryToRun & { readonly isAtomic?: boolean },
+    { namespace, role, ending }: QueryToRun & Ending,
     work: (signal: AbortSignal, scope: Scope) => Promise<Partial<Result>>,
   ): Promise<Result> {
     const client = clientOf(namespace);
-    return this.#work((signal) =>
-      role === undefined && !isAtomic
-        ? work(signal, client)
-        : client.transaction(async (transaction) => {
-            if (role !== undefined) await transaction.sql(setRole(role), [], { signal });
-            return await work(signal, transaction);
-          }),
-    );
+    return this.#work(async (signal) => {
+      if (role === undefined && ending === undefined) return await work(signal, client);
+      const asRole = async (scope: Scope): Promise<Partial<Result>> => {
+        if (role !== undefined) await scope.sql(setRole(role), [], { signal });
+        return await work(signal, scope);
+      };
+      if (ending === 'rollback') {
+        const transaction = await client.begin();
+        try {
+          return { ...(await asRole(transaction)), isRolledBack: true };
+        } finally {
+          // A transaction that cannot be reached expires, with the same effect.
+          await transaction.rollback().catch(() => undefined);
+        }
+      }
+      try {
+        return await client.transaction(asRole);
+      } catch (error) {
+        const isCurrent = this.#abort?.signal === signal;
+        if (isCurrent && !hasCode(error, 'UNKNOWN_OUTCOME')) this.#set({ isRolledBack: true });
+        throw error;
+      }
+    });
   }
 
   async #work(work: (signal: AbortSignal) => Promise<Partial<Result>>): Promise<Result> {
@@ -245,11 +307,19 @@ export class Runner {
 
 const transactionBoundary = /^(begin|start|commit|end|abort|rollback(?!.*\bto\b))\b/is;
 
+const aqlWrite = /\b(insert|update|replace|remove|upsert)\b/i;
+
 const setRole = (role: string): string => `SET ROLE ${quoteIdentifier(role)}`;
 
 /** Returns the values of `$1`, `$2` and so on. */
 function positional(text: string, params: QueryToRun['params']): unknown[] {
-  const length = Math.max(0, ...parametersOf(text).map(({ name }) => Number(name.slice(1))));
+  const names = placeholdersOf(text);
+  const missing = names.find((name) => !(name in params));
+  if (missing !== undefined)
+    throw themisError('INVALID_FIELD', {
+      message: `${missing} has no value; enter one, such as null or "" for an empty text`,
+    });
+  const length = Math.max(0, ...names.map((name) => Number(name.slice(1))));
   return Array.from({ length }, (_, i) => params[`$${i + 1}`] ?? null);
 }
 

@@ -30,6 +30,12 @@ export function SaveButton({ tab }: { readonly tab: QueryTab }): ReactElement {
         label={text.name}
         action={text.save}
         first={titleOf(tab)}
+        check={(name) =>
+          name !== tab.name &&
+          saved.get().some((other) => other.name === name && other.text !== tab.text)
+            ? text.nameTaken
+            : undefined
+        }
         onClose={() => setOpen(false)}
         onResponse={save}
       />

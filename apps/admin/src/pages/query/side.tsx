@@ -4,7 +4,7 @@ import { Icon } from '../../theme/icon.tsx';
 import { Segments } from '../../components/segments.tsx';
 import { Empty, Failure, Loading } from '../../components/states.tsx';
 import { useStore } from '../../lib/store.ts';
-import { collectionIcon, shownName, useCollections } from '../../server/collections.ts';
+import { collectionIcon, useCollections } from '../../server/collections.ts';
 import { useFields } from '../../server/fields.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -12,7 +12,7 @@ import { editorHandle } from './editor/handle.ts';
 import { history, saved } from './stored-queries.ts';
 import { newTab, tabs, titleOf, withTab } from './tabs.ts';
 import { words } from './texts.ts';
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import { rememberNamespace } from '../../server/namespaces.ts';
 import { isTable, shownType, sqlColumnName } from '../../lib/tables.ts';
 

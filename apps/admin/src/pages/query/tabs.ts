@@ -1,4 +1,5 @@
 import { makePrivateStore } from '../../lib/private-store.ts';
+import type { Store } from '../../lib/store.ts';
 
 /** A query that is being written. */
 export interface QueryTab {
@@ -17,10 +18,9 @@ export interface Tabs {
   readonly current: string;
 }
 
-let ids = 0;
 /** Ids only need to be unique within this browser. */
 export function newId(): string {
-  return `${Date.now().toString(36)}-${(ids++).toString(36)}`;
+  return `${Date.now().toString(36)}-${Math.random().toString(36).slice(2, 8)}`;
 }
 
 export function newTab(text = '', rest: Partial<QueryTab> = {}): QueryTab {
@@ -28,7 +28,22 @@ export function newTab(text = '', rest: Partial<QueryTab> = {}): QueryTab {
 }
 
 const first = newTab();
-export const tabs = makePrivateStore<Tabs>('query-tabs', { open: [first], current: first.id });
+export const tabs: Store<Tabs> = makePrivateStore<Tabs>(
+  'query-tabs',
+  { open: [first], current: first.id },
+  withTabsOfOtherWindow,
+);
+
+/** Takes over the tabs that another window has stored. If it has changed the current one, both versions stay. */
+function withTabsOfOtherWindow(own: Tabs, { open }: Tabs): Tabs {
+  const tab = own.open.find(({ id }) => id === own.current) ?? own.open[0]!;
+  const theirs = open.find(({ id }) => id === tab.id);
+  if (JSON.stringify(theirs) === JSON.stringify(tab)) return { open, current: tab.id };
+  const kept = theirs === undefined ? tab : { ...tab, id: newId() };
+  // A change of this window's own stores the copy.
+  if (kept !== tab && tab.text.trim() !== '') queueMicrotask(() => tabs.set((all) => ({ ...all })));
+  return { open: [...open, kept], current: kept.id };
+}
 
 /** Adds a tab, or replaces the empty tab if there is one. */
 export function withTab({ open, current }: Tabs, tab: QueryTab): Tabs {

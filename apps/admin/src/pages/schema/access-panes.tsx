@@ -14,6 +14,7 @@ const commands: Readonly<Record<string, string>> = {
   D: 'TRUNCATE',
   x: 'REFERENCES',
   t: 'TRIGGER',
+  H: 'HISTORY',
 };
 
 /** The privileges and policies of a collection, which SQL statements change. */

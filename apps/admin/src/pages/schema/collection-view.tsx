@@ -1,9 +1,9 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { Pane } from '../../components/pane.tsx';
 import { Table } from '../../components/table.tsx';
 import { Icon } from '../../theme/icon.tsx';
-import { collectionIcon, isWritable, shownName } from '../../server/collections.ts';
+import { collectionIcon, isWritable } from '../../server/collections.ts';
 import { go, pathTo, useAddress } from '../../routing/address.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useWords } from '../../i18n/language.ts';
@@ -46,7 +46,6 @@ export function CollectionView({
           <h2 className="lead cut">
             <bdi>{shownName(collection)}</bdi>
           </h2>
-          {shownName(collection) !== name && <span className="tag">HTTP: {name}</span>}
           <span className="tag">
             <Icon name={collectionIcon(collection)} />
             {isWritable(collection) ? holds : collection.sql!.kind}

@@ -1,4 +1,5 @@
 import {
+  shownName,
   columnTypeText,
   type CollectionBody,
   type CollectionChangeBody,
@@ -9,7 +10,7 @@ import { stringifyJson } from '@themisdb/client';
 import { FormDialog } from '../../components/form-dialog.tsx';
 import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
-import { collectionsChanged } from '../../server/collections.ts';
+import { collectionsChanged, useCollections } from '../../server/collections.ts';
 import { useWords } from '../../i18n/language.ts';
 import { ColumnInputs } from './column-inputs.tsx';
 import { words } from './texts.ts';
@@ -38,6 +39,9 @@ function changeOf(
 export function Columns({ collection }: { readonly collection: CollectionBody }): ReactElement {
   const text = useWords(words);
   const { columns = [], foreignKeys = [] } = collection;
+  const { data: all } = useCollections(collection.namespace);
+  const targetName = (name: string): string =>
+    shownName(all?.find((each) => each.name === name) ?? { name });
   const [draft, setDraft] = useState<readonly DraftColumn[]>();
   const save = async (): Promise<void> => {
     await clientOf(collection.namespace)
@@ -104,7 +108,7 @@ export function Columns({ collection }: { readonly collection: CollectionBody })
                   <td className="dim">{traits.filter(Boolean).join(', ')}</td>
                   <td className="dim">
                     {key &&
-                      `${text.references} ${key.references.collection}.${key.references.column ?? '_key'}`}
+                      `${text.references} ${targetName(key.references.collection)}.${key.references.column ?? '_key'}`}
                   </td>
                 </tr>
               );

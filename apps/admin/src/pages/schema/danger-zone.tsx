@@ -1,15 +1,15 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import { useState, type ReactElement } from 'react';
 import { DangerDialog } from '../../components/danger-dialog.tsx';
 import { showToast } from '../../components/toast.tsx';
 import { GuardedButton } from '../../components/guarded-button.tsx';
 import { clientOf } from '../../server/client.ts';
-import { collectionsChanged, isWritable, shownName } from '../../server/collections.ts';
+import { collectionsChanged, isWritable } from '../../server/collections.ts';
 import { go, pathTo } from '../../routing/address.ts';
 import { useFormat } from '../../i18n/format.ts';
 import { useLanguage } from '../../i18n/language.ts';
 import { words } from './texts.ts';
-import { isTable } from '../../lib/tables.ts';
+import { isTable, tableName } from '../../lib/tables.ts';
 
 const tableWords = {
   en: {
@@ -54,7 +54,9 @@ export function DangerZone({ collection }: { readonly collection: CollectionBody
     await collectionsChanged(namespace);
   };
   const empty = async (): Promise<void> => {
-    await client.truncate();
+    await (collection.sql === undefined
+      ? client.truncate()
+      : clientOf(namespace).sql(`TRUNCATE ${tableName(collection)}`));
     showToast(text.emptied(name));
     close();
     await collectionsChanged(namespace);

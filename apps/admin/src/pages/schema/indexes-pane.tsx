@@ -85,7 +85,7 @@ function IndexRow({
   const drop = async (): Promise<void> => {
     try {
       await client.dropIndex(name);
-      showToast(text.indexDropped(name), { label: text.undo, run: () => void restore() });
+      showToast(text.indexDropped(name), { label: text.undo, run: restore });
     } catch (error) {
       showToast(factsOf(error).message);
     }

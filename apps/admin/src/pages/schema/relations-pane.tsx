@@ -4,7 +4,7 @@ import { useWords } from '../../i18n/language.ts';
 import { columnPairs, shownType, sqlColumnName } from '../../lib/tables.ts';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
-import { shownName, useCollections } from '../../server/collections.ts';
+import { useCollections } from '../../server/collections.ts';
 import { Icon } from '../../theme/icon.tsx';
 import {
   boxWidth,
@@ -15,6 +15,7 @@ import {
   type Relation,
 } from './diagram.ts';
 import { words } from './texts.ts';
+import { shownName } from '@themisdb/protocol';
 
 /** A diagram of a whole namespace with more foreign keys is unreadable, and slow to lay out. */
 const relationsMax = 120;

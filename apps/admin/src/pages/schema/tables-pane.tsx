@@ -1,4 +1,4 @@
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { CollectionCount } from '../../components/collection-count.tsx';
 import { Pane } from '../../components/pane.tsx';
@@ -8,7 +8,7 @@ import { useListTitle } from '../../i18n/list-title.ts';
 import { isTable } from '../../lib/tables.ts';
 import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
-import { collectionIcon, shownName } from '../../server/collections.ts';
+import { collectionIcon } from '../../server/collections.ts';
 import { Icon } from '../../theme/icon.tsx';
 import { useTableParts } from './table-parts.ts';
 import { words } from './texts.ts';

@@ -9,6 +9,7 @@ import { collectionsChanged } from '../../server/collections.ts';
 import { useKeys } from '../../shell/keys.ts';
 import { useWords } from '../../i18n/language.ts';
 import { words } from './texts.ts';
+import { useUnsaved } from '../../routing/unsaved.ts';
 
 interface ValidationProps {
   readonly collection: CollectionBody;
@@ -25,11 +26,14 @@ export function Validation({ collection, proposal }: ValidationProps): ReactElem
   const [level, setLevel] = useState<Level>(schema?.level ?? 'strict');
   const [message, setMessage] = useState(schema?.message ?? '');
   const [error, setError] = useState<unknown>();
+  const [isTyped, setTyped] = useState(false);
+  useUnsaved(isTyped);
   const change = async (next: SchemaBody | null, done: string): Promise<void> => {
     setError(undefined);
     try {
       const path = `/collections/${encodeURIComponent(name)}`;
       await clientOf(namespace).request('PATCH', path, { json: { schema: next } });
+      setTyped(false);
       await collectionsChanged(namespace);
       showToast(done);
     } catch (reason) {
@@ -48,7 +52,7 @@ export function Validation({ collection, proposal }: ValidationProps): ReactElem
   };
   useKeys({ 'Ctrl+s': save });
   return (
-    <section className="pane rule-form" aria-label={text.validation}>
+    <section className="pane rule-form" aria-label={text.validation} onInput={() => setTyped(true)}>
       <p className="dim">{text.ruleWhy}</p>
       {error !== undefined && <FailureBar error={error} />}
       <label className="l">

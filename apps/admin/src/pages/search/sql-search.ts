@@ -88,11 +88,16 @@ ${page}`;
     $1: tsqueryOf(whileTyping(typed), isAny),
     ...(near !== undefined && { $2: near }),
   };
-  const run: PreparedSearch['run'] = async () => {
+  const find = async (words: string): ReturnType<PreparedSearch['run']> => {
     const options = { rowMode: 'array', notation: 'sql' } as const;
     const select = async (sql: string): Promise<readonly (readonly unknown[])[]> =>
-      (await clientOf(table.namespace).sql<readonly unknown[]>(sql, Object.values(params), options))
-        .rows;
+      (
+        await clientOf(table.namespace).sql<readonly unknown[]>(
+          sql,
+          Object.values({ ...params, $1: words }),
+          options,
+        )
+      ).rows;
     const [rows, counts] = await Promise.all([
       select(text),
       near === undefined ? select(`SELECT count(*) ${matches}`) : undefined,
@@ -104,6 +109,11 @@ ${page}`;
       marked: values.slice(others.length),
     }));
     return { hits, total: counts?.[0]![0] as number | undefined };
+  };
+  const run: PreparedSearch['run'] = async () => {
+    const found = await find(params.$1);
+    const wider = tsqueryOf(whileTyping(typed), isAny, true);
+    return found.total === 0 && wider !== params.$1 ? await find(wider) : found;
   };
   return { text, params, fields, run };
 }

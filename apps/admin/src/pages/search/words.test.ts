@@ -22,3 +22,7 @@ test.each([
 test('a highlight becomes plain text', () => {
   expect(piecesOf('&lt;em&gt; <em>a</em> &amp;lt;')).toEqual(['<em> ', 'a', ' &lt;']);
 });
+
+test('a prefix can be past the stem of its word', () => {
+  expect(tsqueryOf('a nation*', false, true)).toBe(`'a' & ('nation':* | 'natio' | 'nati')`);
+});

@@ -62,7 +62,9 @@ export function SeriesSide(props: SeriesSideProps): ReactElement {
             {seen.slice(0, latestMax).map((each) => (
               <li key={labelOf(each.tags)}>
                 <bdi className="grow cut">{labelOf(each.tags)}</bdi>
-                <span className="nr m">{format.number(each.values.at(-1) ?? 0, 3)}</span>
+                <span className="nr m">
+                  {format.exact(Number((each.values.at(-1) ?? 0).toPrecision(12)))}
+                </span>
               </li>
             ))}
           </ul>

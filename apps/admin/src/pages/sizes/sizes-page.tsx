@@ -1,4 +1,10 @@
-import { totalBytes, type CollectionSize, type NodeSize, type SizesBody } from '@themisdb/protocol';
+import {
+  shownName,
+  totalBytes,
+  type CollectionSize,
+  type NodeSize,
+  type SizesBody,
+} from '@themisdb/protocol';
 import type { ReactElement } from 'react';
 import { MissingNodes } from '../../components/missing-nodes.tsx';
 import { Headline, Loaded, Pane } from '../../components/pane.tsx';
@@ -9,7 +15,7 @@ import { pathTo } from '../../routing/address.ts';
 import { Link } from '../../routing/link.tsx';
 import { useResponse } from '../../server/api.ts';
 import { Page } from '../../shell/page.tsx';
-import { shownName, useCollections } from '../../server/collections.ts';
+import { useCollections } from '../../server/collections.ts';
 
 const shownMax = 200;
 

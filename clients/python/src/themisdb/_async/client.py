@@ -293,10 +293,10 @@ class AsyncThemisClient(AsyncScope):
         return self.collection(name)
 
     async def colocate(self) -> None:
-        """Keeps all data of the namespace on one shard. Call it before you create a collection.
+        """Keeps all data of the namespace on one shard. Existing collections move there.
 
         Raises:
-            CollectionExists: If the namespace has collections and is not co-located yet.
+            MoveRefused: If a collection has a shard key.
         """
         path = f"/namespaces/{quote(self._session.namespace, safe='', errors='replace')}"
         await self._session.call(

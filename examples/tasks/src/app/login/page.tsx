@@ -1,23 +1,33 @@
 'use client';
 
-import { useState } from 'react';
-import { authClient } from '../../auth-client';
+import { useState, useSyncExternalStore, type FormEvent } from 'react';
+import { authClient, failureOf } from '../../auth-client';
 
 export default function Login() {
   const [problem, setProblem] = useState<string>();
+  // Until its script has loaded, the browser would submit the form itself.
+  const isReady = useSyncExternalStore(
+    () => () => {},
+    () => true,
+    () => false,
+  );
 
-  async function enter(form: FormData, isNew: boolean) {
+  async function enter(event: FormEvent<HTMLFormElement>) {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget, (event.nativeEvent as SubmitEvent).submitter);
     const email = form.get('email') as string;
     const password = form.get('password') as string;
-    const { error } = isNew
-      ? await authClient.signUp.email({ email, password, name: email.split('@')[0] })
-      : await authClient.signIn.email({ email, password });
-    if (error === null) location.assign('/');
-    else setProblem(error.message);
+    const failure = await failureOf(
+      form.has('new')
+        ? authClient.signUp.email({ email, password, name: email.split('@')[0] })
+        : authClient.signIn.email({ email, password }),
+    );
+    if (failure === undefined) location.assign('/');
+    else setProblem(failure);
   }
 
   return (
-    <form>
+    <form onSubmit={(event) => void enter(event)}>
       <h1>Tasks</h1>
       <input name="email" type="email" aria-label="Email" placeholder="Email" required />
       <input
@@ -27,8 +37,10 @@ export default function Login() {
         placeholder="Password"
         required
       />
-      <button formAction={(form) => enter(form, false)}>Log in</button>
-      <button formAction={(form) => enter(form, true)}>Sign up</button>
+      <button disabled={!isReady}>Log in</button>
+      <button disabled={!isReady} name="new">
+        Sign up
+      </button>
       <p role="alert">{problem}</p>
     </form>
   );

@@ -18,7 +18,7 @@ import {
 import { copyBytes, describeRun, entriesOfBlock, readRun } from '@themisdb/kv';
 import { themisError, writeUuid } from '@themisdb/protocol';
 import { tokenOf } from '@themisdb/sharding';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   deferrableOn,
   type LoadOptions,
@@ -265,7 +265,7 @@ export class BulkLoader implements RowLoader {
     const rows = this.#rows;
     if (writer.current(collection).schemaVersion !== collection.schemaVersion)
       throw themisError('WRITE_CONFLICT', {
-        message: `the definition of "${collection.name}" was changed during the load; run it again`,
+        message: `the definition of "${shownNameOf(collection)}" was changed during the load; run it again`,
       });
     const fits = (this.#fits =
       this.#layer === undefined &&

@@ -43,6 +43,7 @@ import {
   RingFinder,
 } from '@themisdb/storage/format';
 import { IndexStatisticsCache } from '@themisdb/storage/indexes';
+import { keyTokensIn, type Home } from '@themisdb/sharding';
 
 const heartbeatMs = 5000;
 const congestedMs = 50;
@@ -233,9 +234,14 @@ export class StagedLayer {
   readonly #owners: readonly number[];
   readonly #fileBytes: number;
 
-  private constructor(collectionId: number, areas: readonly AreaClient[], limits: StoreLimits) {
+  private constructor(
+    collectionId: number,
+    home: Home,
+    areas: readonly AreaClient[],
+    limits: StoreLimits,
+  ) {
     const ranges = areas
-      .flatMap(({ owned }, area) => owned.map((range) => ({ ...range, area })))
+      .flatMap(({ owned }, area) => keyTokensIn(home, owned).map((range) => ({ ...range, area })))
       .sort((a, b) => (a.start < b.start ? -1 : 1));
     this.collectionId = collectionId;
     this.areas = areas;
@@ -245,7 +251,7 @@ export class StagedLayer {
   }
 
   /** @throws WRITE_CONFLICT if this node does not know all shards yet. */
-  static async open(deps: StagingDeps, collectionId: number): Promise<StagedLayer> {
+  static async open(deps: StagingDeps, collectionId: number, home: Home): Promise<StagedLayer> {
     const areas: AreaClient[] = [];
     try {
       await allOrFirstError(
@@ -259,7 +265,7 @@ export class StagedLayer {
           wholeRing,
         )
       )
-        return new StagedLayer(collectionId, areas, deps.limits);
+        return new StagedLayer(collectionId, home, areas, deps.limits);
       throw themisError('WRITE_CONFLICT', {
         message: 'a shard has just been added; run the request again',
       });

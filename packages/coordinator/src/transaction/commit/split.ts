@@ -1,5 +1,12 @@
-import { catalogShardId, type ShardMap } from '@themisdb/sharding';
 import {
+  overlapOf,
+  ringTokenOf,
+  type TokenRange,
+  catalogShardId,
+  type ShardMap,
+} from '@themisdb/sharding';
+import {
+  wholeRing,
   idempotencyToken,
   type Placement,
   type ShardWriteSet,
@@ -8,13 +15,13 @@ import {
   keyText,
   type StagedShare,
 } from '@themisdb/storage';
-import { encodeStep, type SchemaStep } from '@themisdb/storage/catalog';
+import { collectionOfKey, encodeStep, type SchemaStep } from '@themisdb/storage/catalog';
 import {
+  coversRanges,
   onShard,
   space,
   spaceOf,
   textOnShard,
-  tokenOfKey,
   type KeyText,
   type TextRange,
   type ChangeRecord,
@@ -25,7 +32,8 @@ import { type PointWrites } from '@themisdb/storage/series';
 import { type TransactionState } from '../state.ts';
 import { eventsCollectionId } from '@themisdb/storage/changes';
 import type { DistributedView } from '../../read/distributed-view.ts';
-import { collectionOfKey, listsOf, partsOf } from '../../read/shard-reads.ts';
+import { listsOf, partsOf } from '../../read/shard-reads.ts';
+import { ownersOfHomes } from '../../schema/owners-of-homes.ts';
 
 interface Draft extends ShardWriteSet {
   reads: { readonly keys: KeyText[]; readonly ranges: TextRange[] } | undefined;
@@ -47,7 +55,7 @@ interface Draft extends ShardWriteSet {
 /** The schema changes of a transaction. */
 export interface Publication {
   readonly step: SchemaStep;
-  /** False if the step only creates collections, of which other shards learn with their first write. */
+  /** False if the step only creates collections, of which other shards learn with their first write, unless they own their home. */
   readonly isEverywhere: boolean;
 }
 
@@ -82,7 +90,7 @@ export function splitByShard(
     if (draft === undefined) drafts.set(shard, (draft = emptyDraft(view, state, shard, after)));
     return draft;
   };
-  const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
+  const ownerOfKey = (key: Uint8Array): number => view.shardOfKey(key);
 
   const { publication } = extras ?? {};
   // The transaction may have dropped a collection or an index after writing to it.
@@ -144,7 +152,9 @@ export function splitByShard(
   if (publication !== undefined) {
     const schemaStep = encodeStep(publication.step);
     for (const shard of [1, ...drafts.keys()]) at(shard).schemaStep = schemaStep;
-    for (const shard of publication.isEverywhere ? map.shards : [])
+    for (const shard of publication.isEverywhere
+      ? map.shards
+      : ownersOfHomes(map, publication.step))
       Object.assign(at(shard), { schemaStep, ringRanges: map.rangesOf(shard) });
   }
   const writesRows = [...drafts.values()].some(
@@ -193,12 +203,12 @@ function addReads(
   state: TransactionState,
   at: (shard: number) => Draft,
 ): void {
-  const ownerOfKey = (key: Uint8Array): number => view.shardOf(tokenOfKey(key)!);
+  const ownerOfKey = (key: Uint8Array): number => view.shardOfKey(key);
   for (const text of state.reads.guards) {
     const shard = ownerOfKey(keyBytes(text));
     at(shard).guards.push(textOnShard(text, shard));
   }
-  const { fixed } = view;
+  const { fixed, catalog } = view;
   if (fixed === undefined) {
     // Each shard was read at a different timestamp, so reads from several shards need not be consistent with
     // each other. They must be validated at commit, whatever the isolation level.
@@ -214,11 +224,28 @@ function addReads(
       readsAt(shard).keys.push(textOnShard(text, shard));
     },
     (range) => {
-      const holders = view.holdersOf(fixed.map, collectionOfKey(view.catalog, keyBytes(range.gte)));
-      for (const { shard, ...part } of partsOf(fixed.map, range))
-        if (holders.includes(shard)) readsAt(shard).ranges.push(part);
+      const gte = keyBytes(range.gte);
+      const id = collectionOfKey(catalog, gte);
+      const { map } = view.serving(id).fixed ?? { map: state.deps.map() };
+      const holders = view.holdersOf(map, id);
+      for (const { shard, ...part } of partsOf(catalog, map, range)) {
+        if (!holders.includes(shard)) continue;
+        readsAt(shard).ranges.push(part);
+        // A shard that takes over some rows of such a table would not be asked for its index entries.
+        if (spaceOf(gte) === space.index && view.ringOf(id) !== wholeRing)
+          mustStillOwn(at(shard), map.rangesOf(shard), view.ringOf(id));
+      }
     },
   );
+}
+
+function mustStillOwn(
+  draft: Draft,
+  owned: readonly TokenRange[],
+  wanted: readonly TokenRange[],
+): void {
+  const parts = owned.flatMap((range) => wanted.flatMap((each) => overlapOf(range, each) ?? []));
+  if (!coversRanges(draft.ringRanges, parts)) draft.ringRanges = [...draft.ringRanges, ...parts];
 }
 
 /** Returns the transaction's bulk insert, if it has one and involves only the shard of those rows. */
@@ -230,11 +257,16 @@ function packedRowsOf(view: DistributedView, state: TransactionState): ReturnTyp
     (state.reads.validated ?? state.writes.points) !== undefined
   )
     return undefined;
-  const packed = packRows(bulk.batch, (token) => view.shardOf(token));
+  const { id, home } = bulk.collection;
+  const packed = packRows(bulk.batch, (token) =>
+    view.serving(id).shardOf(ringTokenOf(home, token)),
+  );
   const involved = [...state.writes.idempotencyRecords.keys()]
     .map((key) => view.shardOf(idempotencyToken(key)))
     .concat(view.fixed === undefined ? [...view.reads.keys()] : []);
-  return involved.every((shard) => shard === packed?.shard) ? packed : undefined;
+  return view.beside === undefined && involved.every((shard) => shard === packed?.shard)
+    ? packed
+    : undefined;
 }
 
 /**

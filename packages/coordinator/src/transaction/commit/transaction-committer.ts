@@ -1,6 +1,7 @@
-import type { Placement, Timestamp, ShardStore } from '@themisdb/storage';
+import { wholeRing, type Placement, type Timestamp, type ShardStore } from '@themisdb/storage';
 import { sinceWithoutReads } from '@themisdb/storage/participant';
 import { virtualShard } from '@themisdb/storage/format';
+import { rangesOfHome, wholeHome } from '@themisdb/sharding';
 import { type TransactionState } from '../state.ts';
 import type { DistributedView } from '../../read/distributed-view.ts';
 import { highest, type SnapshotProvider } from '../../read/snapshot-provider.ts';
@@ -31,16 +32,23 @@ export class TransactionCommitter {
    * because shards do not discard definitions.
    */
   readonly #defined = new Map<number, Set<number>>();
+  #floor: Timestamp = 0n;
 
   constructor(deps: TransactionCommitterDeps) {
     this.#deps = deps;
   }
 
+  /** See `Store.commitAfter`. */
+  commitAfter(timestamp: Timestamp): void {
+    if (timestamp > this.#floor) this.#floor = timestamp;
+  }
+
   /** Sends the writes to the shards once. Throws the same errors as `TwoPhaseCommit.commit`. */
   async commit(state: TransactionState, extras?: CommitExtras): Promise<Committed> {
     const { view } = state.reads;
+    state.reads.commitAfter(this.#floor);
     const isInPlace =
-      extras?.publication === undefined && !state.hasLayers && this.#isInPlace(view);
+      extras?.publication === undefined && !state.hasLayers && this.#isInPlace(view, state);
     const committed = isInPlace
       ? { version: await this.#inPlace(view, state, extras), onlyShard: virtualShard }
       : await this.#byShard(view, state, extras);
@@ -50,9 +58,10 @@ export class TransactionCommitter {
 
   /**
    * Whether the transaction can commit directly to the local replica of shard 1, without being split by
-   * shard. This requires that shard 1 owns all data and that this node is its leader.
+   * shard. This requires that shard 1 owns all that it has used, and that this node is its leader.
    */
-  #isInPlace(view: DistributedView): boolean {
+  #isInPlace(view: DistributedView, state: TransactionState): boolean {
+    if (view.isPartial && !writesOnlyWholeTables(view, state)) return false;
     if (view.isSole) return this.#deps.first.participant.isLocal;
     const { fixed, reads, absent } = view;
     if (absent !== undefined) return false;
@@ -85,6 +94,7 @@ export class TransactionCommitter {
     return this.#deps.first.participant.commitInPlace(state.effects(seen, locking), {
       schema: view.schema,
       after: state.reads.after,
+      ringRanges: view.isPartial ? rangesOfHome(wholeHome) : wholeRing,
     });
   }
 
@@ -96,12 +106,17 @@ export class TransactionCommitter {
     const { first, snapshots, twoPhaseCommit } = this.#deps;
     // The commit must be ordered after the creation of every collection that it uses. Collections are created
     // on shard 1, so include that shard's last commit.
-    const after = highest([view.timestamp, state.reads.after, first.lastCommit]);
+    const after = highest([
+      view.timestamp,
+      view.beside?.timestamp ?? 0n,
+      state.reads.after,
+      first.lastCommit,
+    ]);
     const hasDefinition = (shard: number, id: number): boolean =>
       this.#defined.get(shard)?.has(id) === true;
     const writeSets = splitByShard(view, state, {
       after,
-      map: view.fixed?.map ?? snapshots.map,
+      map: (view.isPartial ? undefined : view.fixed?.map) ?? snapshots.map,
       extras,
       hasDefinition,
       placement: this.#deps.placement(),
@@ -120,4 +135,13 @@ export class TransactionCommitter {
     }
     return { version, onlyShard: writeSets.size === 1 ? [...writeSets.keys()][0] : undefined };
   }
+}
+
+function writesOnlyWholeTables(view: DistributedView, { writes }: TransactionState): boolean {
+  const { buffer, idempotencyRecords, points } = writes;
+  if ((view.beside ?? points) !== undefined || idempotencyRecords.size > 0) return false;
+  if (buffer.bulk !== undefined) return buffer.bulk.collection.home === wholeHome;
+  let isWhole = true;
+  buffer.records.forEach(({ parts }) => (isWhole &&= parts.collection.home === wholeHome));
+  return isWhole;
 }

@@ -1,6 +1,7 @@
 // A statement usually locks after it has run, so a wait for a table lock would come after it has drawn its sequence values.
 // It waits in advance if this node sees the lock. No guarantee depends on that.
 
+import { shownNameOf } from '@themisdb/catalog';
 import type { Awaitable } from '@themisdb/base';
 import { retryError } from '@themisdb/protocol';
 import type { ShardStore, WriteEvent } from '@themisdb/storage';
@@ -31,7 +32,7 @@ export function awaitTables(
       state.lockedKey = key;
       throw retryError(
         'table locked',
-        `an SQL transaction has locked "${collection.name}"; run the statement again`,
+        `an SQL transaction has locked "${shownNameOf(collection)}"; run the statement again`,
       );
     }
   }

@@ -1,4 +1,5 @@
 import {
+  andThen,
   awaited,
   backOff,
   hasCode,
@@ -17,18 +18,22 @@ import {
   type Uuid,
 } from '@themisdb/protocol';
 import {
+  type TableScope,
   revealsState,
   validatedError,
   type LockMode,
   type LockWait,
+  type StatementHints,
   type Timestamp,
+  type TransactionImage,
   type TransactionLocks,
+  type TransactionOptions,
   type WaitPolicy,
   type LockIntent,
   keyBytes,
   type Transaction,
 } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
   CommittedRecord,
   KeySpace,
@@ -44,7 +49,7 @@ import { type GuardedReads } from '../read-state.ts';
 import { type WritesMark } from '../write-state.ts';
 import { type TransactionDeps } from '../deps.ts';
 import { type TransactionState } from '../state.ts';
-import { catalogShardId } from '@themisdb/sharding';
+import { wholeHome, catalogShardId } from '@themisdb/sharding';
 import type { DistributedView } from '../../read/distributed-view.ts';
 import { awaitRows, awaitUnchangedRows } from '../../locks/await-rows.ts';
 import {
@@ -54,7 +59,9 @@ import {
   WaitLimit,
   type Acquired,
 } from '../../locks/lock-holder.ts';
-import { restart } from '../../locks/restart.ts';
+import { leadsToSameShard, turnToShard } from '../../read/shard-reads.ts';
+import { adoptImage, exportImage, fitsImage } from './transaction-image.ts';
+import { restart } from '../../read/restart.ts';
 import { mustBeUnchanged } from '../schema/unchanged-tables.ts';
 import { SchemaTransaction, isAnnotation, type SchemaHost } from '../schema/schema-transaction.ts';
 import { StatementLocks } from './statement-locks.ts';
@@ -89,6 +96,13 @@ const conflictsMax = 20;
 const backOffMs = { base: 1, max: 250 };
 /** The interval at which a statement checks whether a migration of its table has ended. */
 const migrationPollMs = 20;
+const noHints: StatementHints = {};
+const noClient: StatementView = {};
+
+type StatementView = Pick<
+  TransactionOptions,
+  'isCaughtUp' | 'isSpeculative' | 'beforeFirstRead' | 'confirmedShards' | 'scope'
+>;
 
 /**
  * The part of a transaction that locks the rows that it writes, as in PostgreSQL. With it, the transaction can run at READ
@@ -101,6 +115,7 @@ const migrationPollMs = 20;
  *    conflicting holders and prepared transactions, and then reports whether a newly locked key has changed since the snapshot.
  * 3. If the statement has removed a row, the key ranges in which it looked for dependent rows are checked too. This
  *    comes after step 2, because only the lock on the row keeps new dependents away.
+ *    If the statement has read a follower that may be behind, the request of step 2 also checks all that it has read.
  * 4. After a change, the statement is undone and repeated. It keeps its locks, so it cannot starve.
  * 5. The commit presents a grant to every shard with locks. The leader checks it in the same step as it validates
  *    the write set. If the locks were lost to a change of leader, a range move or an expired lease, the commit
@@ -121,7 +136,7 @@ const migrationPollMs = 20;
  * P2. A write set commits only while the transaction holds all its locks on that shard, and its session holds all
  *     its advisory locks.
  * P3. A transaction that locks rows of a table has an intent lock on that table on one shard, and a table lock is
- *     held on all shards. One shard is enough for exclusion, and more could deadlock with a waiting table lock.
+ *     held on all shards. One shard is enough for exclusion, and a wait on another could deadlock with a table lock.
  *     In the home region of a placement policy, see `tryLockAtHome`.
  * P4. Other transactions check their foreign keys against the original of a table that this one has replaced. Before
  *     it removes a key from the copy, it therefore excludes the writers of the referring tables.
@@ -150,6 +165,12 @@ export class PessimisticLocks implements TransactionLocks {
   #unconfirmed: number[] = [];
   /** The highest version among those rows that was only proposed, or 0. */
   #proposedVersion: Timestamp = 0n;
+
+  /** See `StatementHints`. */
+  #client: StatementHints['client'];
+
+  /** Set once a statement has found that the whole tables are not enough. */
+  #needsAllShards = false;
 
   /** The views of the suspended statements. */
   #enclosingViews: DistributedView[] | undefined;
@@ -212,27 +233,45 @@ export class PessimisticLocks implements TransactionLocks {
   runStatement<Result>(
     work: () => Awaitable<Result>,
     wait: LockWait,
-    isRevealing = false,
+    hints: StatementHints = noHints,
   ): Awaitable<Result> {
     this.#state.mustBeOpen();
     return perform(
-      this.rows.isActive ? this.#runNested(work, wait) : this.#run(work, wait, isRevealing),
+      this.rows.isActive ? this.#runNested(work, wait, hints) : this.#run(work, wait, hints),
     );
   }
 
   /** Takes steps 1 to 4. */
-  *#run<Result>(work: () => Awaitable<Result>, wait: LockWait, isRevealing: boolean): Task<Result> {
+  *#run<Result>(
+    work: () => Awaitable<Result>,
+    wait: LockWait,
+    hints: StatementHints,
+  ): Task<Result> {
     const state = this.#state;
+    this.#client = hints.client;
     state.resetSlice();
     this.rows.beginStatement(wait);
-    if (isRevealing && this.#proposedVersion > 0n) yield this.#confirmReads();
+    if (hints.isRevealing === true && this.#proposedVersion > 0n) yield this.#confirmReads();
     let retries: Retries | undefined;
     try {
       for (;;) {
         let mark: Mark | undefined;
         try {
           state.mustBeOpen();
-          if (this.#isReadCommitted) this.#advance();
+          if (this.#isReadCommitted) {
+            // A follower that is behind may lack what this transaction has staged.
+            const isSpeculative =
+              hints.reads === 'speculative' &&
+              retries === undefined &&
+              !state.hasLayers &&
+              !this.schema.hasChanges;
+            const catching = this.#catchUp(hints, isSpeculative);
+            const isCaughtUp = catching instanceof Promise ? yield* awaited(catching) : catching;
+            if (catching instanceof Promise) this.#checkAborted();
+            const { beforeFirstRead, confirmedShards } = hints.client ?? noClient;
+            const scope = this.#scope;
+            this.#advance({ isCaughtUp, isSpeculative, beforeFirstRead, confirmedShards, scope });
+          }
           mark = this.#beginAttempt();
           // The reads of a snapshot of all shards cannot conflict.
           if (retries !== undefined && retries.conflicts >= 2)
@@ -261,16 +300,49 @@ export class PessimisticLocks implements TransactionLocks {
     }
   }
 
-  *#runNested<Result>(work: () => Awaitable<Result>, wait: LockWait): Task<Result> {
+  /** Lets this node's replica catch up if the next attempt needs that, and returns whether it is current. */
+  #catchUp(
+    { reads, isNested, client }: StatementHints,
+    isSpeculative: boolean,
+  ): Awaitable<boolean> {
+    const { views } = this.#deps;
+    if (this.#isLeaderKnown) return true;
+    // One check serves all further statements of stored code on the leader.
+    const isWanted =
+      (reads !== undefined && !isSpeculative) || (isNested === true && views.leadsAll(this.#scope));
+    const catching = isWanted && views.catchUp(this.#scope);
+    if (catching === false || client === undefined) return catching;
+    return andThen(catching, (isCaughtUp) => (client.isCaughtUp = isCaughtUp));
+  }
+
+  /** A follower must catch up again after each lock, but a leader has all that the previous holders have committed. */
+  get #isLeaderKnown(): boolean {
+    return this.#client?.isCaughtUp === true && this.#deps.views.leadsAll(this.#scope);
+  }
+
+  get #scope(): TableScope | undefined {
+    return this.#needsAllShards || this.schema.hasChanges ? undefined : this.#client?.scope;
+  }
+
+  *#runNested<Result>(
+    work: () => Awaitable<Result>,
+    wait: LockWait,
+    hints: StatementHints,
+  ): Task<Result> {
     const state = this.#state;
     yield* awaited(this.settle());
     const { view } = state.reads;
+    view.prepareDefinitionsCheck();
+    if (hints.client !== undefined && (!view.isSole || view.isPartial)) {
+      hints.client.confirmedShards ??= new Set();
+      this.#holder.onRequest ??= (shard) => turnToShard(shard, this.#client?.confirmedShards);
+    }
     const resume = this.rows.suspend();
     // A view that is replaced in the meantime stays open, because the enclosing statement is still reading it.
     const enclosing = (this.#enclosingViews ??= []);
     enclosing.push(view);
     try {
-      return yield* this.#run(work, wait, false);
+      return yield* this.#run(work, wait, hints);
     } finally {
       enclosing.pop();
       resume();
@@ -291,7 +363,10 @@ export class PessimisticLocks implements TransactionLocks {
   }
 
   settle(): Awaitable<void> {
-    return this.rows.lockAll();
+    const locking = this.rows.lockAll();
+    return locking instanceof Promise
+      ? locking.then(() => this.#view.confirmOwnReplica())
+      : this.#view.confirmOwnReplica();
   }
 
   /** Takes steps 2 and 3 for the statement's work so far, and validates its reads. */
@@ -355,6 +430,7 @@ export class PessimisticLocks implements TransactionLocks {
     const { env } = this.#deps;
     const reason = retryReasonOf(error, 'statement');
     const migrating = this.#migratingIn(error);
+    this.#needsAllShards ||= reason === 'divided table';
     if (!this.#isReadCommitted && (reason === undefined || reason === 'row changed')) throw error;
     if (migrating !== undefined) {
       const { signal, timeoutMs } = this.rows.wait;
@@ -365,7 +441,8 @@ export class PessimisticLocks implements TransactionLocks {
     } else if (reason === undefined) {
       if (++retries.conflicts === conflictsMax) throw error;
       await backOff(env, retries.conflicts, backOffMs);
-    } else if (reason === 'schema changed' && !this.#isReadCommitted) await this.#refresh();
+    } else if (['schema changed', 'divided table'].includes(reason) && !this.#isReadCommitted)
+      await this.#refresh();
     this.#checkAborted();
   }
 
@@ -374,7 +451,8 @@ export class PessimisticLocks implements TransactionLocks {
   mustSeeCommitted(): void {
     if (this.#proposedVersion === 0n) return;
     const view = this.#view;
-    if (!view.isSole || view.timestamp < this.#proposedVersion) throw restart('proposed version');
+    if (!view.isOnOnlyReplica || view.timestamp < this.#proposedVersion)
+      throw restart('proposed version');
     this.#proposedVersion = 0n;
   }
 
@@ -400,10 +478,14 @@ export class PessimisticLocks implements TransactionLocks {
       return;
     }
     const shard = this.rows.shardOf(key);
+    this.#client?.beforeFirstRead?.(shard, leadsToSameShard(view.catalog, [key]));
     const intent = this.rows.intentOn(id, shard);
     const lock = { key: textOnShard(text, shard), modes: lockModes[mode] };
     this.rows.essential.add(shard);
     const { signal, timeoutMs, onWait } = this.rows.wait;
+    const confirmedShards = this.#deps.shards.get(shard)!.isLocal
+      ? this.#client?.confirmedShards
+      : undefined;
     const how = {
       signal,
       timeoutMs,
@@ -411,6 +493,8 @@ export class PessimisticLocks implements TransactionLocks {
       schema: view.schema,
       read: onShard(key, shard),
       isRevealed: !isBlind,
+      isLeaderKnown:
+        (shard === catalogShardId && this.#isLeaderKnown) || confirmedShards?.has(shard) === true,
     };
     const locks = intent === undefined ? [lock] : [intent, lock];
     let acquired: Acquired;
@@ -423,6 +507,7 @@ export class PessimisticLocks implements TransactionLocks {
       throw error;
     }
 
+    if (!isBlind) confirmedShards?.add(shard);
     const { value, isProposed } = acquired;
     // The absence of a row is read from the snapshot, whose leadership check covers it.
     if (value === undefined) return this.mustSeeCommitted();
@@ -487,6 +572,25 @@ export class PessimisticLocks implements TransactionLocks {
     if (await awaitRows(this.#holder, this.#view, rows, wait)) this.rows.repeatForStaleCheck();
   }
 
+  // Statements that another node runs.
+
+  get fitsImage(): boolean {
+    return this.#isReadCommitted && !this.schema.hasChanges && fitsImage(this.#state, this.rows);
+  }
+
+  exportImage(isLast = false): Promise<TransactionImage> {
+    const blind = { unconfirmed: this.#unconfirmed, proposedVersion: this.#proposedVersion };
+    return exportImage(this.#state, this.rows, blind, isLast);
+  }
+
+  async adoptImage(image: TransactionImage): Promise<void> {
+    const { unconfirmed, proposedVersion } = await adoptImage(this.#state, this.rows, image);
+    [this.#unconfirmed, this.#proposedVersion] = [unconfirmed, proposedVersion];
+    this.#checkedCatalog = undefined;
+    // The view of an interrupted attempt has nothing left to check.
+    this.#advance();
+  }
+
   // Savepoints.
 
   mark(): LocksMark {
@@ -516,8 +620,21 @@ export class PessimisticLocks implements TransactionLocks {
 
   /** Call this before each request to commit. Returns whether the transaction has moved to a new view. */
   renewView(): boolean {
-    if (this.#isReadCommitted) this.#advance();
-    return this.#isReadCommitted;
+    if (!this.#isReadCommitted) return false;
+    const view = this.#view;
+    // Earlier statements may have used other shards, which must check their locks and reads.
+    const isWhole =
+      view.isPartial &&
+      !this.schema.hasChanges &&
+      this.#unlockedReads === undefined &&
+      [...this.rows.essential].every((shard) => shard === catalogShardId) &&
+      [...this.rows.written.keys()].every((id) => view.homeOf(id) === wholeHome);
+    this.#advance(
+      isWhole
+        ? { scope: { namespace: this.#state.options.namespace ?? defaultNamespace, isWhole } }
+        : undefined,
+    );
+    return true;
   }
 
   /** Returns what the request to commit must present, besides the writes. This establishes invariant P2. */
@@ -571,9 +688,9 @@ export class PessimisticLocks implements TransactionLocks {
   }
 
   /** Replaces the view. @throws WRITE_CONFLICT if a table that was written has another definition by now. */
-  #advance(): void {
+  #advance(forStatement?: StatementView): void {
     const { committedCatalog: last } = this.#view;
-    const next = this.#openView();
+    const next = this.#openView(forStatement);
     this.#adopt(next);
     const isChecked =
       this.rows.written.size === 0 || next.committedCatalog === this.#checkedCatalog;
@@ -596,15 +713,24 @@ export class PessimisticLocks implements TransactionLocks {
       }
       throw retryError(
         'locks lost',
-        `the transaction lost its lock on "${info.name}", because a leader changed or the table was changed outside SQL; run it again`,
+        `the transaction lost its lock on "${shownNameOf(info)}", because a leader changed or the table was changed outside SQL; run it again`,
       );
     }
     this.#checkedCatalog = next.committedCatalog;
   }
 
-  #openView(): DistributedView {
+  #openView(forStatement: StatementView = noClient): DistributedView {
     const { isolation, readOnly } = this.#state.options;
-    return this.#deps.views.open({ isolation, readOnly });
+    const { isCaughtUp, isSpeculative, beforeFirstRead, confirmedShards, scope } = forStatement;
+    return this.#deps.views.open({
+      isolation,
+      readOnly,
+      isCaughtUp,
+      isSpeculative,
+      beforeFirstRead,
+      confirmedShards,
+      scope,
+    });
   }
 
   #adopt(next: DistributedView): void {

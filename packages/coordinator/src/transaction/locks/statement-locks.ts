@@ -31,7 +31,6 @@ import { type TableLocks, excludeWriters, mustHaveSameRows } from './table-locks
 import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import {
   textOnShard,
-  tokenOfKey,
   virtualShard,
   type CommittedRecord,
   type KeyText,
@@ -39,10 +38,10 @@ import {
   type TextRange,
 } from '@themisdb/storage/format';
 import { catalogShardId } from '@themisdb/sharding';
-import { partsOf } from '../../read/shard-reads.ts';
+import { partsOf, rangeOfKey } from '../../read/shard-reads.ts';
 import type { DistributedView } from '../../read/distributed-view.ts';
 import { isLockError, type LockHolder } from '../../locks/lock-holder.ts';
-import { restart } from '../../locks/restart.ts';
+import { restart } from '../../read/restart.ts';
 import { inOrderOf, WantedLocks, type LockScope, type ShardLocks } from '../../locks/row-locks.ts';
 import type { TransactionState } from '../state.ts';
 
@@ -267,8 +266,7 @@ export class StatementLocks implements TableLocks {
   }
 
   shardOf(key: Uint8Array): number {
-    const view = this.#view;
-    return view.isSole ? virtualShard : view.shardOf(tokenOfKey(key)!);
+    return this.#view.shardOfKey(key);
   }
 
   #holds(key: Uint8Array, text: KeyText, mode: LockMode): boolean {
@@ -316,6 +314,10 @@ export class StatementLocks implements TableLocks {
   intentOn(id: number, shard: number): KeyLock | undefined {
     if (this.written.has(id)) return undefined;
     this.written.set(id, this.#view.schema.get(id)!);
+    return this.#intentLock(id, shard);
+  }
+
+  #intentLock(id: number, shard: number): KeyLock {
     return {
       key: textOnShard(tableKey(this.#state.deps.keys, id), shard),
       modes: lockModes.intent,
@@ -480,7 +482,17 @@ export class StatementLocks implements TableLocks {
 
   /** Returns whether one of the rows has changed since the snapshot. */
   #lockRows(wanted: WantedLocks, policy: WaitPolicy): Task<boolean> {
-    return this.#acquire(this.#groupsOf(wanted), policy);
+    const groups = this.#groupsOf(wanted);
+    return policy === 'wait' && this.#savesRoundTrips(groups)
+      ? this.#acquireAtOnce(groups, groups)
+      : this.#acquire(groups, policy);
+  }
+
+  #savesRoundTrips(groups: readonly ShardLocks[]): boolean {
+    const { shards } = this.#state.deps;
+    return (
+      groups.length > 1 && groups.filter(({ shard }) => !shards.get(shard)!.isLocal).length > 1
+    );
   }
 
   /**
@@ -492,19 +504,41 @@ export class StatementLocks implements TableLocks {
     const runs = inOrderOf(wanted, groups);
     if (groups.length === 1)
       return yield* this.#acquire([{ ...groups[0]!, locks: runs[0]!.locks }], 'wait');
-    yield* this.#acquire(
-      groups.map((group) => ({ ...group, locks: [] })),
-      'wait',
-    );
     // The order can need a request for each row. If all rows are free, one for each shard is enough.
+    const intents = groups.map((group) => ({ ...group, locks: [] }));
+    return yield* this.#acquireAtOnce(groups, [...intents, ...runs]);
+  }
+
+  /**
+   * Asks all shards at the same time, without waiting. After a refusal, it releases what it has got, and acquires the same
+   * locks in the given order, in which waits cannot deadlock.
+   */
+  *#acquireAtOnce(groups: readonly ShardLocks[], inOrder: readonly ShardLocks[]): Task<boolean> {
+    const view = this.#view;
     const { mark } = this.holder;
-    try {
-      return yield* this.#acquire(groups, 'nowait');
-    } catch (error) {
-      if (!isLockError(error, '55P03')) throw error;
+    const tables = [...new Set(groups.flatMap((group) => group.tables))];
+    const newTables = tables.filter((id) => !this.written.has(id));
+    const asking = groups.map(async ({ shard, locks }) => {
+      // Invariant P6 needs the intent locks on each shard. A request that does not wait cannot deadlock with a table lock.
+      const intents = newTables.map((id) => this.#intentLock(id, shard));
+      const how = { ...this.wait, since: view.since(shard), schema: view.schema };
+      return await this.holder.acquire(shard, intents.concat(locks), { ...how, policy: 'nowait' });
+    });
+    const settled = yield* awaited(Promise.allSettled(asking));
+    const errors = settled.flatMap((each) =>
+      each.status === 'rejected' ? [each.reason as Error] : [],
+    );
+    if (errors.length > 0) {
+      this.holder.releaseTo(mark);
+      const failure = errors.find((error) => !isLockError(error, '55P03'));
+      if (failure !== undefined) throw failure;
+      return yield* this.#acquire(inOrder, 'wait');
     }
-    this.holder.releaseTo(mark);
-    return yield* this.#acquire(runs, 'wait');
+    for (const id of newTables) this.written.set(id, view.schema.get(id)!);
+    for (const { shard } of groups) this.essential.add(shard);
+    const results = yield* awaited(Promise.all(asking));
+    if (results.some(({ status }) => status === 'stale')) throw schemaChanged();
+    return results.some(({ status }) => status === 'changed');
   }
 
   #groupsOf(wanted: WantedLocks): ShardLocks[] {
@@ -513,7 +547,8 @@ export class StatementLocks implements TableLocks {
     // Invariant P6. A co-located table keeps its intent lock on its own shard, which also has the rows that it refers to.
     for (let i = 1; i < groups.length; i++)
       for (const id of groups[i]!.tables)
-        if (view.catalog.byId(id)?.colocatedIn === undefined) groups[0]!.tables.push(id);
+        if (!view.catalog.isColocated(view.catalog.byId(id)?.namespace ?? ''))
+          groups[0]!.tables.push(id);
     return groups;
   }
 
@@ -536,15 +571,25 @@ export class StatementLocks implements TableLocks {
       for (const part of policy === 'wait'
         ? [intents.length === 0 ? locks : intents.concat(locks)]
         : [intents, locks]) {
+        // The same request shows whether the leader has what the statement has read from a follower.
+        const reads =
+          part === intents || isChanged || shard !== virtualShard
+            ? undefined
+            : view.unconfirmedRanges;
         const acquiring = this.holder.acquire(
           shard,
           part,
-          part === intents ? merge(how, { policy: 'wait' }) : how,
+          part === intents
+            ? merge(how, { policy: 'wait' })
+            : reads === undefined
+              ? how
+              : merge(how, { ranges: reads.ranges, isRevealed: true }),
         );
         const { status, skipped } =
           acquiring instanceof Promise ? yield* awaited(acquiring) : acquiring;
         if (status === 'stale') throw schemaChanged();
-        isChanged ||= status === 'changed';
+        if (status === 'changed') isChanged = true;
+        else reads?.confirm();
         for (const key of skipped)
           (this.#skipped ??= new Set()).add(textOnShard(key, virtualShard));
       }
@@ -575,7 +620,11 @@ export class StatementLocks implements TableLocks {
     const byShard = new Map<number, TextRange[]>();
     const fresh = ranges.filter(({ gte, lt }) => !settled.has(gte + lt));
     for (const range of fresh)
-      for (const { shard, ...part } of partsOf(view.fixed?.map ?? this.#state.deps.map(), range)) {
+      for (const { shard, ...part } of partsOf(
+        view.catalog,
+        view.fixed?.map ?? this.#state.deps.map(),
+        range,
+      )) {
         if (!view.hasRead(shard)) continue;
         if (!byShard.has(shard)) byShard.set(shard, []);
         byShard.get(shard)!.push(part);
@@ -588,10 +637,6 @@ export class StatementLocks implements TableLocks {
     for (const { gte, lt } of fresh) settled.add(gte + lt);
     return isChanged;
   }
-}
-
-function rangeOfKey(key: KeyText): TextRange {
-  return { gte: key, lt: `${key}\0` as KeyText };
 }
 
 /** The targets of foreign keys are locked. After a removal, step 3 also checks the keys at which no dependent row was found. */

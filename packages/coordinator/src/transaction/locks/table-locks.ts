@@ -7,9 +7,9 @@ import { KeySpace } from '@themisdb/storage/format';
 import { lockModes, type WriteBufferMark } from '@themisdb/storage/commit';
 import { rangesOfTable } from '../bulk/stage-writes.ts';
 import { type TransactionState } from '../state.ts';
-import { tableKey } from '@themisdb/storage/participant';
+import { noCollection, tableKey } from '@themisdb/storage/participant';
 import { LockHolder, type Acquisition, type LockHolderDeps } from '../../locks/lock-holder.ts';
-import { restart } from '../../locks/restart.ts';
+import { restart } from '../../read/restart.ts';
 import { ownersOf } from '../../read/shard-states.ts';
 
 /** The locks that take the place of row locks and validation for staged writes. The commit checks that they are held. */
@@ -67,7 +67,7 @@ export async function tryLockAtHome(
   if (!suffices || second !== undefined) return undefined;
   const keys = new KeySpace(shard!);
   const ends = [range.start, range.end - 1n].map((token) => ({
-    key: keyText(keys.record(0, token, nilUuid)),
+    key: keyText(keys.record(noCollection, token, nilUuid)),
     modes: lockModes['key share'],
   }));
   const { mark } = holder;

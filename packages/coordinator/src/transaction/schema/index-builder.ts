@@ -9,7 +9,7 @@ import {
   retry,
   TimeSlice,
 } from '@themisdb/base';
-import type { ShardMap, TokenRange } from '@themisdb/sharding';
+import { keyTokensIn, ringTokenOf, type ShardMap, type TokenRange } from '@themisdb/sharding';
 import type { CollectionInfo, IndexInfo } from '@themisdb/catalog';
 import {
   type Shard,
@@ -149,9 +149,14 @@ export class IndexBuilder {
     { start, end }: TokenRange,
     onRows: (rows: number) => void,
   ): Promise<bigint> {
-    const area = await AreaClient.open(this.#staging, this.#deps.map().shardOf(start));
+    const area = await AreaClient.open(
+      this.#staging,
+      this.#deps.map().shardOf(ringTokenOf(info.home, start)),
+    );
     try {
-      const owned = area.owned.find((range) => range.start <= start && start < range.end);
+      const owned = keyTokensIn(info.home, area.owned).find(
+        (range) => range.start <= start && start < range.end,
+      );
       if (owned === undefined) {
         await this.#deps.refreshMap();
         throw moved();
@@ -179,7 +184,7 @@ export class IndexBuilder {
     const part = { space: space.placed, owner: index.id };
     const slice = new TimeSlice(context.env, (yielding) => yielding.then(report));
     const sorter = new Sorter(context.env, slice);
-    const layer = await StagedLayer.open(this.#staging, collection.id);
+    const layer = await StagedLayer.open(this.#staging, collection.id, collection.home);
     try {
       await layer.callAll('watchIndex', part);
       await this.#inTransaction({ readOnly: true }, async (state) => {

@@ -43,7 +43,7 @@ import { schemaChanged, tableKey } from '@themisdb/storage/participant';
 import { catalogShardId } from '@themisdb/sharding';
 import type { Publication } from '../commit/split.ts';
 import { namedKey } from '../../locks/lock-holder.ts';
-import { restart } from '../../locks/restart.ts';
+import { restart } from '../../read/restart.ts';
 
 /** The services of the transaction to which the schema changes belong. */
 export interface SchemaHost {
@@ -344,7 +344,13 @@ export class SchemaTransaction implements TransactionSchema {
         .map((index) => index.id)
         .filter((index) => !info.indexes.some((kept) => kept.id === index));
       if (original === undefined && this.#staged.has(id)) published.push(id);
-      clearings.push({ entry, clear, change: original && eventOf(original.info, info) });
+      // ATTACH and DETACH move rows without an event for each. New and dropped partitions have events of their own.
+      const movesRows =
+        original !== undefined &&
+        (hasOtherPartition(info, original.info, committed) ||
+          hasOtherPartition(original.info, info, catalog));
+      const event = original && eventOf(original.info, info);
+      clearings.push({ entry, clear, change: movesRows && event !== 'rename' ? 'rewrite' : event });
     }
     // The change feed lacks the staged rows, so its readers have to copy the whole collection.
     const step: SchemaStep = {
@@ -659,4 +665,16 @@ function revokes(before: CollectionInfo['access'], after: CollectionInfo['access
   const count = (access: CollectionInfo['access']): number =>
     (access?.grants ?? []).reduce((sum, { privileges }) => sum + privileges.length, 0);
   return count(after) < count(before);
+}
+
+/** Whether a table has a partition that another version of it lacks, although the catalog of that version has such a table. */
+function hasOtherPartition(
+  table: CollectionInfo,
+  other: CollectionInfo,
+  catalog: CatalogView,
+): boolean {
+  const known = new Set(other.sql?.partitioning?.partitions.map(({ name }) => name));
+  return (table.sql?.partitioning?.partitions ?? []).some(
+    ({ name }) => !known.has(name) && catalog.find(table.namespace, name) !== undefined,
+  );
 }

@@ -15,7 +15,9 @@ export async function mustBeUnchanged(
   const ranges = tableIds
     .flatMap((id) => [keys.owned(space.record, id), keys.owned(space.series, id)])
     .map((prefix) => rangeOf(prefix))
-    .flatMap(({ gte, lt }) => partsOf(next.fixed!.map, { gte: keyText(gte), lt: keyText(lt) }));
+    .flatMap(({ gte, lt }) =>
+      partsOf(next.catalog, next.fixed!.map, { gte: keyText(gte), lt: keyText(lt) }),
+    );
   await allOrFirstError(
     [...new Set(ranges.map(({ shard }) => shard))].map((shard) =>
       shards.get(shard)!.validate({

@@ -26,7 +26,10 @@ function generateKey(state: TransactionState, collection: CollectionInfo): strin
   const { deps, preferredToken } = state;
   const { view } = state.reads;
   let key = deps.keyMaker.next();
-  if (preferredToken === undefined || (collection.shardKey ?? collection.colocatedIn) !== undefined)
+  if (
+    preferredToken === undefined ||
+    (collection.shardKey ?? collection.colocatedIn ?? collection.home) !== undefined
+  )
     return key;
   state.preferredToken = undefined;
   const shard = view.shardOf(preferredToken);

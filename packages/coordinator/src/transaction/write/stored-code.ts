@@ -207,7 +207,7 @@ export class StoredCode implements TransactionCode {
 
   *#apart<Result>(work: () => Awaitable<Result>): Task<Result> {
     const state = this.#state;
-    const { clock, writer } = state.origin;
+    const { clock, writer, sight } = state.origin;
     // In a cascade, reads would count as those of a constraint, and be locked.
     const wasChecking = state.reads.setChecking(false);
     const statement = state.statements.leave();
@@ -224,6 +224,7 @@ export class StoredCode implements TransactionCode {
       if (statement !== undefined) state.statements.enter(statement);
       state.origin.clock = clock;
       state.origin.writer = writer;
+      state.origin.sight = sight;
     }
   }
 }

@@ -3,7 +3,7 @@ import { TupleReader } from '@themisdb/kv';
 import { stringifyJson, themisError } from '@themisdb/protocol';
 import { type CollectionInfo, type IndexInfo, encryptionOf } from '@themisdb/catalog';
 import { claimPrefixBytes, space, type KeyText, CommittedRecord } from '@themisdb/storage/format';
-import { keyText } from '@themisdb/storage';
+import { sqlIndexNameOf, keyText } from '@themisdb/storage';
 import type { TransactionState } from '../state.ts';
 import { keyNamesOf } from '@themisdb/storage/catalog';
 
@@ -57,7 +57,7 @@ export function valueTaken(
     .join(', ');
   const other = holder === undefined ? 'another one' : `the one with the key ${show(holder)}`;
   return themisError('UNIQUE_VIOLATION', {
-    message: `the entity with the key ${show(key)} cannot have ${shown}: ${other} has it already, and index "${name}" is unique`,
+    message: `the entity with the key ${show(key)} cannot have ${shown}: ${other} has it already, and index "${sqlIndexNameOf(collection, name)}" is unique`,
     details: {
       index: name,
       fields,

@@ -8,8 +8,9 @@ import {
 } from '@themisdb/base';
 import { hasSubMilliseconds, themisError, tryFormatIso, type Uuid } from '@themisdb/protocol';
 import { uuidOfKey } from '@themisdb/sharding';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import {
+  type BatchOptions,
   type PointRange,
   type Points,
   type SeriesWrite,
@@ -33,6 +34,7 @@ import {
   valueOf,
 } from '@themisdb/storage/series';
 import { peekPoints, readPoints } from '../read-points.ts';
+import { lockPoints } from './lock-points.ts';
 
 type Failed = { readonly error: unknown };
 type Outcome = WriteResult | Failed;
@@ -71,7 +73,7 @@ export async function putPoints(
   let written = 0;
   for (const [series, write] of given.entries()) {
     const pieces: Points[] = [];
-    let mayMerge = write.times.some(isRounded);
+    let mayMerge = write.reportsReplacements === true || write.times.some(isRounded);
     for (const [from, to] of slicesOf(write)) {
       if (write.isVerbatim === true) {
         const column = (all: readonly Value[]): Float64Array =>
@@ -104,14 +106,24 @@ export async function putPoints(
   }
   state.mustFit(pointBytes * written, targets.length);
   await ensureSeries(state, collection, targets, create);
+  if (given.some((each) => each.reportsReplacements === true))
+    targets.forEach(({ uuid }, i) => {
+      for (const { times } of writes[i]!)
+        lockPoints(state, collection, uuid, times, { size: written, keepsOld: true });
+    });
   const merged: { readonly series: number; readonly point: number }[] = [];
   for (const [uuid, { series: all, mayMerge }] of sources) {
     if (!mayMerge) continue;
     const merges = new Merges(state, collection, uuid);
     for (const series of all)
-      for (const point of await merges.among(given[series]!.times, slice))
+      for (const point of await merges.among(
+        given[series]!.times,
+        slice,
+        given[series]!.reportsReplacements,
+      ))
         merged.push({ series, point });
   }
+  for (const { series } of merged) if (given[series]!.mergeError) throw given[series]!.mergeError;
   targets.forEach((target, i) => {
     for (const points of writes[i]!) buffer(state, collection, target, points);
   });
@@ -135,17 +147,18 @@ class Merges {
 
   /**
    * Returns the positions in `given` of the times that collide with another point. All times must be
-   * valid. Stored points are checked only for times that were rounded.
+   * valid. Unless `checksAll` is set, stored points are checked only for times that were rounded.
    */
-  async among(given: readonly Value[], slice: TimeSlice): Promise<number[]> {
+  async among(given: readonly Value[], slice: TimeSlice, checksAll = false): Promise<number[]> {
     const merged: number[] = [];
+    const isChecked = (time: Value): boolean => checksAll || isRounded(time);
     for (const [from, to] of slicesOf({ times: given })) {
-      const rounded = Float64Array.from(given.slice(from, to).filter(isRounded), timeOf).sort();
-      const stored = new Set((await pointsAt(this.#read, rounded)).times);
+      const checked = Float64Array.from(given.slice(from, to).filter(isChecked), timeOf).sort();
+      const stored = new Set((await pointsAt(this.#read, checked)).times);
       for (let point = from; point < to; point++) {
         const time = timeOf(given[point]!);
         if (time < this.#oldest) continue;
-        if (this.#seen.has(time) || (stored.has(time) && isRounded(given[point]!)))
+        if (this.#seen.has(time) || (stored.has(time) && isChecked(given[point]!)))
           merged.push(point);
         this.#seen.add(time);
       }
@@ -186,6 +199,7 @@ export async function insertPoints(
   collection: CollectionInfo,
   documents: readonly ValueObject[],
   create: CreateSeries,
+  existing: BatchOptions['existingPoints'] = 'replace',
 ): Promise<Outcome[]> {
   const groups = new Groups(collection);
   const oldest = oldestKept(collection, state.nowMs);
@@ -208,12 +222,48 @@ export async function insertPoints(
   for (const { target, points } of groups.all()) {
     const own = rows.get(target)!;
     const times = own.map((row) => documents[row]!['time']!);
-    if (points.times.length < own.length || times.some(isRounded))
-      for (const at of await new Merges(state, collection, target.uuid).among(times, slice))
-        results[own[at]!] = { ...(results[own[at]!] as WriteResult), isMerged: true };
-    buffer(state, collection, target, points);
+    const keepsOld = existing !== 'replace';
+    lockPoints(state, collection, target.uuid, points.times, { size: documents.length, keepsOld });
+    const collisions =
+      keepsOld || points.times.length < own.length || times.some(isRounded)
+        ? await new Merges(state, collection, target.uuid).among(times, slice, keepsOld)
+        : [];
+    for (const at of collisions) {
+      const result = results[own[at]!] as WriteResult;
+      results[own[at]!] =
+        existing === 'refuse'
+          ? { error: pointExists(collection, timeOf(times[at]!)) }
+          : { ...result, ...(keepsOld ? { isSkipped: true } : { isMerged: true }) };
+    }
+    const kept = keepsOld && collisions.length > 0 ? pointsBut(collisions, own, documents) : points;
+    if (kept.times.length > 0) buffer(state, collection, target, kept);
   }
   return results;
+}
+
+/** The points of some documents, without those at the given positions in `rows`. */
+function pointsBut(
+  positions: readonly number[],
+  rows: readonly number[],
+  documents: readonly ValueObject[],
+): Points {
+  const leftOut = new Set(positions);
+  const kept = rows.filter((_, at) => !leftOut.has(at)).map((row) => documents[row]!);
+  return inOrder({
+    times: Float64Array.from(kept, (each) => timeOf(each['time']!)),
+    values: Float64Array.from(kept, (each) => valueOf(each['value']!)),
+  });
+}
+
+function pointExists(collection: CollectionInfo, time: number): Error {
+  return themisError('SQL_CONSTRAINT_VIOLATION', {
+    message: `duplicate point in time series "${shownNameOf(collection)}"`,
+    details: {
+      sqlstate: '23505',
+      detail: `A point with these tags already exists at ${tryFormatIso(time)}.`,
+      hint: 'Add ON CONFLICT DO NOTHING, or ON CONFLICT (time, tags) DO UPDATE SET value = excluded.value.',
+    },
+  });
 }
 
 /**
@@ -379,18 +429,18 @@ function resultOf(
   };
 }
 
-function tooOldError({ name }: CollectionInfo, time: number, oldest: number): Error {
+function tooOldError(collection: CollectionInfo, time: number, oldest: number): Error {
   return themisError('POINT_TOO_OLD', {
-    message: `collection "${name}" keeps points from ${tryFormatIso(oldest)} on; this one is of ${tryFormatIso(time)}`,
+    message: `collection "${shownNameOf(collection)}" keeps points from ${tryFormatIso(oldest)} on; this one is of ${tryFormatIso(time)}`,
   });
 }
 
-function noPoint({ name }: CollectionInfo, time?: Value): Error {
+function noPoint(collection: CollectionInfo, time?: Value): Error {
   if (!isNumber(time))
     return themisError('INVALID_POINT', {
-      message: `collection "${name}" holds time series: a point is named by an object with its time and tags`,
+      message: `collection "${shownNameOf(collection)}" holds time series: a point is named by an object with its time and tags`,
     });
   return themisError('ENTITY_NOT_FOUND', {
-    message: `collection "${name}" has no point at ${time} in the series with these tags`,
+    message: `collection "${shownNameOf(collection)}" has no point at ${time} in the series with these tags`,
   });
 }

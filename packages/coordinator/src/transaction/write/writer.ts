@@ -10,7 +10,7 @@ import {
   type Task,
 } from '@themisdb/base';
 import { retryError, themisError, type Uuid } from '@themisdb/protocol';
-import { mustBePrimary, type CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, mustBePrimary, type CollectionInfo } from '@themisdb/catalog';
 import {
   runsCode,
   type WriteEvent,
@@ -111,9 +111,12 @@ export class TransactionWriter {
     if (current !== undefined) return current;
     // Recovery removes the hidden copy of a table once its schema change has lost its locks.
     if (given.state === 'hidden')
-      throw retryError('locks lost', `the change of "${given.name}" was interrupted; run it again`);
+      throw retryError(
+        'locks lost',
+        `the change of "${shownNameOf(given)}" was interrupted; run it again`,
+      );
     throw themisError('COLLECTION_NOT_FOUND', {
-      message: `collection "${given.name}" does not exist in this transaction's snapshot`,
+      message: `collection "${shownNameOf(given)}" does not exist in this transaction's snapshot`,
     });
   }
 
@@ -193,12 +196,18 @@ export class TransactionWriter {
   async insertMany(
     given: CollectionInfo,
     documents: readonly ValueObject[],
-    { admit, admitsAll, ...options }: ManyOptions = {},
+    { admit, admitsAll, existingPoints, ...options }: ManyOptions = {},
   ): Promise<(WriteResult | RefusedRow)[]> {
     const state = this.#state;
     const collection = this.current(given);
     if (collection.model === 'timeseries' && options.isSeries !== true)
-      return insertPoints(state, collection, documents, this.#createSeries.bind(this));
+      return insertPoints(
+        state,
+        collection,
+        documents,
+        this.#createSeries.bind(this),
+        existingPoints,
+      );
     const rules = state.rulesOf(collection);
     if (!allowsBatches(rules, options.isStored ?? state.statements.writing?.isSql))
       return this.statement({ reportsRows: true }, () =>
@@ -314,7 +323,8 @@ export class TransactionWriter {
       return yield* this.#insertRow(change, document);
     const row = rules.complete(document, change.ruleContext());
     if (rules.route !== undefined) {
-      const routed = new RowChange(state, 'insert', this.current(rules.route(row)), options);
+      const partition = this.current(rules.route(row));
+      const routed = new RowChange(state, 'insert', partition, routedTo(partition, options));
       // The partition refuses a value for a generated column, which `row` has lost.
       return yield* this.#completeAndInsert(routed, objectFrom({ ...row, ...document }));
     }
@@ -464,11 +474,7 @@ export class TransactionWriter {
     const removal = yield* this.#removeRow(change.asRemoval());
     if (removal.isSkipped === true) return removal;
     const target = this.current(partition);
-    const { admit } = change.options;
-    const options = {
-      ...change.options,
-      admit: admit && ((document: ValueObject) => admit(document, target)),
-    };
+    const options = routedTo(target, change.options);
     const insertion = yield* this.#completeAndInsert(
       new RowChange(this.#state, 'insert', target, options),
       objectFrom(row),
@@ -597,4 +603,11 @@ function* later<Result>(make: () => Task<Result>): Task<Result> {
 /** Whether a table is partitioned, and has transition tables for the rows that are written through it. */
 function collectsPartitions({ sql }: CollectionInfo): boolean {
   return sql?.partitioning !== undefined && sql.triggers?.some(hasTransitionTable) === true;
+}
+
+/** A policy tests a new row as one of its partition. */
+function routedTo(partition: CollectionInfo, options: RowChange['options']): RowChange['options'] {
+  const { admit } = options;
+  if (admit === undefined) return options;
+  return { ...options, admit: (document, leaf = partition) => admit(document, leaf) };
 }

@@ -8,7 +8,7 @@ import type {
 } from '@themisdb/aql';
 import type { Expression } from '@themisdb/expression';
 import { isNumber, type Numeric } from '@themisdb/base';
-import type { CollectionInfo, GraphInfo } from '@themisdb/catalog';
+import { shownNameIn, shownNameOf, type CollectionInfo, type GraphInfo } from '@themisdb/catalog';
 import type { BindContext } from '../bind-context.ts';
 import { bindExpression } from '../bind-expression.ts';
 import { declare, type BindSite } from '../bind-site.ts';
@@ -108,12 +108,13 @@ function bindGraph(clause: Clause, options: GraphOptions, site: BindSite): Graph
     );
   }
   const all = edgesOf(clause.graph, options.weight.attribute, clause, site);
-  const edges = all.filter(({ collection }) => isAmong(collection.name, options.edgeCollections));
+  const [vertexCollections, edgeCollections] = [
+    options.vertexCollections,
+    options.edgeCollections,
+  ].map((names) => names?.map((name) => context.mustCollection(name, clause.options!.span).name));
+  const edges = all.filter(({ collection }) => isAmong(collection.name, edgeCollections));
   for (const { collection } of edges) context.noteRead(collection, clause.graph.span);
-  const { vertexCollections, edgeCollections, weight } = options;
-  for (const name of [...(vertexCollections ?? []), ...(edgeCollections ?? [])]) {
-    context.mustCollection(name, clause.options!.span);
-  }
+  const { weight } = options;
   const graph = clause.graph.type === 'NamedGraph' ? mustGraph(clause.graph, site) : undefined;
   const ends = graph?.edgeDefinitions.flatMap(({ from, to }) => [...from, ...to]);
   const traversed = all.map(({ collection }) => collection.name);
@@ -128,7 +129,7 @@ function bindGraph(clause: Clause, options: GraphOptions, site: BindSite): Graph
     if (name === undefined) continue;
     context.warn(
       'AQL_INVALID_OPTION',
-      `Option ${option} names ${name}, which is not among the ${option!.replace('C', ' c')} of this graph.`,
+      `Option ${option} names ${shownNameIn(context.input.catalog, context.input.namespace, name)}, which is not among the ${option!.replace('C', ' c')} of this graph.`,
     );
   }
   return { name: graph?.name, edges, vertexCollections, weight };
@@ -161,7 +162,7 @@ function edgesOf(
       throw site.context.error(
         'AQL_INVALID_ARGUMENT',
         span,
-        `Collection ${collection.name} is named with two directions, ${earlier.direction} and ${direction}: ANY follows edges both ways.`,
+        `Collection ${shownNameOf(collection)} is named with two directions, ${earlier.direction} and ${direction}: ANY follows edges both ways.`,
         { collection: collection.name },
       );
     }
@@ -218,7 +219,7 @@ function sourceOf(collection: CollectionInfo, span: Span, context: BindContext):
   throw context.error(
     'AQL_COLLECTION_TYPE',
     span,
-    `Collection ${collection.name} holds documents; a traversal follows the edges of an edge collection${collection.columns ? ', or the rows of a table with exactly two foreign keys, each to a primary key of one column, of a type such as integer, text or uuid' : ''}.`,
+    `Collection ${shownNameOf(collection)} holds documents; a traversal follows the edges of an edge collection${collection.columns ? ', or the rows of a table with exactly two foreign keys, each to a primary key of one column, of a type such as integer, text or uuid' : ''}.`,
     { collection: collection.name },
   );
 }

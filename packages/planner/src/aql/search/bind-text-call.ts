@@ -105,6 +105,6 @@ export function bindTest(node: Expression, site: BindSite): Expression {
     node.right.value === 0;
   const tested = isPositive ? node.left : node;
   if (tested.type !== 'FunctionCall' || tested.name !== 'FULLTEXT')
-    return bindExpression(node, site);
+    return site.context.types.asCondition(bindExpression(node, site));
   return bindWordTest(tested, site) ?? bindExpression(node, site);
 }

@@ -1,4 +1,6 @@
 import { makeObject, objectFrom, type ValueObject } from '@themisdb/base';
+import { shownNameOf } from '@themisdb/catalog';
+import { sqlIndexNameOf } from '@themisdb/storage';
 import type { Expression } from '../../plan/expression.ts';
 import { edgeSides } from '../../plan/graph/edge-access.ts';
 import type {
@@ -61,11 +63,11 @@ function graphText(graph: GraphPlan): string {
   const edges = graph.edges.map((edge) => {
     const indexes = edgeSides(edge).map(
       ({ index, known, farInEntry }) =>
-        index.name +
+        sqlIndexNameOf(edge.collection, index.name) +
         (farInEntry === undefined ? '' : ' covering') +
         known.map(({ steps }) => `, ${steps.join('.')} known`).join(''),
     );
-    return `${edge.direction} ${edge.collection.name} (${indexes.join(', ')})`;
+    return `${edge.direction} ${shownNameOf(edge.collection)} (${indexes.join(', ')})`;
   });
   return `${graph.name === undefined ? '' : `in graph ${graph.name} `}over ${edges.join(', ')}`;
 }

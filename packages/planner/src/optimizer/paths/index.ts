@@ -1,3 +1,4 @@
+import { shownNameOf } from '@themisdb/catalog';
 import { themisError } from '@themisdb/protocol';
 import type { Access, ScanNode } from '../../plan/node.ts';
 import { conditionsOf } from '../condition.ts';
@@ -124,7 +125,7 @@ function isNamed({ access }: AccessPath, name: string): boolean {
 
 function hintFailed(scan: ScanNode): Error {
   return themisError('AQL_INDEX_HINT', {
-    message: `None of the indexes forced for ${scan.collection.name} (${scan.hint!.names.join(', ')}) can serve this query.`,
+    message: `None of the indexes forced for ${shownNameOf(scan.collection)} (${scan.hint!.names.join(', ')}) can serve this query.`,
     details: { collection: scan.collection.name, indexes: scan.hint!.names },
   });
 }

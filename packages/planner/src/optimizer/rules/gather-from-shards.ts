@@ -96,7 +96,8 @@ function canJoinOnShard(
   const { access, collection } = join;
   if (outerRows < thresholds.joinedRowsPerShardMin * context.shards || !isEachMovable(join))
     return false;
-  if (hasServerKeys(collection) || collection.colocatedIn !== undefined) return false;
+  if (hasServerKeys(collection) || (collection.colocatedIn ?? collection.home) !== undefined)
+    return false;
   if (access.type !== 'hash') return access.type === 'primary' || access.type === 'index';
   if (isColocatedJoin(first, join)) return true;
   const { rows } = estimateAccess(access.build, join, context.statistics);
@@ -199,8 +200,9 @@ function givesOneRow(node: PlanNode): boolean {
 
 export function canRunOnShard(scan: ScanNode): boolean {
   // Do not send the query to all shards if the scan needs only some of them. That is the case if it
-  // filters on a shard key, or if its namespace is co-located on one shard.
-  if (scan.routes !== undefined || scan.collection.colocatedIn !== undefined) return false;
+  // filters on a shard key, or if the collection lies on one shard.
+  const { colocatedIn, home } = scan.collection;
+  if ((scan.routes ?? colocatedIn ?? home) !== undefined) return false;
   if (usesGlobalIndex(scan.access)) return false;
   // The shards would each read ahead, although the query needs only the first rows of them all.
   if (

@@ -1,6 +1,7 @@
 import type { Rule } from '../rule.ts';
 import { countWordsByIndex } from './count-words-by-index.ts';
 import { collectCount } from './collect-count.ts';
+import { drawForEachRow } from './draw-for-each-row.ts';
 import { evaluateSubqueriesOnce } from './evaluate-subqueries-once.ts';
 import { factorDisjunctions } from './factor-disjunctions.ts';
 import { fetchAfterOffset } from './fetch-after-offset.ts';
@@ -79,6 +80,7 @@ export const normalizations: readonly Rule[] = [
 
 /** The rules that reduce the work of the chosen plan. */
 export const refinements: readonly Rule[] = [
+  drawForEachRow,
   countWordsByIndex,
   scoreByIndex,
   settleByIndex,

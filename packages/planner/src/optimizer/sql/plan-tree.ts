@@ -1,7 +1,7 @@
 // Presents a plan as PostgreSQL does: as a tree of scans, joins, sorts and aggregates, with conditions in SQL.
 
 import { sqlNameOf, type IndexInfo } from '@themisdb/catalog';
-import { indexOfSql, type AccessGuard } from '@themisdb/storage';
+import { sqlIndexNameOf, type AccessGuard } from '@themisdb/storage';
 import { operandsOf } from '@themisdb/expression';
 import type { ExplainedNode, PlanTree } from '../../plan/explanation.ts';
 import { attribute, binary, reference } from '../../plan/build.ts';
@@ -262,8 +262,7 @@ class TreeBuilder {
 
   #access(access: Exclude<Access, HashAccess>, scan: ScanNode): Described {
     const { collection } = scan;
-    const nameOf = ({ name }: IndexInfo): string =>
-      collection.sql?.indexes?.find((each) => indexOfSql(each).name === name)?.name ?? name;
+    const nameOf = ({ name }: IndexInfo): string => sqlIndexNameOf(collection, name);
     switch (access.type) {
       case 'full':
         return ['Seq Scan', {}];

@@ -160,7 +160,20 @@ export class Estimator {
     );
   }
 
+  /** Whether the filters are nothing but equalities on the columns of a composite unique key. */
+  #namesOneRow(filters: readonly Expression[], scan: ScanNode): boolean {
+    const fields = filters.map((filter) => {
+      const [first] = this.conditions(filter, scan);
+      return first?.kind === 'equal' && first.exact ? first.steps.join('.') : undefined;
+    });
+    const isNeeded = (_: unknown, i: number): boolean =>
+      !isUniqueOnFields(scan.collection, fields.toSpliced(i, 1));
+    return fields.length > 1 && isUniqueOnFields(scan.collection, fields) && fields.every(isNeeded);
+  }
+
   #ofLocal(filters: readonly Expression[], scan: ScanNode): number {
+    // An estimate for each value would make the plan of a list of such keys unfit for almost any other list.
+    if (this.#namesOneRow(filters, scan)) return 1 / Math.max(1, this.count(scan));
     const independent = this.#ofIndependent(filters, scan);
     const results = filters.map((filter) => this.#onSample(filter));
     const sampled = results.filter((each) => each !== undefined);

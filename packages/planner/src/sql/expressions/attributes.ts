@@ -64,6 +64,7 @@ export function attributeKeys(
   isEquality: boolean,
   context: BindContext,
 ): [Typed, Typed] | undefined {
+  if (other.parameter !== undefined) context.comparedWithAttributes.add(other.parameter);
   const key = asAttribute(other, context);
   if (key !== undefined) {
     if (isEquality || other.type === untyped) return [attribute, key];

@@ -32,6 +32,7 @@ import { attributeAs, overloadFor } from './attributes.ts';
 import { checkedRow, populatesRow } from './populated-rows.ts';
 import { bindSpatialCall } from './spatial.ts';
 import { typeEntryNamed } from '../user-types.ts';
+import { viewSettingFunction } from '../view-setting.ts';
 
 export const windowFunctionNames: readonly string[] =
   'row_number rank dense_rank percent_rank cume_dist ntile lag lead first_value last_value nth_value'.split(
@@ -43,7 +44,13 @@ export const identityFunction = 'nextval:identity';
 /** Reads a sequence in FROM. It checks no privilege, so users cannot call it either. */
 export const sequenceStateFunction = 'sequence_state';
 /** The functions of bind-locking.ts can skip the check of privileges too. */
-const internalFunctions = [identityFunction, sequenceStateFunction, 'lock_row', 'is_row_available'];
+const internalFunctions = [
+  identityFunction,
+  sequenceStateFunction,
+  viewSettingFunction,
+  'lock_row',
+  'is_row_available',
+];
 
 export interface ResolvedCall {
   readonly routine: Routine;
@@ -54,11 +61,13 @@ export interface ResolvedCall {
 
 /** Chooses the overload of a function for its arguments. @throws 42883, 42725 */
 export function resolveCall(
-  name: string,
+  written: string,
   given: readonly Typed[],
   context: BindContext,
   location?: number,
 ): ResolvedCall {
+  const name =
+    written === 'current_setting' && context.isInOwnersView ? viewSettingFunction : written;
   const { functions } = context.schema;
   const routine = overloadFor(name, given, (each) =>
     resolveFunction(name, each, functions, location),
@@ -219,7 +228,7 @@ export function bindFuncCall(
       { location },
     );
   }
-  if (call.func_variadic === true && routineKindOf(`${name}_variadic`) !== undefined) {
+  if (call.func_variadic === true && isSystemFunction(`${name}_variadic`, site.context)) {
     const given = call.args!.map((node) => bind(node, site));
     const { type } = given.at(-1)!;
     if (type.element === undefined && type !== types.unknown)
@@ -277,11 +286,7 @@ function bindUserCall(
   const given = bindRoutineArguments(call, site);
   const bound = resolveRoutine(call, given, site);
   if (bound === undefined) {
-    if (
-      call.isProcedure === true ||
-      (routineKindOf(name) === undefined &&
-        context.schema.functions.every((each) => each.name !== name))
-    )
+    if (call.isProcedure === true || !isSystemFunction(name, context))
       throw noSuchRoutine(call, given);
     // The arguments are bound again.
     site.nodes?.splice(count);
@@ -299,6 +304,11 @@ function bindUserCall(
   const { returnsSet, parameters } = bound.entry.sql!.routine!;
   if (returnsSet !== true) return value;
   return onSet?.(value, parameters.find(isOutput)?.name) ?? placeSet(value, site, call.location);
+}
+
+/** Whether a function is built in, or provided by the session. */
+function isSystemFunction(name: string, { schema }: BindContext): boolean {
+  return routineKindOf(name) !== undefined || schema.functions.some((each) => each.name === name);
 }
 
 function placeSet(
@@ -360,6 +370,7 @@ function bindAggregateCall(call: pg.FuncCall, site: Site): Typed {
     );
   if (owner.grouped !== undefined && (owner !== site.scope || site.allowsAggregates === true))
     return owner.grouped.aggregate(call);
+  if (owner === site.scope && site.aggregateType !== undefined) return site.aggregateType(call);
   if (site.clause === 'aggregate arguments')
     throw sqlError('42803', 'aggregate function calls cannot be nested', { location });
   if (owner === site.scope)

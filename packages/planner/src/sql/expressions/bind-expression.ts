@@ -37,6 +37,8 @@ import {
   quantified,
   sortKey,
 } from './operators.ts';
+import { callsJoinableDefiner } from '../routines/inline-definer.ts';
+import { onlyComparesColumns } from './fallible.ts';
 import { checkedRow, populatesRow } from './populated-rows.ts';
 import { callsRoutine, routinesFor } from '../routines/routine-overloads.ts';
 import { fieldsOf, valueOf, type Scope, type Table } from '../scope.ts';
@@ -427,17 +429,30 @@ function bindBoolean({ boolop, args }: pg.BoolExpr, site: Site): Typed {
   return name === 'NOT' ? not(operands[0]!) : connective(name === 'AND' ? 'and' : 'or', operands);
 }
 
-/** The earlier operands of AND or OR that keep the calls in `node` from being made, on which recursive functions rely. */
-function operandsBefore(
-  node: pg.Node,
-  earlier: readonly Typed[],
-  { context, clause }: Site,
-): Typed[] {
+/** The earlier operands of AND or OR that keep the calls and subqueries in `node` from running. */
+function operandsBefore(node: pg.Node, earlier: readonly Typed[], site: Site): Typed[] {
+  const { context, clause } = site;
   if (earlier.length === 0) return [];
-  if (mayHaveEffect(node, context.schema)) return [...earlier];
+  if (mayHaveEffect(node, context.schema) || mayFailAhead(node, site)) return [...earlier];
   if (!callsRoutine(node, context.schema)) return [];
   // A condition computes a function without effects in advance if it can, and so cannot wait for a row.
   return earlier.filter(({ expression }) => clause !== 'WHERE' || isKnownInAdvance(expression));
+}
+
+/** Subqueries and stored functions run ahead of their expression. Returns whether one of them can fail for some of the rows. */
+function mayFailAhead(tree: pg.Node, site: Site): boolean {
+  const isOfRow = (parts: readonly string[]): boolean => site.scope.mayResolve(parts);
+  const isJoinable = (node: pg.Node): boolean =>
+    'FuncCall' in node && callsJoinableDefiner(node.FuncCall, site);
+  let found = false;
+  walk(tree, (node) => {
+    const runsAhead =
+      'SubLink' in node ||
+      ('FuncCall' in node && routinesFor(node.FuncCall, site.context.schema).length > 0);
+    if (runsAhead) found ||= !onlyComparesColumns(node, isOfRow, isJoinable);
+    return !found && !runsAhead;
+  });
+  return found;
 }
 
 function mayHaveEffect(tree: pg.Node, schema: SqlSchema): boolean {

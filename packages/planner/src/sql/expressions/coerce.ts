@@ -53,11 +53,14 @@ const foldedUnitsMax = callUnitsMax / 4;
 /** Calls a routine with operands of the right types. An immutable scalar routine of constants is evaluated at once. */
 export function invoke(
   routine: Routine,
-  operands: readonly Typed[],
+  given: readonly Typed[],
   context: BindContext,
   { volatility: declared = routine.volatility, keepsValues = false }: CallOptions = {},
 ): Typed {
   const { resultType } = routine;
+  // A text that is made of a `ctid` can be compared without a lookup.
+  const operands =
+    resultType.category === 'S' ? given.map((each) => each.row?.checked(each) ?? each) : given;
   const readsCatalog =
     declared === 'stable' && [resultType, ...operands.map(({ type }) => type)].some(namesObjects);
   const isFormatted = declared === 'immutable' && context.followsFormats && usesFormats(routine);
@@ -334,6 +337,7 @@ export function tryFit(
 
 /** Gives a literal or parameter that nothing has typed the type text. */
 export function resolved(value: Typed, context: BindContext): Typed {
+  if (value.parameter !== undefined) context.textByDefault.add(value.parameter);
   return value.type === types.unknown ? coerce(value, types.text, context) : value;
 }
 
@@ -361,6 +365,9 @@ export function unified(
     construct,
     values.at(-1)?.location,
   );
+  if (values.every((each) => each.type === types.unknown))
+    for (const { parameter } of values)
+      if (parameter !== undefined) context.textByDefault.add(parameter);
   const results = values.map((each) => coerce(each, type, context));
   const typmod = results.every((each) => each.typmod === results[0]!.typmod)
     ? (results[0]?.typmod ?? -1)

@@ -53,7 +53,13 @@ export interface Typed {
   readonly fieldCollations?: readonly (Collation | undefined)[] | undefined;
   /** For `ctid`: the oid of the table, the `_key` of the row, and its version, which is `_rev || _key`. */
   readonly row?:
-    | { readonly tableOid: number; readonly key: Expression; readonly version: Expression }
+    | {
+        readonly tableOid: number;
+        readonly key: Expression;
+        readonly version: Expression;
+        /** Adds the check that the value has not stood for an earlier version of the row. */
+        readonly checked: (ctid: Typed) => Typed;
+      }
     | undefined;
   /** For the version of a row: its `_key`, by which the row can be looked up. */
   readonly rowKey?: Expression | undefined;

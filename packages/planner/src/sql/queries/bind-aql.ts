@@ -267,6 +267,10 @@ function embed(
     const { plan } = bindQuery(query, { text, namespace, catalog, params: params ?? {}, host });
     if (plan.modifies)
       throw unsupported('a write in aql()', 'Use INSERT, UPDATE or DELETE.', location);
+    // SQL has no place for the warnings of AQL, such as that an option is ignored.
+    const [warning] = plan.warnings;
+    if (warning !== undefined)
+      throw sqlError('22023', `in the query of aql(): ${warning.message}`, { location });
     for (const collection of plan.reads)
       for (const set of [context.reads, context.named]) set.add(collection);
     const row = context.variable('aql');

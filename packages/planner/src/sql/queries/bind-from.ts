@@ -1,5 +1,5 @@
 import { sqlKindOf, sqlNameOf, type CollectionInfo, sqlSchemaOf } from '@themisdb/catalog';
-import { sqlError, types, unsupported, type pg } from '@themisdb/sql';
+import { sqlError, types, unsupported, utcContext, type pg } from '@themisdb/sql';
 import { columnOfAttribute } from '@themisdb/protocol';
 import type { Expression } from '../../plan/expression.ts';
 import { type PlanNode } from '../../plan/node.ts';
@@ -510,6 +510,14 @@ export function bindView(
       ...schema,
       catalog: schema.catalog.reader.within(view, clause !== undefined),
     };
+  const timeZone = context.viewTimeZone;
+  if (timeZone !== undefined) {
+    const { formats, nowMs, catalog } = schema.context;
+    context.schema = {
+      ...context.schema,
+      context: { ...utcContext, timeZone, formats, nowMs, catalog },
+    };
+  }
   const text = printStored(view.sql!.view!.text, schema);
   context.countExpansion(text.length);
   const query = inheriting(nodeAs(storedStatement(text, schema), 'SelectStmt')!, clause);

@@ -19,7 +19,14 @@ import {
   type Scope,
   type Site,
 } from '../context.ts';
-import { Collector, columnFingerprint, fingerprint, Grouping, sortKeysOf } from './grouping.ts';
+import {
+  bindAggregate,
+  Collector,
+  columnFingerprint,
+  fingerprint,
+  Grouping,
+  sortKeysOf,
+} from './grouping.ts';
 import { groupingSetsOf } from './grouping-sets.ts';
 import { ownKey } from '../expressions/operators.ts';
 import { noteCondition } from '../partitions.ts';
@@ -34,6 +41,8 @@ import {
   dependence,
   form,
   literal,
+  typed,
+  variable,
   type Typed,
 } from '../expressions/typed.ts';
 import { fromBody, rowOf } from './value-lists.ts';
@@ -232,7 +241,15 @@ function targetsOf(list: readonly pg.Node[] | undefined, site: Site): Target[] {
     if (nodeAs(indirection.at(-1), 'A_Star') === undefined)
       return [expressionTarget(val!, name ?? columnNameOf(val!) ?? '?column?', scope)];
     // `(row).*` is bound once only to learn the names of the fields.
-    const probe: Site = { ...site, nodes: [], setCall: (call) => call };
+    const aggregateType = (call: pg.FuncCall): Typed => {
+      const { type, declared } = bindAggregate(call, {
+        ...site,
+        nodes: [],
+        clause: 'aggregate arguments',
+      });
+      return typed(variable(site.context.variable()), type, [], { declared });
+    };
+    const probe: Site = { ...site, nodes: [], setCall: (call) => call, aggregateType };
     return expandStar(val!, probe)!.map((field) => {
       const steps = indirection.with(-1, { String: { sval: field.name } });
       return expressionTarget(

@@ -37,9 +37,10 @@ import {
   isOutput,
   isPolymorphic,
   routinesFor,
-  warnOfNamesakes,
+  refuseNamesakes,
   type Match,
 } from './routine-overloads.ts';
+import { mayDrawValues } from './drawn-values.ts';
 import { type MarkedCall, namesOf, nodeAs, nodesAs, type ModifiedType } from '../tree.ts';
 import { Scope as NameScope } from '../scope.ts';
 import {
@@ -119,7 +120,7 @@ export function resolveRoutine(
     throw deniedUse(entry, `${routine.kind} ${routine.name}`, 'EXECUTE', schema);
   schema.catalog.reader?.mustBeCurrent(entry);
   context.definitions.add(entry);
-  if (call.funcname!.length === 1) warnOfNamesakes('function', routine.name, context);
+  if (call.funcname!.length === 1) refuseNamesakes('function', routine.name, context);
   const defaults = routine.parameters.map(({ default: text }, i) =>
     text === undefined || positions.includes(i)
       ? undefined
@@ -274,6 +275,7 @@ function emitCall(
     result,
     collation,
     ...(aggregate && { aggregate }),
+    ...(context.isInOwnersView && { isInOwnersView: true }),
   };
   const args = arrayOf(operands.map(({ expression }) => expression));
   const guards = guard === undefined ? [] : [guard];
@@ -305,6 +307,7 @@ function emitCall(
     through: (values, { code }, caller) => code.call(call, values as readonly Value[], caller),
     effect: volatility === 'volatile' ? 'code' : undefined,
     stableCall: isStable ? firstCallLike(call, id, context) : undefined,
+    ...(isFixed && isStable && mayDrawValues(entry, context.schema) && { drawsValues: true }),
     // The whole statement can read a value of the prelude, also after an aggregate of no rows.
     isCrossable: !isFixed && (isCondition || volatility !== 'volatile'),
   });
@@ -318,6 +321,7 @@ function firstCallLike(call: RoutineCall, id: number, { stableCalls }: BindConte
   const first = stableCalls.find(
     ({ call: other }) =>
       other.entry === entry &&
+      other.isInOwnersView === call.isInOwnersView &&
       other.result.type === result.type &&
       isSameCollation(other.collation, collation) &&
       other.parameters.every(

@@ -19,9 +19,13 @@ import {
   type SqlSchema,
 } from '../context.ts';
 import { tryFit } from '../expressions/coerce.ts';
+import { onlyComparesColumns } from '../expressions/fallible.ts';
 import { dependence, type Typed } from '../expressions/typed.ts';
-import { namesOf, nodeAs, typeOfNode, walk, type NodeType } from '../tree.ts';
+import { namesOf, nodeAs, walk } from '../tree.ts';
 import { expanding } from '../user-types.ts';
+import { routinesFor } from './routine-overloads.ts';
+import { soleExpression, soleStatement } from './sql-body.ts';
+import { viewSettingFunction } from '../view-setting.ts';
 
 /** The body of a function that consists of one expression, with the names of its arguments. */
 export interface InlinedBody {
@@ -51,6 +55,20 @@ export function mayInlineDefiner(routine: SqlRoutine, { context, nodes, clause }
   );
 }
 
+/** Whether a call is of a function that only compares columns, and that a policy can join. */
+export function callsJoinableDefiner(call: pg.FuncCall, site: Site): boolean {
+  const { schema } = site.context;
+  const routines = routinesFor(call, schema).map(({ sql }) => sql!.routine!);
+  return (
+    routines.length > 0 &&
+    routines.every((routine) => {
+      if (!mayInlineDefiner(routine, site)) return false;
+      const body = soleExpression(soleStatement(routine, schema));
+      return body !== undefined && onlyComparesColumns(body);
+    })
+  );
+}
+
 /** Returns undefined if the function has to be called. */
 export function tryInlineDefiner(
   call: RoutineCall,
@@ -60,6 +78,7 @@ export function tryInlineDefiner(
   const { context } = site;
   const outer = context.schema;
   if (call.result.domain !== undefined || hasFunctionInFrom(body.node)) return undefined;
+  // A join evaluates the body also for the rows that match no argument, and an error would show their values.
   if (!onlyComparesColumns(body.node)) return undefined;
   const bound = outer.asDefiner?.(call.entry, (schema) => {
     // A body that turns out to be unsuitable must leave nothing behind in the statement.
@@ -113,53 +132,6 @@ function hasFunctionInFrom(tree: pg.Node): boolean {
   return found;
 }
 
-const comparisons = ['=', '<>', '<', '<=', '>', '>=', 'BETWEEN', 'NOT BETWEEN'];
-
-const plainNodes = new Set<NodeType>([
-  'ColumnRef',
-  'BoolExpr',
-  'BooleanTest',
-  'NullTest',
-  'List',
-  'ResTarget',
-  'JoinExpr',
-  'RangeSubselect',
-]);
-const plainClauses = ['targetList', 'fromClause', 'whereClause', 'limitCount', 'limitOption', 'op'];
-
-/**
- * Whether nothing that contains a column can raise an error. A join evaluates the body also for the rows that match no
- * argument, and an error such as that of a cast would show their values.
- */
-function onlyComparesColumns(tree: pg.Node): boolean {
-  let isSafe = true;
-  walk(tree, (node) => (isSafe &&= neverFails(node) || !hasColumn(node)));
-  return isSafe;
-}
-
-/** Considers only the node itself, and not its operands. */
-function neverFails(node: pg.Node): boolean {
-  if ('A_Expr' in node) return comparisons.includes(namesOf(node.A_Expr.name).at(-1)!);
-  if ('SubLink' in node) {
-    // IN has no operator.
-    const { subLinkType, operName } = node.SubLink;
-    const isComparison = namesOf(operName).every((name) => comparisons.includes(name));
-    return subLinkType === 'EXISTS_SUBLINK' || (subLinkType === 'ANY_SUBLINK' && isComparison);
-  }
-  if ('SelectStmt' in node)
-    return (
-      Object.keys(node.SelectStmt).every((clause) => plainClauses.includes(clause)) &&
-      !hasColumn(node.SelectStmt.limitCount)
-    );
-  return plainNodes.has(typeOfNode(node));
-}
-
-function hasColumn(tree: pg.Node | undefined): boolean {
-  let found = false;
-  walk(tree, (node) => void (found ||= 'ColumnRef' in node));
-  return found;
-}
-
 /** Such a setting could be `role` or `search_path`. The names of an application's settings have a dot. */
 function mayReadBuiltInSetting(node: pg.Node): boolean {
   const call = nodeAs(node, 'FuncCall');
@@ -181,7 +153,9 @@ function isIndependentOfRole({ value, nodes }: BoundBody, context: BindContext):
       reader!.readsAllOf(entry));
   return (
     [...context.definitions, ...context.reads].every(isPlain) &&
-    [...context.sessionCalls].every((name) => name === 'current_setting') &&
+    [...context.sessionCalls].every(
+      (name) => name === 'current_setting' || name === viewSettingFunction,
+    ) &&
     context.routines.size === 0 &&
     context.writes.size === 0 &&
     !context.locksRows &&

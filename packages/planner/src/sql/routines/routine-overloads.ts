@@ -35,6 +35,15 @@ const byTypeName = new CatalogIndex((entry) =>
   sqlKindOf(entry) === 'type' ? [sqlNameOf(entry)] : undefined,
 );
 
+/** The overloads of a name in all schemas. */
+export function routinesNamed(
+  catalog: Catalog,
+  namespace: string,
+  name: string,
+): readonly CollectionInfo[] {
+  return catalog.lookup(namespace, byRoutineName, name);
+}
+
 /** The overloads of a name, in the order of the schemas. */
 export function routinesIn(
   catalog: Catalog,
@@ -42,7 +51,7 @@ export function routinesIn(
   name: string,
   schemas: readonly string[],
 ): CollectionInfo[] {
-  const all = catalog.lookup(namespace, byRoutineName, name);
+  const all = routinesNamed(catalog, namespace, name);
   return schemas.flatMap((schema) => all.filter((each) => sqlSchemaOf(each) === schema));
 }
 
@@ -74,7 +83,7 @@ export function inBodyOf<Result>(
     searchPath: schemas,
     beforeCatalog: schemas.slice(0, Math.max(0, schemas.indexOf('pg_catalog'))),
     userType(name, qualifier, isStored) {
-      if (qualifier === undefined) warnOfNamesakes('type', name, context);
+      if (qualifier === undefined) refuseNamesakes('type', name, context);
       return schema.userType(name, qualifier, isStored);
     },
   };
@@ -87,37 +96,40 @@ export function inBodyOf<Result>(
 }
 
 /**
- * Returns a warning if PostgreSQL could resolve an unqualified name in the body of `caller` differently for some writer.
- * That matters only where the body is compiled into a table.
+ * Call this where the body of `caller` is compiled into a table.
+ * @throws 0A000 if PostgreSQL could resolve an unqualified name in it differently for some writer.
  */
-export function namesakeWarning(
+export function mustHaveNoNamesake(
   kind: 'function' | 'type',
   name: string,
   caller: CollectionInfo,
   catalog: Catalog,
-): string | undefined {
+): void {
   const { searchPath, settings, name: callerName } = caller.sql!.routine!;
   if (
     searchPath === undefined ||
     settings?.some((each) => each.startsWith('search_path=')) === true
   )
-    return undefined;
+    return;
   const index = kind === 'function' ? byRoutineName : byTypeName;
   const schemas = new Set(catalog.lookup(caller.namespace, index, name).map(sqlSchemaOf));
   const home = [...searchPath, sqlSchemaOf(caller)].find((each) => schemas.has(each));
-  if (schemas.size < 2 || home === undefined) return undefined;
-  return `several schemas have a ${kind} "${name}", and in the definition of a table, "${callerName}" ${kind === 'function' ? 'calls' : 'uses'} the one in "${home}" whatever the writer's search path; qualify the name, or declare "${callerName}" with SET search_path`;
+  if (schemas.size < 2 || home === undefined) return;
+  throw sqlError(
+    '0A000',
+    `several schemas have a ${kind} "${name}", but in the definition of a table, "${callerName}" cannot follow the writer's search path`,
+    { hint: `Qualify the name in its body, or declare "${callerName}" with SET search_path.` },
+  );
 }
 
 /** Call this for each unqualified name of a user's function or type. */
-export function warnOfNamesakes(
+export function refuseNamesakes(
   kind: 'function' | 'type',
   name: string,
   { isRowExpression, inlining, schema }: BindContext,
 ): void {
   const caller = isRowExpression ? inlining.at(-1) : undefined;
-  const warning = caller && namesakeWarning(kind, name, caller, schema.catalog);
-  if (warning !== undefined) schema.context.warn?.(warning);
+  if (caller !== undefined) mustHaveNoNamesake(kind, name, caller, schema.catalog);
 }
 
 export function callsRoutine(tree: unknown, schema: SqlSchema): boolean {

@@ -41,7 +41,7 @@ function arbitersOf({ context, columns }: Target, collection: CollectionInfo): A
   return [
     ...columns
       .filter(({ attribute, isHidden }) => attribute === '_key' && isHidden !== true)
-      .map(({ name }) => ({ name: `${collection.name}_pkey`, keys: [columnNode(name)] })),
+      .map(({ name }) => ({ name: `${sqlNameOf(collection)}_pkey`, keys: [columnNode(name)] })),
     ...declared
       .filter(({ isUnique, constraint }) => isUnique || constraint === 'exclusion')
       .map(({ name, constraint, keys, predicate, nullsNotDistinct, deferrable }) => ({

@@ -40,6 +40,7 @@ import { attributeAs } from '../expressions/attributes.ts';
 import { arbitersByTable, type TableArbiter } from './arbiters.ts';
 import { bindConditionUnderPolicies } from './conflict-condition.ts';
 import { assigned, Target, type Assignments } from './write-target.ts';
+import { bindPointConflict } from './point-conflicts.ts';
 
 function isGenerated({ spec }: TableColumn, override?: pg.OverridingKind): boolean {
   return (
@@ -60,9 +61,13 @@ export function bindWrite(tree: pg.Node, outer: Scope, context: BindContext): Bo
 function bindInsert(insert: pg.InsertStmt, outer: Scope, context: BindContext): BoundWrite {
   const target = new Target(insert, 'INSERT', outer, context);
   const { nodes, document } = bindNewRows(insert, target, target.scope);
-  const node = insert.onConflictClause
-    ? bindOnConflict(insert.onConflictClause, document, nodes, target)
-    : target.write('insert', undefined, document);
+  const clause = insert.onConflictClause;
+  const node =
+    clause === undefined
+      ? target.write('insert', undefined, document)
+      : target.collection.model === 'timeseries'
+        ? bindPointConflict(clause, document, target)
+        : bindOnConflict(clause, document, nodes, target);
   nodes.push(node);
   // `RETURNING xmax = 0` is the usual way to tell an inserted row from an updated one.
   const get = (): Typed =>
@@ -307,11 +312,6 @@ function bindOnConflict(
   target: Target,
 ): Extract<PlanNode, { type: 'upsert' }> {
   const { context, written: collection } = target;
-  if (collection.model === 'timeseries')
-    throw unsupported(
-      'ON CONFLICT on a time series',
-      'A plain INSERT replaces the point of the same time.',
-    );
   const proposed = context.variable('excluded');
   nodes.push(...proposal(proposed, document, target, context));
   const excluded = target.table(proposed, 'excluded');

@@ -5,6 +5,7 @@ import {
   quoteLiteral,
   sqlError,
   unsupported,
+  types,
   untyped,
   type pg,
 } from '@themisdb/sql';
@@ -219,6 +220,7 @@ export class Target {
   assign(column: TableColumn, value: Typed): Typed {
     const { context } = this;
     const { type, typmod } = column;
+    context.writesTextToAttribute ||= type === untyped && value.type === types.text;
     const result = assigned(column, value, context);
     const isUnfolded = value.constant !== undefined && result.constant === undefined;
     if (this.#verb === 'MERGE' && isUnfolded && context.schema.resolutions === undefined) {

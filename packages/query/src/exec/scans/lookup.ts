@@ -1,5 +1,5 @@
 import { isArray, type Value } from '@themisdb/base';
-import type { Catalog, CollectionInfo } from '@themisdb/catalog';
+import { storedIdOf, findNamed, type Catalog, type CollectionInfo } from '@themisdb/catalog';
 import { type Evaluate, type EvaluationContext, settle, type Steps } from '@themisdb/expression';
 import { findEntity, type EntityLocation } from '../entity-id.ts';
 import { fetchRecords } from './fetch-records.ts';
@@ -74,10 +74,13 @@ function* placesOf(
   context: EvaluationContext,
 ): Steps<readonly (EntityLocation | undefined)[]> {
   const places: (EntityLocation | undefined)[] = [];
+  const { namespace } = context;
   for (const id of ids) {
     if (context.work(placeUnits)) yield;
     const place =
-      typeof id === 'string' ? findEntity(id, catalog, context.namespace, inside) : undefined;
+      typeof id === 'string'
+        ? findEntity(inside ? id : storedIdOf(id, catalog, namespace), catalog, namespace, inside)
+        : undefined;
     if (place !== undefined && 'unknown' in place) {
       context.warn('COLLECTION_NOT_FOUND', `DOCUMENT(): there is no collection ${place.unknown}.`);
       places.push(undefined);
@@ -98,7 +101,7 @@ function collectionAt(name: Value, run: Execution): CollectionInfo | null {
     );
     return null;
   }
-  const found = run.transaction.catalog.find(context.namespace, name);
+  const found = findNamed(name, (each) => run.transaction.catalog.find(context.namespace, each));
   if (found !== undefined) return found;
   context.warn('COLLECTION_NOT_FOUND', `DOCUMENT(): there is no collection ${name}.`);
   return null;

@@ -10,7 +10,7 @@ import {
   type SeriesOfPoints,
   type StoredRecord,
 } from '@themisdb/storage';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import type { Evaluate } from '@themisdb/expression';
 import { sameSteps, type SeriesEnd } from '@themisdb/planner';
 import { attributeAt } from '../attribute-path.ts';
@@ -259,10 +259,10 @@ function placeOf(value: Value): number {
 }
 
 /** Rejects `asOf` reads. Points are not versioned, and series created later would be silently missing. */
-function mustNotReadPastSnapshot({ name }: CollectionInfo, { transaction }: Execution): void {
+function mustNotReadPastSnapshot(collection: CollectionInfo, { transaction }: Execution): void {
   if (transaction.indexesReadable) return;
   throw themisError('NOT_IMPLEMENTED', {
-    message: `collection "${name}" holds time series, whose points cannot be read at a past timestamp`,
+    message: `collection "${shownNameOf(collection)}" holds time series, whose points cannot be read at a past timestamp`,
   });
 }
 

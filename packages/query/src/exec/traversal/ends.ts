@@ -1,9 +1,11 @@
 import { isNumber, isObject, type Value } from '@themisdb/base';
-import { themisError } from '@themisdb/protocol';
+import { stringifyJson, themisError } from '@themisdb/protocol';
 import type { StoredRecord } from '@themisdb/storage';
 import { fetchRecords } from '../scans/fetch-records.ts';
 import type { Execution } from '../operator.ts';
 import type { EntityReader } from './entity-reader.ts';
+import { sqlError } from '@themisdb/sql';
+import { storedIdOf } from '@themisdb/catalog';
 
 /**
  * Reads the start or target vertices, given by `_id`, URN or document. An entry is undefined if the vertex does not
@@ -17,7 +19,14 @@ export function readEnds(
   return fetchRecords(
     values.map((value) => {
       const id = idOf(value, run);
-      return id === undefined ? undefined : reader.place(id);
+      if (id === undefined) return undefined;
+      const place = reader.place(storedIdOf(id, run.transaction.catalog, run.context.namespace));
+      if (place === undefined && run.context.session !== undefined)
+        throw sqlError(
+          '22023',
+          `the start or target of a traversal names no table: ${stringifyJson(id).slice(0, 80)}`,
+        );
+      return place;
     }),
     run,
   );
@@ -26,6 +35,15 @@ export function readEnds(
 function idOf(value: Value, run: Execution): string | undefined {
   const id = isObject(value) ? (value['_id'] ?? null) : value;
   if (typeof id === 'string' && (id.includes('/') || id.startsWith('urn:'))) return id;
+  // SQL has no place for a warning that explains a missing result.
+  if (run.context.session !== undefined && value !== null)
+    throw sqlError(
+      '22023',
+      `invalid start or target of a traversal: ${stringifyJson(id).slice(0, 80)}`,
+      {
+        hint: "Name the table too, as in 'people/1'.",
+      },
+    );
   run.context.warn(
     'AQL_INVALID_ARGUMENT',
     'The start and target of a traversal must be an _id ("collection/key"), a URN or a document.',

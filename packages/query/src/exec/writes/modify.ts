@@ -39,6 +39,7 @@ import {
   tryTarget,
   type Target,
 } from './write-target.ts';
+import { sqlError } from '@themisdb/sql';
 
 export interface ModifyDeps extends Routing {
   readonly effects: Effects;
@@ -168,9 +169,15 @@ async function readTargets(rows: Batch, deps: ModifyDeps, run: Execution): Promi
 export async function insertBatch(batch: Batch, deps: ModifyDeps, run: Execution): Promise<Batch> {
   const { collection, options } = deps;
   const out: Batch = [];
+  const batchOptions =
+    collection.model === 'timeseries' && options.isStatement === true
+      ? { existingPoints: options.existingPoints ?? ('refuse' as const) }
+      : undefined;
   for await (const { rows, documents } of documentsOf(batch, deps, run)) {
     if (out.length > 0) await run.writer(collection).makeRoom();
-    const results = await run.writer(collection).insertMany(documents);
+    const results = await run.writer(collection).insertMany(documents, batchOptions);
+    if (options.existingPoints === 'replace' && results.some((each) => 'isMerged' in each))
+      throw sqlError('21000', 'ON CONFLICT DO UPDATE command cannot affect row a second time');
     const failed = options.isStatement === true ? results.findIndex((each) => 'error' in each) : -1;
     if (failed >= 0) {
       const { error } = results[failed] as { readonly error: unknown };

@@ -2,7 +2,7 @@
 
 import { attribute, type Value } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import type { CollectionInfo } from '@themisdb/catalog';
+import { shownNameOf, type CollectionInfo } from '@themisdb/catalog';
 import type { ModifyOptions } from '@themisdb/planner';
 import type { Execution } from '../operator.ts';
 import { mustTarget } from './write-target.ts';
@@ -53,7 +53,7 @@ export async function inPartitionOf<Deps extends Routing>(
       details: { collection: collection.name },
     });
   throw themisError('ENTITY_NOT_FOUND', {
-    message: `no partition of ${collection.name} has an entity with the key ${key}`,
+    message: `no partition of ${shownNameOf(collection)} has an entity with the key ${key}`,
     details: { collection: collection.name },
   });
 }

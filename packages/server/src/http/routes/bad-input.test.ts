@@ -183,7 +183,7 @@ describe('bodies', () => {
       '{"a":"\\ud800"}',
       '{"a":1,"a":2}',
       '[1]',
-      '{"_key":5}',
+      '{"_key":true}',
       '{"_key":"ada"}',
       '{"age":"old"}',
       '{"mail":"ada@example.org"}',

@@ -3,7 +3,7 @@ import { hasCode, InFlightList, type Awaitable, type InvariantError } from '@the
 import { refusedOnArrival } from '@themisdb/cluster';
 import {
   allowedForBrowsers,
-  signedScopeOf,
+  hasRestrictedToken,
   unrestricted,
   type Authorizer,
   type Principal,
@@ -14,7 +14,7 @@ import { sendStream, sendWhole, type HttpResponse } from '../transport/response.
 import type { RequestTransport } from '../transport/request-transport.ts';
 import { clientMap } from './client-map.ts';
 import { RequestContext } from './request-context.ts';
-import { mustNotBeEmbedded, type HostGuard } from '../transport/host-guard.ts';
+import { isFromOutside, mustNotBeEmbedded, type HostGuard } from '../transport/host-guard.ts';
 import { eventStreamType, problemType } from '../transport/media-type.ts';
 import type { OtlpTracer, ServedRequest } from '../../telemetry/otlp-tracer.ts';
 import { problemText } from '../../requests/problem.ts';
@@ -145,7 +145,7 @@ export class Listener {
       if (transport.via !== undefined) ctx.principal = limitToRouter(transport.via, ctx.principal);
       if (ctx.principal.type !== 'anonymous') transport.onLogin?.(ctx.principal);
       // Its queries are hashed in one step, once for each of the token's grants.
-      if (signedScopeOf(ctx.principal)?.queries !== undefined)
+      if (hasRestrictedToken(ctx.principal))
         ctx.bodyBytesMax = Math.min(ctx.bodyBytesMax, restrictedBodyBytesMax);
       admit(ctx);
       // Validates the header even for routes that never look at the deadline.
@@ -188,8 +188,12 @@ export class Listener {
       route.createsAdministrator === true &&
       authenticator.awaitsAdministrator &&
       credential?.type !== 'bearer' &&
-      transport.headers.origin === undefined;
-    return isSetup ? unrestricted : authenticator.authenticate(credential);
+      transport.headers.origin === undefined &&
+      !isFromOutside(transport.headers);
+    if (isSetup) return unrestricted;
+    return this.#services.access.snapshot.isOpen && isFromOutside(transport.headers)
+      ? authenticator.authenticateOutsider(credential)
+      : authenticator.authenticate(credential);
   }
 
   /** Cancels the running requests whose principals have lost the required permission. */

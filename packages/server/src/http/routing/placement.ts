@@ -1,6 +1,6 @@
 import { merge } from '@themisdb/base';
 import { resolveReference, type EntityReference } from '@themisdb/database';
-import { tokenOf, tokenOfShardKey } from '@themisdb/sharding';
+import { ringTokenOf, tokenOf, tokenOfShardKey } from '@themisdb/sharding';
 import { looksLikeUrn } from '@themisdb/protocol';
 import type { RequestContext } from './request-context.ts';
 import { withHeaders, type HttpResponse } from '../transport/response.ts';
@@ -72,7 +72,7 @@ export function writeOf(reference: (path: PathParams) => EntityReference | undef
       const named = reference(path);
       if (named === undefined) return undefined;
       const { collection, uuid } = resolveReference(data.store.catalog(), namespace, named);
-      return tokenOf(collection, uuid);
+      return ringTokenOf(collection.home, tokenOf(collection, uuid));
     },
   };
 }

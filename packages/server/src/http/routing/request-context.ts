@@ -3,6 +3,7 @@ import {
   andThen,
   Cancellation,
   hasCode,
+  isThemisError,
   BugBoundary,
   TimeSlice,
   type Awaitable,
@@ -16,6 +17,7 @@ import {
   Session,
   systemNamespace,
   holderOf,
+  restrictedError,
   takeSlot,
   unlessAborted,
   type Authorizer,
@@ -38,6 +40,7 @@ import {
   type Problem,
   type JsonLimits,
 } from '@themisdb/protocol';
+import { isRaised } from '@themisdb/sql';
 import type { Consistency, Transaction } from '@themisdb/storage';
 import { tokenText } from '@themisdb/sharding';
 import { recordFailure, type ClientRequest } from '../../requests/pipeline.ts';
@@ -340,11 +343,23 @@ export class RequestContext implements Caller, ClientRequest {
    */
   problemOf(thrown: unknown): Problem {
     const error = this.#causeOf(thrown);
-    const { problem: bare } = problemOf(error, this.requestId, originOf(this));
+    const { problem: bare } = problemOf(this.#shown(error), this.requestId, originOf(this));
     const problem = this.#isRepeatable(bare) ? { ...bare, retryable: true } : bare;
     recordFailure(this, error, problem);
     this.#broken ??= brokenInvariant(thrown);
     return problem;
+  }
+
+  #shown(error: unknown): unknown {
+    if (!this.hidesErrors || !isThemisError(error)) return error;
+    const { code, message, details } = error;
+    if (!error.retryable && !isRaised(details))
+      this.services.env.log.write('warn', 'a query of a restricted token failed', {
+        requestId: this.requestId,
+        code,
+        error: [message, details['detail']].filter((each) => typeof each === 'string').join(': '),
+      });
+    return restrictedError(error);
   }
 
   /**
@@ -354,6 +369,9 @@ export class RequestContext implements Caller, ClientRequest {
   #isRepeatable({ error }: Problem): boolean {
     return error.code === 'UNKNOWN_OUTCOME' && this.isKeyed && !staysUnknown(error.details ?? {});
   }
+
+  /** Set once the queries of a restricted token are accepted. Before that, no row has been read. */
+  hidesErrors = false;
 
   /** The invariant violation that this request hit, if any. The process must exit after one. */
   get broken(): InvariantError | undefined {

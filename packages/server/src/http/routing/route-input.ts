@@ -1,5 +1,6 @@
 import { andThen, type Awaitable } from '@themisdb/base';
 import { themisError, chargeBody } from '@themisdb/protocol';
+import { resolvedName } from '@themisdb/catalog';
 import type { z } from 'zod';
 import { jsonType } from '../transport/media-type.ts';
 import type { RequestContext } from './request-context.ts';
@@ -28,7 +29,10 @@ export function readInput(
   ctx: RequestContext,
   { names, values }: PathValues,
 ): Input | Promise<Input> {
-  const params = decodeParams(names, values);
+  const given = decodeParams(names, values);
+  const params = route.path.startsWith('/collections/{name}')
+    ? { ...given, name: resolvedName(given['name']!, ctx.session.catalog, ctx.namespace) }
+    : given;
   const query =
     route.query === undefined ? refuseQuery(ctx.search) : validateQuery(route.query, ctx.search);
   const { body: spec } = route;

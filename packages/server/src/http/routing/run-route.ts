@@ -38,7 +38,7 @@ import { mustBeRouteOfQueries, mustHaveGrantedQueries } from './restricted-token
 import { decodeParams, readInput, type PathValues } from './route-input.ts';
 import type { Route, RouteInput } from './route.ts';
 import { RoutedRequest } from './routed-request.ts';
-import { mustBeSigned, requiresSignature } from './signed.ts';
+import { isDryRun, mustBeSigned, requiresSignature } from './signed.ts';
 
 type Input = RouteInput<never, never>;
 
@@ -78,6 +78,7 @@ export async function runRoute(
   if (grants !== undefined) {
     input = await (input ?? readInput(route, ctx, path));
     await mustHaveGrantedQueries(grants, route, ctx);
+    ctx.hidesErrors = true;
   }
   const withInput = <Result>(use: (input: Input) => Awaitable<Result>): Awaitable<Result> =>
     andThen((input ??= readInput(route, ctx, path)), use);
@@ -261,7 +262,7 @@ function runHandler(route: Route, ctx: RequestContext, input: Input): Awaitable<
   const signed = requiresSignature(route) ? mustBeSigned(route, ctx, body) : undefined;
   return andThen(signed, () =>
     ctx.deadline.withCommitTimeout(
-      route.audit === undefined
+      route.audit === undefined || isDryRun(body)
         ? run()
         : audited(ctx, route.audit, [auditedPart(auditedChange(route.path, ctx, body))], run),
     ),

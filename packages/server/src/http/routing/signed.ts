@@ -25,8 +25,7 @@ export async function mustBeSigned(
   body: unknown,
 ): Promise<void> {
   const { signedRequests: orders, audit } = ctx.services;
-  const isDryRun = (body as { dry_run?: unknown } | undefined)?.dry_run === true;
-  if (orders === undefined || isDryRun || ctx.signedRequest !== undefined) return;
+  if (orders === undefined || isDryRun(body) || ctx.signedRequest !== undefined) return;
   const needed = route.capabilities?.(body) ?? ['rebalance'];
   if (ctx.header('signature') === undefined) throw unsigned(needed, orders.cluster);
   const facts = {
@@ -92,4 +91,9 @@ function unsigned(capabilities: readonly Capability[], cluster: string): Error {
     message: `an operator with the capability ${capabilities.join(' and ')} has to sign this change of the cluster: set THEMIS_CERTS to the operator's folder, or give --operator-cert and --operator-key`,
     details: { capabilities, cluster },
   });
+}
+
+/** Whether a request only asks what it would change. */
+export function isDryRun(body: unknown): boolean {
+  return (body as { dry_run?: unknown } | undefined)?.dry_run === true;
 }

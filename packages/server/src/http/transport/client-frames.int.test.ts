@@ -1,9 +1,13 @@
 import { once } from 'node:events';
-import { connect } from 'node:net';
-import type { CallContext } from '@themisdb/channel';
+import { get } from 'node:http';
+import { connect, type Socket } from 'node:net';
+import { silentLog } from '@themisdb/base';
+import { openChannel, SocketConnection, type CallContext } from '@themisdb/channel';
 import { encodeRequest } from '@themisdb/protocol';
 import { until } from '@themisdb/testing/until';
 import { expect, onTestFinished, test } from 'vitest';
+import { nodeClock } from '../../env/node-clock.ts';
+import { nodeTimers } from '../../env/node-timers.ts';
 import { startTestServer } from '../../testing/test-server.ts';
 import { FrameTransport, type BufferedBytes } from './frame-transport.ts';
 
@@ -21,6 +25,22 @@ test('a rejected upgrade closes the connection, whatever the client does', async
     socket.write('x');
     return socket.destroyed;
   });
+});
+
+test('accepts the hello of the released clients, which has version 1', async () => {
+  const server = await startTestServer();
+  onTestFinished(() => server.stop());
+  const headers = { connection: 'Upgrade', upgrade: 'themis-frames' };
+  const upgrade = get({ host: '127.0.0.1', port: server.running.port, path: '/frames', headers });
+  const [, socket, head] = (await once(upgrade, 'upgrade')) as [unknown, Socket, Buffer];
+  socket.unshift(head);
+  const channel = await openChannel(new SocketConnection(socket), {
+    env: { clock: nodeClock, timers: nodeTimers, log: silentLog },
+    version: 1,
+    identity: { nodeId: 0, clusterId: 'themis-frames', role: 'client' },
+  });
+  expect(channel.isOpen).toBe(true);
+  await channel.close();
 });
 
 const mebibyte = new Uint8Array(1 << 20);

@@ -9,7 +9,13 @@ import {
   type ShardChannel,
 } from '@themisdb/channel';
 import type { Principal } from '@themisdb/database';
-import { decodeResponse, encodeRequest, framesPath, framesProtocol } from '@themisdb/protocol';
+import {
+  decodeResponse,
+  encodeRequest,
+  framesPath,
+  framesProtocol,
+  framesVersion,
+} from '@themisdb/protocol';
 import type { RequestTransport } from './request-transport.ts';
 import { refuseConnection } from './malformed.ts';
 import { FrameTransport, type FrameClient, type BufferedBytes } from './frame-transport.ts';
@@ -123,6 +129,7 @@ export class ClientFrames {
     try {
       channel = await openChannel(connection, {
         env,
+        version: framesVersion,
         identity: { nodeId: 0, clusterId: framesProtocol, role: 'server' },
         handlers: { call: { request } },
         limits: { deadAfterMs },

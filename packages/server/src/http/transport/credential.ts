@@ -2,7 +2,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Credential } from '@themisdb/auth';
 import { tokenOfSession } from './session-cookie.ts';
 
-const headerLengthMax = 8192;
+/** A token of Entra ID with its 200 groups has about 12 kB. */
+const headerLengthMax = 14 * 1024;
 
 /** Extracts the credential from a request's Authorization header or, if there is none, from its session cookie. */
 export function credentialOf(request: {

@@ -67,3 +67,24 @@ function nameOf(host: string): string | undefined {
 export function isSameOrigin(host: string, origin: string): boolean {
   return /^https?:\/\/([^/]+)$/i.exec(origin)?.[1]!.toLowerCase() === host.toLowerCase();
 }
+
+/** A reverse proxy adds at least one of these. */
+export const proxyHeaders: readonly string[] = [
+  'forwarded',
+  'via',
+  'x-forwarded-for',
+  'x-forwarded-host',
+  'x-forwarded-proto',
+  'x-real-ip',
+  'cf-connecting-ip',
+  'true-client-ip',
+];
+
+/** Whether a foreign page has sent a request, or a proxy has passed it on. It is then not that of a program on this machine. */
+export function isFromOutside(headers: IncomingHttpHeaders): boolean {
+  const { host = '', origin } = headers;
+  return (
+    (origin !== undefined && !isSameOrigin(host, origin)) ||
+    proxyHeaders.some((name) => headers[name] !== undefined)
+  );
+}

@@ -24,7 +24,6 @@ import { connectionBoundary, guardConnection } from '../../env/guard-events.ts';
 import type { OnLogin } from '../../contract/on-login.ts';
 
 const headersTimeoutMs = 20_000;
-const keepAliveTimeoutMs = 65_000;
 export const probeAfterMs = 60_000;
 /** How long a stopping server waits for the first request of a connection that it has just accepted. */
 const firstRequestMs = 500;
@@ -108,7 +107,7 @@ export class HttpFront {
       headersTimeout: headersTimeoutMs,
       // Bodies have a time limit of their own (`body.ts`), because an import may take hours.
       requestTimeout: 0,
-      keepAliveTimeout: keepAliveTimeoutMs,
+      keepAliveTimeout: config.limits.connectionIdleMs,
       connectionsCheckingInterval: 5000,
       // TCP probes find the clients that have vanished, whose SQL sessions would keep their locks.
       keepAlive: true,

@@ -53,6 +53,8 @@ export function withHeaders(
 export const eventHeaders: Readonly<Record<string, string>> = {
   'cache-control': 'no-store',
   connection: 'close',
+  // nginx would otherwise hold the events back until its buffer is full.
+  'x-accel-buffering': 'no',
 };
 
 export interface SendOptions {

@@ -126,18 +126,28 @@ export class StaticFiles {
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<void> {
-    const isNamedByContent = name.startsWith(site.immutable);
-    const file = await find(site, site.candidates(name));
+    const found = await find(site, site.candidates(name));
+    if (
+      found === undefined &&
+      name.endsWith('/') &&
+      (await find(site, [`${name.slice(0, -1)}.html`]))
+    )
+      return void response.writeHead(302, { location: `${site.path}/${name.slice(0, -1)}` }).end();
+    const wantsPage = request.headers.accept?.includes('text/html') === true;
+    const file = found ?? (wantsPage ? await find(site, ['404.html']) : undefined);
     if (file === undefined)
       return refuse(response, (await find(site, ['index.html'])) ? site.noSuchFile : site.notBuilt);
     const head = {
       ...commonHeaders,
       'content-security-policy': site.policy,
-      'cache-control': isNamedByContent ? 'public, max-age=31536000, immutable' : 'no-cache',
+      'cache-control':
+        found && name.startsWith(site.immutable)
+          ? 'public, max-age=31536000, immutable'
+          : 'no-cache',
       etag: file.etag,
       vary: 'accept-encoding',
     };
-    if (request.headers['if-none-match'] === file.etag) {
+    if (found && request.headers['if-none-match'] === file.etag) {
       response.writeHead(304, head).end();
       return;
     }
@@ -145,7 +155,7 @@ export class StaticFiles {
     const small = takesGzip ? await contentOf(`${file.path}.gz`) : undefined;
     const body = small ?? (await contentOf(file.path));
     if (body === undefined) return refuse(response, site.noSuchFile);
-    response.writeHead(200, {
+    response.writeHead(found ? 200 : 404, {
       ...head,
       'content-type': types[extname(file.path)] ?? 'application/octet-stream',
       'content-length': body.length,

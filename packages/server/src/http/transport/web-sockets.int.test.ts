@@ -1,4 +1,4 @@
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { decodeResponse, encodeRequest, socketPath } from '@themisdb/protocol';
@@ -39,4 +39,13 @@ test('a request has the origin of its handshake, whatever it claims', async () =
 
 test.each([0, 3, 100_000])('%i bytes of nonsense only end the connection', async (length) => {
   expect(await exchange(Buffer.alloc(length, 0xff), server.url)).toHaveLength(1);
+});
+
+test('the latest of many pings gets its pong', async () => {
+  const socket = new WebSocket(server.url + socketPath);
+  await once(socket, 'open');
+  for (let n = 1; n <= 100; n++) socket.ping(String(n));
+  for await (const [data] of on(socket, 'pong')) if (String(data) === '100') break;
+  expect(socket.readyState).toBe(socket.OPEN);
+  socket.close();
 });

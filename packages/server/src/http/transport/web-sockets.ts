@@ -6,6 +6,7 @@ import type { Principal } from '@themisdb/database';
 import { decodeRequest, encodeResponse, socketPath } from '@themisdb/protocol';
 import { admitChunk, type BodyLimits } from './body.ts';
 import type { RequestTransport, WriteTimeout } from './request-transport.ts';
+import { proxyHeaders } from './host-guard.ts';
 import type { OnLogin } from '../../contract/on-login.ts';
 
 /** A request arrives before its sender is authenticated. */
@@ -42,6 +43,7 @@ export class WebSockets {
         this.#sockets.delete(socket);
       });
     const serve = (client: WebSocket): void => {
+      answerPings(client);
       client
         .on('error', () => socket.destroy())
         .once('message', (message: Buffer) => {
@@ -63,7 +65,6 @@ export class WebSockets {
           }
         });
     };
-    // Browsers send no pings, and a client that does not read could make their replies pile up.
     const options = {
       noServer: true,
       clientTracking: false,
@@ -82,6 +83,21 @@ export class WebSockets {
   cut(): void {
     for (const socket of this.#sockets.keys()) socket.destroy();
   }
+}
+
+/** Sends one pong at a time, for the latest ping (RFC 6455, 5.5.3), so that they cannot pile up for a client that does not read. */
+function answerPings(client: WebSocket): void {
+  let latest: Buffer | undefined;
+  const answer = (data: Buffer): void =>
+    client.pong(data, false, () => {
+      if (latest === data) latest = undefined;
+      else answer(latest!);
+    });
+  client.on('ping', (data) => {
+    const isIdle = latest === undefined;
+    latest = Buffer.from(data);
+    if (isIdle) answer(latest);
+  });
 }
 
 type Sender = Pick<RequestTransport, 'principal' | 'address'>;
@@ -110,8 +126,8 @@ class SocketTransport implements RequestTransport {
     this.method = method;
     this.url = path;
     this.headers = { ...headers, 'content-length': String(body.length) };
-    // Any page can open a WebSocket, so these must be the browser's own.
-    for (const name of ['host', 'origin', 'cookie'] as const) {
+    // Any page can open a WebSocket, so these must be those of the browser and of its proxy.
+    for (const name of ['host', 'origin', 'cookie', ...proxyHeaders]) {
       if (name in handshake.headers) this.headers[name] = handshake.headers[name];
       else delete this.headers[name];
     }

@@ -49,27 +49,38 @@ export class FilePurge {
     return waits.length === 0 ? undefined : Math.max(...waits);
   }
 
-  /** A stored response does not say whose data it quotes, so all are erased in the namespaces that have shard keys. */
+  /**
+   * A stored response does not say whose data it quotes, so all are erased in the namespaces that have shard keys.
+   * A namespace that had data when it was co-located has left its responses behind.
+   */
   #redactionOn(shard: number): Redaction | undefined {
     const { coordinator, shardMap } = this.#data;
+    const catalog = coordinator.catalog();
     const excluded = this.#pending.filter(
       ({ subject }) =>
-        subject.type === 'shard_key' &&
+        (subject.type === 'shard_key' ||
+          (subject.type === 'namespace' && (catalog.named.colocated.get(subject.name) ?? 0) > 0)) &&
         coordinator.placement?.mayCopy(shardMap.shardOf(rangeOfSubject(subject).start), shard) ===
           false,
     );
     if (excluded.length === 0) return undefined;
-    const catalog = coordinator.catalog();
     const known = new Map<string, boolean>();
-    const hasShardKeys = (namespace: string): boolean => {
+    const mayQuote = (namespace: string): boolean => {
       if (!known.has(namespace))
-        known.set(namespace, catalog.mayHaveStored(`sharded ${namespace}`));
+        known.set(
+          namespace,
+          excluded.some(({ subject: { type, name } }) =>
+            type === 'namespace'
+              ? name === namespace
+              : catalog.mayHaveStored(`sharded ${namespace}`),
+          ),
+        );
       return known.get(namespace)!;
     };
     return {
       untilMs: Math.max(...excluded.map(({ purgeMs = 0 }) => purgeMs)),
       redact: (name, body) =>
-        hasShardKeys(name.split('/', 1)[0]!) ? redactResponse(name, body) : undefined,
+        mayQuote(name.split('/', 1)[0]!) ? redactResponse(name, body) : undefined,
     };
   }
 

@@ -129,7 +129,11 @@ test(
     const responses = await Promise.all(
       requests.map(([method, path, json]) =>
         leader.send(method, path, {
-          headers: { ...headers, ...(method === 'PUT' ? { 'if-none-match': '*' } : {}) },
+          // A query first waits half a second for its replica, and would run out of time.
+          headers: {
+            ...(json !== lookup && headers),
+            ...(method === 'PUT' && { 'if-none-match': '*' }),
+          },
           ...(json === undefined ? {} : { json }),
         }),
       ),

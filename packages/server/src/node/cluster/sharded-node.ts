@@ -5,7 +5,6 @@ import {
   Admissions,
   mapRangesOf,
   ShardGuard,
-  spreadShare,
   type Cluster,
   type ClusterState,
   type NodeReport,
@@ -20,7 +19,6 @@ import type { ServerConfig } from '../../config/server-config.ts';
 import type { NodeData } from '../../contract/node-data.ts';
 import type { DiskGauge } from '../../env/disk-space.ts';
 import type { SignedRequests } from '../../signed-requests/signed-requests.ts';
-import { firstClusterVersion } from '../storage/folder-version.ts';
 import { RecentLatencies } from './recent-latencies.ts';
 import { ShardSizes } from './shard-sizes.ts';
 import { FilePurge } from './file-purge.ts';
@@ -77,7 +75,7 @@ export class ShardedNode {
     const { config, data, cluster, copy, external } = deps;
     const settings = config.cluster;
     this.#deps = deps;
-    this.#sizes = new ShardSizes(data.env.clock, settings.shardBytesMax * spreadShare);
+    this.#sizes = new ShardSizes(data.env.clock, settings, () => data.coordinator.catalog());
     this.#purge = new FilePurge(data);
     if (copy.state !== undefined) this.#followPolicies(copy.state);
     copy.onAdopt((state) => this.#follow(state));
@@ -137,7 +135,7 @@ export class ShardedNode {
       p99_ms: this.latencies.p99Ms(data.env.clock.monotonicMs()),
       repeated_scan_ms: data.coordinator.repeatedScanMs,
       shard_requests: shards.requests,
-      shard_bytes: this.#sizes.report(data.shards),
+      ...this.#sizes.report(data.shards),
       shard_count: data.coordinator.shardCount,
     };
   }
@@ -155,7 +153,7 @@ export class ShardedNode {
   async #follow(state: ClusterState): Promise<void> {
     const { nodes, initialVoters = [], foundedBefore = 0 } = state;
     const { data, cluster, shards } = this.#deps;
-    await data.version.activate(state.clusterVersion ?? firstClusterVersion);
+    await data.version.activate(state.clusterVersion);
     cluster.nodes.setRegistered(nodes);
     this.#followPolicies(state);
     const count = await this.#shardsAdmitted(state);

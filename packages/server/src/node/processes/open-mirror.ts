@@ -22,7 +22,6 @@ import {
 } from '../storage/cache-sizes.ts';
 import { openQueries, type OpenDataOptions } from '../storage/open.ts';
 import type { OwnerServices } from './owner-services.ts';
-import { RemoteSequences } from './remote-sequences.ts';
 import type { MirroredIds } from './shared-ids.ts';
 
 export interface OpenMirrorOptions extends OpenDataOptions {
@@ -111,6 +110,7 @@ export async function openMirrorData(
     env,
     map,
     placeCacheBytes: placeCacheBytesOf(memory),
+    wholeBytesMax: options.wholeBytesMax,
     shards: options.connectShards(shards, shards.size),
     stores: new Map([...shards].map(([shard, replica]) => [shard, replica.store])),
     firstReplica: {
@@ -118,7 +118,6 @@ export async function openMirrorData(
       catchUp,
       recoverSchema: (cancelled = []) => owner.ask('recoverSchema', cancelled).then(catchUp),
     },
-    sequences: new RemoteSequences(owner, env, catchUp),
   });
   cipher.keyrings.followCatalogOf(store);
   const queries = await openQueries(env, store, memory, env.disk, options);

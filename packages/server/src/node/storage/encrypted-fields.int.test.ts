@@ -82,6 +82,14 @@ test('prefix and range searches need no full scan', async () => {
   expect(unique.code).toBe('INVALID_INDEX');
 });
 
+test('the list of keyrings shows a table by its name in SQL', async () => {
+  const query = `CREATE TABLE "bank cards" (pin text) WITH (encryption = '{"fields": {"pin": []}}')`;
+  const made = await post('/query/sql', { query });
+  expect(made.status, made.text).toBe(200);
+  expect((await server.send('GET', '/api/admin/encryption')).text).toContain('"bank cards"');
+  await post('/query/sql', { query: 'DROP TABLE "bank cards"' });
+});
+
 test('the hits of a search are decrypted', async () => {
   await post('/collections', { name: 'notes', encryption: { fields: { author: [] } } });
   await post('/collections/notes/indexes', { type: 'text', fields: ['text'] });

@@ -39,6 +39,21 @@ test.each([
   expect(stamps()).toEqual(before);
 });
 
+test.each([
+  [['log', 'state'], 'log/ is missing'],
+  [['shards'], 'the file shards is missing'],
+])('a folder that has lost %j is not taken for a new one', longTest, async (names, message) => {
+  const folder = mkdtempSync(join(tmpdir(), 'themis-version-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const config = makeConfig({ port: 0, data: folder, 'cluster-shards': 2 });
+  await (await startServer(config, { log: silentLog })).stop();
+  for (const name of names) rmSync(join(folder, name), { recursive: true });
+  const before = readdirSync(folder);
+  await expect(startServer(config, { log: silentLog })).rejects.toThrow(message);
+  await expect(open(folder, { log: silentLog })).rejects.toThrow(message);
+  expect(readdirSync(folder)).toEqual(before);
+});
+
 test('a single server keeps its old version until the upgrade is finalized', longTest, async () => {
   const next = newest + 1;
   Object.assign(clusterVersions, { newest: next });

@@ -8,14 +8,17 @@ import {
 } from '@themisdb/base';
 import { themisError, version } from '@themisdb/protocol';
 import { z } from 'zod';
+import { logMissing } from './missing-files.ts';
 
 /** The name and the two fields of this file must never change, because every build has to be able to read them. */
 const file = 'format-version';
+/** The first builds read this file instead. Where it exists, it is kept up to date, so that they refuse a later folder. */
+const earlierFile = 'version.json';
 const stored = z.object({ active: z.int().positive(), required: z.int().positive() });
 type Stored = z.infer<typeof stored>;
 
 /** The version of data that was written before the file existed. */
-export const firstClusterVersion = 1;
+const firstClusterVersion = 1;
 
 /**
  * The cluster version of one data folder. The manager finalizes an upgrade to version V in two phases:
@@ -45,14 +48,17 @@ export class FolderVersion implements ClusterVersion {
    * starts at the oldest, and then learns the version of that cluster.
    *
    * @param disk Undefined with the memory engine.
-   * @throws FORMAT_UNKNOWN if the folder is too old or too new for this build.
+   * @throws FORMAT_UNKNOWN if the folder is too new for this build, or LOG_CORRUPT if its data is gone.
    */
   static async open(
     disk: Disk | undefined,
     { joins = false }: { readonly joins?: boolean } = {},
   ): Promise<FolderVersion> {
-    const text = disk && (await readTextFile(disk, file));
+    const text =
+      disk && ((await readTextFile(disk, file)) ?? (await readTextFile(disk, earlierFile)));
     const hasData = disk !== undefined && (await disk.exists('log'));
+    // The file is created after the log.
+    if (text !== undefined && !hasData) throw logMissing();
     const { oldest, newest } = clusterVersions;
     const active = hasData ? firstClusterVersion : joins ? oldest : newest;
     const found = text === undefined ? { active, required: active } : parse(text);
@@ -62,6 +68,16 @@ export class FolderVersion implements ClusterVersion {
 
   get active(): number {
     return this.#current.active;
+  }
+
+  /** Whether the folder has to be migrated before it is used. */
+  get isOutdated(): boolean {
+    return this.active < clusterVersions.oldest;
+  }
+
+  /** Whether the previous build can still open the folder. */
+  get canRollBack(): boolean {
+    return this.#current.required === this.active;
   }
 
   /** Creates the file if it is missing. The caller must hold the folder's lock. */
@@ -78,7 +94,9 @@ export class FolderVersion implements ClusterVersion {
   }
 
   /** Phase 2. @throws FORMAT_UNKNOWN if this build does not support the version. */
-  activate(active: number): Promise<void> {
+  activate(version: number = firstClusterVersion): Promise<void> {
+    // The cluster state does not record migrations.
+    const active = Math.max(version, clusterVersions.oldest);
     return this.#change(({ required }) => ({ active, required: Math.max(required, active) }));
   }
 
@@ -88,11 +106,16 @@ export class FolderVersion implements ClusterVersion {
       const text = JSON.stringify(next);
       if (this.#isSaved && text === JSON.stringify(this.#current)) return;
       mustSupport(next);
-      if (this.#disk !== undefined) await replaceTextFile(this.#disk, file, text);
+      if (this.#disk !== undefined) await writeFiles(this.#disk, text);
       this.#current = next;
       this.#isSaved = true;
     });
   }
+}
+
+async function writeFiles(disk: Disk, text: string): Promise<void> {
+  await replaceTextFile(disk, file, text);
+  if (await disk.exists(earlierFile)) await replaceTextFile(disk, earlierFile, text);
 }
 
 function parse(text: string): Stored {
@@ -104,21 +127,11 @@ function parse(text: string): Stored {
   }
 }
 
-function mustSupport({ active, required }: Stored): void {
+function mustSupport({ required: found }: Stored): void {
   const { oldest, newest } = clusterVersions;
-  if (active >= oldest && required <= newest) return;
-  const [found, remedy] =
-    required > newest
-      ? [
-          required,
-          'start the build that wrote it. A finalized upgrade cannot be rolled back, but themisdb export and import can copy the data',
-        ]
-      : [
-          active,
-          `first start a release that supports ${active}, and run themisdb upgrade finalize`,
-        ];
+  if (found <= newest) return;
   throw themisError('FORMAT_UNKNOWN', {
-    message: `the data has cluster version ${found}, but ThemisDB ${version} supports cluster versions ${oldest} to ${newest}: ${remedy}`,
+    message: `the data has cluster version ${found}, but ThemisDB ${version} supports cluster versions ${oldest} to ${newest}: start the build that wrote it. An upgrade cannot be rolled back, but themisdb export and import can copy the data`,
     details: { found, oldest, newest },
   });
 }

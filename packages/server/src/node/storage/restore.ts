@@ -57,7 +57,8 @@ async function mustBeEmpty(folder: string): Promise<void> {
     if (error.code === 'ENOENT') return [];
     throw error;
   });
-  if (names.length === 0) return;
+  // ext4 creates this folder in each new volume.
+  if (names.every((name) => name === 'lost+found')) return;
   throw themisError('FOLDER_NOT_EMPTY', {
     message: `${folder} is not empty: restore into a new folder, then start the server on it`,
     details: { folder },

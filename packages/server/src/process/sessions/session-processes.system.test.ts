@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -73,8 +73,9 @@ function processOf(server: ServerProcess, client: pg.Client): number {
     .split('\n')
     .find((each) => each.includes(ends))!;
   const socket = `socket:[${line.trim().split(/ +/)[9]}]`;
+  // `ls` fails if another descriptor is closed meanwhile, but still lists the rest.
   return childrenOf(server).find((pid) =>
-    execFileSync('ls', ['-l', `/proc/${pid}/fd`], { encoding: 'latin1' }).includes(socket),
+    spawnSync('ls', ['-l', `/proc/${pid}/fd`], { encoding: 'latin1' }).stdout.includes(socket),
   )!;
 }
 

@@ -27,12 +27,12 @@ test('a query that never yields is logged, and the process exits', async () => {
 
   const lines = (await errors).split('\n').filter((line) => line.startsWith('{'));
   const logged = lines.map((line) => JSON.parse(line) as object);
-  const name = { id: '1', namespace: 'default', text: 'INSERT { endless: true } INTO c ?' };
+  const name = { id: '0-1', namespace: 'default', text: 'INSERT { endless: true } INTO c ?' };
   // Check only the first warning. A busy machine takes longer to use this much CPU time and may log a
   // second one.
   expect(logged[0]).toMatchObject({
     level: 'warn',
-    message: expect.stringMatching(/^event loop blocked for \d+ ms by query 1$/),
+    message: expect.stringMatching(/^event loop blocked for \d+ ms by query 0-1$/),
     query: name,
   });
   expect(logged.at(-1)).toMatchObject({ level: 'error', query: name });

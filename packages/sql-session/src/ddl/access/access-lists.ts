@@ -12,7 +12,7 @@ import {
 } from '@themisdb/database';
 import { isTemporary, sqlSchemaOf, type ObjectAccess, type ObjectGrant } from '@themisdb/catalog';
 
-const order = Array.from('arwdDxtXUCTc');
+const order = Array.from('arwdDxtXUCTcH');
 export const union = (a: string, b: string): string =>
   order.filter((each) => (a + b).includes(each)).join('');
 export const except = (a: string, b: string): string =>

@@ -8,6 +8,7 @@ import {
   ownerOf,
   privilege,
   privilegeKindOf,
+  grantablePrivileges,
   privilegesOfKind,
   privilegesOfOwner,
   databaseOwner,
@@ -108,8 +109,8 @@ async function objectOf(node: pg.Node, type: pg.ObjectType, ddl: Ddl): Promise<C
 }
 
 /** @throws 0LP01 for a privilege that such objects do not have. */
-function lettersOf({ privileges, objtype }: pg.GrantStmt, kind: string): string {
-  const [all] = privilegesOfKind[kind]!;
+function lettersOf({ privileges, objtype, is_grant: isGrant }: pg.GrantStmt, kind: string): string {
+  const all = grantablePrivileges(kind);
   const letters = nodesAs(privileges, 'AccessPriv').map(({ priv_name: written = '', cols }) => {
     if (cols !== undefined)
       throw sqlError('0LP01', 'column privileges are only valid for relations');
@@ -123,7 +124,7 @@ function lettersOf({ privileges, objtype }: pg.GrantStmt, kind: string): string 
       );
     return letter;
   });
-  return letters.join('') || all;
+  return letters.join('') || (isGrant ? privilegesOfKind[kind]![0] : all);
 }
 
 function applied(

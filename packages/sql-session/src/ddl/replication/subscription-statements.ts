@@ -77,6 +77,11 @@ class Options {
       throw sqlError('42601', `unrecognized subscription parameter: "${unknown}"`, {
         hint: `The parameters are ${known.join(', ')}.`,
       });
+    if ((this.given.get('origin') ?? 'any') !== 'any')
+      throw unsupported(
+        'a subscription whose origin is not "any"',
+        'Replicate in one direction only.',
+      );
   }
 
   flag(name: string, otherwise: boolean): boolean {
@@ -182,6 +187,10 @@ function mustBeAlone(words: string, { scope }: Ddl): void {
     throw sqlError('25001', `${words} cannot run inside a transaction block`);
 }
 
+/** A standby keeps only the slots that are marked for failover, which a primary can do from version 17 on. */
+const canFailOverQuery =
+  "SELECT current_setting('server_version_num')::int >= 170000 AND NOT pg_is_in_recovery()";
+
 /** The last slot that each session has created, because a statement is repeated after it has waited for a lock. */
 const createdSlots = new WeakMap<object, string>();
 
@@ -195,6 +204,8 @@ async function create(
     'enabled',
     'slot_name',
     'copy_data',
+    'failover',
+    'origin',
   ]);
   const [connects, slot, publications] = [
     options.flag('connect', true),
@@ -234,7 +245,15 @@ async function create(
     await record(await fetchTables(publisher, publications, options.flag('copy_data', true), ddl));
     const mark = `${ddl.scope.transactionIds.own()} ${slot}`;
     if (!createsSlot || createdSlots.get(ddl.scope) === mark) return;
-    await publisher.query(`CREATE_REPLICATION_SLOT "${slot}" LOGICAL pgoutput NOEXPORT_SNAPSHOT`);
+    const [[canFailOver] = []] = await publisher.query(canFailOverQuery);
+    const failover = options.flag('failover', canFailOver === 't');
+    if (failover && canFailOver !== 't')
+      throw unsupported(
+        'failover = true with this publisher',
+        'It needs a primary server of PostgreSQL 17 or later.',
+      );
+    const slotOptions = failover ? "(SNAPSHOT 'nothing', FAILOVER)" : 'NOEXPORT_SNAPSHOT';
+    await publisher.query(`CREATE_REPLICATION_SLOT "${slot}" LOGICAL pgoutput ${slotOptions}`);
     createdSlots.set(ddl.scope, mark);
     ddl.notice(`created replication slot "${slot}" on publisher`);
   });
@@ -250,8 +269,14 @@ async function alter(
       { ...old, isEnabled: new Options(nodes, ['enabled']).flag('enabled', true) },
       ddl,
     );
-  if (kind === 'ALTER_SUBSCRIPTION_OPTIONS')
-    return await save({ ...old, slot: new Options(nodes, ['slot_name']).slot(old.slot) }, ddl);
+  if (kind === 'ALTER_SUBSCRIPTION_OPTIONS') {
+    const options = new Options(nodes, ['slot_name', 'failover', 'origin']);
+    const changed = { ...old, slot: options.slot(old.slot) };
+    await save(changed, ddl);
+    if (options.given.has('failover'))
+      await setFailover(changed, options.flag('failover', true), ddl);
+    return;
+  }
   if (kind === 'ALTER_SUBSCRIPTION_SKIP') {
     const lsn = new Options(nodes, ['lsn']).given.get('lsn') ?? 'none';
     return await save(
@@ -283,6 +308,21 @@ async function alter(
       copiedLsn: (now!.tables.find(({ oid }) => oid === table.oid) ?? table).copiedLsn,
     })),
   }));
+}
+
+async function setFailover(
+  { id, name, slot, isEnabled }: SqlSubscription,
+  failover: boolean,
+  ddl: Ddl,
+): Promise<void> {
+  if (isEnabled || slot === undefined)
+    throw sqlError('55000', 'only a disabled subscription with a slot can change "failover"');
+  mustBeAlone('ALTER SUBSCRIPTION ... SET (failover)', ddl);
+  const source = await changeSource(id, ddl);
+  if (source === undefined) throw detachedSubscription(name);
+  await withPublisher(source.connection, ddl, (publisher) =>
+    publisher.query(`ALTER_REPLICATION_SLOT "${slot}" (FAILOVER ${failover})`),
+  );
 }
 
 async function drop({ subname, missing_ok }: pg.DropSubscriptionStmt, ddl: Ddl): Promise<void> {

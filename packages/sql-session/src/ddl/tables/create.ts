@@ -1,4 +1,5 @@
 import {
+  encryptionOf,
   isTemporary,
   sqlNameOf,
   sqlSchemaOf,
@@ -33,6 +34,7 @@ import { encryptionOption } from './json-options.ts';
 import { takeAuthorship } from '../access/owners.ts';
 import { withoutRepeatedKeys } from './draft-indexes.ts';
 import { cannotAlter } from '../dependencies.ts';
+import { encryptedResults, withFields } from './derived-encryption.ts';
 
 const { namesOf, nodeAs } = sqlTree;
 
@@ -51,7 +53,8 @@ async function createFrom(
   // The other storage parameters of PostgreSQL have no effect.
   const given = checkedOptions(options, 'table');
   if (given.has('shard_key')) draft.shardKey = attributeOfColumn(given.get('shard_key')!);
-  draft.encryption = encryptionOption(given) ?? draft.encryption;
+  const [inherited, chosen] = [draft.encryption, encryptionOption(given)];
+  draft.encryption = chosen ? withFields(chosen, inherited?.fields ?? {}) : inherited;
   const { shardKey, encryption } = draft;
   if (shardKey !== undefined) {
     draft.change(shardKey, { notNull: true });
@@ -168,17 +171,41 @@ function columnsOf(
   return specs;
 }
 
-/** It is only a warning, because a summary of all tenants has no shard key. */
-function warnIfUnconfined({ ddl, name, shardKey }: TableDraft, { plan }: BoundStatement): void {
+function inheritEncryption(draft: TableDraft, bound: BoundStatement): void {
+  const fields = encryptedResults(bound, draft.columns, draft.ddl, bound.routines.length > 0);
+  draft.encryption = withFields(undefined, fields);
+}
+
+/** A view that the query reads may have been replaced by one that shows encrypted columns. */
+function mustEncryptResults(table: CollectionInfo, ddl: Ddl): void {
+  const { tree } = ddl.parseStored(ddl.names.print(table.sql!.view!.text));
+  const bound = bindStatement(tree, ddl.schema, []);
+  const fields = encryptedResults(bound, table.columns!, ddl, false);
+  const plain = table.columns!.find(
+    ({ name }) => Object.hasOwn(fields, name) && encryptionOf(table, name) === undefined,
+  );
+  if (plain !== undefined)
+    throw sqlError(
+      '55000',
+      `column "${plain.name}" of "${sqlNameOf(table)}" would hold encrypted data in plaintext`,
+      {
+        hint: 'Drop the materialized view and create it again, which encrypts the column.',
+      },
+    );
+}
+
+/** Placement policies find the rows of their tenants by the shard key. */
+function mustStayConfined({ ddl, name, shardKey }: TableDraft, { plan }: BoundStatement): void {
   const source = plan.reads.find((each) => each.shardKey !== undefined);
   const { placement } = ddl.session.database.store;
   if (shardKey !== undefined || source === undefined) return;
   if (placement !== undefined && placement.confinedTenants.size > 0)
-    ddl.scope.notice(
-      'WARNING',
-      '01000',
-      `"${name}" has no shard key, so the placement policies of tenants do not cover its rows`,
-      { hint: `Create it WITH (shard_key = ${source.shardKey}).` },
+    throw sqlError(
+      '55000',
+      `"${name}" has no shard key, so the placement policies of tenants would not cover its rows`,
+      {
+        hint: `Create it WITH (shard_key = ${source.shardKey}). For a summary that may be stored anywhere, use CREATE TABLE and INSERT.`,
+      },
     );
 }
 
@@ -198,6 +225,7 @@ export async function createTableAs(
     ? { ...bindStatement(query, { ...ddl.schema, variables }, declared!), parameterTypes: [] }
     : bindStatement(query, ddl.schema, []);
   draft.columns = columnsOf(bound, namesOf(colNames), 'CREATE TABLE AS');
+  inheritEncryption(draft, bound);
   // The new table must not take the place of one that the query reads.
   const selectStmt = JSON.parse(JSON.stringify(query)) as pg.Node;
   for (const each of referencesIn(selectStmt)) {
@@ -205,7 +233,7 @@ export async function createTableAs(
     if (schema !== undefined) each.qualify?.(schema);
   }
   await createFrom(draft, into!);
-  warnIfUnconfined(draft, bound);
+  if (skipData !== true) mustStayConfined(draft, bound);
   if (skipData === true) return 'CREATE TABLE AS';
   const { count } = await ddl.run({
     ...ddl.statement,
@@ -297,9 +325,11 @@ export async function createMaterializedView(
     throw sqlError('0A000', 'materialized views must not use temporary tables or views');
   const draft = new TableDraft(ddl, name);
   draft.columns = columnsOf(bound, namesOf(into!.colNames), verb);
+  inheritEncryption(draft, bound);
   const view = viewOf(ddl.source.viewQuery(), bound, ddl);
-  const count = await populate(await createFrom(draft, into!), view, into!.skipData, ddl);
-  warnIfUnconfined(draft, bound);
+  const table = await createFrom(draft, into!);
+  mustStayConfined(draft, bound);
+  const count = await populate(table, view, into!.skipData, ddl);
   return count === undefined ? verb : `SELECT ${count}`;
 }
 
@@ -331,6 +361,7 @@ export async function refreshMaterializedView(
         },
       );
   }
+  if (skipData !== true) mustEncryptResults(ddl.collections.get(name), ddl);
   await ddl.collections.truncate(name);
   await populate(ddl.collections.get(name), sql!.view!, skipData, ddl);
 }

@@ -3,9 +3,16 @@ import { mustBeAllowed } from '@themisdb/database';
 
 import { mustRelation, sqlTree, tableColumns, storedExpression } from '@themisdb/planner';
 import { sqlError, type pg } from '@themisdb/sql';
-import { type SqlDefinition, type StoredSql, collectionNameOf } from '@themisdb/catalog';
+import {
+  encryptionOf,
+  hasServerKeys,
+  type SqlDefinition,
+  type StoredSql,
+  collectionNameOf,
+} from '@themisdb/catalog';
 import { columnOfType, type DraftIndex, type TableDraft } from './table-draft.ts';
 import { distinctNames } from '../../system-catalog/tables/operator-classes.ts';
+import { withFields } from './derived-encryption.ts';
 
 /** The bits of `TableLikeClause.options`. */
 const included = {
@@ -23,13 +30,18 @@ export function addLike(draft: TableDraft, { relation, options = 0 }: pg.TableLi
   const { ddl } = draft;
   const source = mustRelation(relation!, ddl.schema);
   if (source.sql?.kind !== 'composite')
-    mustBeAllowed(ddl.session.caller, 'entity:read', ddl.session.isAllowed, source.name);
+    mustBeAllowed(ddl.session.caller, 'entity:read', ddl.session.isAllowed, source);
   const includes = (part: keyof typeof included): boolean => (options & included[part]) !== 0;
   for (const column of tableColumns(source).filter(({ isHidden }) => isHidden !== true)) {
     const { name, spec } = column;
     const { expression, identity, sequence, comment, collation, tuning } = spec?.sql ?? {};
     if (draft.hasColumn(name)) throw sqlError('42701', `column "${name}" specified more than once`);
     draft.columns.push({ ...columnOfType(name, column), notNull: column.isNotNull || undefined });
+    const searches = hasServerKeys(source)
+      ? encryptionOf(source, column.attribute ?? name)
+      : undefined;
+    if (searches !== undefined)
+      draft.encryption = withFields(draft.encryption, { [draft.column(name).name]: searches });
     const [storage, compression] = (['storage', 'compression'] as const).map((part) =>
       includes(part) ? tuning?.[part] : undefined,
     );

@@ -2,6 +2,7 @@
 
 import { objectFrom, type Value, type ValueObject } from '@themisdb/base';
 import {
+  storedNameOf,
   sqlNameOf,
   type CollectionInfo,
   type CollectionSpec,
@@ -18,6 +19,7 @@ import { isOn, optionsOf, type Ddl } from '../ddl-context.ts';
 import { checkedOptions } from './options.ts';
 import type { TableDraft } from './table-draft.ts';
 import { encryptionOption, objectOption } from './json-options.ts';
+import { isWholeOption } from './placement.ts';
 
 type Options = ReadonlyMap<string, string>;
 type Declaration = Omit<CollectionSpec, 'name'>;
@@ -97,13 +99,18 @@ function graphOf(declaration: string, ddl: Ddl): SqlGraph {
     );
   mustName(name.trim(), 'graph');
   const [from, to, orphans] = ends.map((list: string | undefined) =>
-    list?.split(',').map((each) => each.trim()),
+    list?.split(',').map((each) => vertexCollection(each.trim(), ddl)),
   );
-  for (const each of [...from!, ...to!, ...(orphans ?? [])]) {
-    mustName(each, 'collection');
-    if (!isDump(ddl)) ddl.collections.get(each);
-  }
   return { name: name.trim(), from: from!, to: to!, orphans, onDelete };
+}
+
+function vertexCollection(shown: string, ddl: Ddl): string {
+  if (!isDump(ddl)) return ddl.collections.get(shown).name;
+  const { catalog, namespace } = ddl.session;
+  return mustName(
+    storedNameOf(shown, (name) => catalog.find(namespace, name)),
+    'collection',
+  );
 }
 
 /** A dump switches this setting off, and may create vertices and foreign keys later. */
@@ -130,6 +137,7 @@ export function withOptions(spec: Declaration, options: Options, ddl: Ddl): Decl
     ...spec,
     model: isGraph ? 'graph' : spec.model,
     shardKey: spec.shardKey ?? options.get('shard_key'),
+    isWhole: isWholeOption(options, spec.shardKey ?? options.get('shard_key')),
     disjoint: isOn(options.get('disjoint')) || undefined,
     vector: spec.vector && { ...spec.vector, metric: options.get('metric') },
     encryption: spec.encryption ?? encryptionOption(options),
@@ -220,7 +228,7 @@ export async function tryAlterModel(
     : checkedOptions(sqlTree.itemsOf(def), 'table');
   const names = [...given.keys()];
   if (!names.every((name) => /^(retention$|graphs$|json_schema)/.test(name))) return false;
-  const kept = (tableOptions(table, []) ?? []).map(optionPair).filter(([name]) => !given.has(name));
+  const kept = (tableOptions(table) ?? []).map(optionPair).filter(([name]) => !given.has(name));
   const {
     retention = null,
     schema = null,

@@ -11,7 +11,7 @@ import { tableMethods } from '../../system-catalog/models.ts';
 
 /** The parameters of a table that are a part of its declaration. */
 export const modelOptions: readonly string[] =
-  'shard_key disjoint urn_model retention metric graphs encryption json_schema json_schema_level json_schema_message'.split(
+  'shard_key placement disjoint urn_model retention metric graphs encryption json_schema json_schema_level json_schema_message'.split(
     ' ',
   );
 

@@ -22,10 +22,10 @@ test('partitions and copies with the primary key keep the shard key', () =>
     );
   }));
 
-test('a database can be co-located until it has a table', () =>
+test('a database stays co-located while it has a table', () =>
   withDatabase({}, async ({ open }) => {
-    await new TestSql(open).rows('CREATE DATABASE shop', 'CREATE TABLE t (id int)');
+    await new TestSql(open).rows('CREATE DATABASE shop');
     await open.store.setColocated('shop', true);
     expect((await open.store.createCollection('shop', { name: 'c' })).colocatedIn).toBe('shop');
-    await expect(open.store.setColocated('default', true)).rejects.toThrow('has collections');
+    await expect(open.store.setColocated('shop', false)).rejects.toThrow('has collections');
   }));

@@ -26,13 +26,21 @@ interface SessionFlags extends RoutineFlags {
    * - `shipped state`: only the part of the session that is shipped with a statement.
    */
   readonly needs?: 'catalog' | 'session' | 'shipped state';
+  /** Whether a call can have an effect that no rollback undoes. */
+  readonly isLasting?: boolean;
 }
 
+const lastingFunctions = new Set<string>();
 const needsByName = new Map<string, SessionFlags['needs']>();
 
 /** Whether some of these functions and system tables need the newest catalog. */
 export function readsCatalog(sessionCalls: ReadonlySet<string>): boolean {
   return [...sessionCalls].some((name) => (needsByName.get(name) ?? 'catalog') === 'catalog');
+}
+
+/** Whether some of these functions are `isLasting`. */
+export function hasLastingCalls(sessionCalls: ReadonlySet<string>): boolean {
+  return [...sessionCalls].some((name) => lastingFunctions.has(name));
 }
 
 /** Whether some of these functions insert a row in the session's transaction. */
@@ -67,6 +75,7 @@ export function define<Args = readonly Value[]>(
   for (const name of names.split(' ')) {
     assert((needsByName.get(name) ?? needs) === needs, `the overloads of ${name} have equal needs`);
     needsByName.set(name, needs);
+    if (flags?.isLasting === true) lastingFunctions.add(name);
     if (volatility === 'volatile') orderedFunctions.add(name);
     const isRefused = volatility === 'volatile' && isRefusedForBrowsers(name);
     definitions.push(
@@ -78,7 +87,10 @@ export function define<Args = readonly Value[]>(
           if (isRefused && isCalledByBrowser(catalog))
             throw refusedForBrowsers(`the function ${name}`);
           scope?.beforeCall?.(name);
-          if (scope !== undefined && volatility === 'volatile') scope.volatileCalls++;
+          if (scope !== undefined && volatility === 'volatile') {
+            scope.volatileCalls++;
+            scope.unrepeatableCalls++;
+          }
           return body(args, catalog) ?? null;
         },
         { volatility: 'stable', passes: 8, ...flags },

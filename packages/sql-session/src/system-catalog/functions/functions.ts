@@ -12,7 +12,7 @@ import {
 } from '@themisdb/catalog';
 import { andThen, fromInteger, type Numeric, type Value } from '@themisdb/base';
 import { denial, withResolved } from '@themisdb/database';
-import { identityFunction, sequenceStateFunction } from '@themisdb/planner';
+import { identityFunction, sequenceStateFunction, viewSettingFunction } from '@themisdb/planner';
 import { tryFormatIso, version, type SessionDescription } from '@themisdb/protocol';
 import type { LockWait } from '@themisdb/storage';
 import {
@@ -97,15 +97,21 @@ define<[Value]>(
 define<[number, string]>('row_ctid', '(oid, text) → tid', (args, catalog) =>
   scopeOf(catalog).block.rowIds.ctidOf(...args, catalog.statement?.transaction?.writes ?? 0),
 );
-define<[number, number]>('row_version', '(oid, tid) → text', ([tableOid, ctid], catalog) => {
-  const { block, context } = scopeOf(catalog);
+function checkedCtid([tableOid, ctid]: [number, number], catalog: SessionCatalog): number {
+  const { block } = scopeOf(catalog);
   const transaction = catalog.statement?.transaction;
-  if (transaction !== undefined && block.rowIds.mayBeStale(ctid, transaction))
-    context.warn?.(
-      'a row keeps its ctid when one transaction writes it again; to notice such a change, compare its columns',
+  const table = catalog.relations.relation(tableOid)?.collection;
+  if (transaction && table && block.rowIds.mayBeStale(ctid, table, transaction))
+    throw unsupported(
+      'a ctid of a row that this transaction has written several times',
+      'Identify the row by its primary key or by _key.',
     );
-  return block.rowIds.versionOf(tableOid, ctid);
-});
+  return ctid;
+}
+define('row_checked', '(oid, tid) → tid', checkedCtid);
+define<[number, number]>('row_version', '(oid, tid) → text', (args, catalog) =>
+  scopeOf(catalog).block.rowIds.versionOf(args[0], checkedCtid(args, catalog)),
+);
 define<[number, number]>('row_bound', '(oid, tid) → tid', ([, ctid]) => mustCtidBound(ctid));
 define<[string, boolean]>('system_names', '(text, bool) → jsonb', ([pattern, isLike], catalog) =>
   namesMatching(pattern, isLike, catalog),
@@ -239,14 +245,26 @@ define('pg_my_temp_schema', '() → oid', (_, { usedTemporarySchema: schema }) =
 define('pg_is_other_temp_schema', '(oid) → bool', () => false);
 define('pg_client_encoding getdatabaseencoding', '() → name', () => 'UTF8');
 define('pg_encoding_to_char', '(int4) → name', ([encoding]) => (encoding === 6 ? 'UTF8' : ''));
+function currentSetting(
+  [name, mayBeMissing]: [string, boolean?],
+  catalog: SessionCatalog,
+): string | undefined {
+  const value = scopeOf(catalog).setting(name);
+  if (value === undefined && mayBeMissing !== true)
+    throw sqlError('42704', `unrecognized configuration parameter "${name}"`);
+  return value;
+}
+define('current_setting', '(text, bool?) → text', currentSetting, { needs: 'shipped state' });
 define<[string, boolean?]>(
-  'current_setting',
+  viewSettingFunction,
   '(text, bool?) → text',
-  ([name, mayBeMissing], catalog) => {
-    const value = scopeOf(catalog).setting(name);
-    if (value === undefined && mayBeMissing !== true)
-      throw sqlError('42704', `unrecognized configuration parameter "${name}"`);
-    return value;
+  (args, catalog) => {
+    const showAgain = scopeOf(catalog).parameters.hideBrowserValues();
+    try {
+      return currentSetting(args, catalog);
+    } finally {
+      showAgain();
+    }
   },
   { needs: 'shipped state' },
 );
@@ -363,6 +381,8 @@ async function acquire(
       detail: 'The session has logged in with a token.',
       hint: 'Use pg_advisory_xact_lock().',
     });
+  // The previous holder may have committed on any shard.
+  scopeOf(catalog).block.clientStatement?.confirmedShards?.clear();
   return await advisoryLocksOf(catalog).acquire(lock, wait);
 }
 
@@ -445,7 +465,7 @@ for (const [signal, signature] of [
         );
       return isFound;
     },
-    { needs: 'session' },
+    { needs: 'session', isLasting: true },
   );
 define<[number]>('pg_stat_get_live_tuples', '(oid) → int8', ([oid], catalog) => {
   const table = catalog.relations.relation(oid);
@@ -616,7 +636,7 @@ defineAwaited<[number, Numeric, boolean?]>(
     if (isCalled) drawnIn(catalog).byOid.set(sequence.oid, value);
     return value;
   },
-  { needs: 'session' },
+  { needs: 'session', isLasting: true },
 );
 defineAwaited<[number]>('pg_sequence_last_value', '(regclass) → int8', async ([oid], catalog) => {
   const { last, isCalled } = await scopeOf(catalog).sequences.state(

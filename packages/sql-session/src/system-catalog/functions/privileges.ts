@@ -29,6 +29,7 @@ export const privilegeNames: Readonly<Record<string, string>> = {
   c: 'CONNECT',
   s: 'SET',
   A: 'ALTER SYSTEM',
+  H: 'HISTORY',
 };
 
 /** For each kind of object in `acldefault`: the privileges of its owner, and those of everyone. */

@@ -12,6 +12,7 @@ import {
   type Transaction,
 } from '@themisdb/storage';
 import { ownersOfSequence, type Catalog, type CollectionInfo } from '@themisdb/catalog';
+import type { Draws } from './draws.ts';
 
 /** The state as `setval` takes it. Unlike the stored position, it does not depend on the increment. */
 interface LastValue {
@@ -40,10 +41,13 @@ function positionAfter(sequence: CollectionInfo, { last, isCalled }: LastValue):
 export interface SequenceUser {
   readonly access: Session;
   readonly lockSession: string;
+  readonly isConnection: boolean;
   /** The limits of the running statement for a wait. */
   lockWait(): LockWait;
   /** Estimates how many rows the running statement inserts. */
   insertedRows(): number;
+  /** See `SequenceWaiter.codeDepth`. */
+  readonly codeDepth: number;
 }
 
 /** Whether the present role may learn the values of a sequence. A permission on a table includes its sequences, but a privilege does not. */
@@ -74,6 +78,8 @@ export class SessionSequences {
   /** Surrounds each draw of a statement that may be shipped, or has been. */
   aroundDraw:
     ((sequence: CollectionInfo, draw: () => Awaitable<Numeric>) => Awaitable<Numeric>) | undefined;
+  /** Set while a statement may run on a replica that is behind, so that its repetition leaves no gap. */
+  reusable: Draws | undefined;
   readonly #shared: Sequences;
   readonly #user: SequenceUser;
   readonly #waiter: SequenceWaiter;
@@ -91,6 +97,8 @@ export class SessionSequences {
       lockWait: () => user.lockWait(),
       wait: (renewal) => user.access.caller.wait(renewal),
       expectedDraws: () => user.insertedRows(),
+      codeDepth: () => user.codeDepth,
+      keepsCache: user.isConnection,
     };
   }
 
@@ -99,6 +107,15 @@ export class SessionSequences {
     if (this.#isDrawnMarked) this.#drawn = { ...this.#drawn, byOid: new Map(this.#drawn.byOid) };
     this.#isDrawnMarked = false;
     return this.#drawn;
+  }
+
+  /** Takes over what a shipped statement has drawn. */
+  adoptDrawn(current: Iterable<readonly [number, Numeric]>, lastOid: number | null): void {
+    for (const [oid, value] of current) {
+      this.drawn.byOid.set(oid, value);
+      this.#shared.dropCache(oid, value, this.#waiter);
+    }
+    if (lastOid !== null) this.drawn.lastOid = lastOid;
   }
 
   /** Returns the present values, for `restoreDrawn`. */
@@ -120,11 +137,17 @@ export class SessionSequences {
   next(sequence: CollectionInfo): Awaitable<Numeric> {
     if (this.#isPrivate(sequence)) return this.#nextPrivate(sequence);
     const draw = (): Awaitable<Numeric> => this.#shared.next(sequence, this.#waiter);
-    return this.aroundDraw?.(sequence, draw) ?? draw();
+    return (this.aroundDraw ?? this.reusable?.next)?.(sequence, draw) ?? draw();
+  }
+
+  /** DISCARD SEQUENCES. */
+  discard(): void {
+    this.#drawn = { byOid: new Map() };
+    this.#shared.discard(this.#waiter);
   }
 
   endStatement(): void {
-    this.#shared.endStatement?.(this.#waiter);
+    this.#shared.endStatement(this.#waiter);
   }
 
   async #nextPrivate(sequence: CollectionInfo): Promise<Numeric> {
@@ -134,7 +157,6 @@ export class SessionSequences {
     return fromInteger(first);
   }
 
-  /** The values that other processes have leased count as used. */
   async state(sequence: CollectionInfo): Promise<LastValue> {
     return this.#isPrivate(sequence)
       ? await this.#privateState(sequence)
@@ -150,6 +172,7 @@ export class SessionSequences {
   /** Makes `last` the next value, or with `isCalled` the previous one. */
   async set(sequence: CollectionInfo, last: bigint, isCalled: boolean): Promise<void> {
     const { id } = sequence;
+    this.reusable = undefined;
     if (this.#isPrivate(sequence))
       this.#private.set(id, { last, isCalled, restart: this.#private.get(id)?.restart });
     else

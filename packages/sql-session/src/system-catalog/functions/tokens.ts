@@ -35,7 +35,7 @@ export function defineTokenFunctions(): void {
       await scope.audited([event], () => issuer.rotateKey(caller));
       return '';
     },
-    { needs: 'session' },
+    { needs: 'session', isLasting: true },
   );
 }
 

@@ -58,6 +58,7 @@ export function bindingSchema(
     hasRoutines: (schema) => names.hasRoutines(schema),
     context,
     setting: (name) => statement.scope.setting(name),
+    trustedTimeZone: () => statement.scope.parameters.common.trustedTimeZone,
     functions: sessionFunctions,
     awaitedFunctions,
     orderedFunctions,

@@ -220,7 +220,7 @@ function classRows(table: Relation, catalog: SessionCatalog): SystemRow[] {
       relispopulated: view?.isUnpopulated !== true,
       relchecks: constraints.filter((each) => each.kind === 'c').length,
       relhastriggers: hasTriggers(table, catalog),
-      reloptions: tableOptions(collection, catalog.session.catalog.graphs(collection.namespace)),
+      reloptions: tableOptions(collection, catalog.session.catalog),
       ...(storesRows(collection) && {
         relam: partitioning ? 0 : methodOids[tableMethodOf(collection)],
         relreplident: tuning?.replicaIdentity ?? 'd',

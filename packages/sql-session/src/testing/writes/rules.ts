@@ -169,6 +169,7 @@ const rulesByKind: Record<RuleKind | 'unique', readonly [Rule, ...Rule[]] | `${s
   ],
   publication: 'decoder.test.ts',
   'key rotation': 'key-rotation.test.ts',
+  'edge ends': 'table-names.int.test.ts',
   'edge definitions': 'collection-rules.test.ts',
   'edge removal': 'collection-rules.test.ts',
   'exclusion constraints': [

@@ -2,9 +2,15 @@ import { concatBytes, utf8Encode } from '@themisdb/base';
 import { assert } from '@themisdb/base/shared-state';
 import type { KvOperation } from '@themisdb/kv';
 import { getU32, setU32, setU53 } from '../../format/codec/integers.ts';
-import { KeySpace, metaName, ownedPrefixBytes, rangeOf, space } from '../../format/keys.ts';
+import {
+  KeySpace,
+  localShards,
+  metaName,
+  ownedPrefixBytes,
+  rangeOf,
+  space,
+} from '../../format/keys.ts';
 
-const localShards = 2 ** 31;
 const tag = { manifest: 1, journal: 2, segment: 3, columnNames: 4 } as const;
 const columnSection = 252;
 

@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
-import type { CollectionBody } from '@themisdb/protocol';
+import { shownName, type CollectionBody } from '@themisdb/protocol';
 import { useMemo, useState, type ReactElement } from 'react';
 import { InputRows, Select, TextInput } from '../../../components/inputs.tsx';
 import { holdsText, isTable, sqlColumnName, tableName } from '../../../lib/tables.ts';
-import { shownName, useCollections } from '../../../server/collections.ts';
+import { useCollections } from '../../../server/collections.ts';
 import { fieldsQuery } from '../../../server/fields.ts';
 import { useWords } from '../../../i18n/language.ts';
 import { newTab, tabs, withTab } from '../tabs.ts';

@@ -81,6 +81,9 @@ export function AqlEditor({
       tabSize: 2,
       fixedOverflowWidgets: true,
       wordBasedSuggestions: 'off',
+      // Enter and Tab accept only a suggestion that the user has chosen with the arrow keys.
+      suggest: { selectionMode: 'never' },
+      acceptSuggestionOnCommitCharacter: false,
       unicodeHighlight: { ambiguousCharacters: false },
       contextmenu: false,
     });

@@ -1,4 +1,5 @@
-import { useMemo, useState, type ReactElement } from 'react';
+import { stringifyJson } from '@themisdb/client';
+import { useCallback, useMemo, useState, type ReactElement } from 'react';
 import {
   Bar,
   CartesianGrid,
@@ -12,17 +13,26 @@ import {
 import { MenuButton } from '../../../components/menu-button.tsx';
 import { Segments } from '../../../components/segments.tsx';
 import { Empty } from '../../../components/states.tsx';
-import { useFormat } from '../../../i18n/format.ts';
+import { spanOf, useFormat } from '../../../i18n/format.ts';
 import { useWords } from '../../../i18n/language.ts';
-import { chartOptionsOf, type ChartOptions } from '../chart.ts';
+import { chartOptionsOf, withNumbers, type ChartOptions } from '../chart.ts';
 import { words } from '../texts.ts';
+import type { SqlResponse } from '@themisdb/protocol';
+import { cellOf } from '../../../lib/columns.ts';
 
 /** The maximum number of points that a chart draws. */
 const pointsMax = 2_000;
 const seriesMax = 6;
 
-export function ChartView({ rows }: { readonly rows: readonly unknown[] }): ReactElement {
+interface ChartViewProps {
+  readonly rows: readonly unknown[];
+  readonly declared: SqlResponse['columns'] | undefined;
+}
+
+export function ChartView({ rows: all, declared }: ChartViewProps): ReactElement {
   const text = useWords(words);
+  // One more row shows that the chart is cut.
+  const rows = useMemo(() => withNumbers(all.slice(0, pointsMax + 1), declared), [all, declared]);
   const drawable = useMemo(() => chartOptionsOf(rows), [rows]);
   if (drawable === undefined) return <Empty title={text.noChart} why={text.noChartWhy} />;
   return <Drawing key={drawable.axes.join()} rows={rows} drawable={drawable} />;
@@ -45,6 +55,15 @@ function Drawing({ rows, drawable }: DrawingProps): ReactElement {
       : [...series, name];
     if (next.length > 0) setSeries(next.slice(-seriesMax));
   };
+  const span = spanOf(rows.flatMap((row) => series.map((name) => cellOf(row, name))));
+  // Recharts would leave out a row whose label is null.
+  const labelOf = useCallback(
+    (row: unknown) => {
+      const value = cellOf(row, axis) ?? null;
+      return typeof value === 'string' || typeof value === 'number' ? value : stringifyJson(value);
+    },
+    [axis],
+  );
   const axisStyle = { fontSize: 11, fill: 'var(--t-palette-text-secondary)' };
   return (
     <div className="drawing">
@@ -92,7 +111,7 @@ function Drawing({ rows, drawable }: DrawingProps): ReactElement {
           >
             <CartesianGrid vertical={false} stroke="var(--t-palette-divider)" />
             <XAxis
-              dataKey={axis}
+              dataKey={labelOf}
               tick={axisStyle}
               tickLine={false}
               stroke="var(--t-palette-divider)"
@@ -102,8 +121,8 @@ function Drawing({ rows, drawable }: DrawingProps): ReactElement {
               tick={axisStyle}
               tickLine={false}
               axisLine={false}
-              tickFormatter={(value: number) => format.short(value)}
-              width={56}
+              tickFormatter={(value: number) => format.measure(value, span)}
+              width="auto"
             />
             <Tooltip
               isAnimationActive={false}
@@ -118,7 +137,7 @@ function Drawing({ rows, drawable }: DrawingProps): ReactElement {
                 boxShadow: 'var(--t-shadows-8)',
               }}
               formatter={(value) =>
-                typeof value === 'number' ? format.number(value, 3) : String(value)
+                typeof value === 'number' ? format.exact(value) : String(value)
               }
             />
             {series.map((name, i) => {

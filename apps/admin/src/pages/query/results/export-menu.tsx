@@ -17,12 +17,18 @@ export function ExportMenu({ result }: ExportMenuProps): ReactElement {
   const text = useWords(words);
   const format = useFormat();
   const [isBusy, setBusy] = useState(false);
-  const save = async (as: ExportFormat): Promise<void> => {
+  const isPartial =
+    result.state !== 'done' || (result.isCut === true && result.repeatable === undefined);
+  const save = async (as: ExportFormat, guardsFormulas = true): Promise<void> => {
     setBusy(true);
     try {
-      const { file, rows } = await exportRows(result, as);
-      download(file, `themis-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}.${as}`);
-      showToast(text.exported(format.number(rows)));
+      const { file, rows, guarded } = await exportRows(result, as, guardsFormulas);
+      download(
+        file,
+        `themis-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}${isPartial ? '-partial' : ''}.${as}`,
+      );
+      const note = guarded > 0 ? ` · ${text.guarded(format.number(guarded))}` : '';
+      showToast((isPartial ? text.exportedPart : text.exported)(format.number(rows)) + note);
     } catch (error) {
       showToast(factsOf(error).message);
     } finally {
@@ -36,6 +42,7 @@ export function ExportMenu({ result }: ExportMenuProps): ReactElement {
       isDisabled={isBusy || result.rows.length === 0}
       items={[
         { label: 'CSV', run: () => void save('csv') },
+        { label: text.unguarded, run: () => void save('csv', false) },
         { label: 'JSONL', run: () => void save('jsonl') },
       ]}
     />

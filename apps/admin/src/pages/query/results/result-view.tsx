@@ -28,10 +28,12 @@ interface ResultViewProps {
 
 export function ResultView({ result: whole, view, onView }: ResultViewProps): ReactElement {
   const text = useWords(words);
-  const { statements = [], state } = whole;
+  const { statements = [], state, isRolledBack = false } = whole;
   const [choice, setChoice] = useState<(typeof statements)[number]>();
   const labels = [
-    ...statements.map(({ commandTag }) => commandTag),
+    ...statements.map(({ commandTag }) =>
+      isRolledBack ? `${commandTag} (${text.rolledBack})` : commandTag,
+    ),
     ...(state === 'failed' ? [text.failedStatement] : []),
   ];
   const chosen = statements.findIndex((each) => each === choice);
@@ -66,10 +68,24 @@ export function ResultView({ result: whole, view, onView }: ResultViewProps): Re
         <ExportMenu result={result} />
       </div>
       <div className="res-body">
+        <Caveat result={whole} />
         <Body result={result} view={view} />
       </div>
     </section>
   );
+}
+
+/** Says why a result is less than it seems. */
+function Caveat({ result }: { readonly result: Result }): ReactElement | null {
+  const text = useWords(words);
+  const { state, rows, statements = [], isRolledBack, isStale, isLive } = result;
+  const notes = [
+    isRolledBack === true && state === 'done' && text.profileRolledBack,
+    isRolledBack === true && statements.length > 0 && text.allRolledBack,
+    state === 'stopped' && rows.length > 0 && text.partial,
+    isLive === true && isStale === true && text.stale,
+  ].filter(Boolean);
+  return notes.length === 0 ? null : <p className="note-bar">{notes.join(' ')}</p>;
 }
 
 function Summary({ result }: { readonly result: Result }): ReactElement | null {
@@ -140,7 +156,7 @@ function Body({
       {view === 'table' && <ResultGrid rows={rows} declared={result.columns} hasBars />}
       {view === 'json' && <JsonView rows={rows} />}
       <Suspense fallback={<Loading />}>
-        {view === 'chart' && <ChartView rows={rows} />}
+        {view === 'chart' && <ChartView rows={rows} declared={result.columns} />}
         {view === 'graph' && <GraphView rows={rows} />}
       </Suspense>
     </div>

@@ -23,7 +23,17 @@ const search = z.strictObject({
 
 const found = z.object({
   node: z.int(),
-  entries: z.array(z.looseObject({ n: z.int(), time: z.string(), event: z.string() })),
+  entries: z.array(
+    z.looseObject({
+      n: z.int(),
+      time: z.string(),
+      event: z.string(),
+      failure: z.string().optional().meta({
+        description:
+          'The error code, if the operation has failed. Its `REQUEST_FAILED` is then listed only in a search for that event.',
+      }),
+    }),
+  ),
   has_more: z.boolean(),
   events: z.array(z.string()).meta({ description: 'The events that occur in the log.' }),
   checked: z.int().meta({ description: 'The number of lines that were read.' }),
@@ -67,6 +77,7 @@ async function searchLog(
       const entry = entryOf(line);
       if (entry === undefined) continue;
       events.add(entry.event);
+      if (isOutcome(entry)) newest = newest.map((each) => withFailure(each, entry));
       if (matches(entry, query)) newest.push(entry);
     }
     newest = newest.slice(-query.limit - 1);
@@ -83,10 +94,21 @@ async function searchLog(
   };
 }
 
+function isOutcome({ event, entries }: AuditEntry): boolean {
+  return event === 'REQUEST_FAILED' && Array.isArray(entries);
+}
+
+/** An entry is written before its operation, so a later one has the outcome. It names entries by number, because a client can repeat a request id. */
+function withFailure(entry: AuditEntry, { entries, code }: AuditEntry): AuditEntry {
+  return (entries as number[]).includes(entry.n) ? { ...entry, failure: code } : entry;
+}
+
 function matches(
-  { previous: _, ...entry }: AuditEntry,
+  whole: AuditEntry,
   { event, text, before = Infinity }: z.infer<typeof search>,
 ): boolean {
+  const { previous: _, ...entry } = whole;
+  if (isOutcome(whole) && event === undefined) return false;
   if (entry.n >= before || (event !== undefined && entry.event !== event)) return false;
   return (
     text === '' || JSON.stringify(Object.values(entry)).toLowerCase().includes(text.toLowerCase())

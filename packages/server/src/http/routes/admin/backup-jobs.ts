@@ -5,6 +5,8 @@ import { here, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import type { Services } from '../../../requests/services.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
+import { problemFor } from '../../../requests/monitoring.ts';
+import type { ClientRequest } from '../../../requests/pipeline.ts';
 
 const path = '/api/admin/backups';
 const place = { tag: 'backups', permission: 'server:backup', runs: leader } as const;
@@ -200,9 +202,14 @@ export const backupJobRoutes: readonly Route[] = [
       schema: z
         .strictObject({
           namespace: z.string().optional(),
-          collection: z.string().optional(),
+          collection: z
+            .string()
+            .max(512)
+            .optional()
+            .meta({ description: 'Such as `orders` or `shop.items`.' }),
           as: z
             .string()
+            .max(512)
             .optional()
             .meta({ description: 'The new name of the collection or namespace.' }),
           to_ms: time.optional().meta({
@@ -227,8 +234,6 @@ export const backupJobRoutes: readonly Route[] = [
         if (name === undefined || mustName(name, 'namespace') !== systemNamespace) continue;
         throw themisError('INVALID_NAME', { message: `the namespace ${name} is reserved` });
       }
-      if (collection !== undefined)
-        for (const name of [collection, as ?? collection]) mustName(name, 'collection');
       return submit(services, { type: 'restore', ...body });
     },
   }),
@@ -241,7 +246,7 @@ export const backupJobRoutes: readonly Route[] = [
     summary: 'Show the backup schedule, the time of the newest backup and the latest failure.',
     responses: statusResponse,
     errors: [],
-    handle: ({ services }) => statusOf(services),
+    handle: statusOf,
   }),
   defineRoute({
     ...place,
@@ -252,9 +257,9 @@ export const backupJobRoutes: readonly Route[] = [
     body: { schema: schedule },
     responses: statusResponse,
     errors: ['CONFIG_INVALID', 'BACKUP_TARGET_FAILED'],
-    async handle({ services, signal }, { body }) {
-      await services.backups.setSchedule(body, signal);
-      return { ...(await statusOf(services)), isLeadershipConfirmed: true };
+    async handle(ctx, { body }) {
+      await ctx.services.backups.setSchedule(body, ctx.signal);
+      return { ...(await statusOf(ctx)), isLeadershipConfirmed: true };
     },
   }),
   defineRoute({
@@ -265,9 +270,9 @@ export const backupJobRoutes: readonly Route[] = [
     summary: 'Remove the backup schedule. Existing backups are kept.',
     responses: statusResponse,
     errors: [],
-    async handle({ services }) {
-      await services.backups.setSchedule(undefined);
-      return { ...(await statusOf(services)), isLeadershipConfirmed: true };
+    async handle(ctx) {
+      await ctx.services.backups.setSchedule(undefined);
+      return { ...(await statusOf(ctx)), isLeadershipConfirmed: true };
     },
   }),
   defineRoute({
@@ -302,8 +307,10 @@ async function submit({ backups }: Services, request: BackupJobRequest): Promise
   return { ...json(202, await backups.submit(request)), isLeadershipConfirmed: true };
 }
 
-async function statusOf({ backups }: Services): Promise<HttpResponse> {
-  return json(200, await backups.status());
+async function statusOf(request: ClientRequest): Promise<HttpResponse> {
+  const found = await request.services.backups.status();
+  const message = found.failure && problemFor(request, found.failure.message);
+  return json(200, { ...found, failure: found.failure && { ...found.failure, message } });
 }
 
 async function jobOf({ backups }: Services, id = ''): Promise<BackupJob> {

@@ -1,5 +1,6 @@
 import type { JobSummary } from '@themisdb/protocol';
 import {
+  type Suggestion,
   moveOf,
   movesOfRange,
   runningJob,
@@ -9,11 +10,12 @@ import {
   type Move,
   type StoredMove,
 } from '@themisdb/cluster';
-import { shardName } from '@themisdb/sharding';
+import { tokenText, shardName } from '@themisdb/sharding';
 import { z } from 'zod';
 import { lostMajorityOf } from '../../routing/manager.ts';
-import type { Services } from '../../../requests/services.ts';
 import { shardId, token } from '../../../signed-requests/shard-fields.ts';
+import { observesAll, problemFor } from '../../../requests/monitoring.ts';
+import type { ClientRequest } from '../../../requests/pipeline.ts';
 
 const rangeMove = z
   .object({ from: shardId, to: shardId, first: token, last: token })
@@ -50,7 +52,7 @@ const progress = z
 const job = z
   .object({
     id: z.int(),
-    type: z.enum(['rebalance', 'move', 'split', 'merge', 'undo']),
+    type: z.enum(['rebalance', 'move', 'split', 'merge', 'divide', 'gather', 'undo']),
     state: z.enum(['running', 'paused', 'stuck', 'done', 'cancelled']),
     is_automatic: z.boolean(),
     signed_request: z
@@ -63,6 +65,10 @@ const job = z
       .optional()
       .meta({ description: 'The signed request that started the job, in a secured cluster.' }),
     ranges: z.array(rangeMove),
+    tables: z.array(z.string()).optional().meta({
+      description:
+        'The tables that move, as `namespace/name`, if the caller observes all namespaces.',
+    }),
     bytes_per_second: z.int().meta({ description: 'The rate limit.' }),
     created: z.string(),
     ended: z.string().optional(),
@@ -73,10 +79,14 @@ const job = z
 
 const suggestion = z
   .object({
-    type: z.enum(['split', 'merge']),
+    type: z.enum(['split', 'merge', 'move', 'divide', 'gather']),
     from: shardId,
     to: shardId.optional(),
     reason: z.string(),
+    command: z.string().optional().meta({
+      description:
+        'The command that follows the suggestion. It names a table only to a caller who observes all namespaces.',
+    }),
   })
   .meta({ id: 'Suggestion' });
 
@@ -128,6 +138,7 @@ export interface JobBody extends Pick<JobSummary, 'state' | 'is_automatic' | 'cr
   readonly id: number;
   readonly type: Job['type'];
   readonly ranges: readonly { readonly from: string; readonly to: string }[];
+  readonly tables?: readonly string[] | undefined;
   readonly progress: { readonly done: number; readonly entities: number };
 }
 
@@ -141,10 +152,8 @@ export const balanceSchema: z.ZodType = balance;
  *
  * @param hasUsedMetadata Whether the request has just used that store, which then needs no check.
  */
-export async function balanceOf(
-  { cluster, data }: Services,
-  hasUsedMetadata = false,
-): Promise<object> {
+export async function balanceOf(request: ClientRequest, hasUsedMetadata = false): Promise<object> {
+  const { cluster, data } = request.services;
   const { manager } = cluster;
   if (manager === undefined)
     return { state: 'balanced', ranges: [], replicas: [], leaving: [], suggestions: [] };
@@ -175,7 +184,7 @@ export async function balanceOf(
     state: state?.isPaused ? 'paused' : isDone ? 'balanced' : problem ? 'stuck' : 'moving',
     ranges: left.map((move) => rangeBody(storedMove(move))),
     progress: running && progressBody(manager, running),
-    job: last && (jobBody(manager, last) as Balance['job']),
+    job: last && (jobBody(request, manager, last) as Balance['job']),
     replicas: placing.moves.map(replicaBody),
     replica_progress: placing.progress && {
       bytes: placing.progress.bytes,
@@ -185,16 +194,44 @@ export async function balanceOf(
     },
     leaving: [...placing.leaving],
     unreachable: [...placing.unreachable],
-    problem,
-    warning: placing.warning,
-    suggestions: (running ? [] : suggestions).map(({ from, to, isWhole: _, ...rest }) => {
-      return { ...rest, from: shardName(from), to: to === undefined ? to : shardName(to) };
-    }),
+    problem: problem && problemFor(request, problem),
+    warning: placing.warning && problemFor(request, placing.warning),
+    suggestions: (running ? [] : suggestions).map((each) => suggestionBody(request, each)),
     metadata: { store: metadata.store.description, is_usable: noMetadata === undefined },
   } satisfies Balance;
 }
 
-export function jobBody(manager: Manager, given: Job): JobBody {
+function suggestionBody(request: ClientRequest, given: Suggestion): z.infer<typeof suggestion> {
+  const { type, reason } = given;
+  const [from, to] = [
+    shardName(given.from),
+    given.to === undefined ? undefined : shardName(given.to),
+  ];
+  const flags =
+    'namespace' in given
+      ? { namespace: given.namespace, table: given.table }
+      : {
+          from,
+          to,
+          'token-range':
+            'range' in given
+              ? `${tokenText(given.range.start)}:${tokenText(given.range.end - 1n)}`
+              : undefined,
+        };
+  const words = Object.entries(flags).flatMap(([name, value]) =>
+    value === undefined ? [] : `--${name} ${value}`,
+  );
+  const command = ['themisdb rebalance', ...(type === 'move' ? [] : [type]), ...words].join(' ');
+  return {
+    type,
+    from,
+    to,
+    reason,
+    command: 'namespace' in given && !observesAll(request) ? undefined : command,
+  };
+}
+
+export function jobBody(request: ClientRequest, manager: Manager, given: Job): JobBody {
   const { id, type, state, moves, createdMs, endedMs } = given;
   const isPaused = state === 'running' && manager.state?.isPaused === true;
   const problem = state === 'running' ? manager.jobs.task.problem : undefined;
@@ -205,11 +242,12 @@ export function jobBody(manager: Manager, given: Job): JobBody {
     is_automatic: given.isAutomatic,
     signed_request: given.order,
     ranges: moves.map(rangeBody),
+    tables: observesAll(request) ? given.tables?.map(({ name }) => name) : undefined,
     bytes_per_second: given.bytesPerSecond,
     created: new Date(createdMs).toISOString(),
     ended: endedMs === undefined ? undefined : new Date(endedMs).toISOString(),
     progress: progressBody(manager, given),
-    problem,
+    problem: problem && problemFor(request, problem),
   };
   return body;
 }

@@ -1,3 +1,4 @@
+import { shownNameOf } from '@themisdb/catalog';
 import { z } from 'zod';
 import { currentCatalog, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
@@ -10,6 +11,12 @@ const keyring = z
     collection: z.string(),
     key_version: z.int(),
     state: z.enum(['ready', 'rewriting', 'destroyed']),
+    copy_of: z.string().optional().meta({
+      description: 'The namespace from which it was restored, and with whose keys it is destroyed.',
+    }),
+    root_key: z.object({ line: z.int(), namespace: z.string().optional() }).optional().meta({
+      description: 'The key in the key file that protects it. Absent if the node lacks that key.',
+    }),
   })
   .meta({ id: 'Keyring' });
 
@@ -69,7 +76,7 @@ export const encryptionRoutes: readonly Route[] = [
     audit: 'KEY_DESTROYED',
     summary: 'Destroy the keys of a namespace.',
     description:
-      'Afterwards, no node can decrypt the attributes of the namespace. Earlier backups and old files remain readable until the root key that wrapped the keys is also destroyed.',
+      'Afterwards, no node can decrypt the attributes of the namespace, or of its restored copies. Earlier backups and old files remain readable until the root key that wrapped the keys is also destroyed.',
     errors: ['COLLECTION_NOT_FOUND'],
     async handle({ services }, { body }) {
       await services.keyChanges.destroy(body.namespace);
@@ -78,10 +85,20 @@ export const encryptionRoutes: readonly Route[] = [
   }),
 ];
 
-function keyringsOf({ keyChanges }: Services): HttpResponse {
-  const keyrings = keyChanges.collections().map(({ namespace, name, encryption }) => {
-    const { version, state } = encryption!.keyring!;
-    return { namespace, collection: name, key_version: version, state };
+function keyringsOf({ keyChanges, database }: Services): HttpResponse {
+  const collections = keyChanges.collections();
+  const rootKeys = database.cipher.keyrings.rootKeysOf(collections);
+  const keyrings = collections.map((collection, i) => {
+    const { namespace, encryption } = collection;
+    const { version, state, owner } = encryption!.keyring!;
+    return {
+      namespace,
+      collection: shownNameOf(collection),
+      key_version: version,
+      state,
+      copy_of: owner,
+      root_key: rootKeys[i],
+    };
   });
   return json(200, { keyrings });
 }

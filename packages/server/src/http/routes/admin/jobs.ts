@@ -4,9 +4,10 @@ import { z } from 'zod';
 import { jobBody, type JobBody } from './balance.ts';
 import { managerIfElectable } from '../../routing/manager.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
-import type { Services } from '../../../requests/services.ts';
 import { json } from '../../transport/response.ts';
 import { leader } from '../../routing/placement.ts';
+import type { RequestContext } from '../../routing/request-context.ts';
+import { observes, observesAll } from '../../../requests/monitoring.ts';
 
 const place = {
   tag: 'cluster',
@@ -65,15 +66,16 @@ export const jobRoutes: readonly Route[] = [
     ...place,
     path: '/api/admin/jobs',
     summary: 'List the running and the latest jobs of all types, newest first.',
+    description:
+      'A caller that does not observe all namespaces gets only the jobs that move ranges, and those on its own namespaces and collections.',
     responses: { 200: { description: 'The jobs.', schema: z.object({ jobs: z.array(summary) }) } },
     errors: ['NOT_LEADER', 'NO_LEADER'],
-    handle: async ({ services }) => json(200, { jobs: await jobsOf(services) }),
+    handle: async (ctx) => json(200, { jobs: await jobsOf(ctx) }),
   }),
   defineRoute({
     ...oneJob,
     summary: 'Show the progress of a job.',
-    handle: async ({ services }, { params }) =>
-      json(200, mustFind(await jobsOf(services), params['id'])),
+    handle: async (ctx, { params }) => json(200, mustFind(await jobsOf(ctx), params['id'])),
   }),
   defineRoute({
     ...oneJob,
@@ -85,14 +87,14 @@ export const jobRoutes: readonly Route[] = [
     description:
       'An unfinished index is dropped, and a migration or a restore is undone. A job that has ended is left as it is.',
     errors: [...oneJob.errors, 'BAD_REQUEST'],
-    async handle({ services }, { params }) {
-      const job = mustFind(await jobsOf(services), params['id']);
+    async handle(ctx, { params }) {
+      const job = mustFind(await jobsOf(ctx), params['id']);
       if ('ranges' in job)
         throw themisError('BAD_REQUEST', {
           message: `job ${job.name} moves ranges; cancel it with themisdb rebalance cancel`,
         });
-      await services.jobs.cancel(job.id);
-      return json(200, mustFind(await jobsOf(services), job.name));
+      await ctx.services.jobs.cancel(job.id);
+      return json(200, mustFind(await jobsOf(ctx), job.name));
     },
   }),
   defineRoute({
@@ -100,8 +102,8 @@ export const jobRoutes: readonly Route[] = [
     path: '/api/v1/reshard/jobs/{id}',
     summary: 'Show a summary of a job that moves ranges.',
     responses: { 200: { description: 'The job.', schema: reshardJob } },
-    handle: async ({ services }, { params }) =>
-      json(200, reshardJobOf(mustFind(await movesOf(services), params['id']))),
+    handle: async (ctx, { params }) =>
+      json(200, reshardJobOf(mustFind(await movesOf(ctx), params['id']))),
   }),
 ];
 
@@ -132,10 +134,16 @@ function reshardJobOf({ id, type, state, ranges, progress }: JobBody): z.infer<t
   };
 }
 
-async function jobsOf(services: Services): Promise<Listed[]> {
-  const { jobs } = services;
-  const registered = (await jobs.list()).map((job) => summaryOf(job, jobs.typeOf(job)));
-  return [...registered, ...(await movesOf(services))].sort(
+async function jobsOf(ctx: RequestContext): Promise<Listed[]> {
+  const { jobs } = ctx.services;
+  const isVisible = (job: JobRecord): boolean => {
+    const subjects = jobs.typeOf(job)?.subjectsOf?.(job.request) ?? [];
+    return subjects.length === 0 ? observesAll(ctx) : subjects.every((each) => observes(ctx, each));
+  };
+  const registered = (await jobs.list())
+    .filter(isVisible)
+    .map((job) => summaryOf(job, jobs.typeOf(job)));
+  return [...registered, ...(await movesOf(ctx))].sort(
     (a, b) => Date.parse(b.created) - Date.parse(a.created),
   );
 }
@@ -165,12 +173,16 @@ function summaryOf(job: JobRecord, type: JobType | undefined): Listed {
 }
 
 /** The manager keeps these jobs in the cluster state, with numbers of their own. */
-async function movesOf({ cluster: { manager } }: Services): Promise<(JobBody & Listed)[]> {
+async function movesOf(ctx: RequestContext): Promise<(JobBody & Listed)[]> {
+  const { manager } = ctx.services.cluster;
   await manager?.checkMetadata();
   return (manager?.state?.jobs ?? []).toReversed().map((job) => {
-    const body = jobBody(manager!, job);
+    const body = jobBody(ctx, manager!, job);
     const { source_shards: from, target_shards: to } = reshardJobOf(body);
-    const description = `move ranges from ${from.join(', ')} to ${to.join(', ')}`;
+    const description =
+      job.tables === undefined
+        ? `move ranges from ${from.join(', ')} to ${to.join(', ')}`
+        : `move ${body.tables?.join(', ') ?? 'tables'}`;
     return { ...body, name: `${job.type}-${job.id}`, description, is_cancellable: false };
   });
 }

@@ -15,6 +15,9 @@ import { managerOf } from '../../routing/manager.ts';
 import { manager } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
+import { observes, problemFor } from '../../../requests/monitoring.ts';
+import type { ClientRequest } from '../../../requests/pipeline.ts';
+import { allNamespaces } from '@themisdb/database';
 
 const policy = z
   .object({
@@ -52,7 +55,7 @@ export const policyRoutes: readonly Route[] = [
     permission: 'server:observe',
     summary: 'List the placement policies, and whether each is met.',
     errors: ['NOT_LEADER', 'NO_LEADER'],
-    handle: async ({ services }) => json(200, await statusOf(services.cluster.manager)),
+    handle: async (ctx) => json(200, await statusOf(ctx, ctx.services.cluster.manager)),
   }),
   defineRoute({
     ...shared,
@@ -78,19 +81,28 @@ export const policyRoutes: readonly Route[] = [
         proof: signed && serializeSignedRequest(signed),
       };
       await managerOf(ctx).policies.set(given);
-      return { ...json(200, await statusOf(managerOf(ctx))), isLeadershipConfirmed: true };
+      return { ...json(200, await statusOf(ctx, managerOf(ctx))), isLeadershipConfirmed: true };
     },
   }),
 ];
 
-async function statusOf(active: Manager | undefined): Promise<PlacementStatus> {
+async function statusOf(
+  request: ClientRequest,
+  active: Manager | undefined,
+): Promise<PlacementStatus> {
   const all = (await active?.policies.status()) ?? [];
+  // A value of a shard key applies to all namespaces, and usually names a tenant.
+  const visible = all.filter(
+    ({ subject: { type, name } }) =>
+      type === 'default' ||
+      observes(request, { namespace: type === 'namespace' ? name : allNamespaces }),
+  );
   return {
-    policies: all.map(({ subject, rule, shards, problem }) => ({
+    policies: visible.map(({ subject, rule, shards, problem }) => ({
       ...definitionOf({ subject, rule }),
       shards: shards.map(shardName),
       is_met: problem === undefined,
-      problem,
+      problem: problem && problemFor(request, problem),
     })),
   };
 }

@@ -1,5 +1,7 @@
-import { storedMove, type Resharding } from '@themisdb/cluster';
+import { type JobOptions, storedMove, type Resharding } from '@themisdb/cluster';
 import { z } from 'zod';
+import { findNamed, holdsData, rangeOfNamespace } from '@themisdb/catalog';
+import { themisError } from '@themisdb/protocol';
 import { serializeSignedRequest, reshardingOf } from '../../../signed-requests/read-proof.ts';
 import { signatureOf } from '../../../signed-requests/signed-requests.ts';
 import { balanceOf, balanceSchema, rangeBody } from './balance.ts';
@@ -37,7 +39,7 @@ export const rebalanceRoutes: readonly Route[] = [
     summary: 'Show the range and replica moves in progress.',
     responses,
     errors: ['NOT_LEADER', 'NO_LEADER'],
-    handle: async ({ services }) => json(200, await balanceOf(services)),
+    handle: async (ctx) => json(200, await balanceOf(ctx)),
   }),
   defineRoute({
     tag: 'cluster',
@@ -56,6 +58,15 @@ export const rebalanceRoutes: readonly Route[] = [
           to: shardId.optional(),
           first: token.optional(),
           last: token.optional(),
+          namespace: z
+            .string()
+            .optional()
+            .meta({ description: 'Move this co-located namespace to the shard `to`.' }),
+          shard_key: z
+            .string()
+            .min(1)
+            .optional()
+            .meta({ description: 'Move the rows with this shard key value to the shard `to`.' }),
           ...pace,
         })
         .meta({ id: 'Rebalance' }),
@@ -63,8 +74,66 @@ export const rebalanceRoutes: readonly Route[] = [
     },
     responses,
     errors,
-    handle: (ctx, { body }) => begin(ctx, reshardingOf('rebalance', body), body),
+    handle(ctx, { body }) {
+      const { namespace } = body;
+      if (
+        namespace !== undefined &&
+        rangeOfNamespace(ctx.services.data.store.catalog(), namespace) === undefined
+      )
+        throw themisError('MOVE_REFUSED', {
+          message: `namespace "${namespace}" has no range of its own; run themisdb colocate ${namespace} first`,
+        });
+      return begin(ctx, reshardingOf('rebalance', body), body);
+    },
   }),
+  ...(['divide', 'gather'] as const).map((verb) =>
+    defineRoute({
+      tag: 'cluster',
+      method: 'POST',
+      path: `/api/v1/reshard/${verb}`,
+      audit: 'REBALANCE_INITIATED',
+      permission: 'server:manage',
+      runs: manager,
+      summary:
+        verb === 'divide'
+          ? 'Divide a whole table among the shards.'
+          : 'Make a table whole. Without `table`, gather all collections of the namespace on one shard.',
+      description:
+        'Returns when the job has started; `GET /api/admin/rebalance` shows the progress.',
+      body: {
+        schema: z
+          .strictObject({
+            namespace: z.string(),
+            table: verb === 'divide' ? z.string() : z.string().optional(),
+            bytes_per_second: pace.bytes_per_second,
+          })
+          .meta({ id: verb === 'divide' ? 'DivideTable' : 'GatherTables' }),
+      },
+      responses,
+      errors: [...errors, 'COLLECTION_NOT_FOUND', 'NAMESPACE_NOT_FOUND'],
+      async handle(ctx, { body: { namespace, table: name, bytes_per_second } }) {
+        const { coordinator } = ctx.services.data;
+        const catalog = coordinator.catalog();
+        await ctx.services.growth.startManager();
+        if (!catalog.namespaces().includes(namespace))
+          throw themisError('NAMESPACE_NOT_FOUND', {
+            message: `there is no namespace ${namespace}`,
+          });
+        const order = ctx.signedRequest && signatureOf(ctx.signedRequest);
+        const how = { job: { bytesPerSecond: bytes_per_second, order } satisfies JobOptions };
+        const table =
+          name === undefined ? undefined : findNamed(name, (each) => catalog.find(namespace, each));
+        if (name === undefined) await coordinator.tables.gather(namespace, how);
+        else if (table !== undefined && holdsData(table))
+          await coordinator.setWhole(table, verb === 'gather', how);
+        else
+          throw themisError('COLLECTION_NOT_FOUND', {
+            message: `namespace "${namespace}" has no table ${JSON.stringify(name)}`,
+          });
+        return changed(ctx, { status: 'rebalancing started' });
+      },
+    }),
+  ),
   defineRoute({
     tag: 'cluster',
     method: 'POST',
@@ -146,7 +215,7 @@ async function begin(
   if (dry_run === true) {
     const moves = await managerOf(ctx).plan(wanted);
     const ranges = moves.map((move) => rangeBody(storedMove(move)));
-    return json(200, { ...(await balanceOf(ctx.services)), ranges });
+    return json(200, { ...(await balanceOf(ctx)), ranges });
   }
   if (wanted.type === 'split') await ctx.services.growth.startManager();
   await managerOf(ctx).reshard(
@@ -165,9 +234,9 @@ async function begin(
  * Builds the response to a successful change. It skips the leadership check, because the change is
  * already durable and must not be retried even if this node has since lost leadership.
  */
-async function changed({ services }: RequestContext, more: object = {}): Promise<HttpResponse> {
+async function changed(ctx: RequestContext, more: object = {}): Promise<HttpResponse> {
   return {
-    ...json(200, { ...more, ...(await balanceOf(services, true)) }),
+    ...json(200, { ...more, ...(await balanceOf(ctx, true)) }),
     isLeadershipConfirmed: true,
   };
 }

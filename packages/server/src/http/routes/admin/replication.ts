@@ -1,4 +1,4 @@
-import { mustBeAllowed, nameOf } from '@themisdb/database';
+import { allNamespaces, mustBeAllowed, nameOf } from '@themisdb/database';
 import { themisError } from '@themisdb/protocol';
 import { z } from 'zod';
 import { dataRead, leader } from '../../routing/placement.ts';
@@ -8,6 +8,7 @@ import { ndjsonType } from '../../transport/media-type.ts';
 import { json } from '../../transport/response.ts';
 import { joined } from './backup.ts';
 import { primaryResponse } from '../../../requests/replication.ts';
+import { observes } from '../../../requests/monitoring.ts';
 
 const upTo = z
   .string()
@@ -53,7 +54,15 @@ export const replicationRoutes: readonly Route[] = [
       'Show the role of the cluster, and the lag of its standby job, subscriptions and replication slots.',
     responses: described,
     errors: ['NO_LEADER'],
-    handle: async ({ services }) => json(200, await services.replication.describe()),
+    async handle(ctx) {
+      const { role, followers } = await ctx.services.replication.describe();
+      return json(200, {
+        role,
+        followers: followers.filter(({ namespace = allNamespaces }) =>
+          observes(ctx, { namespace }),
+        ),
+      });
+    },
   }),
   defineRoute({
     ...roleChange,

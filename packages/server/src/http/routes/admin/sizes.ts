@@ -1,3 +1,5 @@
+import { shownNameOf } from '@themisdb/catalog';
+import { sqlIndexNameOf } from '@themisdb/storage';
 import { z } from 'zod';
 import { sizesOf } from '../../../requests/monitoring.ts';
 import { here } from '../../routing/placement.ts';
@@ -13,12 +15,23 @@ const collection = z
   .object({
     namespace: z.string(),
     name: z.string(),
+    sql_name: z
+      .string()
+      .optional()
+      .meta({ description: 'Such as `shop.items`, if it differs from `name`.' }),
     rows: z.int().meta({ description: 'For a time series collection, the number of series.' }),
     data_bytes: z.int(),
     history_bytes: z
       .int()
       .meta({ description: 'The old versions that `store.historyMs` retains.' }),
-    indexes: z.array(z.object({ name: z.string(), bytes: z.int(), memory_bytes: z.int() })),
+    indexes: z.array(
+      z.object({
+        name: z.string(),
+        sql_name: z.string().optional(),
+        bytes: z.int(),
+        memory_bytes: z.int(),
+      }),
+    ),
   })
   .meta({ id: 'CollectionSize' });
 
@@ -60,6 +73,22 @@ export const sizeRoutes: readonly Route[] = [
       'Collections and shards are counted once, however many replicas they have. Sizes in bytes are estimated by the storage engine. A caller sees the collections for which it has `collection:read`, or all of them if it has `server:observe` in all namespaces.',
     responses: { 200: { description: 'The sizes.', schema: sizes } },
     errors: [],
-    handle: async (ctx) => json(200, await sizesOf(ctx)),
+    async handle(ctx) {
+      const found = await sizesOf(ctx);
+      const catalog = ctx.services.database.store.catalog();
+      const collections = found.collections.map((size) => {
+        const table = catalog.find(size.namespace, size.name);
+        if (table === undefined) return size;
+        const indexes = size.indexes.map((each) =>
+          withSqlName(each, sqlIndexNameOf(table, each.name)),
+        );
+        return withSqlName({ ...size, indexes }, shownNameOf(table));
+      });
+      return json(200, { ...found, collections });
+    },
   }),
 ];
+
+function withSqlName<Named extends { readonly name: string }>(named: Named, shown: string): Named {
+  return shown === named.name ? named : { ...named, sql_name: shown };
+}

@@ -22,20 +22,34 @@ export const grant: z.ZodType<Grant> = z
         'The namespaces in which the role applies. `["*"]` means all namespaces, including future ones.',
     }),
     collections: z
-      .array(z.string().refine(isName, 'expected the name of a collection'))
+      .array(
+        z
+          .string()
+          .min(1)
+          .max(256)
+          .refine((name) => name !== '*', 'expected the name of a table or collection'),
+      )
       .min(1)
       .optional()
       .meta({
         description:
-          'Limits the role to reading and writing these collections, and hides all others. Default: all collections.',
+          'Limits the role to reading and writing these tables or collections, such as `orders` or `shop.items`, and hides all others. Default: all collections.',
       }),
   })
   .meta({ id: 'Grant' });
 
+/** An issuer chooses the names of its users, such as `auth0|65f0c1`. A name has no space, which separates it from other text. */
 export const userName: z.ZodString = z
   .string()
-  .regex(/^[\w][\w.@+-]{0,127}$/, 'expected 1 to 128 letters, digits or _.@+-, a letter first')
-  .meta({ description: 'Letters, digits and `_.@+-`.' });
+  .regex(
+    /^[\w-][!-~]{0,254}$/,
+    'expected 1 to 255 ASCII characters without spaces, a letter, digit, _ or - first',
+  )
+  .meta({
+    description: 'Letters, digits and `_.@+-`. With `oidc`, any ASCII characters except spaces.',
+  });
+
+export const isLocalName = (name: string): boolean => /^\w[\w.@+-]{0,127}$/.test(name);
 
 export const password: z.ZodString = z
   .string()

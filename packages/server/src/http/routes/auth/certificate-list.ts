@@ -11,6 +11,7 @@ const listed = z
   .object({
     kind: z.enum(['root', 'authority', 'node', 'operator', 'user']),
     name: z.string(),
+    cluster: z.string().optional().meta({ description: 'Absent for an authority.' }),
     serial_number: z.string(),
     expires: z.string(),
     sha256: z.string(),
@@ -46,13 +47,24 @@ export const certificateListRoutes: readonly Route[] = [
   }),
 ];
 
+/** The serial numbers of the certificates that the node holds or has seen. */
+export function knownSerials(folder: CertificateFolder): string[] {
+  return listOf(folder).map((each) => each.serial_number);
+}
+
 function listOf({ current, peerCertificates: shown, isRevoked }: CertificateFolder): Listed[] {
   const describe = (
     certificate: X509Certificate,
-    { kind, name, capabilities }: Pick<Listed, 'kind' | 'name' | 'capabilities'>,
+    {
+      kind,
+      name,
+      cluster,
+      capabilities,
+    }: Pick<Listed, 'kind' | 'name' | 'cluster' | 'capabilities'>,
   ): Listed => ({
     kind,
     name,
+    cluster,
     capabilities,
     serial_number: certificate.serialNumber,
     expires: new Date(certificate.validTo).toISOString(),

@@ -10,6 +10,7 @@ import { here, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json, type HttpResponse } from '../../transport/response.ts';
 import { grant, password } from './access-schemas.ts';
+import { shownGrants } from '../../../requests/table-names.ts';
 
 const place = { tag: 'access', permission: 'public' } as const;
 
@@ -267,6 +268,6 @@ function loginResponse({ text: token, record }: IssuedToken): object {
 
 function whoAmI({ services, principal }: RequestContext): HttpResponse {
   const user = 'name' in principal ? principal.name : undefined;
-  const grants = services.access.snapshot.grantsOf(principal);
+  const grants = shownGrants(services, services.access.snapshot.grantsOf(principal));
   return json(200, { type: principal.type, user, grants });
 }

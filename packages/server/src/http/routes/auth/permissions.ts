@@ -5,6 +5,7 @@ import type { RequestContext } from '../../routing/request-context.ts';
 import { here, leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
+import { checkedNameIn } from '../../../requests/table-names.ts';
 
 const shared = {
   tag: 'access',
@@ -58,7 +59,10 @@ function heldBy(
   { services, namespace }: RequestContext,
   collection: string | undefined,
 ): HttpResponse {
-  const place = { namespace, ...(collection !== undefined && { collection }) };
+  const place = {
+    namespace,
+    ...(collection !== undefined && { collection: checkedNameIn(services, namespace, collection) }),
+  };
   const held = (Object.keys(permissions) as Permission[]).filter(
     (permission) =>
       permission !== 'public' && services.isAllowed(principal, { permission, ...place }),

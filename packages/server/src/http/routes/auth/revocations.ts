@@ -5,6 +5,8 @@ import { z } from 'zod';
 import { leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { json } from '../../transport/response.ts';
+import { knownSerials } from './certificate-list.ts';
+import { themisError } from '@themisdb/protocol';
 
 const place = {
   tag: 'access',
@@ -59,10 +61,13 @@ export const revocationRoutes: readonly Route[] = [
     responses: {
       200: { description: 'Revoked.', schema: z.object({ serial_number: z.string() }) },
     },
-    errors: ['REVOCATION_INCOMPLETE'],
+    errors: ['INVALID_FIELD', 'REVOCATION_INCOMPLETE'],
     async handle(ctx, { body }) {
       const serial = normalSerial(body.serial_number);
-      const isOfThisNode = serial === ctx.services.certificates?.current.serial;
+      const { certificates } = ctx.services;
+      if (certificates !== undefined)
+        mustBeWhole(serial, knownSerials(certificates).map(normalSerial));
+      const isOfThisNode = serial === certificates?.current.serial;
       await ctx.services.users.revoke(
         { serial, who: nameOf(ctx.principal), reason: body.reason, isOfThisNode },
         ctx,
@@ -71,6 +76,22 @@ export const revocationRoutes: readonly Route[] = [
     },
   }),
 ];
+
+/** The form of the serial numbers that `themisdb secure` issues. */
+const ownSerial = /^[4-7][\dA-F]{31}$/;
+
+/** Refuses a part of a serial number, whose revocation would leave the certificate valid. */
+function mustBeWhole(serial: string, known: readonly string[]): void {
+  if (known.includes(serial)) return;
+  const isPart = known.every((each) => ownSerial.test(each))
+    ? serial.length !== 32
+    : serial.length >= 8 && known.some((each) => each.startsWith(serial));
+  if (isPart)
+    throw themisError('INVALID_FIELD', {
+      message: `${serial} is not the whole serial number of a certificate of this cluster; give all its digits`,
+      details: { path: ['serial_number'] },
+    });
+}
 
 function bodyOf({ serial, reason, createdMs }: RevocationRecord): object {
   return { serial_number: serial, reason, revoked: new Date(createdMs).toISOString() };

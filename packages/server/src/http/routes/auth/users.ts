@@ -7,7 +7,9 @@ import { z } from 'zod';
 import { leader } from '../../routing/placement.ts';
 import { defineRoute, type Route } from '../../routing/route.ts';
 import { empty, json } from '../../transport/response.ts';
-import { grant, password, userName } from './access-schemas.ts';
+import { grant, isLocalName, password, userName } from './access-schemas.ts';
+import type { Services } from '../../../requests/services.ts';
+import { shownGrants, withStoredGrants } from '../../../requests/table-names.ts';
 
 const place = { tag: 'access', permission: 'access:manage', runs: leader } as const;
 
@@ -56,7 +58,7 @@ export const userRoutes: readonly Route[] = [
     async handle({ services }) {
       await services.access.refresh();
       const users = services.access.snapshot.users();
-      return json(200, { users: users.map(userBody).toSorted(byName) });
+      return json(200, { users: users.map((each) => userBody(services, each)).toSorted(byName) });
     },
   }),
   defineRoute({
@@ -80,6 +82,10 @@ export const userRoutes: readonly Route[] = [
           grants: z.array(grant).min(1),
         })
         .refine((one) => !one.oidc || one.password === undefined, 'give oidc or password, not both')
+        .refine((one) => one.oidc === true || isLocalName(one.name), {
+          path: ['name'],
+          message: 'expected 1 to 128 letters, digits or _.@+-, a letter first',
+        })
         .meta({ id: 'NewUser' }),
     },
     responses: {
@@ -90,10 +96,10 @@ export const userRoutes: readonly Route[] = [
     },
     errors: ['USER_EXISTS', 'LAST_ADMIN'],
     async handle(ctx, { body }) {
-      const made = await ctx.services.users.add(body, ctx);
+      const made = await ctx.services.users.add(withStoredGrants(ctx.services, body), ctx);
       const shown = body.password === undefined && !body.oidc ? { password: made.password } : {};
       return {
-        ...json(201, { ...userBody(made.user), ...shown }),
+        ...json(201, { ...userBody(ctx.services, made.user), ...shown }),
         isLeadershipConfirmed: isProven,
       };
     },
@@ -115,8 +121,12 @@ export const userRoutes: readonly Route[] = [
     responses: { 200: { description: 'The updated user.', schema: user } },
     errors: ['USER_NOT_FOUND', 'LAST_ADMIN'],
     async handle(ctx, { params, body }) {
-      const changed = await ctx.services.users.alter(params['name']!, body, ctx);
-      return { ...json(200, userBody(changed)), isLeadershipConfirmed: isProven };
+      const changed = await ctx.services.users.alter(
+        params['name']!,
+        withStoredGrants(ctx.services, body),
+        ctx,
+      );
+      return { ...json(200, userBody(ctx.services, changed)), isLeadershipConfirmed: isProven };
     },
   }),
   defineRoute({
@@ -156,7 +166,11 @@ export const userRoutes: readonly Route[] = [
     async handle({ services }) {
       await services.access.refresh();
       const keys = services.access.snapshot.tokens('key');
-      return json(200, { keys: keys.toSorted((a, b) => a.createdMs - b.createdMs).map(keyBody) });
+      return json(200, {
+        keys: keys
+          .toSorted((a, b) => a.createdMs - b.createdMs)
+          .map((key) => keyBody(services, key)),
+      });
     },
   }),
   defineRoute({
@@ -185,9 +199,12 @@ export const userRoutes: readonly Route[] = [
     },
     errors: ['USER_NOT_FOUND'],
     async handle(ctx, { body }) {
-      const { expires_in_ms: lifeMs, ...rest } = body;
+      const { expires_in_ms: lifeMs, ...rest } = withStoredGrants(ctx.services, body);
       const { text: key, record } = await ctx.services.users.addKey({ ...rest, lifeMs }, ctx);
-      return { ...json(201, { ...keyBody(record), key }), isLeadershipConfirmed: isProven };
+      return {
+        ...json(201, { ...keyBody(ctx.services, record), key }),
+        isLeadershipConfirmed: isProven,
+      };
     },
   }),
   defineRoute({
@@ -213,20 +230,16 @@ interface UserBody {
   readonly created: string;
 }
 
-function userBody({
-  name,
-  password: hash,
-  passwordEndsMs,
-  grants,
-  createdMs,
-  sql,
-}: UserRecord): UserBody {
+function userBody(
+  services: Services,
+  { name, password: hash, passwordEndsMs, grants, createdMs, sql }: UserRecord,
+): UserBody {
   return {
     name,
     ...(sql?.canLogIn === false ? { can_log_in: false } : hash === undefined && { oidc: true }),
     ...(sql && { member_of: sql.memberOf }),
     ...(passwordEndsMs !== undefined && { password_expires: timeOf(passwordEndsMs) }),
-    grants,
+    grants: shownGrants(services, grants),
     created: timeOf(createdMs),
   };
 }
@@ -235,12 +248,15 @@ function byName(a: UserBody, b: UserBody): number {
   return a.name < b.name ? -1 : 1;
 }
 
-function keyBody({ id, user: name, label, grants, createdMs, expiresMs }: TokenRecord): object {
+function keyBody(
+  services: Services,
+  { id, user: name, label, grants, createdMs, expiresMs }: TokenRecord,
+): object {
   return {
     id,
     user: name,
     label,
-    grants,
+    grants: grants && shownGrants(services, grants),
     created: timeOf(createdMs),
     expires: expiresMs === undefined ? undefined : timeOf(expiresMs),
   };

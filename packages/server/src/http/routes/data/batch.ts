@@ -25,6 +25,7 @@ import { validateLong } from '../../routing/validate.ts';
 import { json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
 import { keyedReference } from './entity.ts';
+import { mustKeepJsonNumbers } from './rounded-numbers.ts';
 
 const getRequest = z.strictObject({ items: z.array(reference) }).meta({ id: 'BatchGetRequest' });
 const putRequest = z
@@ -127,6 +128,10 @@ export const batchRoutes: readonly Route[] = [
     async handle(ctx, { body }) {
       const request = body as BatchPutRequest;
       checkCount(ctx, request.items.length);
+      const checking = mustKeepJsonNumbers(ctx, request, ({ items }) =>
+        items.map(({ ref, collection, entity }) => [ref ?? collection ?? '', entity]),
+      );
+      if (checking !== undefined) await checking;
       const written = await writeEntities(ctx.session, request);
       const [first] = request.items;
       return withPlacementRule(

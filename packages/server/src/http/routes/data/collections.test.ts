@@ -149,7 +149,7 @@ describe('import', () => {
 
   test('reports failed lines and continues', async () => {
     const { json } = await send(
-      '{"_key":"n1","mail":"a"}\n{"_key":\n[1]\n{"_key":"n2","mail":"a"}\n\n{"_key":"k1"}\n{"_key":5}\n{"_key":"n3"}',
+      '{"_key":"n1","mail":"a"}\n{"_key":\n[1]\n{"_key":"n2","mail":"a"}\n\n{"_key":"k1"}\n{"_key":true}\n{"_key":"n3"}',
     );
     expect(json).toMatchObject({ lines: 7, created: 2, failed: 5 });
     expect(

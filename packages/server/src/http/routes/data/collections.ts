@@ -103,7 +103,7 @@ export const collectionRoutes: readonly Route[] = [
     permission: 'collection:manage',
     summary: 'Set whether a namespace keeps all its data on one shard.',
     description:
-      'The setting can change only while the namespace has no collections, and is removed when the namespace is dropped. The caller needs the permission both in this namespace and in the namespace that `X-Themis-Namespace` selects.',
+      'Existing collections move to that shard first, and must have no shard key. The setting can be removed only while the namespace has no collections. The caller needs the permission both in this namespace and in the namespace that `X-Themis-Namespace` selects.',
     params: { name: 'Name of the namespace.' },
     body: { schema: z.strictObject({ colocated: z.boolean() }).meta({ id: 'NamespaceSettings' }) },
     responses: {
@@ -112,7 +112,7 @@ export const collectionRoutes: readonly Route[] = [
         schema: z.object({ name: z.string(), colocated: z.boolean() }),
       },
     },
-    errors: ['COLLECTION_EXISTS', 'INVALID_NAME'],
+    errors: ['COLLECTION_EXISTS', 'INVALID_NAME', 'MOVE_REFUSED'],
     async handle(ctx, { params, body: { colocated } }) {
       await collectionsIn(ctx, params['name']!).setColocated(colocated);
       return json(200, { name: params['name']!, colocated });

@@ -21,6 +21,7 @@ import { isNotModified, preconditions } from '../../transport/conditional.ts';
 import { jsonType, mergePatchType } from '../../transport/media-type.ts';
 import { empty, json, type HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
+import { mustKeepJsonNumbers } from './rounded-numbers.ts';
 
 const returns = {
   return_new: z
@@ -89,9 +90,11 @@ function postRoute(path: string): Route {
       const collection = params['urn']!;
       const document = mustDocument(body);
       const how = { new: query.return_new };
+      const checking = mustKeepJsonNumbers(ctx, document, (exact) => [[collection, exact]]);
+      if (checking !== undefined) await checking;
       const written = await insertEntity(ctx.session, collection, document, how);
       return responseToWrite(written, (created) => {
-        const location = `/entity/${collection}/${encodeURIComponent(created._key)}`;
+        const location = `/entity/${encodeURIComponent(collection)}/${encodeURIComponent(created._key)}`;
         return json(201, created, { etag: `"${created._rev}"`, location });
       });
     },
@@ -253,6 +256,19 @@ interface PutQuery {
 }
 
 function write(
+  ctx: RequestContext,
+  reference: string,
+  document: ValueObject,
+  mode: WriteMode,
+  query: PutQuery,
+): Promise<HttpResponse> {
+  const checking = mustKeepJsonNumbers(ctx, document, (exact) => [[reference, exact]]);
+  return checking === undefined
+    ? writeChecked(ctx, reference, document, mode, query)
+    : checking.then(() => writeChecked(ctx, reference, document, mode, query));
+}
+
+function writeChecked(
   ctx: RequestContext,
   reference: string,
   document: ValueObject,

@@ -15,7 +15,7 @@ export const notificationRoutes: readonly Route[] = [
     method: 'GET',
     path: '/notifications',
     runs: dataRead,
-    permission: 'changes:read',
+    permission: 'entity:read',
     summary: 'Listen on channels of NOTIFY, as server-sent events.',
     description:
       'The stream has the notifications that commit after its first comment, in commit order. It cannot be resumed. A failed stream ends with a `problem` event, as does that of a client that has fallen too far behind.',
@@ -74,7 +74,7 @@ async function* streamNotifications(
     while (!pulse.isOver) {
       if (failure !== undefined) throw failure;
       mustNotHaveExpired(ctx);
-      await authorize(ctx, 'changes:read');
+      await authorize(ctx, 'entity:read');
       if (listener.hasQueued)
         for (const each of listener.take()) yield pulse.sent(`data: ${JSON.stringify(each)}\n\n`);
       else if (pulse.isDue) yield pulse.sent(': still here\n\n');

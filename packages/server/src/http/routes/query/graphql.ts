@@ -12,6 +12,7 @@ import { anyJson, jsonObject } from '../../routing/schemas.ts';
 import { eventStreamType, jsonType, negotiate } from '../../transport/media-type.ts';
 import type { HttpResponse } from '../../transport/response.ts';
 import { responseToWrite } from '../../transport/write-response.ts';
+import { mayRoundNumbers, mustKeepQueryNumbers } from '../data/rounded-numbers.ts';
 import { liveResponse } from './live-events.ts';
 
 const graphqlType = 'application/graphql-response+json';
@@ -95,7 +96,7 @@ async function respond(ctx: RequestContext, request: GraphqlRequest): Promise<Ht
     services: { graphql },
     session,
   } = ctx;
-  const { engine, runQuery, runMutation } = await graphql.load();
+  const { engine, numbersIn, runQuery, runMutation } = await graphql.load();
   const turn = ctx.awaitTurn();
   if (turn !== undefined) await turn;
   const mediaType = negotiate(ctx.header('accept'), mediaTypes);
@@ -116,6 +117,13 @@ async function respond(ctx: RequestContext, request: GraphqlRequest): Promise<Ht
       ),
     }));
     if (auditing !== undefined) await auditing;
+    if (type === 'mutation' && mayRoundNumbers(ctx)) {
+      const { queries } = ctx.services.database;
+      const written = roots.flatMap((root) =>
+        'query' in root ? queries.access(root.query).writes : [],
+      );
+      await mustKeepQueryNumbers(ctx, written, numbersIn(request.query));
+    }
     hasBegun = true;
     if (type !== 'subscription')
       (ctx as ClientRequest).kind = type === 'query' ? 'reads' : 'writes';

@@ -42,9 +42,9 @@ const subscriptions = z
           .optional()
           .meta({ description: 'An object for AQL, and an array for SQL.' }),
         types: parameterTypes,
-        notation: z.literal('text').optional().meta({
+        notation: z.enum(['sql', 'text']).optional().meta({
           description:
-            'For the drivers of ORMs. The first row holds the columns, and the others are arrays, both as in `POST /query/sql` with this notation.',
+            'As in `POST /query/sql`. With `text`, which is for the drivers of ORMs, the first row holds the columns, and the others are arrays.',
         }),
         refresh_ms: z.int().optional().meta({
           description:

@@ -102,7 +102,7 @@ function pages(ctx: RequestContext): ResultFormat<HttpResponse> {
       );
     },
     whole: async (run) =>
-      runText(ctx, run, pageBody({ run, rows: await run.all(), cursor: undefined })),
+      runText(ctx, run, pageBody(ctx, { run, rows: await run.all(), cursor: undefined })),
     read: (text) => textResponse(ctx, text, '\n'),
   };
 }

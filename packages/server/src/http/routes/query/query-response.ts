@@ -1,5 +1,11 @@
 import type { Awaitable, Value } from '@themisdb/base';
-import type { Page, ResultText } from '@themisdb/database';
+import {
+  hasRestrictedToken,
+  restrictedStats,
+  restrictedWarnings,
+  type Page,
+  type ResultText,
+} from '@themisdb/database';
 import {
   isOnePiece,
   jsonPieces,
@@ -153,7 +159,7 @@ export function runResponse(ctx: Requester, run: QueryRun, body: object): Awaita
 /** If the page cannot be sent, its cursor is closed, so that a retry does not skip its rows. */
 export function pageResponse(ctx: RequestContext, page: Page): Awaitable<HttpResponse> {
   const { run, cursor } = page;
-  const responding = runResponse(ctx, run, pageBody(page));
+  const responding = runResponse(ctx, run, pageBody(ctx, page));
   if (cursor === undefined || !(responding instanceof Promise)) return responding;
   return responding.catch(async (error: unknown) => {
     // It may have been closed in the meantime.
@@ -162,8 +168,8 @@ export function pageResponse(ctx: RequestContext, page: Page): Awaitable<HttpRes
   });
 }
 
-export function pageBody({ run, rows, cursor }: Page): object {
-  const { query_id, stats, warnings, profile } = endOf(run);
+export function pageBody(ctx: RequestContext, { run, rows, cursor }: Page): object {
+  const { query_id, stats, warnings, profile } = endOf(ctx, run);
   return {
     results: rows,
     has_more: cursor !== undefined,
@@ -177,9 +183,17 @@ export function pageBody({ run, rows, cursor }: Page): object {
 
 /** The statistics and warnings that follow the results, in a page or at the end of a stream. */
 export function endOf(
+  { principal }: RequestContext,
   run: QueryRun,
 ): Record<'query_id' | 'stats' | 'warnings' | 'profile', unknown> {
   const { fullCount, profile, warnings } = run;
+  if (hasRestrictedToken(principal))
+    return {
+      query_id: run.id,
+      stats: restrictedStats(run.stats),
+      warnings: restrictedWarnings(warnings),
+      profile: undefined,
+    };
   const stats: QueryStatsBody = fullCount === undefined ? run.stats : { ...run.stats, fullCount };
   return { query_id: run.id, stats, warnings, profile };
 }

@@ -39,7 +39,7 @@ async function* piecesOf(ctx: RequestContext, run: QueryRun): AsyncGenerator<str
       if (piece !== '') yield piece;
       piece = '';
     }
-    yield `{"end":${stringifyJson(endOf(run))}}\n`;
+    yield `{"end":${stringifyJson(endOf(ctx, run))}}\n`;
   } catch (error) {
     yield `${piece}{"error":${problemText(ctx.problemOf(error))}}\n`;
   } finally {

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { andThen } from '@themisdb/base';
 import { themisError } from '@themisdb/protocol';
-import { fromOwnProcesses } from '../../../requests/node-reports.ts';
 import { explainQuery } from '@themisdb/database';
 import { planningCatalog, here, type Placement } from '../../routing/placement.ts';
 import type { RequestContext } from '../../routing/request-context.ts';
@@ -19,6 +18,7 @@ import {
   type QueryBody,
 } from './query-request.ts';
 import { pageResponse } from './query-response.ts';
+import { forSystemView, unreachableSchema } from '../../../requests/node-reports.ts';
 
 export const queryWarning: z.ZodObject = z.object({
   code: z.string(),
@@ -146,7 +146,7 @@ export const queryRoutes: readonly Route[] = [
     path: '/queries',
     runs: here,
     permission: 'query:manage',
-    summary: 'List the queries running in the namespace.',
+    summary: 'List the queries running in the namespace, on all nodes.',
     responses: {
       200: {
         description: 'Oldest first.',
@@ -154,6 +154,7 @@ export const queryRoutes: readonly Route[] = [
           queries: z.array(
             z.object({
               id: z.string(),
+              node: z.int(),
               namespace: z.string(),
               query: z.string(),
               started: z.string(),
@@ -169,6 +170,7 @@ export const queryRoutes: readonly Route[] = [
               progress: z.string().optional(),
             }),
           ),
+          unreachable: unreachableSchema,
         }),
       },
     },
@@ -192,10 +194,13 @@ export const queryRoutes: readonly Route[] = [
     errors: ['QUERY_NOT_FOUND'],
     async handle({ services, namespace }, { params }) {
       const id = params['id']!;
-      const found = await fromOwnProcesses(services, 'killQuery', { namespace, query: id });
+      const { found, unreachable } = await forSystemView(services, 'killQuery', {
+        namespace,
+        query: id,
+      });
       if (!found.includes(true))
         throw themisError('QUERY_NOT_FOUND', {
-          message: `there is no running query ${JSON.stringify(id.slice(0, 100))}`,
+          message: `there is no running query ${JSON.stringify(id.slice(0, 100))}${unreachable.length === 0 ? '' : ' on the nodes that have responded'}`,
         });
       return empty(204);
     },
@@ -238,7 +243,7 @@ function ofCursor(
 }
 
 async function listQueries({ services, namespace }: RequestContext): Promise<HttpResponse> {
-  const found = await fromOwnProcesses(services, 'queries', { namespace });
+  const { found, unreachable } = await forSystemView(services, 'queries', { namespace });
   const queries = found.flat().sort((a, b) => Date.parse(a.started) - Date.parse(b.started));
-  return json(200, { queries });
+  return json(200, { queries, unreachable });
 }

@@ -1,6 +1,7 @@
+import { findNamed } from '@themisdb/catalog';
 import { idOfReference, resolveReference } from '@themisdb/database';
 import { looksLikeUrn, splitEntityId, tryUuid } from '@themisdb/protocol';
-import { shardName, tokenOf, tokenOfShardKey, tokenText } from '@themisdb/sharding';
+import { ringTokenOf, shardName, tokenOf, tokenOfShardKey, tokenText } from '@themisdb/sharding';
 import type { RequestContext } from '../../routing/request-context.ts';
 
 export interface ShardOfKey {
@@ -34,8 +35,11 @@ export function locate(
   if (plain !== undefined) return { token: tokenOf({}, plain), uuid: plain };
   const { catalog } = ctx.session;
   const name = splitEntityId(idOfReference(key))?.collection ?? '';
-  if (!looksLikeUrn(key) && catalog.find(ctx.namespace, name) === undefined)
+  if (
+    !looksLikeUrn(key) &&
+    findNamed(name, (each) => catalog.find(ctx.namespace, each)) === undefined
+  )
     return { token: tokenOfShardKey(key) };
   const { collection, uuid } = resolveReference(catalog, ctx.namespace, key);
-  return { token: tokenOf(collection, uuid), uuid };
+  return { token: ringTokenOf(collection.home, tokenOf(collection, uuid)), uuid };
 }

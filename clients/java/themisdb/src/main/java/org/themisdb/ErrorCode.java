@@ -292,6 +292,12 @@ public enum ErrorCode {
   NO_LEADER(ErrorKind.UNAVAILABLE, true),
 
   /**
+   * The server cannot fetch the keys of the OIDC issuer, so it cannot tell whether the token
+   * is valid.
+   */
+  ISSUER_UNAVAILABLE(ErrorKind.UNAVAILABLE, true),
+
+  /**
    * The metadata store failed or timed out. Data is still served, but the topology cannot be
    * changed.
    */
@@ -421,8 +427,8 @@ public enum ErrorCode {
   AQL_INVALID_DATE(ErrorKind.INVALID, false),
 
   /**
-   * A warning: a value may come from a decimal or timestamp column, but is treated as plain
-   * JSON.
+   * A value may come from a decimal or timestamp column, and the query does not say how to
+   * treat it.
    */
   AQL_AMBIGUOUS_TYPE(ErrorKind.INVALID, false),
 

@@ -249,10 +249,9 @@ public final class ThemisClient extends Scope implements AutoCloseable {
   }
 
   /**
-   * Keeps all data of the namespace on one shard. Call it before you create the first collection.
+   * Keeps all data of the namespace on one shard. Existing collections move there.
    *
-   * @throws ThemisException COLLECTION_EXISTS if the namespace has collections and is not
-   *     co-located yet.
+   * @throws ThemisException MOVE_REFUSED if a collection has a shard key.
    */
   public void colocate() {
     Call call = Call.write("PUT", "/namespaces/" + Paths.encode(session.namespace()));

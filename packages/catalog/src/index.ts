@@ -148,6 +148,7 @@ export {
   namespaceIdOf,
   ownersOfSequence,
   sequenceNamesOf,
+  withEscapedName,
   withServerKeys,
   withUnfinishedIndexes,
   temporaryObjects,

@@ -2,7 +2,7 @@
 
 import { CatalogIndex, type Catalog, type CollectionInfo } from './catalog.ts';
 import { oidOfCollection, oidsOf } from './oids.ts';
-import { sqlSchemaOf, isTemporary, collectionNameOf } from './sql-names.ts';
+import { collectionNameOf, hasEscapedName, isTemporary, sqlSchemaOf } from './sql-names.ts';
 import { hasServerKeys } from './encryption.ts';
 
 export const byOid: CatalogIndex = new CatalogIndex((entry) => [oidOfCollection(entry)]);
@@ -17,6 +17,8 @@ export const withUnfinishedIndexes: CatalogIndex = CatalogIndex.where(({ indexes
 );
 
 export const temporaryObjects: CatalogIndex = CatalogIndex.where(({ name }) => isTemporary(name));
+
+export const withEscapedName: CatalogIndex = CatalogIndex.where(hasEscapedName);
 
 export const bySchema: CatalogIndex = new CatalogIndex((entry) => [sqlSchemaOf(entry)]);
 

@@ -132,7 +132,13 @@ export function resolvedName(shown: string, catalog: Catalog, namespace: string)
 export function storedIdOf(id: string, catalog: Catalog, namespace: string): string {
   const parts = splitEntityId(id);
   if (parts === undefined || isName(parts.collection)) return id;
-  return `${resolvedName(parts.collection, catalog, namespace)}/${parts.key}`;
+  const found = findNamed(parts.collection, (name) => catalog.find(namespace, name));
+  return found !== undefined && hasEscapedName(found) ? `${found.name}/${parts.key}` : id;
+}
+
+/** Whether the ids of a table's rows begin with another name than users see. */
+export function hasEscapedName(collection: Named): boolean {
+  return isListed(collection) && shownNameOf(collection) !== collection.name;
 }
 
 /** Like `shownNameOf`, for a definition that names a collection. */

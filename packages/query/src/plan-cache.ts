@@ -365,17 +365,22 @@ export class PlanCache {
       request,
     );
     yield;
-    const { plan, applied, normalized } = yield* optimize(start, options?.optimizer?.rules ?? [], {
-      id: () => bound.id(),
-      parameters,
-      indexKinds: this.indexKinds,
-      indexesReadable: indexesReadable(request),
-      shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
-      statistics: concealing(statistics, start),
-      repeats: 1,
-      mayReplan: start.isSql === true && request.joinsSubqueries !== true,
-      warn: (code, message) => bound.warn(code, message),
-    });
+    const { plan, applied, normalized } = yield* optimize(
+      start,
+      options?.optimizer?.rules ?? [],
+      {
+        id: () => bound.id(),
+        parameters,
+        indexKinds: this.indexKinds,
+        indexesReadable: indexesReadable(request),
+        shards: canRunOnShards(request) && !start.modifies ? statistics.shards : 1,
+        statistics: concealing(statistics, start),
+        repeats: 1,
+        mayReplan: start.isSql === true && request.joinsSubqueries !== true,
+        warn: (code, message) => bound.warn(code, message),
+      },
+      { catalog, namespace: request.namespace },
+    );
     // Planning involves only the shards that the query reads anyway. A step is planned without waiting for samples.
     for (const collection of request.step === undefined ? scannedOnAllShards(plan) : [])
       if (

@@ -23,6 +23,7 @@ import { keyOfPrimaryKey } from '@themisdb/storage';
 import type { Evaluate, EvaluationContext } from '../runtime/contract.ts';
 import { compare, equal } from '../runtime/large-value.ts';
 import { includesValue } from '../runtime/list-search.ts';
+import { storedIds } from '../runtime/stored-ids.ts';
 import { prefixOf, textAfter, type PatternSyntax } from '../runtime/text-prefix.ts';
 import { keyOf, type ValueKey } from '../runtime/value-key.ts';
 import type { FormName } from '../tree/expression.ts';
@@ -330,6 +331,9 @@ export const sqlForms: Readonly<Record<FormName, CompileForm>> = {
   'written tags': eager(([value]) => writtenAttributes(value!, 'tags')),
   'values with text': eager(([text]) => valuesWithText(text!)),
   document: without('_key', '_id', '_rev', '_urn', '_from', '_to'),
+  'stored id': eager(([value, tables], context) =>
+    storedIds(value!, tables as ValueObject, context),
+  ),
   // Converts a value of a document to a column type that its JSON Schema promises, but that it may not have.
   typed: eager(([value, type]) => {
     if (type === 'string')

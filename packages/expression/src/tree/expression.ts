@@ -104,6 +104,7 @@ export type FormName =
   | 'written tags'
   | 'values with text'
   | 'document'
+  | 'stored id'
   | 'typed';
 
 /**

@@ -1,4 +1,5 @@
 import { suggest } from '@themisdb/base';
+import type { Catalog } from '@themisdb/catalog';
 import type { Estimate } from './cost-factors.ts';
 import { estimatePipeline } from './cost.ts';
 import type { Pipeline, Plan, PlanNode } from '../plan/node.ts';
@@ -7,6 +8,7 @@ import { mapNested, type Rule, type RuleContext } from './rule.ts';
 import { choosePaths, switchesFor } from './joins/choose-paths.ts';
 import { hasNoEffects } from './joins/join-graph.ts';
 import { normalizations, refinements } from './rules/index.ts';
+import { withStoredIds } from './stored-ids.ts';
 
 export interface OptimizedPlan {
   readonly plan: Plan;
@@ -30,6 +32,7 @@ export function* optimize(
   plan: Plan,
   selection: readonly string[],
   given: Omit<RuleContext, 'isOn'>,
+  { catalog, namespace }: { readonly catalog: Catalog; readonly namespace: string },
 ): Generator<void, OptimizedPlan, void> {
   const names = ruleNames(given.indexKinds);
   // An effect cannot be repeated.
@@ -47,7 +50,7 @@ export function* optimize(
     }
     return root;
   }
-  const normalized = yield* applyAll(normalizations, plan.root);
+  const normalized = withStoredIds(yield* applyAll(normalizations, plan.root), catalog, namespace);
   const { nodes, uses } = yield* choosePaths(normalized, context);
   const root = yield* applyAll(refinements, nodes);
   const applied = names.filter((name) => used.has(name) || uses.includes(name));

@@ -14,7 +14,8 @@ export function aqlText(node: Expression): string {
 
 function asSyntax(node: Expression): Syntax {
   if (!isSqlNode(node)) return mapOperands(node, asSyntax) as Syntax;
-  if (node.type === 'Form' && node.name === 'settled') return asSyntax(node.arguments[0]!);
+  if (node.type === 'Form' && (node.name === 'settled' || node.name === 'stored id'))
+    return asSyntax(node.arguments[0]!);
   const name = node.type === 'Call' ? node.routine.signature.name : node.name;
   return { type: 'FunctionCall', span: node.span, name, arguments: node.arguments.map(asSyntax) };
 }

@@ -84,6 +84,76 @@ test('graphs and the ends of edges take the names of SQL, and store those of the
   expect(reversed.text).toContain('sales: from app.Users to Order Items');
 });
 
+test.each([
+  'FOR e IN app.bought FILTER e._from == "app.Users/1"',
+  'FOR e IN app.bought FILTER @to == e._to',
+  'FOR e IN app.bought FILTER e._from IN ["a/b", "app.Users/1"] AND e._to IN @list',
+  'FOR e IN app.bought FILTER e._from == "a/b" OR e._from == CONCAT("app.Users/", 1)',
+  'FOR e IN app.bought FILTER !(e._to != @to) AND !(e._to NOT IN @list)',
+  'FOR e IN app.bought FILTER @to IN [e._from, e._to] AND @list ANY == e._to',
+  'FOR e IN app.bought FILTER STARTS_WITH(e._from, "app.Users/") AND e._to LIKE "Order Items/%"',
+  'FOR e IN app.bought FILTER IS_SAME_COLLECTION("app.Users", e._from) AND MATCHES(e, @edge)',
+  'FOR e IN app.bought FILTER PARSE_COLLECTION(e._from) == "app.Users"',
+  'FOR p IN [@edge] FILTER p._to == @to FOR e IN app.bought FILTER e._from == p._from',
+  'FOR e IN (FOR x IN app.bought LIMIT 9 RETURN x) FILTER e._to == @to',
+  'FOR u IN app.Users FILTER u._id == "app.Users/1" FOR e IN app.bought FILTER e._from == u._id',
+  'FOR v, e IN OUTBOUND "app.Users/1" app.bought FILTER v._id == @to AND e._to == @to',
+  'FOR v, e, p IN OUTBOUND "app.Users/1" app.bought FILTER p.vertices[*]._id ANY == @to',
+])('ids are compared by the names of SQL: %s', async (query) => {
+  const all = Object.entries({ to: edge._to, list: [edge._to], edge });
+  const params = Object.fromEntries(all.filter(([name]) => query.includes(`@${name}`)));
+  const { json } = await succeed('POST /query/aql', { query: `${query} RETURN 1`, params });
+  expect(json.results).toHaveLength(3);
+});
+
+test.each([
+  `app.rated WHERE _from = 'app.Users/1' AND _to = $1`,
+  `app.bought WHERE _from IN ('app.Users/1', 'a/b') AND _to = ANY (ARRAY[$1])`,
+  `app.bought WHERE (_from, _to) = ('app.Users/1', $1) AND _to IS NOT DISTINCT FROM $1`,
+  `app.rated WHERE _from LIKE 'app.Users/%' AND NOT _to <> $1`,
+  `app.rated WHERE _to IN (SELECT $1::text UNION SELECT 'a/b')`,
+  `app.rated JOIN (VALUES ($1), ('a/b')) AS v (id) ON _to = v.id`,
+  `(SELECT * FROM app.rated) AS r, "Order Items" i WHERE r._to = i._id AND i._id = $1`,
+  `app.rated WHERE EXISTS (SELECT FROM unnest(ARRAY[$1]) AS id WHERE id = _to)`,
+])('ids are compared by the names of SQL: %s', async (from) => {
+  const query = `SELECT count(*)::int FROM ${from}`;
+  expect((await succeed('POST /query/sql', { query, params: [edge._to] })).json.rows).toEqual([
+    [3],
+  ]);
+});
+
+test('an upsert finds the edge that it has inserted, in its index', async () => {
+  await sql('CREATE TABLE app.liked (_from text, _to text, n int, UNIQUE (_from, _to))');
+  const upsert = 'UPSERT @edge INSERT MERGE(@edge, { n: 1 }) UPDATE { n: OLD.n + 1 } IN app.liked';
+  const values = `VALUES ('app.Users/1', 'Order Items/7')`;
+  for (let i = 0; i < 2; i++) await succeed('POST /query/aql', { query: upsert, params: { edge } });
+  await sql(`INSERT INTO app.liked ${values} ON CONFLICT (_from, _to) DO UPDATE SET n = liked.n + 1;
+    MERGE INTO app.liked USING (${values}) AS v (a, b) ON _from = a AND _to = b
+      WHEN MATCHED THEN UPDATE SET n = n + 1 WHEN NOT MATCHED THEN INSERT VALUES (a, b, 1)`);
+  expect(await aql('FOR e IN app.liked RETURN e.n')).toEqual([4]);
+  const query = 'EXPLAIN FOR e IN app.bought FILTER e._to == @to RETURN e';
+  const { json } = await succeed('POST /query/aql', { query, params: { to: edge._to } });
+  expect(json.results[0].planText).toMatch(/index edge_to.*@to/);
+});
+
+test('GraphQL compares ids by the names of SQL', async () => {
+  const query = `{ app_rated(where: { _from: { _eq: "app.Users/1" }, _to: { _in: ["Order Items/7"] } }) { stars } }`;
+  expect((await succeed('POST /graphql', { query })).json).toMatchObject({
+    data: { app_rated: { length: 3 } },
+  });
+});
+
+test('an id has no further spellings, and other attributes keep their text', async () => {
+  await sql('CREATE TABLE plain (id int PRIMARY KEY); CREATE TABLE mail () USING document');
+  const refused = await send('POST /entity/app.liked', { ...edge, _from: 'public.plain/1' });
+  expect(refused.code).toBe('INVALID_EDGE');
+  await succeed('POST /entity/mail', edge);
+  expect(await aql('FOR m IN mail FILTER m._from == "app.Users/1" RETURN m._to')).toEqual([
+    edge._to,
+  ]);
+  expect(await aql('FOR e IN app.bought FILTER e._from == "app.users/1" RETURN e')).toEqual([]);
+});
+
 test('an edge does not reveal whether a hidden table exists', async () => {
   await succeed('POST /collections', { name: 'links', type: 'edge' });
   await addUser('linker', 'editor', ['own'], ['links', 'Order Items']);

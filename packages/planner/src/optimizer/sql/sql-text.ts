@@ -56,6 +56,7 @@ const invisible: readonly Callee[] = [
   'offset',
   'typed',
   'values with text',
+  'stored id',
   'document',
   'tags',
 ];

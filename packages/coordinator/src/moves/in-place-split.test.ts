@@ -37,8 +37,13 @@ function write(store: Store, work: (t: Transaction) => Awaitable<unknown>): Prom
   return runTransaction(store, {}, work);
 }
 
-async function fill(store: Coordinator, name: string, count: number): Promise<CollectionInfo> {
-  const c = await store.createCollection('default', { name });
+async function fill(
+  store: Coordinator,
+  name: string,
+  count: number,
+  isWhole = false,
+): Promise<CollectionInfo> {
+  const c = await store.createCollection('default', { name, isWhole });
   await store.createIndex(c, { type: 'persistent', fields: ['n'] });
   await store.createIndex(c, { type: 'persistent', fields: ['id'], unique: true });
   await write(store, async (t) => {
@@ -193,6 +198,22 @@ test('index entries that were given away stay invisible, and do not return with 
       expect(splits.disowned.pending).toBeDefined();
       await finish(store.moves.moveRange({ ...upperHalf, from: 2, to: 1 }));
       expect(await countsOf(store, c)).toEqual([500, 500, 500]);
+      await mustBeIntact(stores);
+    },
+    options,
+  ));
+
+test('a whole table that is created just after a split keeps its index entries', () =>
+  withShards(
+    1,
+    2,
+    async ({ store, stores, env }) => {
+      await fill(store, 'c', 100);
+      const { engine, splits } = contextOf(stores, 1);
+      engine.prune = () => env.timers.sleep(3000);
+      await finish(split(store));
+      const whole = await fill(store, 'whole', 100, true);
+      expect([whole.home, splits.disowned.pending]).not.toContain(undefined);
       await mustBeIntact(stores);
     },
     options,

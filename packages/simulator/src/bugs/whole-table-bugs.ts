@@ -4,6 +4,15 @@ const placement = 'sql-session/src/ddl/tables/placement.test.ts';
 
 /** Bugs of whole tables, and of their division. */
 export const wholeTableBugs: readonly PlantedBug[] = [
+  foundBy(
+    'coordinator/src/moves/in-place-split.test.ts',
+    'whole tables: a split deletes the index of a later table',
+    [
+      'storage/src/participant/disowned-entries.ts',
+      'catalog.indexById(ownerOf(key)) !== undefined',
+      'true',
+    ],
+  ),
   foundBy(placement, 'whole tables: a divided table is read through the pin', [
     'coordinator/src/read/distributed-view.ts',
     'if (info?.home === wholeHome) return this;',

@@ -122,9 +122,9 @@ export class Operator {
     for (const { id } of this.members) {
       const { shards } = await this.#cluster
         .client({ urls: [urlOf(id)] })
-        .request<{ shards: { faults: string[] }[] }>('POST', '/api/admin/verify');
+        .request<{ shards: { faults: object[] }[] }>('POST', '/api/admin/verify');
       const faults = shards.flatMap((shard) => shard.faults);
-      violations.check(faults.length === 0, 'replicas are intact', () => faults.join('; '));
+      violations.check(faults.length === 0, 'replicas are intact', () => JSON.stringify(faults));
     }
   }
 

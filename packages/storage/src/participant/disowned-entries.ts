@@ -101,7 +101,10 @@ export class DisownedEntries {
     }
     for await (const block of scanBlocks(engine, rangeOf(keys.whole(space.index)))) {
       if (this.#isStopped) return false;
-      const dead = entriesOfBlock(select(block, false));
+      // A later index has no disowned entries, and this catalog cannot tell where its table lies.
+      const dead = entriesOfBlock(select(block, false)).filter(
+        ({ key }) => catalog.indexById(ownerOf(key)) !== undefined,
+      );
       await engine.write(dead.map(({ key }) => ({ type: 'delete', key })));
       for (const { key } of dead) statistics.noteRemoved(ownerOf(key), 1);
     }

@@ -273,9 +273,9 @@ export function processesPlot(): string {
 
 export function clusterPlot(): string {
   const bars = (load('cluster-sql')?.results ?? []).flatMap(({ what, value }) => {
-    const [, name, nodes, shards, divided] =
-      /^(pages|transactions) on (\d+)x(\d+)(-divided)?: computed/.exec(what) ?? [];
-    const layout = `${nodes} nodes, ${shards === '1' ? 'one shard' : `${shards} shards`}${divided ? ', divided' : ''}`;
+    const [, name, nodes, shards, tables] =
+      /^(pages|transactions) on (\d+)x(\d+)(?:-(\w+))?: computed/.exec(what) ?? [];
+    const layout = `${nodes} nodes, ${shards === '1' ? 'one shard' : `${shards} shards`}${tables === undefined ? '' : `, ${tables}`}`;
     return name === undefined ? [] : { label: `${layout}: ${name}`, ratio: value };
   });
   return plot('The capacity of a cluster against one node, as computed', bars);

@@ -53,6 +53,7 @@ import { django, optuna, orm, queue, selectOnly, sysbench, tpcc } from './sql/tr
 import { processes } from './sql/processes.ts';
 import { youngServer } from './sql/young-server.ts';
 import { givingWay } from './sql/giving-way.ts';
+import { onlineRewrite } from './sql/online-rewrite.ts';
 import { policy } from './sql/policy.ts';
 import { bookings } from './sql/bookings.ts';
 import { sqlAndAql } from './sql/sql-and-aql.ts';
@@ -91,6 +92,7 @@ export const workloads: ReadonlyMap<string, Workload | SharedWorkload> = new Map
     youngServer,
     selectOnly,
     givingWay,
+    onlineRewrite,
     processes,
     triggerCost,
     policy,

@@ -13,31 +13,38 @@ import { recordApplication, type RecordedApplication } from '../applications/rec
 import { applications, install } from '../applications/schemas.ts';
 import { geometricMean } from '../compare-queries.ts';
 import {
+  addShardKeys,
   createTables,
   joinPage,
   lookup,
   ormRequest,
   pagesOf,
-  transactions,
   type Request,
+  transactions,
+  warehouseTransactions,
 } from './requests.ts';
 import { countRoundTrips } from './round-trips.ts';
 
 interface Layout {
   readonly nodes: number;
   readonly shards: number;
-  readonly isDivided?: boolean;
+  /** By default, the tables are whole. */
+  readonly tables?: 'divided' | 'keyed';
 }
 
 const layouts: readonly Layout[] = [
   { nodes: 1, shards: 1 },
   { nodes: 3, shards: 1 },
   { nodes: 3, shards: 8 },
-  { nodes: 3, shards: 8, isDivided: true },
+  { nodes: 3, shards: 8, tables: 'divided' },
   { nodes: 5, shards: 1 },
+  { nodes: 9, shards: 10 },
+  { nodes: 9, shards: 10, tables: 'keyed' },
 ];
-const nameOf = ({ nodes, shards, isDivided }: Layout): string =>
-  `${nodes}x${shards}${isDivided ? '-divided' : ''}`;
+const nameOf = ({ nodes, shards, tables }: Layout): string =>
+  `${nodes}x${shards}${tables === undefined ? '' : `-${tables}`}`;
+/** Counting takes long on many nodes, which must all be idle for each step. */
+const countedNodesMax = 5;
 const lookupClients = 64;
 
 interface Server {
@@ -50,24 +57,25 @@ type Costs = ReadonlyMap<string, readonly number[]>;
 
 export const clusterSql: Workload = {
   name: 'cluster-sql',
-  title: 'round trips, CPU time and computed capacity of SQL on one, three and five nodes',
+  title: 'round trips, CPU time and computed capacity of SQL on one to nine nodes',
   defaults: { clients: 30, rounds: 3, scale: 0.1, seconds: 6, warmUp: 12 },
   async *run(context) {
     const { only } = context;
     const chosen = layouts.filter((each) => only.includes(nameOf(each)));
     const wanted = chosen.length > 0 ? chosen : layouts;
     if (!only.includes('costs'))
-      for (const layout of wanted) if (layout.nodes > 1) yield* counts(layout, context);
+      for (const layout of wanted)
+        if (layout.nodes > 1 && layout.nodes <= countedNodesMax) yield* counts(layout, context);
     if (!only.includes('counts')) yield* costs(wanted, context);
   },
 };
 
 function start(
-  { nodes, shards, isDivided }: Layout,
+  { nodes, shards, tables }: Layout,
   context: Context,
   hasProxies = false,
 ): Promise<ThemisCluster> {
-  const settings = isDivided ? { 'cluster.wholeBytesMax': 0 } : {};
+  const settings = tables === 'divided' ? { 'cluster.wholeBytesMax': 0 } : {};
   return startThemisCluster(context, nodes, { shards, settings, hasProxies });
 }
 
@@ -139,9 +147,12 @@ async function* costs(wanted: readonly Layout[], context: Context): AsyncGenerat
     const cluster = await start(layout, context);
     try {
       const servers = cluster.nodes.map((node) => ({ url: sqlUrlOf(node), pid: node.pid! }));
-      await application.loadInto(servers[0]!.url);
-      await createTables(servers[0]!.url);
-      const measured = await measure(requestsOf(application), context, servers, () => servers);
+      const [{ url }, isKeyed] = [servers[0]!, layout.tables === 'keyed'];
+      if (!isKeyed) await application.loadInto(url);
+      await createTables(url);
+      if (isKeyed) await addShardKeys(url);
+      const requests = isKeyed ? warehouseTransactions : requestsOf(application);
+      const measured = await measure(requests, context, servers, () => servers);
       if (layout.nodes === 1) lone = measured;
       yield* resultsOf(layout, measured, lone, peerCosts.get(layout.nodes));
     } finally {
@@ -166,12 +177,14 @@ function* resultsOf(
   // The busiest node limits a cluster in which each node has a machine of its own.
   const capacityOf = (name: string): number =>
     lone.get(name)![0]! / Math.max(...measured.get(name)!);
+  const written = transactions.filter(({ name }) => measured.has(name));
   const capacities = [
     ...Array.from(measured.keys(), (name) => [name, capacityOf(name)] as const),
-    ['transactions', geometricMean(transactions.map(({ name }) => capacityOf(name)))] as const,
+    ['transactions', geometricMean(written.map(({ name }) => capacityOf(name)))] as const,
   ];
   for (const [name, capacity] of capacities)
     yield ours(`${name} ${on}: computed capacity over one node`, capacity, 'score');
+  if (!measured.has(lookup.name)) return;
   const lookupRatio = sum(measured.get(lookup.name)!) / lone.get(lookup.name)![0]!;
   yield ours(`lookup ${on}: CPU time of all nodes over one node`, lookupRatio, '×');
 }

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import type pg from 'pg';
 import { benchPath } from '../../../harness/paths.ts';
-import { run } from '../../../harness/programs.ts';
+import { psql, run } from '../../../harness/programs.ts';
 import type { Sent } from '../applications/statements.ts';
 import { pathOf } from '../transactions.ts';
 
@@ -16,6 +16,17 @@ export interface Request {
 export async function createTables(url: string): Promise<void> {
   for (const path of [pathOf('orm-schema.sql'), benchPath('workloads/sql/cluster/schema.sql')])
     await run('psql', '-Xv', 'ON_ERROR_STOP=1', '-f', path, url);
+}
+
+/** Divides the tables of TPC-C by warehouse. The items stay whole. */
+export async function addShardKeys(url: string): Promise<void> {
+  const tables = ['district', 'customer', 'history', 'orders', 'new_order', 'order_line', 'stock'];
+  await psql(
+    url,
+    'ALTER TABLE warehouse SET (shard_key = id)',
+    ...tables.map((table) => `ALTER TABLE ${table} SET (shard_key = warehouse)`),
+    'ANALYZE',
+  );
 }
 
 /** Returns a number from 1 to `count`. */
@@ -168,4 +179,6 @@ const tenUpdates: Request = {
     prepared(connection, 'SELECT restock($1, $2)', 1 + (client % 30), pick(client, n, 990)),
 };
 
-export const transactions: readonly Request[] = [ormRequest, payment, newOrder, tenUpdates];
+export const warehouseTransactions: readonly Request[] = [payment, newOrder, tenUpdates];
+
+export const transactions: readonly Request[] = [ormRequest, ...warehouseTransactions];
